@@ -36,6 +36,7 @@ const CONNECTOR: MasterConnector = {
     stream.send(request.encode(registerMessage(registration)));
     return {
       send: (message) => stream.send(request.encode(agentMessage(message))),
+      callFiles: () => Promise.reject(new Error('simulated tasks have no files')),
       close: () => stream.close(),
     };
   },

@@ -292,11 +292,12 @@ export class Agent {
       random,
       logger,
       events: {
-        onRegistered: (registered, send) => {
+        onRegistered: (registered, send, callFiles) => {
           this.relayed = new RelayedCalls(
             this.callContext(parts),
             (reply) => new Promise((onSent) => send({ kind: 'relayed-reply', reply, onSent })),
           );
+          parts.files.connected(registered.agentId, callFiles);
           onRegistered(parts, registered, send);
         },
         onDisconnected: () => onDisconnected(parts),

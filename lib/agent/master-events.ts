@@ -36,6 +36,7 @@ export function onDisconnected(parts: AgentParts): void {
   parts.outbox.disconnected();
   parts.volumes.disconnected();
   parts.questions.disconnected();
+  parts.files.disconnected();
   parts.images.prefetcher.disconnected();
   parts.copySets.disconnected();
   parts.leases.disconnected();

@@ -1,4 +1,5 @@
 import { PREVIOUS_RELEASE, type AgentId, type ClusterId } from '../../base/primitives/index.js';
+import type { FileCall } from '../../protocol/files/index.js';
 import type {
   AgentAnswer,
   AgentQuestion,
@@ -116,6 +117,8 @@ export interface MasterLink {
   send(message: AgentMessage): void;
   /** Asks whether the master is older than the previous release. Resolves with false if it does not answer. */
   isMasterOutdated?(): Promise<boolean>;
+  /** Calls the same master's store of files once. A call fails when the stream ends. */
+  readonly callFiles: FileCall;
   /** Ends the stream. No event follows. */
   close(): void;
 }

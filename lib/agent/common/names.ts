@@ -48,6 +48,7 @@ export interface AgentDirectory {
   readonly removalMark: string;
   readonly wireguardKey: string;
   readonly fetcherCache: string;
+  readonly outputStaging: string;
   readonly tasks: string;
 }
 
@@ -69,6 +70,7 @@ export function agentDirectory(root: string, supervisor = 'supervisor'): AgentDi
     removalMark: path.join(meta, 'removed'),
     wireguardKey: path.join(meta, 'wireguard.key'),
     fetcherCache: path.join(meta, 'fetcher-cache'),
+    outputStaging: path.join(meta, 'outputs'),
     tasks: path.join(root, 'tasks'),
   };
 }
@@ -107,3 +109,6 @@ export function isSamePath(one: string, other: string): boolean {
 
 /** Where a container sees its sandbox. */
 export const SANDBOX = '/mnt/mesos/sandbox';
+
+/** The file in the sandbox of a scheduler's task that $TEPUI_RESULT names. */
+export const RESULT_FILE = '.tepui-result';

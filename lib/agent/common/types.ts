@@ -133,7 +133,9 @@ export interface TaskToRun extends TaskRef {
   readonly checked?: true;
   /** Of a service's task. Without it, the command runs at most once. */
   readonly restartPolicy?: RestartPolicy;
-  /** Of a service's or job's task. See `SpawnOrder`. */
+  /** Set for a scheduler's task, whose `info` has a `TaskLaunch.Work`. */
+  readonly work?: { readonly hasInputs: boolean; readonly outputs: readonly string[] };
+  /** See `SpawnOrder`. */
   readonly workingDir?: string;
   /** Of a gang's task: see `gangs/barrier.ts`. */
   readonly held?: true;
@@ -222,6 +224,8 @@ export interface AgentTaskStatus {
   readonly prepared?: { readonly launcherKey?: string | undefined };
   /** The task waits for its image. */
   readonly pullSteps?: number;
+  /** The TaskProducts of a scheduler's task: protobuf as base64. */
+  readonly produced?: string;
   /** Chosen by an executor; otherwise the agent draws one. */
   readonly uuid?: string;
   /** An executor's whole TaskStatus, which goes to the masters as it is: protobuf as base64. */

@@ -15,10 +15,12 @@ import {
   startingStatus,
   withPodFailure,
 } from './statuses.js';
+import type { ProductCollector } from './work/products.js';
 
 export interface CommandOptions extends RestartOptions {
   /** Removes the container of a task with a restart policy. Never rejects. */
   readonly destroyContainer: (task: TaskToRun) => Promise<void>;
+  readonly products: Pick<ProductCollector, 'collect' | 'hurry' | 'close'>;
   readonly taskOrder: (agentId: AgentId, task: TaskToRun) => StartOrder | Unrunnable;
   /** The records of a command task are gone; its sandbox is only of interest to people. */
   readonly onTaskRemoved: (task: TaskToRun) => void;
@@ -70,6 +72,7 @@ export class CommandTasks implements TaskRunner {
     this.stopping.add(task);
     this.checks.pause(task);
     this.reportKilling(task);
+    this.options.products.hurry(task.record.task);
     if (this.restarts.cancel(task)) this.ended(task, { kind: 'cancelled' });
     else this.processes.kill(taskProcess(task.record.task), graceMs);
   }
@@ -95,6 +98,7 @@ export class CommandTasks implements TaskRunner {
   close(): void {
     this.closed = true;
     this.restarts.close();
+    this.options.products.close();
   }
 
   removed({ record }: AgentTask): void {
@@ -105,7 +109,7 @@ export class CommandTasks implements TaskRunner {
   private ownerOf(task: AgentTask): ProcessOwner {
     return {
       processName: taskProcess(task.record.task),
-      mayFinish: task.record.task.restartPolicy?.mayFinish,
+      mayFinish: task.record.task.restartPolicy?.mayFinish ?? task.record.task.work !== undefined,
       hasRun: () => hasRun(task),
       order: (agentId) => this.order(task, agentId),
       onStarted: () => {
@@ -130,7 +134,7 @@ export class CommandTasks implements TaskRunner {
     // It ran, though nobody may have seen it running.
     if (ending.kind === 'exited') this.reportRunning(task);
     if (task.record.task.restartPolicy === undefined)
-      return this.ledger.end(
+      return this.endWithProducts(
         task,
         this.checks.annotate(task, withPodFailure(endingStatus(ending), this.podFailure(task))),
       );
@@ -142,6 +146,13 @@ export class CommandTasks implements TaskRunner {
     void this.options
       .destroyContainer(task.record.task)
       .then(() => this.closed || this.ledger.end(task, status));
+  }
+
+  private endWithProducts(task: AgentTask, status: AgentTaskStatus): void {
+    const { task: launched } = task.record;
+    if (launched.work === undefined || task.unwanted) return this.ledger.end(task, status);
+    this.options.products.collect(launched, status, (last) => this.ledger.end(task, last));
+    if (this.stopping.has(task)) this.options.products.hurry(launched);
   }
 
   private lastStatus(task: AgentTask, ending: Ending): AgentTaskStatus {

@@ -9,6 +9,7 @@ import {
   mesosCodecs,
   toMilliseconds,
   readTaskLaunch,
+  readTaskWork,
   restartPolicyOf,
   splitPodTask,
   type WireMasterMessage,
@@ -68,13 +69,17 @@ function commandTaskOf(message: WireLaunch): TaskToRun {
   const launch = readTaskLaunch(message.frameworkId, kept);
   const checked = (kept.check ?? kept.health_check ?? launch.unrouted_ports) !== undefined;
   const restartPolicy = restartPolicyOf(launch);
-  const workingDir = launch.working_dir ?? uploadDir(kept);
+  const work = readTaskWork(message.authorized, kept);
+  // The paths of inputs and outputs are relative to the sandbox, so an image's WORKDIR does not count.
+  const workingDir =
+    launch.working_dir ?? uploadDir(kept) ?? (work && hasImage(kept.container) ? SANDBOX : undefined);
   return withBalancerMark({
     ...taskOf(message, launch.shared_volumes),
     info: mesosCodecs.taskInfo.encode(kept).toString('base64'),
     ...(checked ? { checked } : {}),
     ...(restartPolicy && { restartPolicy }),
     ...(workingDir !== undefined && { workingDir }),
+    ...(work && { work: { hasInputs: Object.keys(work.inputs).length > 0, outputs: work.outputs } }),
     ...(launch.barrier && { held: true }),
   });
 }

@@ -24,6 +24,7 @@ import { ISOLATION_SETTINGS } from '../tasks/isolation/settings.js';
 import type { Container, Isolator } from '../tasks/isolation/types.js';
 import { UsageIsolator } from '../tasks/isolation/usage.js';
 import { rotationIsolator } from '../tasks/logs/rotation.js';
+import { InputIsolator } from '../tasks/work/inputs.js';
 import type { WiringContext } from './context.js';
 import { disksOf, parentDirectories, privateDirectories } from './directories.js';
 import type { GangParts } from './gangs.js';
@@ -64,6 +65,7 @@ export function isolatorChain(context: WiringContext, parts: IsolatorParts): Iso
     rotationIsolator(options.logs),
     tasks.rewrites,
     images.image,
+    new InputIsolator(tasks.fetcher, tasks.files),
     data.copiedVolumes,
     data.volumeUsers,
     data.pods,

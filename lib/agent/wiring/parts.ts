@@ -30,7 +30,7 @@ import { loadTasks, makeEvictor, makeTaskRunners, type TaskRunners } from './tas
 export interface AgentParts
   extends
     Pick<WiringContext, 'directory' | 'platform' | 'questions'>,
-    Pick<TaskStateParts, 'checkpoint' | 'sandboxRecords' | 'sandboxes' | 'fetcher' | 'rewrites'>,
+    Pick<TaskStateParts, 'checkpoint' | 'sandboxRecords' | 'sandboxes' | 'fetcher' | 'files' | 'rewrites'>,
     TaskRunners,
     Pick<NetworkParts, 'catalogue' | 'network' | 'dns'>,
     NetworkServices,

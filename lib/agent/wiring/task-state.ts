@@ -2,6 +2,7 @@
 import path from 'node:path';
 import type { TepuiError } from '../../base/primitives/index.js';
 import { hostEnvironment } from '../common/environment.js';
+import { MasterFiles } from '../common/master-files.js';
 import type { AgentListener } from '../control/api/listener.js';
 import { AgentCheckpoint } from '../tasks/checkpoint/checkpoint.js';
 import { EXECUTOR_TIMING } from '../tasks/executors/types.js';
@@ -25,6 +26,7 @@ export interface TaskStateParts {
   readonly sandboxRecords: SandboxRecords;
   readonly sandboxes: Sandboxes;
   readonly fetcher: Fetcher;
+  readonly files: MasterFiles;
   /** The task supervisor itself. `TaskRunners.supervisor` prepares each container before it calls this one. */
   readonly bareSupervisor: Supervisor;
   readonly orderContext: OrderContext;
@@ -69,6 +71,7 @@ export function openTaskState(
     sandboxRecords,
     sandboxes,
     fetcher,
+    files: new MasterFiles(options),
     bareSupervisor: supervisor,
     orderContext,
     records,

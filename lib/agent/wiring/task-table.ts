@@ -16,6 +16,7 @@ import type { Sandboxes } from '../tasks/processes/sandboxes.js';
 import { AgentTaskTable } from '../tasks/table.js';
 import { runOfTask, type TaskToRun } from '../common/types.js';
 import type { Outbox } from '../tasks/updates/outbox.js';
+import type { ProductCollector } from '../tasks/work/products.js';
 
 interface TableParts {
   readonly context: OrderContext;
@@ -25,6 +26,7 @@ interface TableParts {
   readonly sandboxes: Sandboxes;
   readonly containers: Containers;
   readonly fitness: AgentFitness;
+  readonly products: ProductCollector;
 }
 
 export function makeTable(options: AgentOptions, parts: TableParts): AgentTaskTable {
@@ -49,6 +51,7 @@ export function makeTable(options: AgentOptions, parts: TableParts): AgentTaskTa
     logger,
     maxTasks,
     maxStarts,
+    products: parts.products,
     fault: () => parts.fitness.fault,
     startTiming: options.monitor?.starts,
     executorTiming,

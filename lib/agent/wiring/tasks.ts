@@ -7,6 +7,7 @@ import type { AgentFitness } from '../control/host/fitness.js';
 import { AGENT_LIMITS, AGENT_TIMING, type AgentOptions } from '../options.js';
 import type { AgentCheckpoint } from '../tasks/checkpoint/checkpoint.js';
 import { Evictor } from '../tasks/eviction/evictor.js';
+import { FETCHER_LIMITS } from '../tasks/fetcher/limits.js';
 import type { Supervisor } from '../tasks/supervisor/port.js';
 import type { Containers } from '../tasks/isolation/containers.js';
 import type { ContainerRecords } from '../tasks/isolation/records.js';
@@ -16,6 +17,8 @@ import { PreparingSupervisor } from '../tasks/processes/preparing-supervisor.js'
 import { ESTIMATE_INTERVAL_MS, Oversubscription } from '../tasks/revocable/oversubscription.js';
 import type { AgentTaskTable } from '../tasks/table.js';
 import { Outbox } from '../tasks/updates/outbox.js';
+import { OutputSender } from '../tasks/work/outputs.js';
+import { ProductCollector } from '../tasks/work/products.js';
 import type { WiringContext } from './context.js';
 import type { AgentVolumeParts } from './data.js';
 import { limitStarts } from './supervision.js';
@@ -54,7 +57,7 @@ export function makeEvictor(
 
 export function makeTaskRunners(
   { options, directory }: WiringContext,
-  { checkpoint, sandboxes, fetcher, bareSupervisor, orderContext: context, records }: TaskStateParts,
+  { checkpoint, sandboxes, fetcher, files, bareSupervisor, orderContext: context, records }: TaskStateParts,
   data: AgentVolumeParts,
   containers: Containers,
 ): TaskRunners {
@@ -68,7 +71,10 @@ export function makeTaskRunners(
   const fitness = makeFitness(options, { directory, checkpoint, fetcher, containers, sandboxes, volumes });
   const oversubscription = makeOversubscription(options, containers, records, bareSupervisor);
   const outbox = makeOutbox(options);
+  const outputs = new OutputSender(directory.outputStaging, { ...FETCHER_LIMITS, ...options.fetcher });
+  outputs.recover();
   const table = makeTable(options, {
+    products: new ProductCollector({ directory, files, outputs, timers: options.timers }),
     context,
     checkpoint,
     supervisor,

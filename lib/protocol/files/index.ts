@@ -2,7 +2,13 @@
 export { archiveContent, unpackArchive } from './archive.js';
 export { bytesContent, handleContent, type FileContent } from './content.js';
 export { OWN_IGNORE_FILE } from './ignore-rules.js';
-export { listDirectory, type DirectoryEntry, type DirectoryListing } from './listing.js';
-export { receiveFile, receivePath } from './receive.js';
+export {
+  MOST_ENTRIES,
+  listDirectory,
+  listDirectoryInTurns,
+  type DirectoryEntry,
+  type DirectoryListing,
+} from './listing.js';
+export { receiveFile, receivePath, verifiedParts } from './receive.js';
 export { sendContent, sendParts, sendPath } from './send.js';
 export { FILE_CALL_MS, FILE_PART_BYTES, type FileCall, type Transfer } from './transfer.js';

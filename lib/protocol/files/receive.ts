@@ -92,7 +92,7 @@ async function besides(target: string, work: (staging: string) => Promise<void>)
 }
 
 /** Throws after the last part unless the size and the checksum are those of the reference. */
-async function* verifiedParts(
+export async function* verifiedParts(
   { call, attempt, signal, onProgress }: Transfer,
   { sha256, size }: api.FileReference,
 ): AsyncGenerator<Uint8Array> {

@@ -11,7 +11,17 @@ describe('container images, in namespaces and cgroups of their own', function ()
     debianPackages('openmpi-bin', 'libopenmpi-dev', 'gcc', 'libc6-dev');
   });
 
-  for (const suite of ['agent', 'limits', 'cluster', 'volumes', 'standby', 'gangs', 'gpus', 'shares']) {
+  for (const suite of [
+    'agent',
+    'limits',
+    'cluster',
+    'volumes',
+    'standby',
+    'gangs',
+    'gpus',
+    'shares',
+    'work',
+  ]) {
     it(`pass the tests of images/${suite}-suite.ts`, async () => {
       const file = new URL(`./images/${suite}-suite.js`, import.meta.url);
       const only = process.env['IMAGES_GREP'] === undefined ? [] : ['--grep', process.env['IMAGES_GREP']];

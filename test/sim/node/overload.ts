@@ -186,7 +186,11 @@ export class Overload {
         },
       );
       line.send(registerMessage(registration));
-      return { send: (message) => line.send(agentMessage(message)), close: () => line.close() };
+      return {
+        send: (message) => line.send(agentMessage(message)),
+        callFiles: () => Promise.reject(new Error('simulated tasks have no files')),
+        close: () => line.close(),
+      };
     };
     return { connect, close: () => {} };
   }

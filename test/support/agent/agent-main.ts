@@ -4,11 +4,14 @@ import { lifelineFd, runAgentProcess } from '../../../lib/agent/index.js';
 import type { LinkEvents, MasterConnector, MasterMessage } from '../../../lib/agent/common/link.js';
 import { lineLogger } from '../../../lib/agent/tasks/supervisor/line-logger.js';
 import { SYSTEM } from '../../../lib/client/internal/index.js';
-import type { FromAgent, ToAgent } from './agent-process.js';
+import { TepuiError } from '../../../lib/base/primitives/index.js';
+import type { FilesAnswer, FromAgent, ToAgent } from './agent-process.js';
 
 /** An agent process whose masters are the test: streams go through the channel to the parent process. */
 const links = new Map<number, LinkEvents>();
 let lastLink = 0;
+const fileCalls = new Map<number, (answer: FilesAnswer) => void>();
+let lastCall = 0;
 const tell = (message: FromAgent): void => {
   if (process.connected) process.send?.(message);
 };
@@ -25,7 +28,19 @@ const connector: MasterConnector = {
         tell({ kind: 'reply', reply: { ...message.reply, body: Buffer.from(message.reply.body) } });
         message.onSent();
       },
+      callFiles: async ({ name: method, request, response }, given) => {
+        const call = ++lastCall;
+        const base64 = Buffer.from(request.encode(given as never)).toString('base64');
+        const answer = await new Promise<FilesAnswer>((resolve) => {
+          fileCalls.set(call, resolve);
+          tell({ kind: 'files', call, method, base64 });
+        }).finally(() => fileCalls.delete(call));
+        if (typeof answer !== 'string') throw new TepuiError(answer.code, answer.message);
+        return response.decode(Buffer.from(answer, 'base64'));
+      },
       close: () => {
+        for (const settle of fileCalls.values())
+          settle({ code: 'INTERNAL', message: 'the channel was closed' });
         links.delete(link);
         tell({ kind: 'close', link });
       },
@@ -41,6 +56,7 @@ function withBytes(message: MasterMessage): MasterMessage {
 }
 
 process.on('message', (message: ToAgent) => {
+  if (message.kind === 'files') return fileCalls.get(message.call)?.(message.answer);
   const events = links.get(message.link);
   if (message.kind === 'deliver') events?.onMessage(withBytes(message.message));
   else if (links.delete(message.link)) events?.onClosed(message.reason);

@@ -6,6 +6,7 @@ import type { IsolationSettings } from '../../../lib/agent/tasks/isolation/setti
 import type { AgentMessage, MasterMessage } from '../../../lib/agent/common/link.js';
 import type { AgentOptions } from '../../../lib/agent/options.js';
 import type { AgentRegistration } from '../../../lib/agent/common/types.js';
+import type { TepuiError } from '../../../lib/base/primitives/index.js';
 import type { RelayedCall } from '../../../lib/protocol/wire/index.js';
 import { eventually } from '../eventually.js';
 import { tempDirectory } from '../temp-directory.js';
@@ -21,9 +22,14 @@ export type FromAgent =
     }
   | { readonly kind: 'send'; readonly link: number; readonly message: AgentMessage }
   | { readonly kind: 'reply'; readonly reply: RelayedCall }
+  | { readonly kind: 'files'; readonly call: number; readonly method: string; readonly base64: string }
   | { readonly kind: 'close'; readonly link: number };
 
+/** The encoded reply, as base64, or a refusal. */
+export type FilesAnswer = string | Pick<TepuiError, 'code' | 'message'>;
+
 export type ToAgent =
+  | { readonly kind: 'files'; readonly call: number; readonly answer: FilesAnswer }
   | { readonly kind: 'deliver'; readonly link: number; readonly message: MasterMessage }
   | { readonly kind: 'end'; readonly link: number; readonly reason: string };
 
@@ -148,9 +154,21 @@ export class AgentRig {
     this.temporary.remove();
   }
 
+  private async serveFiles(
+    agent: ChildProcess,
+    { call, method, base64 }: FromAgent & { kind: 'files' },
+  ): Promise<void> {
+    const answer = await this.master.files.serve(method, Buffer.from(base64, 'base64')).then(
+      (reply) => Buffer.from(reply).toString('base64'),
+      ({ code, message }: TepuiError) => ({ code, message }),
+    );
+    if (agent.connected) agent.send({ kind: 'files', call, answer } satisfies ToAgent, () => undefined);
+  }
+
   private receive(agent: ChildProcess, connections: Map<number, Connection>, message: FromAgent): void {
     if (message.kind === 'reply')
       return void this.replies.push({ ...message.reply, body: Buffer.from(message.reply.body) });
+    if (message.kind === 'files') return void this.serveFiles(agent, message);
     if (message.kind === 'connect') {
       const { link, address, registration } = message;
       const tell = (order: ToAgent): void => {

@@ -13,6 +13,7 @@ import {
   type TaskToRun,
 } from '../../../lib/agent/common/types.js';
 import type { AgentQuestion } from '../../../lib/protocol/wire/index.js';
+import { FilesDouble } from './files-double.js';
 
 /** One stream of an agent, as its master sees it. */
 export interface Connection {
@@ -37,6 +38,7 @@ export class MasterDouble {
   readonly messages: ExecutorMessage[] = [];
   /** Repeats included. */
   readonly exits: ExecutorExit[] = [];
+  readonly files: FilesDouble = new FilesDouble();
   heartbeats = 0;
   revision = 100;
   commits = true;
@@ -98,10 +100,10 @@ export class MasterDouble {
     });
   }
 
-  /** The cluster has no logins and nothing to move. Long polls stay open. */
+  /** The cluster has no logins, no uploads and nothing to move. Long polls stay open. */
   private asked(connection: Connection, { id, question }: AgentQuestion): void {
     const nothing = new Uint8Array(0);
-    if (question.kind === 'registry' || question.kind === 'shutdown')
+    if (question.kind === 'registry' || question.kind === 'shutdown' || question.kind === 'upload')
       connection.deliver({ kind: 'answer', id, refused: null, secret: nothing, visible: nothing });
   }
 

@@ -37,6 +37,8 @@ export class MemoryConnector implements MasterConnector {
     later(() => this.master.connected(connection));
     return {
       send: (message: AgentMessage) => later(() => this.master.sent(connection, message)),
+      callFiles: async ({ name, request, response }, given) =>
+        response.decode(await this.master.files.serve(name, request.encode(given as never))),
       close: () => {
         open = false;
       },

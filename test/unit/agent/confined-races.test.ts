@@ -61,6 +61,7 @@ describe('while a task swaps the entries of its tree for links, nothing outside 
     | 'mountInto'
     | 'mountOverName'
     | 'mountWithoutLinks'
+    | 'mayRead'
     | 'readAt'
     | 'TreeWriter'
   >;
@@ -94,6 +95,14 @@ describe('while a task swaps the entries of its tree for links, nothing outside 
     },
     statEntry: () => assert.equal(confined.statEntry(tree, 'dir/only-outside'), undefined),
     openConfined: readNoMarker,
+    openOwnEntry: () => {
+      for (const entry of ['dir/f0', 'file', 'dir'].map((name) => confined.openOwnEntry(tree, name))) {
+        if (typeof entry === 'string') continue;
+        if (entry.type === 'file') assert.equal(fs.readFileSync(entry.fd, 'utf8'), 'own');
+        else assert.ok(!fs.existsSync(`${entry.path}/only-outside`));
+        entry.close();
+      }
+    },
     entriesOf: async () => {
       const directory = read('dir');
       if (directory === null) return;

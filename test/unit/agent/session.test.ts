@@ -22,6 +22,7 @@ class Wire implements MasterConnector {
     this.streams.push(stream);
     return {
       send: (message: { kind: string }) => void stream.sent.push(message.kind),
+      callFiles: () => assert.fail('a session sends no file'),
       close: () => void (stream.open = false),
     };
   }

@@ -69,6 +69,11 @@ describe('what an agent does before its disk has answered', () => {
     table = new AgentTaskTable({
       sandboxOf: () => assert.fail('no task here has a check'),
       probeTarget: () => assert.fail('no task here has a check'),
+      products: {
+        collect: () => assert.fail("no task here is a scheduler's"),
+        hurry: () => {},
+        close: () => {},
+      },
       checkpoint,
       supervisor,
       outbox,

@@ -14,6 +14,7 @@ export {
 export { encloseFiles, type Enclosure } from './enclosure.js';
 export { measureTrees } from './measure.js';
 export { enterOwnMountNamespace, mountFrom, mountInto, mountOverName, mountWithoutLinks } from './mount.js';
+export { mayRead, openOwnEntry, type OwnEntry } from './own-entry.js';
 export { entriesOf, openConfined, readAt, type OpenFile, type Sandbox } from './read.js';
 export { removeEntries, removeTree } from './remove.js';
 export { giveFiles, giveRoot, makeRoot, moveEntries, moveRoot, openToAll } from './roots.js';

@@ -1,5 +1,6 @@
 import type { SecureContext } from 'node:tls';
 import { ByteWriter, TepuiError } from '../../../base/primitives/index.js';
+import type { FileCall } from '../../../protocol/files/index.js';
 import {
   GrpcChannel,
   channelCredentials,
@@ -7,7 +8,7 @@ import {
   type ClientStream,
   type TlsFiles,
 } from '../../../protocol/net/index.js';
-import { DOWNLOAD_WINDOW_BYTES, agentService } from '../../../protocol/wire/index.js';
+import { CLIENT_WINDOW_BYTES, DOWNLOAD_WINDOW_BYTES, agentService } from '../../../protocol/wire/index.js';
 import type * as wire from '../../../protocol/wire/index.js';
 import type { AgentMessage, LinkEvents, MasterConnector, MasterLink } from '../../common/link.js';
 import type { AgentRegistration } from '../../common/types.js';
@@ -48,6 +49,7 @@ export function grpcConnector(tls: TlsFiles | null): MasterConnector {
           windowBytes: DOWNLOAD_WINDOW_BYTES,
           onConnected: () => events.onConnected?.(),
         }),
+        () => new GrpcChannel(address, { credentials, windowBytes: CLIENT_WINDOW_BYTES }),
         events,
         () => open.delete(link),
       );
@@ -81,11 +83,20 @@ class GrpcLink implements MasterLink {
   private readonly stream: Stream;
   private readonly events: LinkEvents;
   private readonly onEnded: () => void;
+  private readonly openFileChannel: () => GrpcChannel;
+  /** Files have their own connection, so that heartbeats and updates do not wait behind them. */
+  private fileChannel: GrpcChannel | undefined;
   private open = true;
   /** Of framework messages that wait to be sent. */
   private messageBytes = 0;
 
-  constructor(channel: GrpcChannel, events: LinkEvents, onEnded: () => void) {
+  constructor(
+    channel: GrpcChannel,
+    openFileChannel: () => GrpcChannel,
+    events: LinkEvents,
+    onEnded: () => void,
+  ) {
+    this.openFileChannel = openFileChannel;
     this.channel = channel;
     this.events = events;
     this.onEnded = onEnded;
@@ -119,11 +130,18 @@ class GrpcLink implements MasterLink {
     );
   }
 
+  readonly callFiles: FileCall = (method, request, deadlineMs) => {
+    if (!this.open)
+      return Promise.reject(new TepuiError('UNREACHABLE', 'the stream to the master has ended'));
+    return (this.fileChannel ??= this.openFileChannel()).call(method, request as never, { deadlineMs });
+  };
+
   close(): void {
     if (!this.open) return;
     this.open = false;
     this.stream.cancel();
     this.channel.close();
+    this.fileChannel?.close();
     this.onEnded();
   }
 

@@ -3,6 +3,7 @@ import {
   AGENT_PROTOCOL,
   mesosCodecs,
   restartsMessage,
+  taskProducts,
   withStatusDetails,
 } from '../../../protocol/wire/index.js';
 import type * as wire from '../../../protocol/wire/index.js';
@@ -85,6 +86,9 @@ function withDetails(status: wire.mesos.TaskStatus, update: StatusUpdate): wire.
     ...(update.pullSteps !== undefined && { pull_steps: update.pullSteps }),
     ...(update.architectureWarning !== undefined && { architecture_warning: update.architectureWarning }),
     ...(imageDigest !== undefined && { image_digest: imageDigest }),
+    ...(update.produced !== undefined && {
+      produced: taskProducts.decode(Buffer.from(update.produced, 'base64')),
+    }),
     ...(prepared && { prepared: { sequence, ...(key !== undefined && { launcher_key: key }) } }),
   });
 }

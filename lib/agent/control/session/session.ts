@@ -24,8 +24,12 @@ import { OutageWarnings } from './outage.js';
 import { silenceLimitMs, type SessionTiming } from './timing.js';
 
 export interface SessionEvents {
-  /** Taken up by the group; `send` works until `onDisconnected`. */
-  onRegistered(registered: Registered, send: (message: AgentMessage) => void): void;
+  /** Taken up by the group; `send` and `callFiles` work until `onDisconnected`. */
+  onRegistered(
+    registered: Registered,
+    send: (message: AgentMessage) => void,
+    callFiles: MasterLink['callFiles'],
+  ): void;
   onDisconnected(): void;
   onOrder(order: MasterOrder): void;
   /** The group has given this agent up for good. The session has stopped; `start()` begins anew. */
@@ -292,7 +296,7 @@ export class AgentSession {
       timer: this.armHeartbeat(message.heartbeatMs),
     };
     logger.info({ address: this.address, agentId: message.agentId }, 'registered');
-    events.onRegistered(message, (outgoing) => link.send(outgoing));
+    events.onRegistered(message, (outgoing) => link.send(outgoing), link.callFiles);
     if (!this.hasAskedRelease) void this.warnIfOutdated(link);
   }
 

@@ -8,7 +8,8 @@ import { removeTree } from '../../common/confined/index.js';
 
 /** Bounds the cache's memory and inodes when its files are tiny. */
 const MAX_FILES = 10_000;
-const CHECKSUM = /^[\da-f]{64}$/;
+/** A key that ends with the checksum of the content. The prefix stands for the team that may read it. */
+const CHECKSUM = /^([\da-f]{32}-)?[\da-f]{64}$/;
 /** Of the copies of a file that is known by its checksum. */
 export const PLAIN_MODE = 0o644;
 
@@ -37,7 +38,7 @@ interface Entry {
 }
 
 /**
- * Downloads that several tasks share. Only the agent's user can open the directory. A file whose key is the SHA-256
+ * Downloads that several tasks share. Only the agent's user can open the directory. A file whose key ends with the SHA-256
  * checksum of its content outlasts a restart, and a new cache deletes the others.
  * Files in use are never evicted and may exceed the size for a while.
  */
@@ -121,7 +122,7 @@ export class Cache {
       announceBulkWork();
       hash.update(chunk as Buffer);
     }
-    if (hash.digest('hex') !== key) await fs.unlink(file);
+    if (!key.endsWith(hash.digest('hex'))) await fs.unlink(file);
     return PLAIN_MODE;
   }
 

@@ -5,12 +5,13 @@ import type { Logger } from '../../../base/primitives/index.js';
 import { announceBulkWork } from '../../../base/tools/index.js';
 import { makeRoot } from '../../common/confined/index.js';
 import { Cache, PLAIN_MODE, type CachedFile, type CacheDownload } from './cache.js';
+import { inputItems, openInput, type TaskInputs } from './inputs.js';
 import { fetchError, itemOf, type Item, type Uri } from './item.js';
 import { FIRST_CACHE_FD, type FetchPlacement, type User } from './job.js';
 import { FETCHER_LIMITS, MEGABYTE, type FetcherLimits } from './limits.js';
 import { Workers } from './workers.js';
 
-/** Per command. Each cached one takes a descriptor while the command's files are fetched. */
+/** Per command, and of inputs per worker. Each cached one takes a descriptor while the worker runs. */
 const MAX_URIS = 256;
 const PROGRESS_MS = 5_000;
 
@@ -25,6 +26,7 @@ export interface FetcherOptions {
 
 export interface FetchRequest {
   readonly uris: readonly Uri[] | undefined;
+  readonly inputs?: TaskInputs | undefined;
   /** Created if it is missing, and given to `user`. */
   readonly sandbox: string;
   /** Whose permissions apply and who owns the files; default: the agent's user. */
@@ -38,7 +40,7 @@ export interface FetchRequest {
 
 export interface Fetcher {
   /**
-   * Puts the URIs into the sandbox, in order. Rejects with an error that names the URI and the cause, or with the
+   * Puts the URIs and inputs into the sandbox, in order. Rejects with an error that names the URI and the cause, or with the
    * reason of `signal`. Nothing writes to the sandbox once the promise has settled.
    */
   fetch(request: FetchRequest): Promise<void>;
@@ -82,11 +84,11 @@ class ProcessFetcher implements Fetcher {
   }
 
   async fetch(request: FetchRequest): Promise<void> {
-    const { uris = [], sandbox } = request;
+    const { uris = [], inputs, sandbox } = request;
     request.signal.throwIfAborted();
-    if (uris.length === 0) return;
     if (uris.length > MAX_URIS) throw new Error(`Cannot fetch ${uris.length} URIs: the limit is ${MAX_URIS}`);
-    const items = uris.map(itemOf);
+    const items = [...uris.map(itemOf), ...(inputs ? inputItems(inputs) : [])];
+    if (items.length === 0) return;
     const { signal, dispose } = withDeadline(request.signal, this.limits.timeoutMs);
     signal.addEventListener('abort', () => request.onTimeout?.());
     let current = items[0]!.label;
@@ -99,7 +101,12 @@ class ProcessFetcher implements Fetcher {
       request.onProgress?.([...seen.values()].reduce((sum, bytes) => sum + bytes));
     }, PROGRESS_MS).unref();
     try {
-      await this.fetchItems(items, { ...request, signal }, (label) => (current = label));
+      for (let i = 0; i < items.length; i += MAX_URIS)
+        await this.fetchItems(
+          items.slice(i, i + MAX_URIS),
+          { ...request, signal },
+          (label) => (current = label),
+        );
       if (seen.size > 0) request.onProgress?.(null);
       this.fetches.succeeded++;
       this.logger.debug({ sandbox, uris: items.map(({ label }) => label) }, 'fetched');
@@ -123,7 +130,7 @@ class ProcessFetcher implements Fetcher {
 
   private async fetchItems(
     items: readonly Item[],
-    { sandbox, user, signal }: FetchRequest,
+    { sandbox, user, inputs, signal }: FetchRequest,
     onStarted: (label: string) => void,
   ): Promise<void> {
     const { limits } = this;
@@ -133,15 +140,17 @@ class ProcessFetcher implements Fetcher {
       const placements: FetchPlacement[] = [];
       for (const item of items) {
         const { source } = item;
-        const isOnMasters = source.kind === 'upload' || source.kind === 'software';
+        const isOnMasters = source.kind === 'upload' || source.kind === 'software' || source.kind === 'input';
         if (!isOnMasters && (!item.cache || limits.cacheMb === 0)) {
           placements.push({ item, cached: null });
           continue;
         }
         onStarted(item.label);
-        const file = await (isOnMasters
-          ? this.openFromMasters(source.kind, source.id, signal)
-          : this.openCached(item, user ?? null, signal));
+        const file = await (source.kind === 'input'
+          ? openInput(this.cache, inputs!, source.file, signal)
+          : isOnMasters
+            ? this.openFromMasters(source.kind, source.id, signal)
+            : this.openCached(item, user ?? null, signal));
         placements.push({ item, cached: { fd: FIRST_CACHE_FD + files.length, mode: file.mode } });
         files.push(file);
       }

@@ -1,5 +1,5 @@
 import path from 'node:path';
-import type { mesos } from '../../../protocol/wire/index.js';
+import type { api, mesos } from '../../../protocol/wire/index.js';
 
 export type Uri = NonNullable<mesos.CommandInfo['uris']>[number];
 
@@ -8,6 +8,7 @@ type Location =
   | { readonly kind: 'http'; readonly url: string }
   | { readonly kind: 'upload'; readonly id: string }
   | { readonly kind: 'software'; readonly id: string }
+  | { readonly kind: 'input'; readonly file: api.FileReference }
   | { readonly kind: 'data'; readonly base64: string };
 
 /** `sha256` is what the content must hash to, in hexadecimal. */
@@ -26,7 +27,7 @@ export type ArchiveFormat =
   | { readonly kind: 'zip' }
   | { readonly kind: 'gzip'; readonly output: string };
 
-/** A URI of a command, validated. */
+/** A URI of a command, validated, or an input of a scheduler's task. */
 export interface Item {
   /** The URI as messages and logs show it. */
   readonly label: string;

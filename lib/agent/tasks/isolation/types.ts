@@ -22,6 +22,8 @@ export interface Container {
   readonly executor?: mesos.ExecutorInfo;
   /** What the orchestrator asks for. Empty for every other framework. */
   readonly launch: api.TaskLaunch;
+  /** Of a scheduler's task. */
+  readonly work?: api.TaskLaunchWork;
   /** It outlives its process, which is started again in it, and lasts until its task ends. */
   readonly restartable?: true;
   /** It runs the cluster's load balancer, which has precedence over other tasks. */

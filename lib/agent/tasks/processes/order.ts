@@ -13,7 +13,7 @@ import type { CommandToRun, ExecutorToRun, TaskRef, TaskToRun, Unrunnable } from
 import { authorizationOf, identityFor, type IdentitySubject } from './identity.js';
 import { executorProcess, taskProcess } from './names.js';
 
-/** An order for the task supervisor, and what to fetch first. With an image to pull or a barrier to wait at, `uris` is set even if it is empty. */
+/** An order for the task supervisor, and what to fetch first. With an image to pull, inputs to fetch or a barrier to wait at, `uris` is set even if it is empty. */
 export type StartOrder = SpawnOrder &
   Pick<CommandToRun, 'uris'> & {
     /** Its container and sandbox are there from an earlier process. */
@@ -37,7 +37,8 @@ interface Program {
   readonly command: CommandToRun;
   readonly subject: IdentitySubject;
   readonly workingDir?: string | undefined;
-  readonly held?: boolean | undefined;
+  /** An isolator may delay its start for long. */
+  readonly waits?: boolean | undefined;
   readonly environment: (setting: ProcessSetting) => Record<string, string>;
 }
 
@@ -55,7 +56,7 @@ export function taskOrder(context: OrderContext, agentId: AgentId, task: TaskToR
       command,
       subject: task,
       workingDir: task.workingDir,
-      held: task.held,
+      waits: task.held ?? task.work?.hasInputs,
       environment: (setting) => taskEnvironment(setting, task),
     })
   );
@@ -109,7 +110,7 @@ function startOrder(context: OrderContext, agentId: AgentId, program: Program): 
     ...(limited ? { limited } : {}),
     ...(imageOnly ? { imageOnly } : {}),
     ...(limited && !context.allowNewPrivileges && process.platform === 'linux' ? { noNewPrivs: true } : {}),
-    ...(command.uris === undefined && !command.inImage && !program.held ? {} : { uris: command.uris ?? [] }),
+    ...(command.uris === undefined && !command.inImage && !program.waits ? {} : { uris: command.uris ?? [] }),
   };
 }
 

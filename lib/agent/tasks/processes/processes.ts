@@ -15,7 +15,10 @@ export type Ending =
 
 /** A command task or an executor. */
 export interface ProcessOwner {
-  /** A server exits with 0 when its host shuts down, so an exit before a reboot must not count as finished work. */
+  /**
+   * An exit before a reboot must not count as finished work: a server exits with 0 when its host shuts down, and a loss of
+   * power may have truncated the outputs of a scheduler's task.
+   */
   readonly mayFinish?: boolean | undefined;
   /** See `names.ts`. */
   readonly processName: TaskRef;

@@ -7,9 +7,9 @@ const FETCH_USER = { uid: 65_533, gid: 65_533 } as const;
 
 /** For a task that may not act as its user on the host. That user gets the files only once they are all in the sandbox. */
 export async function fetchUnprivileged(fetcher: Fetcher, request: FetchRequest): Promise<void> {
-  const { uris = [], sandbox, user, signal } = request;
+  const { uris = [], inputs, sandbox, user, signal } = request;
   // An agent without root runs no images, and says so at the next step.
-  if (uris.length === 0 || process.getuid?.() !== 0) return;
+  if ((uris.length === 0 && inputs === undefined) || process.getuid?.() !== 0) return;
   // All such fetches have one user, which could read what another team is fetching.
   if (uris.some(({ value }) => isHostFileUri(value)))
     throw new Error('rootInImages allows no URI of a local file; serve the file over HTTP');

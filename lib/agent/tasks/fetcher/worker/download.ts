@@ -45,7 +45,7 @@ export async function download(source: FetchSource, limits: FetcherLimits): Prom
 async function open(source: FetchSource, limits: FetcherLimits): Promise<Opened> {
   if (source.kind === 'file') return openFile(source.path);
   if (source.kind === 'http') return openUrl(source.url, limits.stallTimeoutMs);
-  if (source.kind === 'upload' || source.kind === 'software')
+  if (source.kind === 'upload' || source.kind === 'software' || source.kind === 'input')
     throw new Error('only the agent can read from the masters');
   const content = Buffer.from(source.base64, 'base64');
   return { mode: 0o644, bytes: content.length, chunks: Readable.from([content]) };

@@ -1,10 +1,12 @@
 import fs from 'node:fs';
 import os from 'node:os';
+import type { unpackArchive as UnpackArchive } from '../../../../protocol/files/index.js';
+import { descriptorContent } from '../../../common/descriptor-content.js';
 import { messageOf } from '../item.js';
 import { FIRST_CACHE_FD, type Job, type FetchPlacement, type FetchReport, type User } from '../job.js';
 import { download } from './download.js';
 import type { extract as Extract } from './extract.js';
-import { SandboxWriter } from './sandbox-writer.js';
+import { SandboxWriter, partsOf } from './sandbox-writer.js';
 import { chunksOf } from './chunks.js';
 
 /** The worker process: does one job for the agent, in the sandbox as its working directory, and exits. */
@@ -33,6 +35,10 @@ async function run({ work, user, limits }: Job): Promise<FetchReport> {
   // Loaded first, because the task's user may be unable to read the installation.
   const unpacks = work.kind === 'sandbox' && work.placements.some(({ item }) => item.archive !== null);
   const extract = unpacks ? (await import('./extract.js')).extract : undefined;
+  const hasDirectories = work.kind === 'sandbox' && work.placements.some(isDirectoryInput);
+  const unpack = hasDirectories
+    ? (await import('../../../../protocol/files/index.js')).unpackArchive
+    : undefined;
   if (user !== null) become(user);
   if (work.kind === 'cache') {
     const { mode, chunks } = await download(work.item.source, limits);
@@ -44,7 +50,8 @@ async function run({ work, user, limits }: Job): Promise<FetchReport> {
   for (const placement of work.placements) {
     // Awaited, so that the agent knows the URI even if this process is killed in synchronous code.
     await new Promise((sent) => process.send!({ kind: 'started', label: placement.item.label }, sent));
-    await place(placement, context, extract);
+    if (isDirectoryInput(placement)) await placeDirectory(placement, writer, unpack!);
+    else await place(placement, context, extract);
   }
   return { kind: 'done' };
 }
@@ -55,6 +62,20 @@ function become({ uid, gid, groups = [] }: User): void {
   process.setgroups!(groups);
   process.setgid!(gid);
   process.setuid!(uid);
+}
+
+function isDirectoryInput({ item: { source } }: FetchPlacement): boolean {
+  return source.kind === 'input' && source.file.directory;
+}
+
+async function placeDirectory(
+  { item, cached }: FetchPlacement,
+  writer: SandboxWriter,
+  unpack: typeof UnpackArchive,
+): Promise<void> {
+  const { fd } = cached!;
+  writer.createDirectory(item.output, EXECUTABLE);
+  await unpack(descriptorContent(fd, fs.fstatSync(fd).size), ['.', ...partsOf(item.output)].join('/'));
 }
 
 async function place(

@@ -1,0 +1,61 @@
+// The inputs of a scheduler's task, as items of the fetcher.
+import { createHash } from 'node:crypto';
+import fs from 'node:fs';
+import { promisify } from 'node:util';
+import { TepuiError } from '../../../base/primitives/index.js';
+import { announceBulkWork } from '../../../base/tools/index.js';
+import { verifiedParts, type Transfer } from '../../../protocol/files/index.js';
+import type { api } from '../../../protocol/wire/index.js';
+import { PLAIN_MODE, type Cache, type CacheDownload, type CachedFile } from './cache.js';
+import { fetchError, type Item } from './item.js';
+
+export interface TaskInputs {
+  readonly work: Pick<api.TaskLaunchWork, 'inputs' | 'team'>;
+  /** Reads from the masters' store in the name of the task. */
+  readonly transfer: (signal: AbortSignal) => Transfer;
+}
+
+/** The task supervisor replaces these files when it starts the task. */
+const OUTPUT_FILES = /^(\.\/)*(stdout|stderr)(\/|$)/;
+
+/** A directory comes before the inputs that lie in it. */
+export function inputItems({ work }: TaskInputs): Item[] {
+  return Object.entries(work.inputs)
+    .sort(([a], [b]) => (a < b ? -1 : 1))
+    .map(([output, file]) => {
+      const label = `the input ${JSON.stringify(output)}`;
+      if (OUTPUT_FILES.test(output))
+        throw fetchError(label, "the sandbox has the task's own output there; choose another path");
+      const source = { kind: 'input', file } as const;
+      return { label, source, output, executable: file.executable, cache: true, archive: null };
+    });
+}
+
+/** Opens the cached copy of an input, which the tasks of one team share. */
+export async function openInput(
+  cache: Cache,
+  { work, transfer }: TaskInputs,
+  file: api.FileReference,
+  signal: AbortSignal,
+): Promise<CachedFile> {
+  // A checksum gives no right, so neither another team nor a `software://` URI may find the copy by it.
+  const team = createHash('sha256').update(work.team).digest('hex').slice(0, 32);
+  for (;;) {
+    let isOwnDownload = false;
+    const download: CacheDownload = async (fd, shared) => {
+      isOwnDownload = true;
+      for await (const part of verifiedParts(transfer(shared), file)) {
+        announceBulkWork();
+        await promisify(fs.writeFile)(fd, part);
+      }
+      return PLAIN_MODE;
+    };
+    try {
+      return await cache.open(`${team}-${file.sha256}`, download, signal);
+    } catch (error) {
+      // The task that began the download has ended, so the masters no longer serve it.
+      const isOrphaned = !isOwnDownload && error instanceof TepuiError && error.code === 'UNKNOWN_TASK';
+      if (!isOrphaned) throw error;
+    }
+  }
+}

@@ -1,0 +1,42 @@
+import type { MasterFiles } from '../../common/master-files.js';
+import type { Fetcher } from '../fetcher/index.js';
+import type { Container, Isolator } from '../isolation/types.js';
+import { taskOfProcess } from '../processes/names.js';
+import { fetchUnprivileged } from '../processes/unprivileged-fetch.js';
+import type { SpawnOrder } from '../supervisor/port.js';
+
+/** Puts the inputs of a scheduler's task into its sandbox. It follows the image's isolator, which settles their owner. */
+export class InputIsolator implements Isolator {
+  private readonly fetcher: Fetcher;
+  private readonly files: MasterFiles;
+  private readonly fetching: WeakSet<Container> = new WeakSet();
+
+  constructor(fetcher: Fetcher, files: MasterFiles) {
+    this.fetcher = fetcher;
+    this.files = files;
+  }
+
+  async prepare(container: Container, order: SpawnOrder, signal: AbortSignal): Promise<SpawnOrder> {
+    const { work, sandbox } = container;
+    if (work === undefined || Object.keys(work.inputs).length === 0) return order;
+    const { uid, gid, groups = [] } = order;
+    const task = taskOfProcess(container.name);
+    const onOver = (): void => void this.fetching.delete(container);
+    const request = {
+      uris: [],
+      inputs: { work, transfer: (shared: AbortSignal) => this.files.transferFor(task, shared) },
+      sandbox,
+      user: uid === undefined || gid === undefined ? undefined : { uid, gid, groups },
+      signal,
+      onTimeout: onOver,
+    };
+    this.fetching.add(container);
+    const fetched = order.imageOnly ? fetchUnprivileged(this.fetcher, request) : this.fetcher.fetch(request);
+    await fetched.finally(onOver);
+    return order;
+  }
+
+  isProgressing(container: Container): boolean {
+    return this.fetching.has(container);
+  }
+}
