@@ -8,7 +8,7 @@ import type { Completed } from '../orchestrator/volumes/index.js';
 /** The changes of one command share a backup, and constant changes cause one backup a minute. */
 const DELAYS = { afterChangeMs: 10_000, afterBackupMs: 60_000 } as const;
 
-type Records = Pick<StateMachine, 'store'>;
+type Records = { readonly store: Pick<StateMachine['store'], 'get' | 'list'> };
 
 /** Finds secrets and specs that the last backup of the state lacks. It reads the records only after one has changed. */
 export class UnsavedChanges {
