@@ -18,8 +18,8 @@ export function checkProgram(events: readonly HistoryEvent[]): string[] {
   const stalls =
     program.expectProgress && settled?.progressed === false
       ? [
-          `the program made no progress: in ${settled.limitSeconds} s after the last fault${lastFault === undefined ? '' : ` (${lastFault.kind})`}, it launched no task` +
-            `${evidenceOf(events, 'task').length > 0 ? '' : ', wrote no persistent znode'} and did not finish`,
+          `the program made no progress: in ${settled.limitSeconds} s after the last fault${lastFault === undefined ? '' : ` (${lastFault.kind})`}, ` +
+            `it ${missingWork(events)} and did not finish`,
         ]
       : [];
   const unfinished =
@@ -37,6 +37,14 @@ export function checkProgram(events: readonly HistoryEvent[]): string[] {
       ),
     );
   return [...crashes, ...stalls, ...failedChecks, ...failoverFlaws(events, true)];
+}
+
+function missingWork(events: readonly HistoryEvent[]): string {
+  if (
+    evidenceOf(events, 'replica').some(({ event }) => event.kind === 'call' && event.call.kind === 'submit')
+  )
+    return 'submitted no new task, got no new result';
+  return `launched no task${evidenceOf(events, 'task').length > 0 ? '' : ', wrote no persistent znode'}`;
 }
 
 /** Returns the flaws of the user's program that the run showed, but that are no violations. */

@@ -13,7 +13,15 @@ export type DecodedMessage =
   | { readonly kind: 'call'; readonly id: string; readonly call: ProgramCall; readonly retryKey?: string }
   /** `id` may also belong to a request that was no `call`. */
   | { readonly kind: 'outcome'; readonly id: string; readonly outcome: ProgramCallOutcome }
-  | { readonly kind: 'notice'; readonly notice: MasterNotice };
+  | { readonly kind: 'notice'; readonly notice: MasterNotice }
+  /** The connection's last subscribed stream has ended. */
+  | { readonly kind: 'unsubscribed' }
+  /** A `Scheduler`'s replica asks to become the active one, with the token of its contender for this lock. */
+  | { readonly kind: 'activation'; readonly lock: string; readonly token: number }
+  /** The replica has finished the scheduler with this lock. */
+  | { readonly kind: 'finished'; readonly lock: string }
+  /** A `Scheduler` has had a task accepted, or has got a result, which `notice` describes. A replay repeats the `key`. */
+  | { readonly kind: 'work'; readonly key: string; readonly notice?: MasterNotice };
 
 export type EmitDecoded = (message: DecodedMessage) => void;
 
@@ -25,6 +33,14 @@ export interface ConnectionDecoder {
   fromClient(bytes: Buffer): void;
   fromMaster(bytes: Buffer): void;
   close?(): void;
+}
+
+/** Reads the messages of one gRPC stream, in order. */
+export interface StreamDecoder {
+  readonly isSubscribed?: boolean;
+  request(message: Buffer): void;
+  reply(message: Buffer): void;
+  end(): void;
 }
 
 /** Returns null if a message is malformed. The master refuses such a request, and the connection goes on. */

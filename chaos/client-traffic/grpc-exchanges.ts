@@ -14,7 +14,7 @@ export interface RecordedReply extends RecordedRequest {
 }
 
 /** Reads the messages of one stream, in order. */
-export interface StreamReader {
+interface StreamReader {
   requests(message: Buffer): Iterable<RecordedRequest>;
   replies(message: Buffer): Iterable<RecordedReply>;
 }

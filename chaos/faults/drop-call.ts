@@ -8,7 +8,7 @@ import { ReplicaSessions } from './sessions.js';
 const WAIT_MS = { launch: 6000, write: 3000 };
 
 /**
- * A fault that drops a framework's next launch, or else the program's next write: either its request, so that it never
+ * A fault that drops a framework's next launch or a `Scheduler`'s next submission, or else the program's next write: either its request, so that it never
  * commits, or its reply. All later bytes in that direction are dropped too. Healing resets the connections. Before that
  * it ends the gRPC sessions, because the SDK would otherwise resend the call, and report an unknown outcome only if the
  * fault outlasted its timeout of 30 s.
@@ -20,6 +20,8 @@ export class DropCall implements Fault {
   private readonly isOfProgram: IsOfProgram;
   private readonly proxies: readonly LinkProxy[];
   private revisionBefore = 0;
+  /** A `Scheduler` that has submitted all its tasks sends nothing more, and only its results can be dropped. */
+  private catchesResults = false;
   /** Null until a call is caught. `request` describes that call. */
   private dropping: {
     readonly request: string;
@@ -42,6 +44,7 @@ export class DropCall implements Fault {
 
   async inject(): Promise<void> {
     if (await requireProxiedFramework(this.cluster, this.isOfProgram)) await this.dropAt('launch');
+    this.catchesResults = this.part === 'reply';
     if (this.dropping === null) await this.dropAt('write');
   }
 
@@ -68,8 +71,12 @@ export class DropCall implements Fault {
     const { cluster } = this;
     this.revisionBefore = await this.revision();
     const stop = cluster.replicaProxies.onTraffic(({ replica }, event) => {
-      if (event.kind !== 'call' || !this.victims.includes(replica)) return;
+      if (!this.victims.includes(replica)) return;
+      if (event.kind === 'work' && event.notice !== undefined && this.catchesResults)
+        this.drop(`the wait of ${replica} for a result`);
+      if (event.kind !== 'call') return;
       if (event.call.kind === 'launch') this.drop(`the launch of ${event.call.tasks[0]}`);
+      else if (event.call.kind === 'submit') this.drop(`the submission of ${event.call.task || 'a task'}`);
       else if (request === 'write') this.drop(`a write of ${replica}`);
     });
     const screens = this.part === 'request' ? this.proxies.map((proxy) => proxy.screenRequests()) : [];

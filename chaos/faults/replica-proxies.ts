@@ -26,7 +26,7 @@ export interface ReplicaConnection extends ReplicaLink {
   readonly sessions: ReadonlySet<string>;
   /** The keys of the gRPC znode sessions that the replica has opened or used on it. */
   readonly znodeSessionKeys: ReadonlySet<string>;
-  /** Whether a framework is subscribed on it. */
+  /** Whether a framework is subscribed on it, or a `Scheduler` that is no standby is attached on it. */
   readonly isSubscribed: boolean;
 }
 
@@ -152,6 +152,7 @@ export class ReplicaProxies {
       if (event.kind === 'znode-session') connection.znodeSessionKeys.add(event.key);
       if (event.kind === 'notice' && ['subscribed', 'error'].includes(event.notice.kind))
         connection.isSubscribed = event.notice.kind === 'subscribed';
+      if (event.kind === 'unsubscribed') connection.isSubscribed = false;
       for (const listener of this.listeners) listener(connection, event);
     };
     const decoder: ConnectionDecoder = new DECODERS[link.protocol](emit);

@@ -15,6 +15,8 @@ export interface ProgramReport {
   readonly launchedTasks: number;
   /** How often a running replica reconnected after a fault. */
   readonly reconnections: number;
+  /** How often a deposed replica of a `Scheduler` exited with an error, which is no violation. */
+  readonly deposedExits: number;
   /** This field and the next count only what the timeline has. `omitted` is the number of events that it lacks. */
   readonly writes: number;
   readonly unknownCalls: number;
@@ -90,6 +92,7 @@ export function programReport(events: readonly HistoryEvent[]): ProgramReport | 
     state: evidenceOf(events, 'program-settled')[0]?.state ?? null,
     launchedTasks: runs.length,
     reconnections: countReconnections(events),
+    deposedExits: own.filter(({ event }) => event.kind === 'exited' && event.deposed).length,
     writes: calls.filter(({ call, outcome }) => call.kind === 'write' && outcome.kind === 'done').length,
     unknownCalls: calls.filter(({ outcome }) => outcome.kind === 'unknown').length,
     omitted: own.reduce((sum, { event }) => sum + (event.kind === 'omitted' ? event.count : 0), 0),
@@ -102,11 +105,15 @@ export function programReport(events: readonly HistoryEvent[]): ProgramReport | 
 }
 
 export function describeProgram(report: ProgramReport): string {
-  const { launchedTasks, reconnections, writes, unknownCalls, repeatedCommands, omitted } = report;
+  const { launchedTasks, reconnections, writes, unknownCalls, repeatedCommands, omitted, deposedExits } =
+    report;
   const count = (n: number, noun: string) => `${n} ${noun}${n === 1 ? '' : 's'}`;
   return (
     `Program: ${count(launchedTasks, 'task')} launched, ${omitted > 0 ? 'at least ' : ''}${count(writes, 'write')}, ` +
-    `${count(reconnections, 'reconnection')}, ${count(unknownCalls, 'call')} with an unknown outcome, ${count(repeatedCommands.length, 'command')} run more than once.`
+    `${count(reconnections, 'reconnection')}, ${count(unknownCalls, 'call')} with an unknown outcome, ${count(repeatedCommands.length, 'command')} run more than once.` +
+    (deposedExits === 0
+      ? ''
+      : ` A deposed replica exited with an error and was started again ${count(deposedExits, 'time')}.`)
   );
 }
 
@@ -194,6 +201,8 @@ function describeEvent(event: ReplicaEvent, isLaunchedLater: (task: string) => b
       return plain('process', `starts as pid ${event.pid}`);
     case 'exited':
       if (event.killed) return plain('process', 'is killed by the harness');
+      if (event.deposed)
+        return plain('process', `exits with ${event.how}, since another replica has deposed it`);
       return { kind: 'process', text: `exits with ${event.how}`, mark: event.how === '0' ? null : 'error' };
     case 'output':
       return plain('output', event.line);
@@ -216,11 +225,19 @@ function describeEvent(event: ReplicaEvent, isLaunchedLater: (task: string) => b
   }
 }
 
+const CALL_KINDS = {
+  launch: 'launch',
+  submit: 'launch',
+  write: 'write',
+  kill: 'call',
+  teardown: 'call',
+} as const;
+
 function describeCall(
   { call, outcome, resent }: Extract<ReplicaEvent, { kind: 'call' }>,
   isLaunchedLater: (task: string) => boolean,
 ): Description {
-  const kind = call.kind === 'launch' || call.kind === 'write' ? call.kind : 'call';
+  const kind = CALL_KINDS[call.kind];
   const text = `${callText(call)}${resent ? ' (resent, so it runs at most once)' : ''}`;
   if (outcome.kind === 'done') return plain(kind, text);
   if (outcome.kind === 'refused') return plain('call', `${text}: refused with ${outcome.reason}`);
@@ -234,6 +251,7 @@ function describeCall(
 
 function callText(call: ProgramCall): string {
   if (call.kind === 'launch') return shortenedText(`launch ${call.tasks.join(', ')}`);
+  if (call.kind === 'submit') return shortenedText(`submit ${call.task || 'a task without an id'}`);
   if (call.kind === 'kill') return shortenedText(`kill ${call.task}`);
   return call.kind === 'write' ? call.text : 'tear the framework down';
 }

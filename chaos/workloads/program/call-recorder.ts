@@ -1,5 +1,6 @@
 import type { ReplicaConnection, ReplicaProxies, ReplicaTraffic } from '../../faults/replica-proxies.js';
 import type { History } from '../../history/history.js';
+import { Activations } from './activations.js';
 import type { MasterNotice, ProgramCallOutcome, ProgramCall } from './evidence.js';
 import { ReplicaJournal, shortenedText } from './journal.js';
 
@@ -30,6 +31,11 @@ export class CallRecorder {
   lastWrite: ReplicaAction | null = null;
   /** The same without the creations of ephemeral znodes, with which even a standby or a stalled program bids for its lock. */
   lastPersistentWrite: ReplicaAction | null = null;
+  /** When a `Scheduler` last had a new task accepted or got a new result, in the history's time, or -1. */
+  lastSchedulerWorkNs = -1;
+  readonly activations: Activations = new Activations();
+  /** The keys of the latest such tasks and results. */
+  private readonly work: Set<string> = new Set();
   private readonly history: Pick<History, 'add' | 'now'>;
   /** The calls of each open connection that have no reply yet, by their ids. */
   private readonly unanswered: Map<ReplicaConnection, Map<string, SentCall>> = new Map();
@@ -64,7 +70,17 @@ export class CallRecorder {
         return this.journal(replica, 'changes of connections').add({ kind: 'connected', master, protocol });
       case 'session':
       case 'znode-session':
+      case 'unsubscribed':
         return;
+      case 'activation':
+        return this.activations.add(replica, event.lock, event.token);
+      case 'finished':
+        return this.activations.finished(replica, event.lock);
+      case 'work':
+        if (this.work.has(event.key)) return;
+        remember(this.work, event.key);
+        this.lastSchedulerWorkNs = this.history.now();
+        return event.notice && this.journal(replica, 'updates').add(event.notice);
       case 'call': {
         const { id, retryKey } = event;
         const call =

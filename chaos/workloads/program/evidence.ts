@@ -1,6 +1,8 @@
 /** A replica's request that changes the cluster's state. Reads, declines and acknowledgements are not recorded. */
 export type ProgramCall =
   | { readonly kind: 'launch'; readonly tasks: readonly string[] }
+  /** A `Scheduler` queues a task. Its id is empty if the masters derive it. */
+  | { readonly kind: 'submit'; readonly task: string }
   /** `text` is the operation and its path, as in "create /lock". `ephemeral` marks a write that only creates ephemeral znodes. */
   | { readonly kind: 'write'; readonly text: string; readonly ephemeral?: true }
   | { readonly kind: 'kill'; readonly task: string }
@@ -25,8 +27,11 @@ export type MasterNotice =
 /** Something that one replica of the user's program did, or that happened to it. */
 export type ReplicaEvent =
   | { readonly kind: 'started'; readonly pid: number }
-  /** `how` is the exit code or the signal's name. `killed` is true if the harness killed the process. */
-  | { readonly kind: 'exited'; readonly how: string; readonly killed: boolean }
+  /**
+   * `how` is the exit code or the signal's name. `killed` is true if the harness killed the process, and `deposed` if it
+   * exited with an error after another replica of its `Scheduler` had become active.
+   */
+  | { readonly kind: 'exited'; readonly how: string; readonly killed: boolean; readonly deposed?: true }
   | { readonly kind: 'output'; readonly line: string }
   | { readonly kind: 'connected' | 'disconnected'; readonly master: string; readonly protocol: string }
   /** `resent` is true if the call repeats an unanswered one under the same session and sequence number. */
@@ -81,7 +86,7 @@ export type ProgramEvidence =
       readonly launch: string;
       readonly command: string;
     }
-  /** `progressed` is true if the program finished, or launched after the last fault. If it never launched, a write counts. */
+  /** `progressed` is true if the program finished, or worked after the last fault, as `--expect-progress` defines it. */
   | {
       readonly kind: 'program-settled';
       readonly state: ProgramState;

@@ -1,4 +1,5 @@
 import type { History } from '../../history/history.js';
+import type { Activations } from './activations.js';
 import { ReplicaJournal } from './journal.js';
 import { ShellProcess, type ShellCommand } from './shell-process.js';
 
@@ -7,7 +8,10 @@ const RESTART_MS = 500;
 /** Called when a replica has exited with an error. `how` is its exit code or signal. */
 export type CrashListener = (how: string, lastLines: readonly string[]) => void;
 
-/** One copy of the user's program. If its command exits with 0, the command is started again, until `stopRestarting`. */
+/**
+ * One copy of the user's program. If its command exits with 0, the command is started again, until `stopRestarting`. A
+ * deposed replica of a `Scheduler` is always started again, as a supervisor would do.
+ */
 export class ProgramReplica {
   /** `r1`, `r2` and so on. */
   readonly name: string;
@@ -18,6 +22,7 @@ export class ProgramReplica {
   private readonly history: Pick<History, 'now'>;
   private readonly command: ShellCommand;
   private readonly onCrash: CrashListener;
+  private readonly activations: Activations;
   private readonly output: ReplicaJournal;
   private readonly lifecycle: ReplicaJournal;
   private process: ShellProcess | null = null;
@@ -28,8 +33,10 @@ export class ProgramReplica {
     name: string,
     command: ShellCommand,
     history: Pick<History, 'add' | 'now'>,
+    activations: Activations,
     onCrash: CrashListener,
   ) {
+    this.activations = activations;
     this.name = name;
     this.history = history;
     this.command = command;
@@ -95,9 +102,12 @@ export class ProgramReplica {
 
   private exited(ended: ShellProcess, how: string): void {
     const killed = this.process !== ended;
-    this.lifecycle.add({ kind: 'exited', how, killed });
+    const deposed = !killed && how !== '0' && this.activations.isDeposed(this.name);
+    this.activations.exited(this.name);
+    this.lifecycle.add({ kind: 'exited', how, killed, ...(deposed && { deposed }) });
     if (killed) return;
     this.process = null;
+    if (deposed) return void this.launch();
     if (how !== '0') return this.onCrash(how, ended.lastLines);
     this.finishedNs = this.history.now();
     if (this.restarts) this.restart = setTimeout(() => this.launch(), RESTART_MS);

@@ -57,10 +57,16 @@ export class UserProgram {
     this.replicas = cluster.replicas.map((name, i) => {
       const log = path.join(cluster.dir, i === 0 ? 'framework.log' : `framework-${name}.log`);
       const env = { ...this.environment(cluster.endpointsFor(name)), TEPUI_CHAOS_REPLICA: String(i + 1) };
-      return new ProgramReplica(name, { command, env, log }, history, (how, output) => {
-        history.add({ type: 'evidence', data: { kind: 'crash', replica: name, how, output } });
-        this.crash.abort();
-      });
+      return new ProgramReplica(
+        name,
+        { command, env, log },
+        history,
+        this.calls.activations,
+        (how, output) => {
+          history.add({ type: 'evidence', data: { kind: 'crash', replica: name, how, output } });
+          this.crash.abort();
+        },
+      );
     });
   }
 
@@ -105,6 +111,7 @@ export class UserProgram {
       this.replicas.find(({ name, startedNs }) => name === action?.replica && startedNs < action.atNs)?.name;
     const subscribed = cluster.replicas.filter((name) => cluster.replicaProxies.hasSubscription([name]));
     const known =
+      subscribed.find((name) => name === actorOf(calls.lastGrant)) ??
       subscribed.find((name) => name === actorOf(calls.lastSubscription)) ??
       subscribed[0] ??
       actorOf(calls.lastGrant);
@@ -233,9 +240,13 @@ export class UserProgram {
     return { state: currentState(), progressed: hasProgressed(), problems };
   }
 
-  /** The writes of a program that launches tasks show no progress, since a stuck scheduler may still renew its lease. */
+  /**
+   * The masters launch a `Scheduler`'s tasks even while its program is stuck, so its launches show no progress. Nor do the
+   * writes of a program that launches tasks, since a stuck framework may still renew its lease.
+   */
   private lastWorkNs(): number {
     const { frameworks, calls } = this;
+    if (calls.lastSchedulerWorkNs >= 0) return calls.lastSchedulerWorkNs;
     return frameworks.lastLaunchNs >= 0 ? frameworks.lastLaunchNs : (calls.lastPersistentWrite?.atNs ?? -1);
   }
 

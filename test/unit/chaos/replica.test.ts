@@ -5,6 +5,7 @@ import { processState } from '../../../chaos/cluster/process-state.js';
 import { WALL_CLOCK, waitFor } from '../../../chaos/cluster/wait.js';
 import { evidenceOf } from '../../../chaos/history/evidence.js';
 import { History } from '../../../chaos/history/history.js';
+import { Activations } from '../../../chaos/workloads/program/activations.js';
 import { ReplicaJournal, KEPT_EVENTS } from '../../../chaos/workloads/program/journal.js';
 import { ProgramReplica } from '../../../chaos/workloads/program/replica.js';
 import { MAX_POLL_LINES, ShellProcess } from '../../../chaos/workloads/program/shell-process.js';
@@ -30,9 +31,9 @@ describe("a replica of the user's program", function () {
   const events = () => evidenceOf(history.events, 'replica').map(({ event }) => event);
   const until = (holds: () => boolean) =>
     waitFor(WALL_CLOCK, 'the condition holds', 20_000, () => holds() || null);
-  function launch(command: string): ProgramReplica {
+  function launch(command: string, activations = new Activations()): ProgramReplica {
     const shell = { command, env: process.env, log: path.join(directory.path, 'log') };
-    replica = new ProgramReplica('r1', shell, history, (...crash) => void crashes.push(crash));
+    replica = new ProgramReplica('r1', shell, history, activations, (...crash) => void crashes.push(crash));
     replica.launch();
     return replica;
   }
@@ -41,6 +42,29 @@ describe("a replica of the user's program", function () {
     launch('echo one; printf "%02000d\\n" 0; printf two >&2; exit 3');
     await until(() => crashes.length > 0);
     assert.deepEqual(crashes, [['3', ['one', `${'0'.repeat(1000)}…`, 'two']]]);
+  });
+
+  it('is started again after an error if it was deposed, but not after the next error', async () => {
+    const activations = new Activations();
+    activations.add('r1', '/s/lock', 5);
+    activations.add('r2', '/s/lock', 7);
+    launch('exit 3', activations).stopRestarting();
+    await until(() => crashes.length > 0);
+    assert.deepEqual(
+      events().flatMap((event) => (event.kind === 'exited' ? [event.deposed] : [])),
+      [true, undefined],
+    );
+  });
+
+  it('is not deposed by an earlier replica, by itself, under another lock or after it has finished', () => {
+    const activations = new Activations();
+    activations.add('r1', '/s/lock', 5);
+    activations.add('r2', '/s/lock', 3);
+    activations.add('r1', '/s/lock', 6);
+    activations.add('r2', '/other/lock', 9);
+    assert.deepEqual([activations.isDeposed('r1'), activations.isDeposed('r2')], [false, true]);
+    activations.finished('r2', '/s/lock');
+    assert.equal(activations.isDeposed('r2'), false);
   });
 
   it('passes on only the last lines of a flood, since its proxies run in the same process', async () => {
