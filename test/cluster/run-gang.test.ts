@@ -63,6 +63,41 @@ describe('tepui run with --gang and --upload', function () {
     assert.match(stderr, /skipped by default: \.env\n/);
   });
 
+  it('brings files and directories back from each instance, without links, and fails for a missing one', async () => {
+    const script =
+      'mkdir -p out/deep; echo $TEPUI_TASK_ID > out/deep/id; ln -s /etc out/link; head -c 300000 /dev/zero > big; chmod +x big';
+    const flags = ['--name', 'back', '--instances', '2', '--upload', at('code'), '--download-to', at('back')];
+    const wanted = ['out/', 'absent', 'big'].flatMap((one) => ['--download', one]);
+    const { code, stderr } = await tepui('run', ...flags, ...wanted, '--', 'sh', '-c', script);
+    assert.equal(code, 1, stderr);
+    assert.match(stderr, /cannot download absent of back-1: the task has not written it/);
+    assert.match(stderr, /skipped .*back-0\/out\/link, which is not a regular file/);
+    const files = ['', '/big', '/out', '/out/deep', '/out/deep/id'];
+    assert.deepEqual(
+      fs.readdirSync(at('back'), { recursive: true }).map(String).sort(),
+      ['back-0', 'back-1'].flatMap((name) => files.map((file) => name + file)),
+    );
+    assert.equal(fs.readFileSync(at('back/back-1/out/deep/id'), 'utf8'), 'back-1\n');
+    const { size, mode } = fs.statSync(at('back/back-0/big'));
+    assert.deepEqual([size, mode & 0o100], [300_000, 0o100]);
+  });
+
+  it('brings a file of rank 0 back in place of an older one, and refuses a path outside the sandbox', async () => {
+    fs.writeFileSync(at('rank'), 'old');
+    const { code, stderr } = await gang(
+      `--download rank --download-to ${directory.path}`,
+      'echo $RANK > rank',
+    ).whenEnded;
+    assert.equal(code, 0, stderr);
+    assert.equal(fs.readFileSync(at('rank'), 'utf8'), '0\n');
+    for (const bad of ['../x', 'a/../../x', '/etc', '.', ''])
+      assert.match(
+        (await tepui('run', '--download', bad, '--', 'true')).stderr,
+        /must name a file or directory below/,
+      );
+    await noJobs();
+  });
+
   it('prefixes both streams by rank, passes arguments as they are, and removes the job and the upload', async () => {
     const script = `echo "$(cat name) $1"; printf "of $WORLD_SIZE" >&2; ${gate('seen')}`;
     const flags = ['--gang', '--name', 'both', '--instances', '2', '--upload', at('code')];

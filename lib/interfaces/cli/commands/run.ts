@@ -12,25 +12,24 @@ import {
   type CommandRunner,
 } from '../context.js';
 import type { GangFlags } from '../gangs/job-spec.js';
+import { RunDownloads, type DownloadFlags } from '../run/download.js';
 import { InstanceRunner, type RunProgram, type CommandRunSpec } from '../run/runner.js';
+import { pairsOf, scalarsOf, type ResourceFlags } from '../run/task-flags.js';
 
-interface RunFlags extends ClientFlags, GangFlags {
+interface RunFlags extends ClientFlags, GangFlags, ResourceFlags, DownloadFlags {
   readonly gang?: boolean;
-  readonly gpus?: string;
   readonly retries?: string;
   readonly output: boolean;
   readonly instances: string;
   readonly cpus: string;
   readonly mem?: string;
   readonly ports: string;
-  readonly resource?: readonly string[];
   readonly env?: readonly string[];
   readonly secret?: readonly string[];
   readonly role: string;
   readonly volume?: readonly string[];
   readonly user?: string;
   readonly image?: string;
-  readonly upload?: string;
   readonly like?: string;
   readonly tty?: boolean;
 }
@@ -51,6 +50,15 @@ export function addRun(program: Command, run: CommandRunner): void {
     .option(
       '--upload <directory>',
       'send this directory along, and start the command in it; at most 32 MiB compressed, without .git, .env and what .gitignore or .tepuiignore names',
+    )
+    .option(
+      '--download <path>',
+      'bring this file or directory back from each task that succeeds, or from rank 0 of a gang; repeatable',
+      collect,
+    )
+    .option(
+      '--download-to <directory>',
+      'where downloads go, replacing files of the same name; with several tasks, into NAME-0, NAME-1, … below it (default: .)',
     )
     .option(
       '--publish <port>',
@@ -122,13 +130,14 @@ export function addRun(program: Command, run: CommandRunner): void {
       if (flags.like !== undefined) return runLikeService(context, flags.like, argv);
       if (flags.tty === true) throw new TepuiError('USAGE', '--tty needs --like');
       const spec = specOf(context, argv);
-      if (flags.gang === true) return runGang(context, spec);
+      const downloads = new RunDownloads(context, flags);
+      if (flags.gang === true) return runGang(context, spec, downloads);
       refuseGangFlags(flags);
       await context.findCluster('masters');
-      if (flags.upload === undefined) return new InstanceRunner(context, spec).run();
+      if (flags.upload === undefined) return new InstanceRunner(context, spec, downloads).run();
       const { withUpload } = await import('../upload/upload.js');
       return withUpload(context, flags.upload, (upload) =>
-        new InstanceRunner(context, { ...spec, upload }).run(),
+        new InstanceRunner(context, { ...spec, upload }, downloads).run(),
       );
     }),
   );
@@ -148,7 +157,11 @@ async function runLikeService(
   return runLike(context, run);
 }
 
-async function runGang(context: Context<RunFlags>, spec: CommandRunSpec): Promise<number> {
+async function runGang(
+  context: Context<RunFlags>,
+  spec: CommandRunSpec,
+  downloads: RunDownloads,
+): Promise<number> {
   const { flags } = context;
   const [{ gangJob }, { GangRunner }] = await Promise.all([
     import('../gangs/job-spec.js'),
@@ -157,6 +170,7 @@ async function runGang(context: Context<RunFlags>, spec: CommandRunSpec): Promis
   const runner = new GangRunner(
     context,
     gangJob(spec, flags),
+    downloads,
     spec.output !== 'none',
     flags.user === undefined,
   );
@@ -185,30 +199,6 @@ function refuseGangFlags({ mpi, hostNetwork, within, timeLimit }: RunFlags): voi
 const NAME = /^[A-Za-z0-9][A-Za-z0-9._-]{0,199}$/;
 const MOST_INSTANCES = 10_000;
 const MOST_PORTS = 1000;
-const OWN_FLAGS = new Set(['cpus', 'mem', 'ports']);
-
-function pairsOf(flag: string, texts: readonly string[] = []): [name: string, value: string][] {
-  return texts.map((text) => {
-    const equals = text.indexOf('=');
-    if (equals < 1) throw new TepuiError('USAGE', `${flag} "${text}" must have the form name=value`);
-    return [text.slice(0, equals), text.slice(equals + 1)];
-  });
-}
-
-function scalarsOf({ resource, gpus }: RunFlags): Record<string, number> {
-  const scalars = pairsOf('--resource', resource).map(([name, value]) => {
-    if (OWN_FLAGS.has(name)) throw new TepuiError('USAGE', `--resource cannot set ${name}: use --${name}`);
-    return [
-      name,
-      positive(`--resource ${name}`, value, name === 'disk' ? UNITS.megabytes : undefined),
-    ] as const;
-  });
-  if (gpus === undefined) return Object.fromEntries(scalars);
-  if (scalars.some(([name]) => name === 'gpus'))
-    throw new TepuiError('USAGE', '--gpus and --resource gpus=… say the same: remove one');
-  const count = wholeNumber('--gpus', gpus, 0);
-  return { ...Object.fromEntries(scalars), ...(count > 0 && { gpus: count }) };
-}
 
 function nameOf(program: string): string {
   const name = path.basename(program).replaceAll(/[^\w.-]/g, '-');

@@ -1,9 +1,10 @@
-import { TepuiError } from '../../../base/primitives/index.js';
+import { ORCHESTRATOR_ID, TepuiError } from '../../../base/primitives/index.js';
 import type { JobRun, Operator } from '../../../client/index.js';
 import type { JobInput } from '../../../workloads/spec/index.js';
 import { withOperator } from '../commands/with-operator.js';
 import type { Context } from '../context.js';
 import { EXIT } from '../exit.js';
+import type { RunDownloads } from '../run/download.js';
 import { printable } from '../table.js';
 import { GangProgress } from './progress.js';
 import { RankOutput, rankTasks } from './rank-output.js';
@@ -20,13 +21,21 @@ export class GangRunner {
   private readonly context: Context;
   private readonly name: string;
   private readonly job: JobInput;
+  private readonly downloads: RunDownloads;
   private readonly showsOutput: boolean;
   private readonly leave: AbortController = new AbortController();
   /** Whether the job's user is that of this process, which gives way to the team's user if no policy allows it. */
   private readonly hasDefaultUser: boolean;
   private isInterrupted = false;
 
-  constructor(context: Context, job: JobInput, showsOutput: boolean, hasDefaultUser = false) {
+  constructor(
+    context: Context,
+    job: JobInput,
+    downloads: RunDownloads,
+    showsOutput: boolean,
+    hasDefaultUser = false,
+  ) {
+    this.downloads = downloads;
     this.hasDefaultUser = hasDefaultUser;
     this.context = context;
     this.name = job.name;
@@ -98,7 +107,14 @@ export class GangRunner {
     await output.drained();
     if (signal.aborted) return EXIT.interrupted;
     if (this.showsOutput && last !== undefined) this.noteMissedAttempts(last, output);
-    const code = this.report(last?.endedMs === 0 ? undefined : last);
+    const first = last?.state === 'succeeded' ? last.gang?.ranks.slice(0, 1) : undefined;
+    const sources = (first ?? []).map(({ taskId }) => ({
+      frameworkId: ORCHESTRATOR_ID,
+      taskId,
+      subdirectory: '',
+    }));
+    const hasFiles = await this.downloads.fetch(sources, signal);
+    const code = this.report(last?.endedMs === 0 ? undefined : last, hasFiles);
     // The result stands even if the job cannot be removed.
     await this.remove(operator).catch(() => undefined);
     return code;
@@ -111,10 +127,10 @@ export class GangRunner {
   }
 
   /** Returns the exit code. Without a run, the job was removed before its result was seen. */
-  private report(run: JobRun | undefined): number {
+  private report(run: JobRun | undefined, hasFiles: boolean): number {
     const { state = 'stopped', message = 'the job was removed', gang } = run ?? {};
     const failed = state === 'failed' ? gang?.ranks.find((rank) => rank.state === 'failed') : undefined;
-    const own = state === 'succeeded' ? EXIT.done : (failed?.exitStatus ?? EXIT.endedBadly);
+    const own = state === 'succeeded' && hasFiles ? EXIT.done : (failed?.exitStatus ?? EXIT.endedBadly);
     const exitStatus = this.isInterrupted ? EXIT.interrupted : own;
     const tasks = gang?.ranks.map(({ index, taskId }) => ({ rank: index, taskId })) ?? [];
     if (this.context.json)

@@ -64,6 +64,10 @@ export class Instances {
     return taskIds.flatMap((taskId) => this.byTask.get(taskId) ?? []);
   }
 
+  succeeded(): RunInstance[] {
+    return this.all.filter(({ stage }) => stage.kind === 'ended' && stage.state === 'TASK_FINISHED');
+  }
+
   get allEnded(): boolean {
     return this.all.every(({ stage }) => stage.kind === 'ended');
   }

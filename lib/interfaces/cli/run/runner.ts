@@ -18,6 +18,7 @@ import { uploadUri } from '../../../protocol/wire/index.js';
 import type { Context } from '../context.js';
 import { EXIT, describeError, errorJson } from '../exit.js';
 import { count } from '../table.js';
+import type { RunDownloads } from './download.js';
 import { Instances, type RunInstance } from './instances.js';
 import { RunOutput, type OutputMode } from './output.js';
 
@@ -80,6 +81,8 @@ export class InstanceRunner {
   private readonly instances: Instances;
   private readonly framework: Framework;
   private readonly output: RunOutput;
+  private readonly downloads: RunDownloads;
+  private readonly ending: AbortController = new AbortController();
   private frameworkId = '';
   private readonly outcome: Deferred<number> = new Deferred();
   private readonly startedAtMs: number;
@@ -93,7 +96,8 @@ export class InstanceRunner {
   private largest: Demand = { cpus: 0, memMb: 0 };
   private readonly mostAtOnce: number;
 
-  constructor(context: Context, spec: CommandRunSpec) {
+  constructor(context: Context, spec: CommandRunSpec, downloads: RunDownloads) {
+    this.downloads = downloads;
     this.context = context;
     this.spec = spec;
     this.ports = context.io.ports(context.connection);
@@ -146,6 +150,7 @@ export class InstanceRunner {
       return await this.outcome.promise;
     } finally {
       forget();
+      this.ending.abort();
       this.check?.cancel();
       await this.output.close();
       await this.framework.close();
@@ -320,11 +325,22 @@ export class InstanceRunner {
     const tally = this.instances.tally();
     // Before the teardown, after which the masters may forget the tasks.
     await this.output.flushed();
+    const hasFiles = await this.download();
     if (this.stage !== 'finishing') return;
     // The tasks have ended whatever becomes of this; the group removes the framework later by itself.
     await this.framework.teardown().catch(() => undefined);
     this.printTally();
-    this.outcome.resolve(tally.finished === this.spec.instances ? EXIT.done : EXIT.endedBadly);
+    this.outcome.resolve(hasFiles && tally.finished === this.spec.instances ? EXIT.done : EXIT.endedBadly);
+  }
+
+  private download(): Promise<boolean> {
+    const { frameworkId, spec } = this;
+    const sources = this.instances.succeeded().map(({ number, taskId }) => ({
+      frameworkId,
+      taskId,
+      subdirectory: spec.instances === 1 ? '' : `${spec.name}-${number}`,
+    }));
+    return this.downloads.fetch(sources, this.ending.signal);
   }
 
   /** First Ctrl-C: kills the tasks and removes the framework. Second: leaves at once. */
@@ -334,6 +350,7 @@ export class InstanceRunner {
       return;
     }
     this.stage = 'interrupted';
+    this.ending.abort();
     this.note('killing the tasks and removing the framework; press Ctrl-C again to exit at once');
     this.framework
       .teardown()

@@ -11,7 +11,7 @@ const MIB = 2 ** 20;
 /** Before compression. */
 const LIMITS = ARCHIVE_LIMITS.upload;
 const LARGEST_SHOWN = 5;
-const REMEDY = `List what the command does not need in ${OWN_IGNORE_FILE}, and keep data in an image, a volume or shared storage`;
+const REMEDY = `List what the command does not need in ${OWN_IGNORE_FILE}, and keep data in an image, a volume or shared storage. \`tepui schedulers submit --input\` takes larger files`;
 
 export interface PackedUpload {
   readonly archive: Buffer;
