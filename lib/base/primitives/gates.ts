@@ -39,6 +39,8 @@ export const LEVEL_OF = {
   /** A service may have `update.stopFirst`, `restart.maxRestarts` or `restart.keepFiles`. */
   restartOptions: 17,
   oncePerService: 17,
+  /** Masters copy tasks' files to each other. */
+  taskFiles: 17,
   sandboxReaders: 17,
 } as const;
 

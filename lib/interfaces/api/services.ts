@@ -12,6 +12,7 @@ import {
   diagnosticsService,
   mesosOperatorService,
   encryptionService,
+  filesService,
   jobsService,
   acmeService,
   notificationsService,
@@ -171,6 +172,7 @@ export const SERVICES: readonly ServiceRow[] = [
   }),
   row(uploadsService, { writeUpload: 'upload.write', deleteUpload: 'upload.write' }),
   row(softwareService, { getSoftware: 'upload.write', writeSoftware: 'upload.write' }),
+  row(filesService, { writeFile: 'store.call', readFile: 'store.call' }),
   row(auditService, { listEntries: 'audit.read' }),
   row(jobsService, {
     listJobs: 'job.read',

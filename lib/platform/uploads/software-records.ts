@@ -1,4 +1,4 @@
-// What the replicated state knows of the packages' archives. `lib/platform/packages/software` keeps the files.
+// What the replicated state knows of the packages' archives. `lib/platform/store` keeps the files.
 import { TepuiError } from '../../base/primitives/index.js';
 import { SOFTWARE_NAMESPACE } from '../../cluster/master/index.js';
 import type { Replica } from '../../consensus/replica/index.js';

@@ -14,7 +14,7 @@ import type { HistoryPlanFeed } from '../../platform/observe/index.js';
 import { SOFTWARE_CHECKSUM } from '../../protocol/wire/index.js';
 import { leaderSilenceMs } from './config/timing.js';
 import type { ServiceSource } from './services.js';
-import type { SoftwareStore } from '../../platform/packages/software/index.js';
+import type { FileStore } from '../../platform/store/index.js';
 
 export interface AgentFeeds {
   readonly names: NameService;
@@ -22,7 +22,7 @@ export interface AgentFeeds {
   readonly images: StandbyImageFeed;
   readonly copies: CopyPlanFeed;
   readonly history: HistoryPlanFeed;
-  readonly software: SoftwareStore;
+  readonly files: FileStore;
   readonly view: OrchestratorView;
 }
 
@@ -45,7 +45,7 @@ export function makeAgentService(
     {
       authMode: protection.authMode,
       answer: async (agentId, question) => {
-        const { names, network, images, copies, software, history, view } = feeds();
+        const { names, network, images, copies, files, history, view } = feeds();
         const { kind } = question;
         if (kind === 'catalogue' || kind === 'name') return { names: await names.answer(agentId, question) };
         if (kind === 'network') return { network: await network.planAfter(agentId, question.digest) };
@@ -53,7 +53,7 @@ export function makeAgentService(
         if (kind === 'copies') return { copies: await copies.planAfter(agentId, question.digest) };
         if (kind === 'history') return { history: await history.planAfter(agentId, question.digest) };
         if (kind === 'upload' && SOFTWARE_CHECKSUM.test(question.id))
-          return { upload: await software.read(question.id, question.offset) };
+          return { upload: await files.archives.mirror.read(question.id, question.offset) };
         if (kind === 'leases') return { leases: await askForLeases(replica, agentId, question.requests) };
         if (kind === 'shutdown')
           return { shutdown: await answerShutdown({ ...SYSTEM, replica }, view, agentId, question.stopping) };

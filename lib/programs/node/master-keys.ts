@@ -6,7 +6,7 @@ import type { Replica } from '../../consensus/replica/index.js';
 import { channelCredentials, type GrpcServer, type TlsMaterial } from '../../protocol/net/index.js';
 import { peerKeysService } from '../../protocol/wire/index.js';
 import type { MasterConfig } from './config/schema.js';
-import type { PeerDialing } from '../../platform/packages/software/index.js';
+import type { PeerDialing } from '../../platform/store/index.js';
 
 const RETRY_MS = 2_000;
 

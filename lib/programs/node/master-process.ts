@@ -31,7 +31,7 @@ import { resticEnded } from '../../workloads/restic/index.js';
 import { DEFAULT_LIMITS, LONGEST_PATH_BYTES, type Refusal } from '../../consensus/state/index.js';
 import { NetworkTransport, type TransportHandlers } from '../../consensus/transport/index.js';
 import type { ConnectionCheck } from '../../protocol/net/index.js';
-import { peerSoftwareService } from '../../protocol/wire/index.js';
+import { peerFilesService, peerSoftwareService } from '../../protocol/wire/index.js';
 import { ENCRYPTION_GATE, NetworkFeed } from '../../platform/network/index.js';
 import { agentRevocation } from './agent-revocation.js';
 import { authSettingsOf } from './auth-settings.js';
@@ -60,7 +60,7 @@ import { writePid } from './process-directory.js';
 import { Protection } from './protection.js';
 import type { Secrets } from './secrets.js';
 import { guardAgainstRollback } from './rollback-guard.js';
-import { SoftwareStore } from '../../platform/packages/software/index.js';
+import { FileStore } from '../../platform/store/index.js';
 import { keepReturningMemory } from './return-memory.js';
 import { SpaceWatch, absentWithoutSpace } from './space-watch.js';
 import { PackageSecrets, RegistryFollower } from '../../platform/packages/controllers/index.js';
@@ -139,9 +139,9 @@ export class MasterProcess {
       members: peers.founders(disk.isFormed),
       contacts: peers.contacts(),
       timings: this.timings,
-      transport: (handlers) => (this.transport = this.makeTransport(handlers, checks.peer, () => software)),
+      transport: (handlers) => (this.transport = this.makeTransport(handlers, checks.peer, () => files)),
     });
-    const software: SoftwareStore = new SoftwareStore({ ...context, replica }, config, this.keys.dialing);
+    const files: FileStore = new FileStore({ ...context, replica }, config, this.keys.dialing);
     this.stops.push(every(PEERS_INTERVAL_MS, () => peers.remember(replica.status())));
     this.stops.push(this.keys.start(replica));
     this.stops.push(keepReturningMemory(() => replica.stateMachine));
@@ -190,7 +190,7 @@ export class MasterProcess {
       network,
       images,
       copies,
-      software,
+      files,
       history,
       view: orchestrator.view,
     });
@@ -254,7 +254,12 @@ export class MasterProcess {
       relay: agents.relay,
       listRegistries: () => protection.registries.list(),
       writeClusterFiles: (directory) =>
-        writeClusterFiles(directory, { config, source: backups, ring: this.keys.ring, software }),
+        writeClusterFiles(directory, {
+          config,
+          source: backups,
+          ring: this.keys.ring,
+          software: files.archives,
+        }),
     });
     const source: ListenerSource = {
       config,
@@ -268,7 +273,7 @@ export class MasterProcess {
       agents,
       orchestrator,
       protection,
-      software,
+      files,
       acme,
       observer,
       reboots,
@@ -299,7 +304,7 @@ export class MasterProcess {
     agents.start();
     this.stops.push(() => agents.stop());
     this.stops.push(orchestrator.start(), repositoryBackups.start());
-    this.stops.push(software.start(() => softwareInUse(orchestrator.view.world())));
+    this.stops.push(files.start(() => softwareInUse(orchestrator.view.world())));
     this.stops.push(observer.notifier(protection.secrets).start(), new Issuer(acme).start());
     const { secrets, registries } = protection;
     this.stops.push(new RebuildLoop({ ...orchestrator, secrets, registries }, logger).start());
@@ -375,7 +380,7 @@ export class MasterProcess {
   private makeTransport(
     handlers: TransportHandlers,
     check: ConnectionCheck | undefined,
-    software: () => SoftwareStore,
+    files: () => FileStore,
   ): NetworkTransport {
     return new NetworkTransport({
       ...parseAddress(this.listen.peer),
@@ -386,7 +391,11 @@ export class MasterProcess {
       addServices: (server) => {
         this.keys.serve(server);
         server.add(peerSoftwareService, {
-          read: (request, caller) => software().peerHandlers().read(request, caller),
+          read: (request, caller) => files().archives.mirror.serveRead(request, caller),
+        });
+        server.add(peerFilesService, {
+          read: (request, caller) => files().tasks.peerHandlers().read(request, caller),
+          write: (request, caller) => files().tasks.peerHandlers().write(request, caller),
         });
       },
       ...SYSTEM,

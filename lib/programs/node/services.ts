@@ -26,6 +26,7 @@ import {
   discoveryService,
   acmeService,
   encryptionService,
+  filesService,
   jobsService,
   orchestratorService,
   softwareService,
@@ -45,7 +46,7 @@ import { unnamedAgentsOf } from './auth-settings.js';
 import type { MasterConfig } from './config/schema.js';
 import { keysServiceOf } from './keys-service.js';
 import type { Protection } from './protection.js';
-import type { SoftwareStore } from '../../platform/packages/software/index.js';
+import type { FileStore } from '../../platform/store/index.js';
 import type { Orchestrator } from './orchestrator.js';
 
 /** The parts of a master that services work with. */
@@ -55,7 +56,7 @@ export interface ServiceSource {
   readonly master: Master;
   readonly agents: AgentService;
   readonly protection: Protection;
-  readonly software: SoftwareStore;
+  readonly files: FileStore;
   readonly acme: AcmeParts;
   readonly backups: ServedService;
   readonly orchestrator: Orchestrator;
@@ -95,12 +96,16 @@ export function generatedServices(source: ServiceSource): ServedService[] {
     source.backups,
     serve(
       softwareService,
-      source.software.handlers((access, id) =>
+      source.files.archives.handlers((access, id) =>
         mayUseFile(
           { stateMachine: source.replica.stateMachine, world: source.orchestrator.view.world(), access },
           { kind: 'software', id },
         ),
       ),
+    ),
+    serve(
+      filesService,
+      source.files.tasks.handlers((certificate) => gate.nameOf(certificate)),
     ),
     serve(encryptionService, encryptionHandlers(replica, source.agents.relay)),
     serve(viewsService, viewsHandlers({ ...SYSTEM, replica, operator: master.operator })),

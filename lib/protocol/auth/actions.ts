@@ -48,6 +48,7 @@ const ROWS = {
   'spec.apply': { grant: 'operator', on: 'none', audited: true, does: 'Apply specs, each of which is checked; `service.write` and `job.write` include it' },
   'spec.parse': { grant: 'operator', on: 'none', does: 'Have a master check the text of specs, or render a package of its catalogue; `service.write` and `job.write` include it' },
   'agent.call': { grant: 'any-policy', on: 'none', does: 'Send a call of the agent API or about a host, which has an action of its own' },
+  'store.call': { grant: 'any-policy', on: 'none', does: "Call the store of tasks' files; writing needs `upload.write`, and reading needs that or `sandbox.read`" },
 
   'metrics.read': { grant: 'read-only', on: 'none', does: 'Read metrics' },
   'config.read': { grant: 'read-only', on: 'none', does: 'Read the configuration, without its secrets' },

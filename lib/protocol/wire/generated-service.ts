@@ -126,6 +126,7 @@ const PEER: CodecOptions = { limitBytes: PEER_MESSAGE_LIMIT_BYTES, isInput: true
 const OTHER_OPTIONS: Readonly<Record<string, readonly [CodecOptions, CodecOptions]>> = {
   'tepui.v1.Relay': [{ limitBytes: 2 * RELAY_CHUNK_BYTES, isInput: true }, REQUEST],
   'tepui.peer.v1.Peer': [PEER, PEER],
+  'tepui.peer.v1.PeerFiles': [PEER, PEER],
   'tepui.peer.v1.PeerKeys': [PEER, PEER],
   'tepui.peer.v1.PeerSoftware': [PEER, PEER],
 };

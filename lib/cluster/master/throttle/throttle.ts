@@ -37,6 +37,9 @@ export interface ThrottleSettings extends PrincipalLimits {
 /** The actions that are never throttled, because they keep the cluster running or bring it back. */
 const EXEMPT: ReadonlySet<Action> = new Set<Action>(['health.read', 'agent.register', 'snapshot.restore']);
 
+/** A file's bytes are neither parsed nor written to the Raft log, so they count for less. */
+const FILE_BYTES_DIVISOR = 16;
+
 const REMEMBERED_CREDENTIALS = 10_000;
 
 /**
@@ -129,7 +132,7 @@ export class CallerThrottle implements AccessHooks {
   received(call: AuthenticatedCall, bytes: number): void {
     if (isExempt(call)) return;
     if (bytes > this.limitOf(call, 'requestBytes')) this.refuse(call, 'requestBytes');
-    this.take(call, 'bytesPerSecond', bytes);
+    this.take(call, 'bytesPerSecond', call.action === 'store.call' ? bytes / FILE_BYTES_DIVISOR : bytes);
   }
 
   private take(call: AuthenticatedCall, limit: keyof CallerThrottle['rates'], cost: number): void {

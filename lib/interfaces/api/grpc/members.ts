@@ -1,4 +1,5 @@
 import { TepuiError, type MemberId } from '../../../base/primitives/index.js';
+import { checkFilesOutlive } from '../../../platform/store/index.js';
 import { checkSoftwareOutlives } from '../../../platform/uploads/index.js';
 import type { MemberChange, Replica } from '../../../consensus/replica/index.js';
 import type { api } from '../../../protocol/wire/index.js';
@@ -10,7 +11,10 @@ export function changeMembers(
 ): Promise<api.ChangeMembersReply> {
   return new Promise((resolve, reject) => {
     const change = changeOf(request);
-    if (change.kind === 'remove' || change.kind === 'replace') checkSoftwareOutlives(replica, change.member);
+    if (change.kind === 'remove' || change.kind === 'replace') {
+      checkSoftwareOutlives(replica, change.member);
+      checkFilesOutlive(replica, change.member);
+    }
     replica.changeMembers(change, (reply) => {
       if (!reply.ok) return reject(errorOf(reply.code, reply.message, reply.unknown));
       const { revision, voters, learners, upkeep, token, tokenExpiresMs } = reply.answer;

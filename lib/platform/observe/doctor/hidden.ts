@@ -155,6 +155,7 @@ const RULES: Readonly<Record<Finding['code'], Rule>> = {
   'archive-failed': ({ backups }) => !backups.enabled,
   'archive-gap': ({ backups }) => !backups.enabled,
   'restore-failed': restore,
+  'files-missing': anyMaster,
   'software-missing': anyMaster,
   'software-not-backed-up': ({ backups }) => !backups.enabled,
   'volume-not-backed-up': never,

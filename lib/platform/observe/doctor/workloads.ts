@@ -14,6 +14,7 @@ import type { api } from '../../../protocol/wire/index.js';
 import { observedServices } from '../services.js';
 import { repositoryFindings, unsavedVolumeFindings } from './backups.js';
 import { copyFindings, isSound, keptWritesFindings } from './copies.js';
+import { fileFindings } from './files.js';
 import type { Finding } from './finding.js';
 import { leftoverFindings, orphanFindings } from './leftovers.js';
 import { rebuildFindings } from './rebuild.js';
@@ -49,6 +50,7 @@ export async function examineWorkloads(parts: VolumeParts, access: Access): Prom
     ...ofRebuild,
     ...restoreFindings(world, access),
     ...softwareFindings(parts.replica, services, backups.enabled),
+    ...fileFindings(parts.replica),
     ...copyFindings(copied, volumes),
     ...keptWritesFindings(kept),
     ...leftovers,

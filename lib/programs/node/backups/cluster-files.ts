@@ -3,7 +3,7 @@ import path from 'node:path';
 import { formatKeySet, replaceFile, type KeySet } from '../../../cluster/pki/index.js';
 import type { BackupSource } from '../../../consensus/replica/index.js';
 import type { MasterConfig } from '../config/schema.js';
-import { SOFTWARE_DIRECTORY, type SoftwareStore } from '../../../platform/packages/software/index.js';
+import { SOFTWARE_DIRECTORY, type FileStore } from '../../../platform/store/index.js';
 import { saveVerified } from './directory.js';
 import { portableSettings } from './portable-settings.js';
 import { verifyInChild } from './verify.js';
@@ -21,7 +21,7 @@ export const CLUSTER_FILES = {
 export interface ClusterFilesSource {
   readonly config: MasterConfig;
   readonly source: Pick<BackupSource, 'begin'>;
-  readonly software: Pick<SoftwareStore, 'linkInto'>;
+  readonly software: Pick<FileStore['archives'], 'linkInto'>;
   readonly ring: { readonly keys: KeySet };
 }
 

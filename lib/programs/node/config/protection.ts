@@ -34,7 +34,9 @@ const OF_PRINCIPAL = {
   requestBytes: limit.describe(
     'The size of one request or message. Each protocol has a limit of its own too.',
   ),
-  bytesPerSecond: limit.describe('Bytes a second in the requests of one principal to this master.'),
+  bytesPerSecond: limit.describe(
+    'Bytes a second in the requests of one principal to this master. The bytes of uploaded files count a sixteenth.',
+  ),
 };
 
 export const limitsSchema: z.ZodType<ThrottleSettings, object> = z.strictObject({

@@ -17,7 +17,8 @@ import { address, localPath, secret, target } from './fields.js';
 import type { ThrottleSettings } from '../../../cluster/master/throttle/index.js';
 import { auditSchema, limitsSchema, type AuditConfig } from './protection.js';
 import { softwareSchema } from './software.js';
-import type { SoftwareConfig } from '../../../platform/packages/software/index.js';
+import { filesSchema } from './files.js';
+import type { FilesConfig, SoftwareConfig } from '../../../platform/store/index.js';
 import type { UidRange } from '../../../protocol/auth/index.js';
 import { uidsSchema } from './uids.js';
 import { authSchema, type AuthConfig } from './auth.js';
@@ -111,6 +112,7 @@ export interface MasterConfig {
   readonly uids: UidRange;
   readonly audit: AuditConfig;
   readonly software: SoftwareConfig;
+  readonly files: FilesConfig;
   readonly limits: ThrottleSettings;
   readonly timing: TimingConfig;
   readonly zookeeper: ZooKeeperConfig;
@@ -295,6 +297,9 @@ const masterKeys = z.strictObject({
   software: softwareSchema
     .prefault({})
     .describe('The archives of packages. Give all masters the same values.'),
+  files: filesSchema
+    .prefault({})
+    .describe("The inputs and outputs of schedulers' tasks. Give all masters the same values."),
   audit: auditSchema.prefault({}).describe('The audit log.'),
   limits: limitsSchema
     .prefault({})

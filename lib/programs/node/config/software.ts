@@ -1,5 +1,5 @@
 import { z } from 'zod';
-import type { SoftwareConfig } from '../../../platform/packages/software/index.js';
+import type { SoftwareConfig } from '../../../platform/store/index.js';
 
 const megabytes = z.number().int().min(0);
 

@@ -32,6 +32,7 @@ export const FINDING_CODES = [
   'archive-failed',
   'archive-gap',
   'restore-failed',
+  'files-missing',
   'software-missing',
   'software-not-backed-up',
   'volume-not-backed-up',

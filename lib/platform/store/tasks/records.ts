@@ -1,9 +1,9 @@
 // What the replicated state knows of tasks' files: one record for each file, and one marker for each reference to it.
-import { TepuiError } from '../../base/primitives/index.js';
-import { teamOf } from '../../cluster/master/index.js';
-import { ANY_VERSION, type RecordWrite, type StateMachine } from '../../consensus/state/index.js';
-import { ADMIN_LAUNCH, type Access } from '../../protocol/auth/index.js';
-import { ownCodec, type api } from '../../protocol/wire/index.js';
+import { TepuiError } from '../../../base/primitives/index.js';
+import { teamOf } from '../../../cluster/master/index.js';
+import { ANY_VERSION, type RecordWrite, type StateMachine } from '../../../consensus/state/index.js';
+import { ADMIN_LAUNCH, type Access } from '../../../protocol/auth/index.js';
+import { ownCodec, type api } from '../../../protocol/wire/index.js';
 
 export const FILES_NAMESPACE = 'files';
 /** A file of at most this size is in its record, and costs no sync of its own. */

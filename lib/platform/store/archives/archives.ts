@@ -1,0 +1,233 @@
+import path from 'node:path';
+import { TepuiError, formatSize } from '../../../base/primitives/index.js';
+import { SOFTWARE_NAMESPACE, teamOf, type MasterContext } from '../../../cluster/master/index.js';
+import { currentState, updateRecords } from '../../../consensus/replica/index.js';
+import type { Access } from '../../../protocol/auth/index.js';
+import type { Handlers } from '../../../protocol/net/index.js';
+import {
+  SOFTWARE_PART_BYTES,
+  peerSoftwareService,
+  platformName,
+  type SoftwareMethods,
+  type api,
+} from '../../../protocol/wire/index.js';
+import {
+  connectedMasterIds,
+  findSoftware,
+  listSoftware,
+  masterIds,
+  softwareWrite,
+} from '../../uploads/index.js';
+import { checkPart } from '../copies/arrivals.js';
+import type { Delivery } from '../copies/disk.js';
+import { StoreMirror, type StoredKind } from '../copies/mirror.js';
+import type { StorePeers } from '../copies/peers.js';
+
+/** In a master's data directory, and in a backup of the cluster. */
+export const SOFTWARE_DIRECTORY = 'software';
+const MOST_ARCHIVES = { all: 1000, ofPrincipal: 100 } as const;
+const COMPARISON_MS = 3_600_000;
+
+export interface SoftwareConfig {
+  readonly maxMb: number;
+  readonly maxMbPerPrincipal: number;
+  readonly minFreeMb: number;
+  readonly keepUnusedMs: number;
+}
+
+/** The archives of packages. One master takes an archive and records it, and the others then pull it. */
+export class ArchiveStore {
+  readonly mirror: StoreMirror;
+  private readonly context: MasterContext;
+  private readonly config: SoftwareConfig;
+  /** Null until it starts. */
+  private namedBySpecs: (() => ReadonlySet<string>) | null = null;
+
+  constructor(context: MasterContext, dataDir: string, config: SoftwareConfig, peers: StorePeers) {
+    this.context = context;
+    this.config = config;
+    const kind: StoredKind = {
+      directory: path.join(dataDir, SOFTWARE_DIRECTORY),
+      partBytes: SOFTWARE_PART_BYTES,
+      minFreeMb: config.minFreeMb,
+      minFreeKey: 'software.minFreeMb',
+      fullCode: 'SOFTWARE_FULL',
+      namespace: SOFTWARE_NAMESPACE,
+      readMethod: peerSoftwareService.methods.read,
+      comparisonMs: Math.min(COMPARISON_MS, config.keepUnusedMs),
+      unrecordedMs: 0,
+      sizeOf: (sha256) => findSoftware(context.replica.stateMachine, sha256)?.size ?? null,
+      missing: (sha256) =>
+        new TepuiError(
+          'SOFTWARE_MISSING',
+          `no master that answers has the archive ${sha256.slice(0, 12)}; see \`tepui doctor\``,
+        ),
+      report: async () => {
+        await this.recordHoldings();
+        if (context.replica.leadership().kind === 'leading') await this.forgetUnused();
+      },
+    };
+    this.mirror = new StoreMirror(context, kind, peers);
+  }
+
+  /** `namedBySpecs` gives the checksums that must stay. Returns what stops it. */
+  start(namedBySpecs: () => ReadonlySet<string>): () => void {
+    this.namedBySpecs = namedBySpecs;
+    return this.mirror.start();
+  }
+
+  /** An archive that the caller may not use is unknown to it, until it has sent all the bytes. */
+  handlers(mayUse: (access: Access, sha256: string) => boolean): Handlers<SoftwareMethods> {
+    return {
+      getSoftware: async ({ sha256 }, { access }) => {
+        await currentState(this.context.replica);
+        return this.status(mayUse(access, sha256) ? sha256 : '');
+      },
+      writeSoftware: async (request, { access }) => {
+        // An uninstalled package frees its space for the next one at once.
+        if (request.data.length === 0) await this.forgetUnused(request.sha256);
+        return { stored: await this.write(request, access, () => mayUse(access, request.sha256)) };
+      },
+    };
+  }
+
+  /** For a backup. The state is worth saving without an archive that this master cannot get, which the doctor reports. */
+  async linkInto(directory: string): Promise<void> {
+    const records = listSoftware(this.context.replica.stateMachine);
+    for (const { sha256 } of records) await this.mirror.verify(sha256);
+    await this.mirror.review();
+    for (const { sha256 } of records) await this.mirror.disk.linkInto(directory, sha256);
+  }
+
+  private async status(sha256: string): Promise<api.SoftwareStatus> {
+    const { replica } = this.context;
+    const isListed = findSoftware(replica.stateMachine, sha256)?.holders.includes(replica.memberId);
+    if (isListed && !(await this.mirror.verify(sha256))) await this.recordHoldings();
+    const { size = 0, holders = [] } = findSoftware(replica.stateMachine, sha256) ?? {};
+    const connected = connectedMasterIds(replica);
+    return {
+      // The CLI of release 0.5.0 stores no software unless this is true.
+      supported: true,
+      platform: platformName(process),
+      size,
+      holders: connected.filter((id) => holders.includes(id)),
+      lacking: connected.filter((id) => !holders.includes(id)),
+    };
+  }
+
+  /** Resolves with the offset of the next part. Only a caller who may use a stored archive need not send it again. */
+  private async write(
+    request: api.WriteSoftwareRequest,
+    access: Access,
+    mayUse: () => boolean,
+  ): Promise<number> {
+    checkPart(request, SOFTWARE_PART_BYTES);
+    const { replica } = this.context;
+    const { arrivals } = this.mirror;
+    const { sha256, size, offset, data } = request;
+    if (size === 0) throw new TepuiError('INVALID_ARGUMENT', 'the archive is empty');
+    const delivery = { sha256, size, sender: access.principal.name };
+    if (data.length === 0 || arrivals.find(delivery) === undefined) {
+      await arrivals.dropAbandoned();
+      const known = findSoftware(await currentState(replica), sha256);
+      const isStored =
+        known?.size === size && connectedMasterIds(replica).some((id) => known.holders.includes(id));
+      if (isStored && mayUse()) {
+        await this.record(delivery, access, 'kept');
+        return size;
+      }
+      this.checkLimits(delivery, access);
+    }
+    const arrival = await this.mirror.append(delivery, offset, data);
+    if (arrival.stored === size)
+      await this.record(delivery, access, 'received').finally(() => arrivals.close(arrival));
+    return arrival.stored;
+  }
+
+  private async record(delivery: Delivery, access: Access, event: 'received' | 'kept'): Promise<void> {
+    const { replica, clock } = this.context;
+    const { sha256, size } = delivery;
+    await updateRecords(replica, (stateMachine) => {
+      // Other masters may have taken archives meanwhile.
+      this.checkLimits(delivery, access);
+      const {
+        principal = access.principal.name,
+        holders = [],
+        teams = [],
+      } = findSoftware(stateMachine, sha256) ?? {};
+      const adding = (list: readonly string[], item: string | undefined): readonly string[] =>
+        event === 'kept' || item === undefined || list.includes(item) ? list : [...list, item];
+      return [
+        softwareWrite(stateMachine, sha256, {
+          size,
+          principal,
+          wanted_ms: clock.wallMs(),
+          holders: adding(holders, replica.memberId),
+          teams: adding(teams, teamOf(access)),
+        }),
+      ];
+    });
+  }
+
+  private checkLimits(delivery: Delivery, access: Access): void {
+    const { stateMachine } = this.context.replica;
+    if (findSoftware(stateMachine, delivery.sha256)?.size === delivery.size) return;
+    const { arrivals } = this.mirror;
+    const own = arrivals.find(delivery);
+    const others = [
+      ...listSoftware(stateMachine).map(({ sha256, size, principal }) => ({
+        sha256,
+        size,
+        sender: principal,
+      })),
+      ...arrivals.list().filter((one) => one !== own),
+    ];
+    const check = (
+      kept: readonly Delivery[],
+      key: keyof SoftwareConfig,
+      most: number,
+      whose: string,
+    ): void => {
+      const [bytes, limit] = [kept.reduce((sum, { size }) => sum + size, 0), this.config[key] * 2 ** 20];
+      if (bytes + delivery.size <= limit && kept.length < most) return;
+      throw new TepuiError(
+        'SOFTWARE_FULL',
+        `the archive has ${formatSize(delivery.size)}, the masters already keep ${formatSize(bytes)} of ${whose}, and the limit is ${formatSize(limit)} in ${most} archives. Raise software.${key} on the masters, or uninstall a package`,
+      );
+    };
+    check(others, 'maxMb', MOST_ARCHIVES.all, 'software');
+    if (access.allows('backup.configure')) return;
+    const ofPrincipal = others.filter(({ sender }) => sender === delivery.sender);
+    check(ofPrincipal, 'maxMbPerPrincipal', MOST_ARCHIVES.ofPrincipal, 'your software');
+  }
+
+  private async recordHoldings(): Promise<void> {
+    const { replica } = this.context;
+    const self: string = replica.memberId;
+    await updateRecords(replica, async (stateMachine) => {
+      const present = await this.mirror.disk.names();
+      return listSoftware(stateMachine).flatMap(({ sha256, ...record }) => {
+        const holders = masterIds(replica).filter((id) =>
+          id === self ? present.has(sha256) : record.holders.includes(id),
+        );
+        return holders.includes(self) === record.holders.includes(self)
+          ? []
+          : softwareWrite(stateMachine, sha256, { ...record, holders });
+      });
+    });
+  }
+
+  private async forgetUnused(except?: string): Promise<void> {
+    const { replica, clock } = this.context;
+    await updateRecords(replica, (stateMachine) => {
+      const old = listSoftware(stateMachine).filter(
+        (one) => one.sha256 !== except && one.wanted_ms + this.config.keepUnusedMs <= clock.wallMs(),
+      );
+      if (old.length === 0 || this.namedBySpecs === null) return [];
+      const named = this.namedBySpecs();
+      return old.flatMap(({ sha256 }) =>
+        named.has(sha256) ? [] : softwareWrite(stateMachine, sha256, null),
+      );
+    });
+  }
+}

@@ -1,0 +1,226 @@
+import { createHash, subtle } from 'node:crypto';
+import type { Stats } from 'node:fs';
+import fs from 'node:fs/promises';
+import path from 'node:path';
+import { checksumThread } from '../../../base/offload/index.js';
+import { TepuiError, formatSize, type ErrorCode } from '../../../base/primitives/index.js';
+import { Semaphore, syncDirectory } from '../../../base/tools/index.js';
+import { SOFTWARE_CHECKSUM } from '../../../protocol/wire/index.js';
+import { CHECKSUM_FILE } from '../checksum/index.js';
+
+/** One sync of a whole file would delay those of the Raft log. */
+const SYNC_BYTES = 8 << 20;
+/** Up to this size, libuv's threads hash a file, so that it neither starts the checksum thread nor waits for it. */
+const SMALL_BYTES = 1 << 20;
+const MIN_FREE_INODES = 1000;
+const VERDICTS = { validMs: 600_000, most: 10_000 } as const;
+/** The Raft log's writes use libuv's four threads too, so the store's syncs must leave some free. */
+const WRITES = new Semaphore(2);
+
+/** A file on its way to this master. Each sender fills a partial file of its own. */
+export interface Delivery {
+  readonly sha256: string;
+  readonly size: number;
+  /** Null for a copy that this master pulls. */
+  readonly sender: string | null;
+}
+
+export interface DiskOptions {
+  readonly directory: string;
+  readonly partBytes: number;
+  readonly minFreeMb: number;
+  /** The configuration key of `minFreeMb`, and the code of the error that names it. */
+  readonly minFreeKey: string;
+  readonly fullCode: ErrorCode;
+}
+
+interface Verdict {
+  mtimeMs: number;
+  readonly untilMs: number;
+  readonly isIntact: Promise<boolean>;
+}
+
+export function partialName({ sha256, size, sender }: Delivery): string {
+  return `${createHash('sha256')
+    .update(JSON.stringify([sha256, size, sender]))
+    .digest('hex')}.part`;
+}
+
+function nullIfMissing(error: NodeJS.ErrnoException): null {
+  if (error.code === 'ENOENT') return null;
+  throw error;
+}
+
+async function fileChecksum(file: string, size: number): Promise<string> {
+  // The thread also tells a failing disk from other errors.
+  const bytes = size <= SMALL_BYTES ? await fs.readFile(file).catch(() => null) : null;
+  if (bytes !== null) return Buffer.from(await subtle.digest('SHA-256', bytes)).toString('hex');
+  return (await checksumThread.map({ principal: '', sizeBytes: 0 }, CHECKSUM_FILE, [file]))[0]!;
+}
+
+export function wrongChecksum(actual: string, sha256: string): TepuiError {
+  return new TepuiError(
+    'INVALID_ARGUMENT',
+    `the file's SHA-256 checksum is ${actual}, not ${sha256}, so it has changed or is damaged`,
+  );
+}
+
+/** One directory of this master's store. A file gets its checksum as its name only once it is verified and synced. */
+export class StoreDisk {
+  private readonly options: DiskOptions;
+  private readonly verdicts: Map<string, Verdict> = new Map();
+  /** By name, the last call of `exclusively`. */
+  private readonly lastWork: Map<string, Promise<unknown>> = new Map();
+
+  constructor(options: DiskOptions) {
+    this.options = options;
+  }
+
+  /** Complete and partial files. They are read in batches, since there may be a million. */
+  async names(): Promise<Set<string>> {
+    const names = new Set<string>();
+    const entries = await fs.opendir(this.options.directory, { bufferSize: 512 }).catch(nullIfMissing);
+    for await (const { name } of entries ?? [])
+      if (SOFTWARE_CHECKSUM.test(path.basename(name, '.part'))) names.add(name);
+    return names;
+  }
+
+  stat(name: string): Promise<Stats | null> {
+    return fs.stat(this.pathOf(name)).catch(nullIfMissing);
+  }
+
+  async remove(name: string): Promise<void> {
+    this.verdicts.delete(name);
+    await fs.rm(this.pathOf(name), { force: true });
+  }
+
+  /** Resolves with false if the file stays, because it was written or touched after `wallMs`. */
+  removeIfOlder(name: string, wallMs: number): Promise<boolean> {
+    return this.exclusively(name, async () => {
+      if (((await this.stat(name))?.mtimeMs ?? 0) > wallMs) return false;
+      await this.remove(name);
+      return true;
+    });
+  }
+
+  /** Protects a file from `removeIfOlder`, also across a restart. Resolves with false if the file is missing. */
+  touch(sha256: string): Promise<boolean> {
+    return this.exclusively(sha256, async () => {
+      const now = new Date();
+      await fs.utimes(this.pathOf(sha256), now, now).catch(nullIfMissing);
+      const [stats, verdict] = [await this.stat(sha256), this.verdicts.get(sha256)];
+      if (stats !== null && verdict !== undefined) verdict.mtimeMs = stats.mtimeMs;
+      return stats !== null;
+    });
+  }
+
+  /** Null if the file is missing. */
+  async isIntact(sha256: string): Promise<boolean | null> {
+    const stats = await this.stat(sha256);
+    if (stats === null) return null;
+    const known = this.verdicts.get(sha256);
+    if (known?.mtimeMs === stats.mtimeMs && known.untilMs > performance.now()) return known.isIntact;
+    const isIntact = fileChecksum(this.pathOf(sha256), stats.size).then((actual) => actual === sha256);
+    this.remember(sha256, stats, isIntact);
+    isIntact.catch(() => this.verdicts.delete(sha256));
+    return isIntact;
+  }
+
+  /** Reads one part. Empty at the end, and null without the file. `size` is the most that the file can have. */
+  async read(name: string, offset: number, size: number = Infinity): Promise<Uint8Array | null> {
+    const file = await fs.open(this.pathOf(name)).catch(nullIfMissing);
+    if (file === null) return null;
+    try {
+      const length = Math.max(0, Math.min(this.options.partBytes, size - offset));
+      const { buffer, bytesRead } = await file.read(Buffer.allocUnsafe(length), 0, length, offset);
+      return buffer.subarray(0, bytesRead);
+    } finally {
+      await file.close();
+    }
+  }
+
+  /**
+   * Adds a part if it begins at the end of the partial file, and resolves with that file's length. At the full size, the
+   * file is in place. Calls for one delivery must not overlap.
+   */
+  async append(delivery: Delivery, offset: number, data: Uint8Array): Promise<number> {
+    const name = partialName(delivery);
+    const before = (await this.stat(name))?.size ?? 0;
+    const stored = offset === before ? before + data.length : before;
+    try {
+      if (before === 0) await this.makeDirectory();
+      await this.checkSpace(delivery.size - before);
+      const flush = stored >= delivery.size || stored % SYNC_BYTES < before % SYNC_BYTES;
+      if (stored > before) await WRITES.run(() => this.write(name, data, flush));
+      if (stored >= delivery.size) await this.complete(name, delivery.sha256);
+      return stored;
+    } catch (error) {
+      await this.remove(name);
+      throw error;
+    }
+  }
+
+  /** It copies only if `directory` is on another file system, or on one without hard links. */
+  async linkInto(directory: string, sha256: string): Promise<void> {
+    const [from, to] = [this.pathOf(sha256), path.join(directory, sha256)];
+    await fs.mkdir(directory, { recursive: true, mode: 0o700 });
+    await fs.link(from, to).catch(() => fs.copyFile(from, to).catch(nullIfMissing));
+  }
+
+  private async makeDirectory(): Promise<void> {
+    const { directory } = this.options;
+    if (await fs.mkdir(directory, { recursive: true, mode: 0o700 }))
+      await syncDirectory(path.dirname(directory));
+  }
+
+  /** `fs.appendFile` would split the part into several writes. */
+  private async write(name: string, data: Uint8Array, flush: boolean): Promise<void> {
+    const file = await fs.open(this.pathOf(name), 'a', 0o600);
+    try {
+      for (let done = 0; done < data.length;) done += (await file.write(data, done)).bytesWritten;
+      if (flush) await file.datasync();
+    } finally {
+      await file.close();
+    }
+  }
+
+  private async complete(name: string, sha256: string): Promise<void> {
+    const stats = await fs.stat(this.pathOf(name));
+    const actual = await fileChecksum(this.pathOf(name), stats.size);
+    if (actual !== sha256) throw wrongChecksum(actual, sha256);
+    await this.exclusively(sha256, () => fs.rename(this.pathOf(name), this.pathOf(sha256)));
+    this.remember(sha256, stats, Promise.resolve(true));
+    await WRITES.run(() => syncDirectory(this.options.directory));
+  }
+
+  private async checkSpace(neededBytes: number): Promise<void> {
+    const { directory, minFreeMb, minFreeKey, fullCode } = this.options;
+    const { bavail, bsize, files, ffree } = await fs.statfs(directory);
+    const remedy = 'Free some space in its data directory';
+    if (files > 0 && ffree < MIN_FREE_INODES)
+      throw new TepuiError(fullCode, `a master's disk has only ${ffree} free inodes. ${remedy}`);
+    if (bavail * bsize - neededBytes >= minFreeMb * 2 ** 20) return;
+    throw new TepuiError(
+      fullCode,
+      `a master's disk has ${formatSize(bavail * bsize)} free, the file needs ${formatSize(neededBytes)}, and ${formatSize(minFreeMb * 2 ** 20)} must stay free (${minFreeKey}). ${remedy}`,
+    );
+  }
+
+  private exclusively<T>(name: string, work: () => Promise<T>): Promise<T> {
+    const result = (this.lastWork.get(name) ?? Promise.resolve()).then(work);
+    const done: Promise<unknown> = result
+      .catch(() => undefined)
+      .then(() => this.lastWork.get(name) === done && this.lastWork.delete(name));
+    this.lastWork.set(name, done);
+    return result;
+  }
+
+  private remember(sha256: string, { mtimeMs }: Stats, isIntact: Promise<boolean>): void {
+    if (this.verdicts.size >= VERDICTS.most) this.verdicts.clear();
+    this.verdicts.set(sha256, { mtimeMs, untilMs: performance.now() + VERDICTS.validMs, isIntact });
+  }
+
+  private pathOf(name: string): string {
+    return path.join(this.options.directory, name);
+  }
+}

@@ -1,0 +1,281 @@
+import { eachInSlices } from '../../../base/offload/index.js';
+import { TepuiError, exactBackoffMs, type TimerHandle } from '../../../base/primitives/index.js';
+import type { MasterContext } from '../../../cluster/master/index.js';
+import { currentState } from '../../../consensus/replica/index.js';
+import type { Caller } from '../../../protocol/net/index.js';
+import { SOFTWARE_CHECKSUM, type PeerSoftwareMethods } from '../../../protocol/wire/index.js';
+import { ABANDONED_MS, Arrivals, type Arrival } from './arrivals.js';
+import { StoreDisk, type Delivery, type DiskOptions } from './disk.js';
+import type { StorePeers } from './peers.js';
+
+const CHANGE_MS = 20;
+const RETRY = { firstMs: 1_000, maxMs: 60_000, factor: 2 } as const;
+const QUIET_FAILURES = 3;
+const COPIES_AT_ONCE = 4;
+/** A file is not pulled while a sender has added to it this recently. */
+const ARRIVING_MS = 5_000;
+
+type ReadMethod = PeerSoftwareMethods['read'];
+type PeerReadRequest = ReturnType<ReadMethod['request']['decode']>;
+
+/** What differs between packages' archives and tasks' files. */
+export interface StoredKind extends DiskOptions {
+  /** Of the records, whose keys are checksums. */
+  readonly namespace: string;
+  readonly readMethod: ReadMethod;
+  /** How often all files are compared with the records. */
+  readonly comparisonMs: number;
+  /** A file without a record stays this long after its last write, since its record may be on its way. */
+  readonly unrecordedMs: number;
+  /** Null unless a record says that the file belongs on disk. */
+  sizeOf(sha256: string): number | null;
+  /** The error for a file that every connected master lacks. */
+  missing(sha256: string): TepuiError;
+  /** Called in each review once the missing files are known, and again after copying them. */
+  report(missingCount: number, moment: 'compared' | 'changed' | 'copied'): Promise<void>;
+}
+
+/** Keeps one directory of this master in step with its records: pulls what is missing or damaged, and deletes strays. */
+export class StoreMirror {
+  readonly disk: StoreDisk;
+  readonly arrivals: Arrivals;
+  private readonly context: MasterContext;
+  private readonly kind: StoredKind;
+  private readonly peers: StorePeers;
+  /** The names that the next review looks at. */
+  private due: Set<string> = new Set();
+  /** The files that no connected master had. Only a comparison, or a change of the record, asks for them again. */
+  private readonly lost: Set<string> = new Set();
+  private comparisonAtMs = 0;
+  private isRunning = false;
+  private wake: { readonly atMs: number; readonly timer: TimerHandle } | null = null;
+  private lastReview: Promise<void> = Promise.resolve();
+  private isReviewQueued = false;
+  private failures = 0;
+
+  constructor(context: MasterContext, kind: StoredKind, peers: StorePeers) {
+    this.context = context;
+    this.kind = kind;
+    this.peers = peers;
+    this.disk = new StoreDisk(kind);
+    this.arrivals = new Arrivals(this.disk, context.clock);
+  }
+
+  /** Returns what stops it. */
+  start(): () => void {
+    this.isRunning = true;
+    const compare = (): void => this.compareIn(CHANGE_MS);
+    const stopListening = this.context.replica.listen({
+      applied: (events) => {
+        for (const event of events) {
+          if (event.kind === 'restored') compare();
+          if (event.kind === 'record-changed' && event.namespace === this.kind.namespace)
+            this.lookAt(event.key, CHANGE_MS);
+        }
+      },
+      reset: compare,
+      peerUp: compare,
+      leadership: () => this.reviewIn(CHANGE_MS),
+      peerDown: (id) => this.peers.disconnect(id),
+    });
+    compare();
+    return () => {
+      this.isRunning = false;
+      stopListening();
+      this.wake?.timer.cancel();
+    };
+  }
+
+  /** Adds a sender's part, as `Arrivals.append` does. Whatever the transfer leaves behind is deleted later. */
+  async append(delivery: Delivery, offset: number, data: Uint8Array): Promise<Arrival> {
+    this.compareIn(ABANDONED_MS);
+    const arrival = await this.arrivals.append(delivery, offset, data);
+    if (arrival.stored === arrival.size && this.lost.has(arrival.sha256))
+      this.lookAt(arrival.sha256, CHANGE_MS);
+    return arrival;
+  }
+
+  private lookAt(name: string, delayMs: number): void {
+    this.due.add(name);
+    this.reviewIn(delayMs);
+  }
+
+  /** Reads a part, from another master if this one lacks the file. Empty at the end. */
+  async read(sha256: string, offset: number): Promise<Uint8Array> {
+    return (await this.readOwn(sha256, offset)) ?? this.readFromPeers(sha256, offset);
+  }
+
+  async serveRead(request: PeerReadRequest, caller: Caller): Promise<{ data: Uint8Array }> {
+    this.peers.checkCaller(request, caller);
+    const data = await this.readOwn(request.sha256, request.offset);
+    if (data === null) throw this.kind.missing(request.sha256);
+    return { data };
+  }
+
+  /** Resolves with whether this master has a good copy. Deletes a damaged one, so that a review copies it again. */
+  async verify(sha256: string): Promise<boolean> {
+    const isIntact = await this.disk.isIntact(sha256);
+    if (isIntact === true) return true;
+    if (isIntact === false) {
+      this.context.logger.warn({ sha256 }, 'a stored file is damaged, and is copied again');
+      await this.disk.remove(sha256);
+    }
+    // Two masters that both lack a file must not keep prompting each other.
+    if (this.kind.sizeOf(sha256) !== null && !this.lost.has(sha256)) this.lookAt(sha256, RETRY.firstMs);
+    return false;
+  }
+
+  /** Reviews run one at a time, and never reject. */
+  review(): Promise<void> {
+    if (this.isReviewQueued) return this.lastReview;
+    this.isReviewQueued = true;
+    this.lastReview = this.lastReview.then(async () => {
+      this.isReviewQueued = false;
+      try {
+        await this.reconcile();
+        this.failures = 0;
+      } catch (error) {
+        if (this.failures >= QUIET_FAILURES)
+          this.context.logger.warn(
+            { why: String(error), of: this.kind.namespace },
+            'cannot copy stored files',
+          );
+        this.reviewIn(exactBackoffMs(RETRY, this.failures++));
+      }
+    });
+    return this.lastReview;
+  }
+
+  /** Has all files compared with the records within `delayMs`. */
+  private compareIn(delayMs: number): void {
+    this.comparisonAtMs = Math.min(
+      this.comparisonAtMs,
+      this.context.clock.monotonicMs() + delayMs - CHANGE_MS,
+    );
+    this.reviewIn(delayMs);
+  }
+
+  private reviewIn(delayMs: number): void {
+    const { clock, timers } = this.context;
+    const atMs = clock.monotonicMs() + delayMs;
+    if (!this.isRunning || atMs >= (this.wake?.atMs ?? Infinity)) return;
+    this.wake?.timer.cancel();
+    const timer = timers.after(delayMs, () => {
+      this.wake = null;
+      void this.review();
+    });
+    this.wake = { atMs, timer };
+  }
+
+  private async reconcile(): Promise<void> {
+    const { replica, clock } = this.context;
+    await this.arrivals.dropAbandoned();
+    const compares = clock.monotonicMs() >= this.comparisonAtMs;
+    if (compares) await this.compare();
+    const hasRecords = replica.stateMachine.store.keysOf(this.kind.namespace).size > 0;
+    // An empty store has no timer.
+    if (!hasRecords && this.due.size === 0 && this.arrivals.list().length === 0) return;
+    this.reviewIn(Math.max(CHANGE_MS, this.comparisonAtMs - clock.monotonicMs()));
+    // A file is deleted only after a linearizable read has shown no record.
+    await currentState(replica);
+    const [names, missing] = [this.due, new Set<string>()];
+    this.due = new Set();
+    try {
+      for (const name of names) {
+        this.lost.delete(name);
+        if (this.kind.sizeOf(name) === null) await this.removeStray(name);
+        else if ((await this.disk.stat(name)) === null) missing.add(name);
+        if (!missing.has(name)) names.delete(name);
+      }
+      await this.kind.report(missing.size + this.lost.size, compares ? 'compared' : 'changed');
+      if (missing.size > 0) await this.copyAll(names);
+    } finally {
+      for (const name of names) this.due.add(name);
+    }
+  }
+
+  /** Makes every file without a record, and every record without a file, due. */
+  private async compare(): Promise<void> {
+    const { replica, clock } = this.context;
+    this.comparisonAtMs = clock.monotonicMs() + this.kind.comparisonMs;
+    const names = await this.disk.names();
+    this.lost.clear();
+    await eachInSlices([...replica.stateMachine.store.keysOf(this.kind.namespace)], (sha256) => {
+      if (!names.delete(sha256) && this.kind.sizeOf(sha256) !== null) this.due.add(sha256);
+    });
+    for (const name of names) this.due.add(name);
+  }
+
+  private async removeStray(name: string): Promise<void> {
+    const keptMs = SOFTWARE_CHECKSUM.test(name) ? this.kind.unrecordedMs : ABANDONED_MS;
+    const isGone =
+      !this.arrivals.uses(name) &&
+      (await this.disk.removeIfOlder(name, this.context.clock.wallMs() - keptMs));
+    if (!isGone) this.compareIn(Math.max(keptMs, RETRY.firstMs));
+  }
+
+  /** Takes each file that needs no further try out of `missing`, and throws the first failure. */
+  private async copyAll(missing: Set<string>): Promise<void> {
+    const queue = [...missing];
+    const failures: unknown[] = [];
+    const work = async (): Promise<void> => {
+      for (let sha256 = queue.pop(); sha256 !== undefined && this.isRunning; sha256 = queue.pop()) {
+        try {
+          await this.copy(sha256);
+          missing.delete(sha256);
+        } catch (error) {
+          if (!this.isMissing(error)) failures.push(error);
+          else if (missing.delete(sha256)) this.lost.add(sha256);
+        }
+      }
+    };
+    await Promise.all(Array.from({ length: COPIES_AT_ONCE }, work));
+    await this.kind.report(missing.size + this.lost.size, 'copied');
+    if (failures.length > 0) throw failures[0];
+  }
+
+  private async copy(sha256: string): Promise<void> {
+    const size = this.kind.sizeOf(sha256);
+    if (size === null || (await this.disk.stat(sha256)) !== null) return;
+    const sinceMs = this.context.clock.monotonicMs() - ARRIVING_MS;
+    if (
+      this.arrivals.list().some((one) => one.sha256 === sha256 && one.stored > 0 && one.touchedMs > sinceMs)
+    )
+      throw new Error(`${sha256} is still arriving`);
+    const delivery = { sha256, size, sender: null };
+    let stored = await this.disk.append(delivery, 0, new Uint8Array(0));
+    while (stored < size && this.isRunning) {
+      const part = await this.readFromPeers(sha256, stored);
+      if (part.length === 0) {
+        // Reading the start makes the other master verify its file.
+        await this.readFromPeers(sha256, 0);
+        throw new Error(`another master has only ${stored} of the ${size} bytes of ${sha256}`);
+      }
+      stored = await this.disk.append(delivery, stored, part);
+    }
+  }
+
+  private async readOwn(sha256: string, offset: number): Promise<Uint8Array | null> {
+    if (!SOFTWARE_CHECKSUM.test(sha256) || (offset === 0 && !(await this.verify(sha256)))) return null;
+    return this.disk.read(sha256, offset, this.kind.sizeOf(sha256) ?? Infinity);
+  }
+
+  private async readFromPeers(sha256: string, offset: number): Promise<Uint8Array> {
+    let failure = this.kind.missing(sha256);
+    for (const id of this.peers.connected()) {
+      try {
+        return (await this.peers.call(id, this.kind.readMethod, { sha256, offset })).data;
+      } catch (cause) {
+        if (!this.isMissing(cause))
+          failure = new TepuiError('UNREACHABLE', `cannot read a file from master ${id}: ${String(cause)}`, {
+            cause,
+          });
+      }
+    }
+    throw failure;
+  }
+
+  private isMissing(error: unknown): boolean {
+    return error instanceof TepuiError && error.code === this.kind.missing('').code;
+  }
+}

@@ -1,0 +1,36 @@
+import type { MasterContext } from '../../cluster/master/index.js';
+import type { api } from '../../protocol/wire/index.js';
+import { ArchiveStore, type SoftwareConfig } from './archives/archives.js';
+import { StorePeers, type PeerDialing } from './copies/peers.js';
+import type { FilesConfig } from './tasks/ledger.js';
+import { TaskFileStore } from './tasks/task-files.js';
+
+interface FileStoreConfig {
+  readonly dataDir: string;
+  readonly software: SoftwareConfig;
+  readonly files: FilesConfig;
+}
+
+/** A master's store. Both kinds of files are kept and copied alike, and differ in their records, rights and limits. */
+export class FileStore {
+  readonly archives: ArchiveStore;
+  readonly tasks: TaskFileStore;
+  private readonly peers: StorePeers;
+
+  constructor(context: MasterContext, { dataDir, software, files }: FileStoreConfig, dialing: PeerDialing) {
+    this.peers = new StorePeers(context.replica, dialing);
+    this.archives = new ArchiveStore(context, dataDir, software, this.peers);
+    this.tasks = new TaskFileStore(context, dataDir, files, this.peers);
+  }
+
+  /** `archivesInUse` gives the checksums that specs name. Returns what stops the store. */
+  start(archivesInUse: () => ReadonlySet<string>): () => void {
+    const stops = [this.archives.start(archivesInUse), this.tasks.start(), () => this.peers.close()];
+    return () => stops.forEach((stop) => stop());
+  }
+
+  /** Reads a task's value, from another master if need be. It checks no right. Rejects with FILE_MISSING or TOO_LARGE. */
+  readSmall(reference: Pick<api.FileReference, 'sha256'>): Promise<Uint8Array> {
+    return this.tasks.readSmall(reference.sha256);
+  }
+}

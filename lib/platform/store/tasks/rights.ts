@@ -1,0 +1,55 @@
+// Who may read and write tasks' files.
+import { TepuiError, type AgentId, type FrameworkId, type TaskId } from '../../../base/primitives/index.js';
+import { teamOf } from '../../../cluster/master/index.js';
+import { agentName, isTerminal, type StateMachine } from '../../../consensus/state/index.js';
+import type { Caller } from '../../../protocol/net/index.js';
+import { findTaskWork, type api } from '../../../protocol/wire/index.js';
+import { findFile, isHeldBy, unknownFile } from './records.js';
+
+/** Returns the name of the agent that a certificate is for, or null if it names none. Throws for any other certificate. */
+export type AgentNamer = (certificate: NonNullable<Caller['certificate']>) => string | null;
+
+export interface FileCaller extends Pick<Caller, 'access' | 'certificate'> {
+  readonly attempt: api.FileAttempt | undefined;
+  readonly nameAgent: AgentNamer;
+}
+
+/** Returns the team that will hold what the caller sends. */
+export function writerTeam(state: StateMachine, caller: FileCaller): string {
+  if (caller.attempt !== undefined) return workOf(state, caller, caller.attempt).team;
+  caller.access.check('upload.write');
+  return teamOf(caller.access) ?? '';
+}
+
+/** Returns the record of a file that the caller may read. */
+export function readableFile(state: StateMachine, caller: FileCaller, sha256: string): api.StoredTaskFile {
+  const { access, attempt } = caller;
+  const file = findFile(state, sha256);
+  if (attempt !== undefined) {
+    const inputs = Object.values(workOf(state, caller, attempt).inputs);
+    if (file !== null && inputs.some((one) => one.sha256 === sha256)) return file;
+  } else {
+    if (!access.allows('upload.write')) access.check('sandbox.read');
+    // Whoever may read every sandbox can read every input and output there.
+    if (file !== null && (isHeldBy(access, file) || access.allowsAll('sandbox.read'))) return file;
+  }
+  throw unknownFile(sha256);
+}
+
+function workOf(
+  { agents, tasks }: StateMachine,
+  { access, certificate, nameAgent }: FileCaller,
+  { agent_id, framework_id, task_id }: api.FileAttempt,
+): api.TaskLaunchWork {
+  access.check('agent.register');
+  const name = certificate && nameAgent(certificate);
+  const agent = agents.get(agent_id as AgentId);
+  const task = tasks.get(framework_id as FrameworkId, task_id as TaskId);
+  const isOwn = agent !== null && (name === null || name === agentName(agent)) && task?.agentId === agent_id;
+  const work = isOwn && !isTerminal(task.state) ? findTaskWork(task.spec) : null;
+  if (work !== null) return work;
+  throw new TepuiError(
+    'UNKNOWN_TASK',
+    "this agent runs no scheduler's task with that id, so it cannot use its files",
+  );
+}

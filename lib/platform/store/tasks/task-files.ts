@@ -1,0 +1,269 @@
+import { createHash } from 'node:crypto';
+import path from 'node:path';
+import { LEVEL_OF, TepuiError, formatSize } from '../../../base/primitives/index.js';
+import type { MasterContext } from '../../../cluster/master/index.js';
+import { currentState, requireLevel, updateRecords } from '../../../consensus/replica/index.js';
+import type { StateMachine } from '../../../consensus/state/index.js';
+import { FILE_PART_BYTES, type FileContent } from '../../../protocol/files/index.js';
+import type { Handlers } from '../../../protocol/net/index.js';
+import {
+  peerFilesService,
+  type FilesMethods,
+  type PeerFilesMethods,
+  type api,
+} from '../../../protocol/wire/index.js';
+import { ABANDONED_MS, checkPart, type FilePart } from '../copies/arrivals.js';
+import { partialName, wrongChecksum, type Delivery } from '../copies/disk.js';
+import { StoreMirror, type StoredKind } from '../copies/mirror.js';
+import type { StorePeers } from '../copies/peers.js';
+import { FileLedger, type FilesConfig } from './ledger.js';
+import { MajorityCopier } from './majority.js';
+import { recordMissingFiles } from './missing.js';
+import { FILES_NAMESPACE, INLINE_BYTES, fileWrite, findFile, unknownFile } from './records.js';
+import { readableFile, writerTeam, type AgentNamer } from './rights.js';
+
+const FILES_DIRECTORY = 'files';
+const SMALL_BYTES = 64 << 10;
+const COMPARISON_MS = 3_600_000;
+/** A call returns after this long, although the file is not yet verified or copied. The sender then asks again. */
+const ANSWER_MS = 5_000;
+const MOST_ARRIVALS_PER_TEAM = 1000;
+/** A lease is written this much longer than promised, so that repeated uploads need no commit. */
+const LEASE_FACTOR = 1.1;
+
+interface TeamDelivery extends Delivery {
+  readonly sender: string;
+}
+
+/** The inputs, outputs and values of schedulers' tasks. */
+export class TaskFileStore {
+  private readonly context: MasterContext;
+  private readonly config: FilesConfig;
+  private readonly peers: StorePeers;
+  private readonly mirror: StoreMirror;
+  private readonly ledger: FileLedger;
+  private readonly copier: MajorityCopier;
+  /** By the name of the partial file, the copies to a majority that are under way. */
+  private readonly copying: Map<string, Promise<void>> = new Map();
+
+  constructor(context: MasterContext, dataDir: string, config: FilesConfig, peers: StorePeers) {
+    const { replica } = context;
+    this.context = context;
+    this.config = config;
+    this.peers = peers;
+    const kind: StoredKind = {
+      directory: path.join(dataDir, FILES_DIRECTORY),
+      partBytes: FILE_PART_BYTES,
+      minFreeMb: config.minFreeMb,
+      minFreeKey: 'files.minFreeMb',
+      fullCode: 'FILES_FULL',
+      namespace: FILES_NAMESPACE,
+      readMethod: peerFilesService.methods.read,
+      comparisonMs: COMPARISON_MS,
+      unrecordedMs: Math.min(ABANDONED_MS, config.graceMs),
+      sizeOf: (sha256) => {
+        const size = findFile(replica.stateMachine, sha256)?.size ?? 0;
+        return size > INLINE_BYTES ? size : null;
+      },
+      missing: lostFile,
+      report: (count, moment) => recordMissingFiles(replica, count, moment !== 'changed'),
+    };
+    this.mirror = new StoreMirror(context, kind, peers);
+    this.ledger = new FileLedger(context, config);
+    this.copier = new MajorityCopier(replica, peers);
+  }
+
+  /** Returns what stops it. */
+  start(): () => void {
+    const stops = [this.mirror.start(), this.ledger.start()];
+    return () => stops.forEach((stop) => stop());
+  }
+
+  handlers(nameAgent: AgentNamer): Handlers<FilesMethods> {
+    return {
+      writeFile: async (request, { access, certificate }) => {
+        const { attempt, sha256, size } = request;
+        const sender = await this.decide((state) =>
+          writerTeam(state, { access, certificate, attempt, nameAgent }),
+        );
+        // A task's result names its outputs as soon as the task ends.
+        const leaseMs = attempt === undefined ? this.config.leaseMs : this.config.graceMs;
+        return this.write({ sha256, size, sender }, request, leaseMs);
+      },
+      readFile: async ({ attempt, sha256, offset }, { access, certificate }) => {
+        const caller = { access, certificate, attempt, nameAgent };
+        const file = await this.decide((state) => readableFile(state, caller, sha256));
+        return { data: await this.read(sha256, file, offset) };
+      },
+    };
+  }
+
+  peerHandlers(): Handlers<PeerFilesMethods> {
+    return {
+      read: (request, caller) => this.mirror.serveRead(request, caller),
+      write: async (request, caller) => {
+        this.peers.checkCaller(request, caller);
+        checkPart(request, FILE_PART_BYTES);
+        const { sha256, size, team, offset, data } = request;
+        const delivery = { sha256, size, sender: team };
+        const { arrivals } = this.mirror;
+        if (arrivals.find(delivery) === undefined && (await this.keepsCopy(delivery)))
+          return { offset: size, complete: true };
+        const arrival = await this.mirror.append(delivery, offset, data);
+        if (arrival.stored === size) arrivals.close(arrival);
+        return { offset: arrival.stored, complete: arrival.stored === size };
+      },
+    };
+  }
+
+  async readSmall(sha256: string): Promise<Uint8Array> {
+    const file = await this.decide((state) => {
+      const found = findFile(state, sha256);
+      if (found === null) throw unknownFile(sha256);
+      return found;
+    });
+    if (file.size > SMALL_BYTES)
+      throw new TepuiError('TOO_LARGE', `the value has ${file.size} bytes; the limit is ${SMALL_BYTES}`);
+    return this.read(sha256, file, 0);
+  }
+
+  /** A refusal counts only if it is based on the latest state, since the file or the task may be new. */
+  private async decide<T>(decision: (state: StateMachine) => T): Promise<T> {
+    const { replica } = this.context;
+    try {
+      return decision(replica.stateMachine);
+    } catch (error) {
+      if (!(error instanceof TepuiError && ['FILE_MISSING', 'UNKNOWN_TASK'].includes(error.code)))
+        throw error;
+      return decision(await currentState(replica));
+    }
+  }
+
+  private async read(sha256: string, file: api.StoredTaskFile, offset: number): Promise<Uint8Array> {
+    if (file.size <= INLINE_BYTES || offset >= file.size) return file.data.subarray(offset);
+    return this.mirror.read(sha256, offset);
+  }
+
+  private async write(delivery: TeamDelivery, part: FilePart, leaseMs: number): Promise<api.WriteFileReply> {
+    const { sha256, size } = delivery;
+    const { arrivals } = this.mirror;
+    checkPart(part, FILE_PART_BYTES);
+    if (size <= INLINE_BYTES) return this.writeInline(delivery, part.data, leaseMs);
+    if (arrivals.find(delivery) === undefined) {
+      const isHeld = await this.admit(delivery);
+      if (isHeld && (await this.keepsCopy(delivery))) {
+        const read = (offset: number): Promise<Uint8Array> => this.mirror.read(sha256, offset);
+        return this.finish(delivery, { size, read }, leaseMs);
+      }
+    }
+    const arrival = await this.mirror.append(delivery, part.offset, part.data);
+    if (arrival.stored < size) {
+      if (arrival.stored > 0) this.copier.forward(arrival);
+      return { offset: arrival.stored, complete: false };
+    }
+    try {
+      if (!(await this.keepsCopy(delivery)))
+        throw new TepuiError('UNREACHABLE', 'the master has lost its copy');
+      const reply = await this.finish(delivery, arrival, leaseMs);
+      if (reply.complete) arrivals.close(arrival);
+      return reply;
+    } catch (error) {
+      // After the loss of a leader or of a peer, the sender need not send the bytes again.
+      const isPassing = error instanceof TepuiError && error.code !== 'FILES_FULL';
+      if (!isPassing || (await this.mirror.disk.stat(sha256)) === null) arrivals.close(arrival);
+      throw error;
+    }
+  }
+
+  private async writeInline(
+    delivery: TeamDelivery,
+    data: Uint8Array,
+    leaseMs: number,
+  ): Promise<api.WriteFileReply> {
+    if (data.length < delivery.size) return { offset: 0, complete: false };
+    const actual = createHash('sha256').update(data).digest('hex');
+    if (actual !== delivery.sha256) throw wrongChecksum(actual, delivery.sha256);
+    await this.admit(delivery);
+    await this.record(delivery, leaseMs, data);
+    return { offset: delivery.size, complete: true };
+  }
+
+  /** Checks the limits of a new transfer, and resolves with whether the team holds the file already. */
+  private async admit(delivery: TeamDelivery): Promise<boolean> {
+    const { replica } = this.context;
+    const { arrivals } = this.mirror;
+    const { sha256, size, sender } = delivery;
+    requireLevel(replica, LEVEL_OF.taskFiles, 'storing files needs all masters upgraded; see `tepui status`');
+    const limit = this.config.maxFileMb * 2 ** 20;
+    if (size > limit)
+      throw new TepuiError(
+        'TOO_LARGE',
+        `the file has ${formatSize(size)}, and the limit is ${formatSize(limit)}. Keep large data in storage of your own, or raise files.maxFileMb on the masters`,
+      );
+    const file = findFile(await currentState(replica), sha256);
+    const isHeld = file?.size === size && file.teams.includes(sender);
+    if (isHeld && !file.collecting) return true;
+    await arrivals.dropAbandoned();
+    if (arrivals.list().filter((one) => one.sender === sender).length >= MOST_ARRIVALS_PER_TEAM)
+      throw new TepuiError('RATE_LIMITED', `your team has ${MOST_ARRIVALS_PER_TEAM} unfinished uploads`);
+    await this.ledger.reserve(delivery, () =>
+      arrivals.list().filter((one) => one.sha256 !== sha256 || one.sender !== sender),
+    );
+    return isHeld;
+  }
+
+  /** Resolves with whether this master has a good copy, which then stays until its record can exist. */
+  private async keepsCopy({ sha256, size }: Delivery): Promise<boolean> {
+    const { disk } = this.mirror;
+    return (
+      (await disk.stat(sha256))?.size === size && (await this.mirror.verify(sha256)) && disk.touch(sha256)
+    );
+  }
+
+  private async finish(
+    delivery: TeamDelivery,
+    content: FileContent,
+    leaseMs: number,
+  ): Promise<api.WriteFileReply> {
+    const name = partialName(delivery);
+    const copied =
+      this.copying.get(name) ?? this.copier.copy(delivery, content).finally(() => this.copying.delete(name));
+    this.copying.set(name, copied);
+    const complete = await new Promise<boolean>((resolve, reject) => {
+      const timer = this.context.timers.after(ANSWER_MS, () => resolve(false));
+      void copied.then(() => resolve(true), reject).finally(() => timer.cancel());
+    });
+    if (complete) await this.record(delivery, leaseMs, new Uint8Array(0));
+    return { offset: delivery.size, complete };
+  }
+
+  private async record(
+    { sha256, size, sender }: TeamDelivery,
+    leaseMs: number,
+    data: Uint8Array,
+  ): Promise<void> {
+    const { replica, clock } = this.context;
+    await updateRecords(replica, (state) => {
+      const { teams = [], lease_until_ms: untilMs = 0, collecting = false } = findFile(state, sha256) ?? {};
+      const isHeld = teams.includes(sender);
+      if (isHeld && !collecting && untilMs >= clock.wallMs() + leaseMs && !this.ledger.isSpent(sha256))
+        return [];
+      return [
+        fileWrite(state, sha256, {
+          size,
+          teams: isHeld ? teams : [...teams, sender],
+          lease_until_ms: Math.max(untilMs, Math.round(clock.wallMs() + LEASE_FACTOR * leaseMs)),
+          collecting: false,
+          data,
+        }),
+      ];
+    });
+  }
+}
+
+function lostFile(sha256: string): TepuiError {
+  return new TepuiError(
+    'FILE_MISSING',
+    `no master that answers has the bytes of the file ${sha256.slice(0, 12)}. Snapshots and backups do not contain tasks' files. Upload the file again, or forget the task that produced it and run that task again`,
+  );
+}
