@@ -42,6 +42,8 @@ export const LEVEL_OF = {
   /** Masters copy tasks' files to each other. */
   taskFiles: 17,
   sandboxReaders: 17,
+  /** The leader runs the queues of schedulers, as hosted frameworks. */
+  schedulerQueues: 17,
 } as const;
 
 /** The protocol that an agent needs before it gets a feature. */
@@ -59,4 +61,6 @@ export const PROTOCOL_OF = {
   restartOptions: 6,
   uidOwners: 6,
   sandboxReaders: 6,
+  /** A scheduler's task has inputs or outputs. */
+  taskFiles: 6,
 } as const;

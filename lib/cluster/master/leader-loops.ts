@@ -17,6 +17,7 @@ import { AgreedLimits } from './collector/agreed-limits.js';
 import { Collector } from './collector/collector.js';
 import { FailoverTimers } from './failover/failover-timers.js';
 import { HealthLoop } from './health/index.js';
+import { HostedFrameworks } from './hosted/index.js';
 import type { LeaderLoop } from './leader-loop.js';
 import type { MasterLimits } from './limits.js';
 import { LivenessLoop, answerSilentAgents } from './liveness/index.js';
@@ -46,6 +47,7 @@ export class LeaderLoops {
   private readonly context: MasterContext;
   private readonly explanations: SliceQueue;
   readonly liveness: LivenessLoop;
+  readonly hosted: HostedFrameworks;
   private readonly failover: FailoverTimers;
   private readonly sweeps: Sweeps;
   private readonly collector: Collector;
@@ -74,6 +76,7 @@ export class LeaderLoops {
     this.collector = new Collector(context, limits.collector);
     this.serverList = new ServerList(context, limits.serverList);
     this.offerManager = new OfferManager(context, { ...limits.offers, ...limits.allocator }, sweepMs, nowMs);
+    this.hosted = new HostedFrameworks(context, this.offerManager);
     this.offerEvents = new OfferEvents(this.offerManager, context.agentGate);
     this.launches = new Launches(context, limits.offers, this.offerManager);
     this.maintenance = new MaintenanceLoop(context, (agentId) => {

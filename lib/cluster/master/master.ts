@@ -9,6 +9,7 @@ import { Checkpoints, type VerdictListener } from './checkpoints/checkpoints.js'
 import type { ExtraZooKeeperPorts } from './cluster/zookeeper-ports.js';
 import { Announcements } from './cluster/announcements.js';
 import type { MasterContext } from './context.js';
+import type { HostedFrameworks } from './hosted/index.js';
 import { MasterPublisher } from './master-znodes/index.js';
 import { LeaderLoops } from './leader-loops.js';
 import { MASTER_LIMITS, checkMasterLimits, type MasterLimits } from './limits.js';
@@ -63,6 +64,7 @@ export interface Master {
    * The service through which the built-in framework requests resources. It grants nothing unless this master leads.
    */
   readonly requests: RequestService;
+  readonly hosted: HostedFrameworks;
   readonly operator: MesosOperator;
   readonly liveness: LivenessReporter;
   /** Reports how long agents have been silent. It has data only while this master leads. */
@@ -216,6 +218,10 @@ class LocalMaster implements Master {
 
   get requests(): RequestService {
     return this.leaderLoops.requests;
+  }
+
+  get hosted(): HostedFrameworks {
+    return this.leaderLoops.hosted;
   }
 
   offers(): PendingOffer[] {

@@ -14,6 +14,7 @@ export const CALL_METHODS: {
   readonly silentAgents: 10;
   readonly leases: 11;
   readonly confirmRoutes: 20;
+  readonly schedulerSteps: 30;
 } = {
   accept: 1,
   decline: 2,
@@ -23,6 +24,7 @@ export const CALL_METHODS: {
   silentAgents: 10,
   leases: 11,
   confirmRoutes: 20,
+  schedulerSteps: 30,
 };
 
 /**

@@ -11,7 +11,7 @@ import type { OperationCommand } from './operations/types.js';
 import type { RestoreCommand } from './restores/types.js';
 import type { RoleCommand } from './roles/types.js';
 import type { InSession, SessionCommand } from './sessions/types.js';
-import type { TaskCommand } from './tasks/types.js';
+import type { TaskCommand, TaskKill } from './tasks/types.js';
 import type { Fence, Transaction, TreeTransaction } from './transactions/types.js';
 import type { TreeCommand } from './tree/types.js';
 
@@ -45,8 +45,15 @@ export interface WithTransaction<Inner extends UnwrappedCommand = UnwrappedComma
   readonly command: Inner;
 }
 
+/** A launch or kill of a hosted framework, together with its records. Either both take effect, or neither does. */
+export interface WithRecords {
+  readonly kind: 'with-records';
+  readonly records: RecordsWrite;
+  readonly command: Accept | TaskKill;
+}
+
 /** Any command that changes the state, without the `in-session` wrapper. */
-export type PlainCommand = UnwrappedCommand | WithTransaction;
+export type PlainCommand = UnwrappedCommand | WithTransaction | WithRecords;
 
 /** A command as it is proposed: either plain, or wrapped in a client session so that it runs at most once. */
 export type Command = PlainCommand | InSession<PlainCommand>;

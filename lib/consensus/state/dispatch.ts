@@ -12,6 +12,7 @@ import { applyMembers } from './zookeeper/members.js';
 import { applyMode, applyRevocable } from './agents/capacity.js';
 import * as conversions from './conversions/apply.js';
 import { applyRecordsWrite } from './records/records.js';
+import { applyWithRecords } from './records/with-records.js';
 import * as executors from './executors/apply.js';
 import * as frameworks from './frameworks/apply.js';
 import { FAILED_OVER, isReplaced } from './frameworks/instances.js';
@@ -122,6 +123,8 @@ function executePlain(
       return applyWithTransaction(state, context, command, () =>
         executePlain(state, context, command.command, sizeBytes),
       );
+    case 'with-records':
+      return applyWithRecords(state, context, command, () => executePlain(state, context, command.command, sizeBytes));
     case 'session-open':
       return sessions.applyOpen(state.sessions, context, command);
     case 'session-close':

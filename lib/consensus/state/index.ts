@@ -257,3 +257,4 @@ export {
 export { ImportedTree, type StoredNode, type TreeSurvey } from './zookeeper/imported-tree.js';
 export { decodeAclRecord, decodeZnodeRecord, type ZnodeRecord } from './zookeeper/znode-records.js';
 export { readStatsTrack } from './tree/stats-track.js';
+export { HOSTED_CONNECTION, isHosted } from './frameworks/hosted.js';

@@ -14,6 +14,7 @@ import type { Command, PlainCommand, WithTransaction } from './command.js';
 import { COORDINATION_CODECS } from './zookeeper/codec.js';
 import { CONVERSION_CODECS } from './conversions/codec.js';
 import { RECORD_CODECS } from './records/records.js';
+import { WITH_RECORDS_CODECS } from './records/with-records.js';
 import { EXECUTOR_CODECS } from './executors/codec.js';
 import { FRAMEWORK_CODECS } from './frameworks/codec.js';
 import { MEMBERSHIP_CODECS } from './membership/codec.js';
@@ -145,6 +146,7 @@ export const COMMAND_NUMBERS: Readonly<Record<Command['kind'], number>> = {
   'agent-revocable': 64,
   'tree-transaction': 65,
   'with-transaction': 66,
+  'with-records': 67,
 };
 
 const FIRST_VERSION = 1;
@@ -168,6 +170,7 @@ const LEVELS: Partial<Readonly<Record<Command['kind'], readonly number[]>>> = {
   // When you add a version of a scheduler's call, add a version of this command at the same level.
   'with-transaction': [FIRST_LEVEL, ...LATER_TRANSACTION_LEVELS],
   'tree-transaction': [FIRST_LEVEL, ...LATER_TRANSACTION_LEVELS],
+  'with-records': [LEVEL_OF.schedulerQueues],
 };
 
 const CODECS: CodecsOf<PlainCommand> = {
@@ -181,6 +184,7 @@ const CODECS: CodecsOf<PlainCommand> = {
   ...EXECUTOR_CODECS,
   ...CONVERSION_CODECS,
   ...RECORD_CODECS,
+  ...WITH_RECORDS_CODECS,
   ...OPERATION_CODECS,
   ...CLUSTER_CODECS,
   ...COORDINATION_CODECS,
@@ -245,7 +249,7 @@ export function commandNeed(bytes: Uint8Array): CommandNeed {
 
 /** The commands of a task's life. `with-transaction` wraps only a scheduler's calls. */
 const TASK_COMMANDS: ReadonlySet<number | undefined> = new Set(
-  (['accept', 'task-launch', 'task-update', 'task-acknowledge', 'with-transaction'] as const).map(
+  (['accept', 'task-launch', 'task-update', 'task-acknowledge', 'with-transaction', 'with-records'] as const).map(
     (kind) => COMMAND_NUMBERS[kind],
   ),
 );
@@ -361,7 +365,7 @@ function readWithTransaction(r: ByteReader): WithTransaction {
   const fence = r.bool() ? readFence(r) : null;
   const transaction = r.bool() ? readTransaction(r) : null;
   const number = r.u8();
-  if (number === IN_SESSION || number === WITH_TRANSACTION)
+  if (number === IN_SESSION || number === WITH_TRANSACTION || number === COMMAND_NUMBERS['with-records'])
     throw new MalformedError('a command with a transaction wraps another wrapper');
   const command = readPlain(r, number, r.u8()) as WithTransaction['command'];
   return { kind: 'with-transaction', fence, transaction, command };

@@ -46,6 +46,7 @@ export {
   parseSchedulerPath,
   schedulerPathOf,
   schedulersPathOf,
+  teamSchedulerPathOf,
 } from './scheduler-paths.js';
 export {
   DEFAULT_UIDS,

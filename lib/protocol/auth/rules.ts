@@ -8,7 +8,7 @@ import {
   type DefaultAudience,
 } from './actions.js';
 import { DEFAULT_ROLE, SELF, isException, isListed, matchesPattern } from './patterns.js';
-import { SCHEDULERS_PATH, isBelowSchedulers, schedulersPathOf } from './scheduler-paths.js';
+import { SCHEDULERS_PATH, isBelowSchedulers, schedulersPathOf, teamSchedulersPathOf } from './scheduler-paths.js';
 import type { Target, TargetKind } from './target.js';
 import { NOBODY, teamBehind } from './uid-owners.js';
 import { countsAsRoot, parseUid } from './unix-users.js';
@@ -168,7 +168,7 @@ export class Permissions {
     this.readsTree = this.rules.has('tree.read');
     if (this.rules.has('framework.call')) {
       for (const action of ['tree.read', 'tree.write'] as const)
-        this.add(action, { actions: [action], paths: [schedulersPathOf(self)] });
+        this.add(action, { actions: [action], paths: [schedulersPathOf(self), ...this.teamNames().map(teamSchedulersPathOf)] });
     }
     const implied = granted('public');
     if (self !== '' || rules.length > 0) implied.push(...granted('authenticated'));
@@ -189,6 +189,11 @@ export class Permissions {
     // An empty list is a framework without roles. Allow its owner, and callers with a matching rule that does not
     // restrict roles.
     return (this.self !== '' && target.owner === this.self) || covered(undefined);
+  }
+
+  /** Returns the uid owner of each of the principal's teams. */
+  teamNames(): string[] {
+    return this.teams.map(({ uidOwner }) => uidOwner);
   }
 
   /** A member of several teams launches for the first team whose own policy allows launching in these roles. */

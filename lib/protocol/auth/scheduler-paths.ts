@@ -1,4 +1,4 @@
-// The znodes of schedulers, which are private to each principal. protos/tepui/v1/schedulers.proto has their layout.
+// The znodes of schedulers, which are private to each team or principal.
 
 export const SCHEDULERS_PATH = '/tepui-schedulers';
 
@@ -8,6 +8,15 @@ const ANONYMOUS = '@anonymous';
 /** Returns the znode below which a principal's schedulers live. The anonymous principal's name is empty. */
 export function schedulersPathOf(principal: string): string {
   return `${SCHEDULERS_PATH}/${principal === '' ? ANONYMOUS : encodeName(principal)}`;
+}
+
+/** Returns the znode below which the schedulers of a team live. `team` is a uid owner, such as `team:shop`. */
+export function teamSchedulersPathOf(team: string): string {
+  return `${SCHEDULERS_PATH}/@${encodeName(team)}`;
+}
+
+export function teamSchedulerPathOf(team: string, name: string): string {
+  return `${teamSchedulersPathOf(team)}/${encodeName(name)}`;
 }
 
 export function schedulerPathOf(principal: string, name: string): string {

@@ -9,6 +9,7 @@ import {
   OPEN_ACL,
   operationLevel,
   OPERATIONS_PER_TRANSACTION,
+  wasRolledBackSince,
   znodePathFault,
   type CreateMode,
   type Refusal,
@@ -107,6 +108,9 @@ function translate(operation: api.Operation, { random, replica }: AuthorizeConte
   } = operation;
   const fault = znodePathFault(path, create?.sequential === true, replica.stateMachine.limits);
   if (fault !== null) throw new TepuiError(fault.code, fault.message);
+  // A master that has yet to apply a restore passes this test, but its proposal is then of an earlier history.
+  if (check?.unrestored === true && wasRolledBackSince(check.czxid ?? 0, replica.stateMachine))
+    throw new TepuiError('FENCED', 'the cluster was restored since this fence was made');
   if (check !== undefined) return checkOp(path, check);
   if (create !== undefined) return createOp(path, create);
   if (set !== undefined) return { op: 'set', path, data: set.data, version: set.version ?? ANY_VERSION };

@@ -15,6 +15,7 @@ import type { MasterContext } from '../context.js';
 import { Authenticators } from './authenticate.js';
 import { CallerAccess, type AccessSource, type Strictness } from './caller-access.js';
 import { POLICY_NAMESPACE, TOKEN_NAMESPACE, allPolicies, storedTokens } from './records.js';
+import { principalOfStored, type StoredIdentity } from './stored-identity.js';
 import { TokenUse } from './token-use.js';
 import { TokenVerifier, type TokenFreshness } from './token-verifier.js';
 import type {
@@ -166,6 +167,19 @@ export class Authority implements AccessSource {
   }
 
   /**
+   * Returns the present rights of a caller whose work outlives its call. They outlive the expiry of its credential too, but
+   * not a revocation.
+   */
+  accessOfStored(stored: StoredIdentity, action: Action, route: string): Access {
+    const identity =
+      stored.kind === 'anonymous'
+        ? this.authenticators.anonymous
+        : { principal: principalOfStored(stored), policies: stored.policies, expiresMs: null };
+    const call = { principal: identity.principal, peer: '', action, route, stream: true };
+    return new CallerAccess(this, identity, call, this.strictnessOf({}));
+  }
+
+  /**
    * Returns the policies that apply to the identity: those that its credential lists, and those that are bound to its
    * principal or to one of its groups.
    */
@@ -229,7 +243,7 @@ export class Authority implements AccessSource {
     return { access, received, finish };
   }
 
-  private strictnessOf({ strict }: CallRequest): Strictness {
+  private strictnessOf({ strict }: Pick<CallRequest, 'strict'>): Strictness {
     if (this.mode === 'off') return 'open';
     return this.mode === 'enforce' || strict === true ? 'enforced' : 'logged';
   }

@@ -91,6 +91,11 @@ export class CallerAccess implements Access {
     return this.strictness === 'enforced' ? this.currentPermissions()?.uidOwnerIn(role) : undefined;
   }
 
+  /** Returns the caller's teams, such as `team:shop`. It has none unless policies are enforced. */
+  teams(): readonly string[] {
+    return (this.strictness === 'enforced' && this.currentPermissions()?.teamNames()) || [];
+  }
+
   check(action: Action, target?: Target): void {
     const refusal = this.strictness === 'open' ? null : this.refusal(action, target);
     const enforced = this.enforces(action);
@@ -208,4 +213,8 @@ export class CallerAccess implements Access {
 /** Returns the call to which an `Access` belongs, or null if the master itself is acting. */
 export function callOf(access: Access): AuthenticatedCall | null {
   return access instanceof CallerAccess ? access.call : null;
+}
+
+export function teamsOf(access: Access): readonly string[] {
+  return access instanceof CallerAccess ? access.teams() : [];
 }

@@ -35,5 +35,6 @@ export { ACCESS_NAMESPACES, POLICY_NAMESPACE, TOKEN_NAMESPACE, storedToken } fro
 export { keepRevokedTokens } from './restored-tokens.js';
 export { checkAgentClient } from './agent-clients.js';
 export { TreeGuard, type TreeAction, type TreeCaller } from './tree-guard.js';
-export { callOf } from './caller-access.js';
+export { callOf, teamsOf } from './caller-access.js';
 export { keepUids } from './uids.js';
+export { storedIdentity } from './stored-identity.js';

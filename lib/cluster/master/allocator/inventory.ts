@@ -13,6 +13,7 @@ import {
 } from '../../../base/resources/index.js';
 import {
   FRAMEWORK_CAPABILITY,
+  isHosted,
   type AgentView,
   type StateMachine,
   type FrameworkRoleShare,
@@ -35,6 +36,12 @@ export interface AllocationPolicy {
   readonly filterGpus: boolean;
   /** The names of the resources that do not count towards fair shares. */
   readonly unshared: readonly string[];
+}
+
+/** The leader's own id, and which of the frameworks that it hosts have tasks to launch. */
+export interface FrameworkHost {
+  readonly member: MemberId;
+  hasDemand(frameworkId: FrameworkId): boolean;
 }
 
 export interface InventoryAgent extends OfferableAgent {
@@ -100,6 +107,7 @@ export class AllocatorInventory {
   private readonly heldByFramework: Map<FrameworkId, readonly FrameworkRoleShare[]> = new Map();
   private readonly heldByRole: Map<string, Resources> = new Map();
   private readonly gate: AgentOfferGate | undefined;
+  private readonly host: FrameworkHost | undefined;
   private readonly lostByAgent: Map<AgentId, readonly UnreachableUsage[]> = new Map();
 
   /** `region` is the masters' own region. Agents in another region are offered only to REGION_AWARE frameworks. */
@@ -108,7 +116,9 @@ export class AllocatorInventory {
     policy: AllocationPolicy,
     region: string | null,
     gate?: AgentOfferGate,
+    host?: FrameworkHost,
   ) {
+    this.host = host;
     this.gate = gate;
     this.region = region;
     this.stateMachine = stateMachine;
@@ -320,10 +330,11 @@ export class AllocatorInventory {
     const view = this.stateMachine().frameworks.get(frameworkId);
     if (view === null || view.status.kind === 'completed') return null;
     const { status, suppressed, subscription } = view;
-    const member = status.kind === 'connected' ? memberOf(status.connection.member) : null;
+    const host = isHosted(view) ? this.host : undefined;
+    const member = host?.member ?? (status.kind === 'connected' ? memberOf(status.connection.member) : null);
     const waiting = frameworkId === this.requester?.frameworkId ? this.requester.clients : null;
     const clients = waiting ?? clientsOf(view);
-    const served = member !== null && this.reachable.has(member);
+    const served = host?.hasDemand(frameworkId) ?? (member !== null && this.reachable.has(member));
     return {
       subscription,
       member,

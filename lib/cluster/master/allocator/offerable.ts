@@ -77,6 +77,11 @@ export function offerable(
     : offered;
 }
 
+/** Returns the resources that the client's role and capabilities let it be offered. */
+export function usableResources({ role, capabilities }: AllocatorClient, resources: Resources): Resources {
+  return resources.filter((one) => isFor(role, one) && (neededFor(one) & ~capabilities) === 0);
+}
+
 function isPlain({ traits }: ParsedResource): boolean {
   return traits === null || (traits.disk === null && !traits.revocable);
 }

@@ -6,7 +6,7 @@ import {
   type SessionId,
 } from '../../../base/primitives/index.js';
 import { inThisTerm } from '../../../consensus/replica/index.js';
-import type { PlainCommand, StateEvent } from '../../../consensus/state/index.js';
+import { isHosted, type PlainCommand, type StateEvent } from '../../../consensus/state/index.js';
 import { proposeWhile, type MasterContext } from '../context.js';
 import { dispatchEvents, type StateEventHandlers } from '../events.js';
 import { disconnectCommand } from '../failover/disconnect-command.js';
@@ -190,8 +190,8 @@ export class LivenessLoop implements LeaderLoop {
   }
 
   private watchFramework(frameworkId: FrameworkId, nowMs: number): void {
-    const kind = this.context.replica.stateMachine.frameworks.get(frameworkId)?.status.kind;
-    if (kind === 'connected') this.frameworks.set(frameworkId, nowMs + this.limits.frameworkTimeoutMs);
+    const framework = this.context.replica.stateMachine.frameworks.get(frameworkId);
+    if (framework?.status.kind === 'connected' && !isHosted(framework)) this.frameworks.set(frameworkId, nowMs + this.limits.frameworkTimeoutMs);
     else this.frameworks.delete(frameworkId);
   }
 

@@ -13,7 +13,7 @@ import { Deadlines } from '../time/deadlines.js';
 import { EXTENSION_MS, OfferBook } from './book.js';
 import { offerIdOf } from './offer-id.js';
 import { encodeOfferPush, encodeRescindPush, encodeVoidPush } from './push-codec.js';
-import type { Hoarder, PendingOffer, OfferLimits } from './types.js';
+import type { Hoarder, HostedDemand, PendingOffer, OfferLimits } from './types.js';
 
 /**
  * A framework that leaves offers unanswered for this long counts as a hoarder, even if half of the offer timeout is
@@ -31,6 +31,8 @@ export class OfferManager implements LeaderLoop {
   readonly filters: DeclineFilters;
   readonly allocator: Allocator;
   readonly requests: ResourceRequests;
+  /** The hosted frameworks that get offers. */
+  readonly demands: Map<FrameworkId, HostedDemand> = new Map();
   private readonly context: MasterContext;
   private readonly limits: OfferLimits & AllocatorLimits;
   private readonly nowMs: () => number;
@@ -76,13 +78,11 @@ export class OfferManager implements LeaderLoop {
       refused: (frameworkId, role, agentId, offered) =>
         requests.isRequester(frameworkId)
           ? !requests.wants(role, agentId)
-          : this.filters.refused(frameworkId, role, agentId, offered),
+          : this.filters.refused(frameworkId, role, agentId, offered) ||
+            this.demands.get(frameworkId)?.wants(offered) === false,
       setAside: (client, agentId) => requests.setAside(client, agentId),
       isHeld: (agentId) => requests.holdsAgent(agentId),
-      grant: (grant) =>
-        requests.isRequester(grant.frameworkId)
-          ? requests.holdAgent(grant)
-          : group(this.unsent, this.add(grant)),
+      grant: (grant) => (requests.isRequester(grant.frameworkId) ? requests.holdAgent(grant) : this.offer(grant)),
       flush: () => this.send(),
     });
   }
@@ -104,6 +104,7 @@ export class OfferManager implements LeaderLoop {
     this.filters.clear();
     this.undecided.clear();
     this.behind.clear();
+    this.demands.clear();
     this.inventory = this.newInventory();
   }
 
@@ -218,6 +219,10 @@ export class OfferManager implements LeaderLoop {
     return this.book.take(frameworkId, offerIds);
   }
 
+  takeAll(frameworkId: FrameworkId): PendingOffer[] {
+    return this.book.takeOfFramework(frameworkId, null);
+  }
+
   /** Returns the offers' resources to the allocator, which offers again whatever a launch has not used. */
   release(offers: readonly PendingOffer[]): void {
     for (const offer of offers) {
@@ -257,17 +262,17 @@ export class OfferManager implements LeaderLoop {
     rest: (offer: PendingOffer) => AllocatorGrant['resources'],
     refuseMs: number,
   ): void {
-    if (refuseMs > 0) {
-      const untilMs = this.nowMs() + refuseMs;
-      const { frameworks } = this.context.replica.stateMachine;
-      for (const offer of offers) {
-        // The framework may have subscribed again while its launch was being committed. The new subscription has
-        // declined nothing, so it gets no filter.
-        if (frameworks.get(offer.frameworkId)?.subscription !== offer.subscription) continue;
-        this.filters.refuse(offer.frameworkId, offer.role, offer.agentId, rest(offer), untilMs);
-      }
-    }
+    if (refuseMs > 0) for (const offer of offers) this.refuse(offer, rest(offer), refuseMs);
     this.release(offers);
+  }
+
+  /** Withholds resources on the offer's agent from its framework for `refuseMs`. */
+  refuse(offer: PendingOffer, resources: AllocatorGrant['resources'], refuseMs: number): void {
+    const { frameworkId, role, agentId, subscription } = offer;
+    // The framework may have subscribed again while its launch was being committed. The new subscription has declined
+    // nothing, so it gets no filter.
+    if (this.context.replica.stateMachine.frameworks.get(frameworkId)?.subscription !== subscription) return;
+    this.filters.refuse(frameworkId, role, agentId, resources, this.nowMs() + refuseMs);
   }
 
   /**
@@ -332,6 +337,7 @@ export class OfferManager implements LeaderLoop {
       this.limits,
       domain?.fault_domain?.region.name ?? null,
       agentGate,
+      { member: replica.memberId, hasDemand: (frameworkId) => this.demands.has(frameworkId) },
     );
   }
 
@@ -347,6 +353,13 @@ export class OfferManager implements LeaderLoop {
     this.book.add(offer, this.nowMs() + this.limits.offerTimeoutMs);
     this.inventory.offer(offer);
     return offer;
+  }
+
+  private offer(grant: AllocatorGrant): void {
+    const offer = this.add(grant);
+    const demand = this.demands.get(grant.frameworkId);
+    if (demand === undefined) group(this.unsent, offer);
+    else demand.offered();
   }
 
   private send(): void {

@@ -1,4 +1,5 @@
 import type { FrameworkId, MemberId, OfferId } from '../../../base/primitives/index.js';
+import type { Resources } from '../../../base/resources/index.js';
 import type { AllocatorGrant } from '../allocator/types.js';
 
 /** An offer that the leader has made, and that has not been used, declined or rescinded yet. */
@@ -11,6 +12,14 @@ export interface PendingOffer extends AllocatorGrant {
   readonly subscription: number;
   /** The master that has the framework's stream. */
   readonly member: MemberId;
+}
+
+/** How a hosted framework that has tasks to launch takes part in allocation. */
+export interface HostedDemand {
+  /** Returns whether a waiting task may fit into these resources. The allocator asks before each offer. */
+  wants(offered: Resources): boolean;
+  /** Called when the framework has a new offer. */
+  offered(): void;
 }
 
 export interface OfferLimits {

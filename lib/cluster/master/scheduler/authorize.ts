@@ -17,12 +17,13 @@ import {
   type AgentId,
   type FrameworkId,
 } from '../../../base/primitives/index.js';
-import type {
-  AcceptOperation,
-  AcceptTask,
-  FrameworkFacts,
-  FrameworkView,
-  StateMachine,
+import {
+  isHosted,
+  type AcceptOperation,
+  type AcceptTask,
+  type FrameworkFacts,
+  type FrameworkView,
+  type StateMachine,
 } from '../../../consensus/state/index.js';
 import {
   IMAGE_ONLY_LAUNCH,
@@ -81,6 +82,14 @@ export function checkOwnFramework(
   if (!checkInRoles(access, 'framework.call', framework, target, isVisible))
     throw unknownFramework(frameworkId);
   checkNamedPrincipal(access, framework.principal);
+  checkNotHosted(framework);
+}
+
+/** A client's acknowledgement or launch would make a hosted framework's queue lose or repeat a task. */
+function checkNotHosted(framework: FrameworkView): void {
+  if (!isHosted(framework)) return;
+  const message = `the masters run framework ${framework.frameworkId} for the scheduler ${framework.name}; use a Scheduler of this release, or \`tepui schedulers\``;
+  throw new TepuiError('UNSUPPORTED', message);
 }
 
 /**
@@ -105,6 +114,7 @@ export function checkFacts(stateMachine: StateMachine, access: Access, facts: Fr
   // A framework that subscribed before `auth` was configured may have no principal. The first caller that is allowed
   // its roles can take it over.
   checkNamedPrincipal(access, before.principal);
+  checkNotHosted(before);
   // Changing the user needs the right to launch as the new user, because launched tasks that have not reached their
   // agent yet would start as that user.
   if (before.user === user) return;
@@ -152,16 +162,33 @@ export function authorizeStep(
     step.kind === 'task'
       ? [step.info]
       : (step.group.task_group.tasks ?? []).map((task) => ({ ...task, executor: step.group.executor }));
-  const tasks = operation.tasks.map((task, i) => {
-    const info: Delegated<mesos.TaskInfo> = infos[i]!;
-    const rights = authorizeTask(access, framework, info, content);
-    const launch: AuthorizedLaunch =
-      info.launch?.work === undefined ? rights : { ...rights, scheduled: true };
-    const { uidOwner } = launch;
-    const complete = uidOwner === undefined ? launch : { ...launch, uid: uidOf(uidOwner, task.agentId) };
-    return recordLaunch(task, complete, step.kind !== 'task');
-  });
+  const user = framework === null ? '' : namedUser(access, framework, frameworkInfoOf(framework));
+  const launcher = { access, roles: framework?.roles ?? [], user, uidOf, content };
+  const tasks = operation.tasks.map((task, i) => authorizeLaunch(launcher, infos[i]!, task, step.kind !== 'task'));
   return { type: operation.type, tasks };
+}
+
+/** Who launches a task, and in which roles. `user` is for the tasks that name none. */
+interface Launcher {
+  readonly access: Access;
+  readonly roles: readonly string[];
+  readonly user: string;
+  readonly uidOf: (owner: string, agentId: AgentId) => number;
+  readonly content: ContentCheck;
+}
+
+/** Throws unless the caller may launch the task. Returns the task, whose spec records the rights that were authorized. */
+export function authorizeLaunch(
+  launcher: Launcher,
+  info: Delegated<mesos.TaskInfo>,
+  task: AcceptTask,
+  inPod: boolean,
+): AcceptTask {
+  const rights = authorizeTask(launcher, info);
+  const launch: AuthorizedLaunch = info.launch?.work === undefined ? rights : { ...rights, scheduled: true };
+  const { uidOwner } = launch;
+  const complete = uidOwner === undefined ? launch : { ...launch, uid: launcher.uidOf(uidOwner, task.agentId) };
+  return recordLaunch(task, complete, inPod);
 }
 
 function recordLaunch(task: AcceptTask, launch: AuthorizedLaunch, inPod: boolean): AcceptTask {
@@ -182,19 +209,16 @@ function recordLaunch(task: AcceptTask, launch: AuthorizedLaunch, inPod: boolean
  * so the launch must be allowed in every role of the framework.
  */
 function authorizeTask(
-  access: Access,
-  framework: FrameworkView | null,
+  { access, roles, user: frameworkUser, content }: Launcher,
   task: Delegated<mesos.TaskInfo>,
-  content: ContentCheck,
 ): AuthorizedLaunch {
-  const frameworkUser = framework === null ? '' : namedUser(access, framework, frameworkInfoOf(framework));
   const { user, privileged } = rightsOf(task, frameworkUser);
   const fault = userFault(user);
   if (fault !== null) throw new TepuiError('INVALID_ARGUMENT', `user: ${fault}`);
   const imageOnly = staysInImage(task);
   const takesUid = takesOwnerUid(user, runsInImage(task));
   const rights = {
-    role: framework?.roles ?? [],
+    role: roles,
     user,
     uidOwner: takesUid ? SELF : undefined,
     privileged,

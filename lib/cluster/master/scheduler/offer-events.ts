@@ -68,7 +68,7 @@ export function mesosOffer(stateMachine: StateMachine, offer: PendingOffer): mes
  * Returns the agent's attributes with their Mesos types. The agent's record stores every attribute as text, so the
  * types come from its AgentInfo.
  */
-function attributesOf(agent: AgentView): mesos.Attribute[] {
+export function attributesOf(agent: AgentView): mesos.Attribute[] {
   const typed = agentInfoOf(agent)?.attributes ?? [];
   return agent.attributes.map(
     ({ name, value }) => typed.find((one) => one.name === name) ?? { name, type: 'TEXT', text: { value } },

@@ -120,7 +120,7 @@ function fixedFieldsOf(
   return framework && { user: framework.user, checkpoint: frameworkInfoOf(framework)?.checkpoint ?? false };
 }
 
-function factsOf(
+export function factsOf(
   frameworkId: FrameworkId,
   info: mesos.FrameworkInfo,
   call: mesos.CallSubscribe,

@@ -29,6 +29,9 @@ import { checkSecrets, checkSecretScope } from './task-secrets.js';
 const DEFAULT_KILL_GRACE_MS = 3_000;
 const LONGEST_KILL_GRACE_MS = 24 * 3_600_000;
 
+/** Linux's MAX_ARG_STRLEN with pages of 4 KiB, less the terminating zero. `execve` fails with E2BIG above it. */
+const LONGEST_ARGUMENT_BYTES = 131_071;
+
 const ISOLATION = ['docker', 'volumes', 'linux_info', 'tty_info'] as const;
 
 /**
@@ -122,11 +125,20 @@ function checkProcess(process: Pick<mesos.TaskInfo, 'command' | 'container'>, pa
   for (const [i, { name, type, value }] of (command?.environment?.variables ?? []).entries()) {
     const field = `${path}command.environment.variables[${i}] (${name})`;
     if (type !== 'SECRET' && value === undefined) invalid(`${field} has no value`);
+    checkLength(`the variable ${name.slice(0, 100)}`, `${name}=${value ?? ''}`);
   }
+  for (const text of [command?.value ?? '', ...(command?.arguments ?? [])]) checkLength('the command', text);
   if (container === undefined || hasImage(container)) return;
   const rest = { ...container, volumes: container.volumes?.filter((volume) => !isSecretVolume(volume)) };
   const isolation = ISOLATION.find((name) => isSet(rest[name]));
   if (isolation !== undefined) unsupported(`${path}container.${isolation} without an image`);
+}
+
+function checkLength(what: string, text: string): void {
+  const bytes = Buffer.byteLength(text);
+  if (bytes <= LONGEST_ARGUMENT_BYTES) return;
+  const message = `${what} has ${bytes} bytes, and Linux starts no process with an argument or variable of more than ${LONGEST_ARGUMENT_BYTES}; pass the data in a file`;
+  throw new TepuiError('TOO_LARGE', message);
 }
 
 function isSet(value: object | undefined): boolean {

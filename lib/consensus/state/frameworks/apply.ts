@@ -18,6 +18,7 @@ import {
   type Refusal,
   type CommandContext,
 } from '../command-context.js';
+import { isHosted } from './hosted.js';
 import { FAILED_OVER, instanceToStore, isReplaced } from './instances.js';
 import { isOrchestrator, termFault } from './orchestrator.js';
 import type {
@@ -124,6 +125,7 @@ export function applySubscribe(
   if (before !== null && isRemoved(before)) {
     return refuseWith(context, refusal('frameworkRemoved', frameworkId));
   }
+  if (isHosted(before) && term === 0) return refuseWith(context, refusal('builtInId', frameworkId));
   const present = connectionOf(before);
   if (isSupersededConnection(present, connection)) {
     return refuseWith(context, refusal('subscribedAgain', frameworkId));

@@ -138,17 +138,32 @@ export function recordsGrow(records: RecordTable, { writes }: RecordsWrite): boo
 export function applyRecordsWrite(
   records: RecordTable,
   context: CommandContext,
-  { term, writes }: RecordsWrite,
+  command: RecordsWrite,
   level: number,
 ): CommandResult {
-  if (term !== 0 && term !== context.term)
-    return refuseWith(context, refusal('writeOfOldTerm', term, context.term));
+  const fault = recordsWriteFault(records, context, command, level);
+  if (fault !== null) return refuseWith(context, fault);
+  return effectResult(context, writeRecords(records, context, command.writes));
+}
+
+export function recordsWriteFault(
+  records: RecordTable,
+  context: CommandContext,
+  { term, writes }: RecordsWrite,
+  level: number,
+): Refusal | null {
+  if (term !== 0 && term !== context.term) return refusal('writeOfOldTerm', term, context.term);
   const many = countFault('records', writes.length, recordsWriteLimits(context.limits, level).writes);
-  if (many !== null) return refuseWith(context, many);
+  if (many !== null) return many;
   for (const write of writes) {
     const fault = formFault(context, write) ?? versionFault(records, write);
-    if (fault !== null) return refuseWith(context, fault);
+    if (fault !== null) return fault;
   }
+  return null;
+}
+
+/** Applies writes that `recordsWriteFault` has passed, and returns whether they changed anything. */
+export function writeRecords(records: RecordTable, context: CommandContext, writes: readonly RecordWrite[]): boolean {
   const { revision } = context;
   let changed = false;
   for (const write of writes) {
@@ -158,7 +173,7 @@ export function applyRecordsWrite(
     context.events.push({ kind: 'record-changed', revision, namespace, key });
     changed = true;
   }
-  return effectResult(context, changed);
+  return changed;
 }
 
 function formFault({ limits }: CommandContext, { namespace, key, value }: RecordWrite): Refusal | null {

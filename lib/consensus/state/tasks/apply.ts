@@ -31,6 +31,12 @@ export function applyKill(state: State, context: CommandContext, command: TaskKi
   return effectResult(context, true);
 }
 
+/** Refuses a kill that commits with a record of why the task was killed, if the task has ended by itself. */
+export function endedTaskFault({ tasks }: State, { frameworkId, taskId }: TaskKill): Refusal | null {
+  const row = tasks.find(frameworkId, taskId);
+  return row >= 0 && isTerminal(tasks.state(row)) ? refusal('taskEnded', taskId) : null;
+}
+
 function updateFault(context: CommandContext, command: TaskUpdate | TaskMasterUpdate): Refusal | null {
   return firstFault(
     uuidFault('an update uuid', command.uuid),

@@ -5,7 +5,7 @@ import { refuseWith, type CommandContext, type Refusal } from '../command-contex
 import type { UnwrappedCommand, WithTransaction } from '../command.js';
 import type { CommandResult } from '../results.js';
 import type { State } from '../state.js';
-import { isTerminal } from '../tasks/states.js';
+import { endedTaskFault } from '../tasks/apply.js';
 import { stillWaits } from '../tree/fences.js';
 import { applyTransactionThen } from './apply.js';
 import type { Fence } from './types.js';
@@ -43,12 +43,8 @@ export function applyWithTransaction(
   if (fence !== null && waits(state, fence))
     return refuseWith(context, refusal('schedulerWaits', fence.path));
   if (transaction === null) return execute();
-  // The transaction records why the task is killed, which would be wrong for a task that has ended by itself.
-  if (command.kind === 'task-kill') {
-    const row = state.tasks.find(command.frameworkId, command.taskId);
-    if (row >= 0 && isTerminal(state.tasks.state(row)))
-      return refuseWith(context, refusal('taskEnded', command.taskId));
-  }
+  const ended = command.kind === 'task-kill' ? endedTaskFault(state, command) : null;
+  if (ended !== null) return refuseWith(context, ended);
   return applyTransactionThen(state, context, transaction, execute);
 }
 

@@ -1,4 +1,4 @@
-// The codecs of a scheduler's znodes. protos/tepui/v1/schedulers.proto describes their layout.
+// The codecs of schedulers' specs, and of the znodes in which release 0.5.0 kept a scheduler.
 import type { MessageCodec } from '../codec.js';
 import { ownCodec } from '../generated-service.js';
 import type * as api from '../generated/tepui.js';

@@ -1,13 +1,16 @@
-import { TepuiError, randomHex, type Random } from '../../base/primitives/index.js';
+// OpenScheduler, with which the clients of release 0.5.0 keep a scheduler in znodes.
+import { TepuiError, randomHex, type Random } from '../../../base/primitives/index.js';
 import {
   OPEN_ACL,
   type StateMachine,
   type TransactionOp,
   type TreeView,
-} from '../../consensus/state/index.js';
-import { schedulerPathOf, schedulersPathOf } from '../../protocol/auth/index.js';
-import { TASK_DIRECTORIES, schedulerHeadCodec, type api } from '../../protocol/wire/index.js';
-import { SCHEDULERS_PER_PRINCIPAL, frameworkOf, readScheduler, updateHead, wasTornDown } from './stored.js';
+} from '../../../consensus/state/index.js';
+import { schedulerPathOf } from '../../../protocol/auth/index.js';
+import { TASK_DIRECTORIES, schedulerHeadCodec, type api } from '../../../protocol/wire/index.js';
+import { checkNewScheduler } from '../api/create.js';
+import { headKey, readHead, wasTornDown } from '../records.js';
+import { frameworkOf, readScheduler, updateHead } from './stored.js';
 
 const CHILDREN = ['status', 'data', 'tasks', ...TASK_DIRECTORIES];
 const PERSISTENT = { acl: OPEN_ACL, mode: 'persistent', ttlMs: 0 } as const;
@@ -23,10 +26,12 @@ export function planOpen(
   { name, czxid }: api.OpenSchedulerRequest,
 ): api.OpenSchedulerReply | TransactionOp[] {
   const path = schedulerPathOf(principal, name);
+  if (readHead(state, headKey(name, path)) !== null)
+    throw new TepuiError('UNSUPPORTED', `the masters run the queue of scheduler ${name}; upgrade this program's Tepui client`);
   const stored = readScheduler(state.tree, path);
   if (czxid !== 0 && (stored?.stat.czxid !== czxid || stored.head.removing))
     throw new TepuiError('FRAMEWORK_REMOVED', `scheduler ${name} has been removed`);
-  if (stored === null) return creation(state.tree, principal, name, randomHex(random, 16));
+  if (stored === null) return creation(state, principal, name, randomHex(random, 16));
   const { head, stat } = stored;
   if (head.removing)
     throw new TepuiError('OVERLOADED', `an earlier scheduler ${name} is still being removed`);
@@ -40,9 +45,10 @@ export function planOpen(
   throw new TepuiError('FRAMEWORK_REMOVED', message);
 }
 
-function creation(tree: TreeView, principal: string, name: string, frameworkId: string): TransactionOp[] {
-  checkNew(tree, principal, name);
+function creation(state: StateMachine, principal: string, name: string, frameworkId: string): TransactionOp[] {
+  const { tree } = state;
   const path = schedulerPathOf(principal, name);
+  checkNewScheduler(state, principal, name, path);
   const data = schedulerHeadCodec.encode({
     framework_id: frameworkId,
     finished: false,
@@ -50,11 +56,6 @@ function creation(tree: TreeView, principal: string, name: string, frameworkId: 
     removing: false,
   });
   const container = tree.exists(path);
-  if (container !== null && container.dataLength > 0)
-    throw new TepuiError(
-      'NODE_EXISTS',
-      `the znode ${path} holds something other than a scheduler; delete it, or use another name`,
-    );
   return [
     container === null
       ? { op: 'create-with-parents', path, data, fromDepth: 1, ...PERSISTENT }
@@ -70,14 +71,3 @@ function missingChildren(tree: TreeView, head: string): TransactionOp[] {
     .map((path) => ({ op: 'create', path, data: new Uint8Array(0), ...PERSISTENT }));
 }
 
-function checkNew(tree: TreeView, principal: string, name: string): void {
-  if ((tree.exists(schedulersPathOf(principal))?.numChildren ?? 0) >= SCHEDULERS_PER_PRINCIPAL) {
-    const message = `a principal may have ${SCHEDULERS_PER_PRINCIPAL} schedulers; remove finished ones, or give finish a retention`;
-    throw new TepuiError('TOO_LARGE', message);
-  }
-  // Otherwise a program that is given a token when the cluster turns authentication on would repeat all of its work.
-  if (principal !== '' && readScheduler(tree, schedulerPathOf('', name))?.head.removing === false) {
-    const message = `scheduler ${name} was started without credentials, and ${principal} would run its tasks again; let it finish and remove it, or use another name`;
-    throw new TepuiError('NODE_EXISTS', message);
-  }
-}

@@ -1,23 +1,19 @@
-// Reads a scheduler's znodes, which its principal may have filled with anything.
-import type { FrameworkId } from '../../base/primitives/index.js';
+// Reads the znodes in which release 0.5.0 keeps a scheduler, which its principal may have filled with anything.
+import type { FrameworkId } from '../../../base/primitives/index.js';
 import type {
-  AclIdentity,
   FrameworkView,
   NodeStat,
   StateMachine,
   TransactionOp,
-  TreeTransaction,
   TreeView,
-} from '../../consensus/state/index.js';
-import { SCHEDULERS_PATH, parseSchedulerPath } from '../../protocol/auth/index.js';
-import { schedulerHeadCodec, type api } from '../../protocol/wire/index.js';
+} from '../../../consensus/state/index.js';
+import { isBuiltInFramework, isHosted } from '../../../consensus/state/index.js';
+import { SCHEDULERS_PATH, parseSchedulerPath } from '../../../protocol/auth/index.js';
+import { schedulerHeadCodec, type api } from '../../../protocol/wire/index.js';
 
-export const SCHEDULERS_PER_PRINCIPAL = 10_000;
+export const SCHEDULERS_PER_OWNER = 10_000;
 
-/** ACLs do not bind the masters. */
-const MASTER: readonly AclIdentity[] = [{ scheme: 'super', id: '' }];
-
-export interface StoredScheduler {
+export interface ZnodeScheduler {
   readonly principal: string;
   readonly name: string;
   readonly path: string;
@@ -26,7 +22,7 @@ export interface StoredScheduler {
 }
 
 /** Returns the scheduler whose head is at `path`, or null if there is no valid head. */
-export function readScheduler(tree: TreeView, path: string): StoredScheduler | null {
+export function readScheduler(tree: TreeView, path: string): ZnodeScheduler | null {
   const names = parseSchedulerPath(path);
   const znode = names === null ? null : tree.peek(path);
   if (names === null || znode === null) return null;
@@ -38,21 +34,18 @@ export function readScheduler(tree: TreeView, path: string): StoredScheduler | n
   }
 }
 
-/** Returns the scheduler's framework, or null if the masters know none or it belongs to another principal. */
+/** Returns the scheduler's framework, or null if the masters know none or it is another's. */
 export function frameworkOf(
   { frameworks }: StateMachine,
-  { head, principal }: StoredScheduler,
+  { head, principal }: ZnodeScheduler,
 ): FrameworkView | null {
   const framework = frameworks.get(head.framework_id as FrameworkId);
-  return framework?.principal === principal ? framework : null;
-}
-
-export function wasTornDown(framework: FrameworkView | null): boolean {
-  return framework?.status.kind === 'tearing-down' || framework?.status.kind === 'completed';
+  const isOwn = framework?.principal === principal && !isHosted(framework) && !isBuiltInFramework(framework.frameworkId);
+  return isOwn ? framework : null;
 }
 
 /** Returns when the scheduler's retention ends, in ms since the Unix epoch, or null if it has none. */
-export function expiryOf({ head, stat }: StoredScheduler): number | null {
+export function expiryOf({ head, stat }: ZnodeScheduler): number | null {
   return head.finished && head.retention_ms > 0
     ? Math.min(stat.mtimeMs + head.retention_ms, Number.MAX_SAFE_INTEGER)
     : null;
@@ -62,7 +55,7 @@ export function expiryOf({ head, stat }: StoredScheduler): number | null {
 export function childPaths(
   tree: TreeView,
   path: string,
-  limit: number = SCHEDULERS_PER_PRINCIPAL * 2,
+  limit: number = SCHEDULERS_PER_OWNER * 2,
 ): string[] {
   const count = tree.exists(path)?.numChildren ?? 0;
   return count === 0 || count > limit ? [] : tree.children(path)!.map((name) => `${path}/${name}`);
@@ -75,7 +68,7 @@ export function principalPaths(tree: TreeView): string[] {
 
 /** Returns the operations that change a head, unless it has changed since it was read. */
 export function updateHead(
-  { path, stat, head }: StoredScheduler,
+  { path, stat, head }: ZnodeScheduler,
   change: Partial<api.SchedulerHead>,
 ): TransactionOp[] {
   return [
@@ -84,6 +77,3 @@ export function updateHead(
   ];
 }
 
-export function asMaster(ops: readonly TransactionOp[]): TreeTransaction {
-  return { kind: 'tree-transaction', identities: MASTER, owner: null, ops };
-}

@@ -1,23 +1,20 @@
-import { TepuiError, utf8Decode, type Clock, type Logger, type Timers } from '../../base/primitives/index.js';
-import { commit, type Replica } from '../../consensus/replica/index.js';
-import { type PlainCommand, type StateMachine, type TreeView } from '../../consensus/state/index.js';
-import { isBelowSchedulers, parseSchedulerPath } from '../../protocol/auth/index.js';
-import { LeaderTimer } from '../master/index.js';
+import { TepuiError, type Clock, type Logger, type Timers } from '../../../base/primitives/index.js';
+import { commit, type Replica } from '../../../consensus/replica/index.js';
+import { type PlainCommand, type StateMachine } from '../../../consensus/state/index.js';
+import { isBelowSchedulers, parseSchedulerPath } from '../../../protocol/auth/index.js';
+import { LeaderTimer } from '../../../cluster/master/index.js';
 import {
-  asMaster,
   childPaths,
   expiryOf,
   frameworkOf,
   principalPaths,
   readScheduler,
   updateHead,
-  wasTornDown,
-  type StoredScheduler,
+  type ZnodeScheduler,
 } from './stored.js';
+import { wasTornDown } from '../records.js';
+import { asMaster, deletion, firstToDelete } from '../znodes.js';
 
-const DELETIONS_PER_COMMAND = 500;
-/** Paths can be long, and a command's size is limited. */
-const PATH_CHARACTERS_PER_COMMAND = 200_000;
 const HEADS_PER_STEP = 500;
 const RETRY_MS = 1_000;
 /** The wall clock can jump, so a long wait is taken in parts. */
@@ -30,7 +27,7 @@ export interface SchedulerRemoverPorts {
   readonly logger: Logger;
 }
 
-/** The leader's loop that removes the schedulers which are marked for removal, or whose retention has passed. */
+/** The leader's loop that removes the schedulers of release 0.5.0 which are marked for removal, or whose retention has passed. */
 export class SchedulerRemover {
   private readonly ports: SchedulerRemoverPorts;
   private readonly timer: LeaderTimer;
@@ -134,7 +131,7 @@ export class SchedulerRemover {
   }
 }
 
-function nextRemovalStep(state: StateMachine, stored: StoredScheduler): PlainCommand {
+function nextRemovalStep(state: StateMachine, stored: ZnodeScheduler): PlainCommand {
   const { path, stat, head } = stored;
   if (!head.removing) return asMaster(updateHead(stored, { removing: true }));
   const framework = frameworkOf(state, stored);
@@ -149,32 +146,7 @@ function nextRemovalStep(state: StateMachine, stored: StoredScheduler): PlainCom
   const doomed = firstToDelete(state.tree, hasReplicas ? `${path}/lock` : path);
   return asMaster([
     { op: 'check-czxid', path, czxid: stat.czxid, version: -1 },
-    ...doomed.map((one) => ({ op: 'delete', path: one, version: -1 }) as const),
+    ...doomed.map(deletion),
   ]);
 }
 
-/** Returns as many znodes of a subtree as one command deletes, each after all of its children. */
-function firstToDelete(tree: TreeView, top: string): string[] {
-  const doomed: string[] = [];
-  let characters = 0;
-  const stack = [{ path: top, isListed: false }];
-  while (
-    stack.length > 0 &&
-    doomed.length < DELETIONS_PER_COMMAND &&
-    characters < PATH_CHARACTERS_PER_COMMAND
-  ) {
-    const next = stack.at(-1)!;
-    if (next.isListed) {
-      doomed.push(stack.pop()!.path);
-      characters += next.path.length;
-      continue;
-    }
-    next.isListed = true;
-    // If children are left out, those that are listed fill the command before it reaches their parent.
-    let left = DELETIONS_PER_COMMAND - doomed.length;
-    tree.forEachChild(next.path, (bytes, from, to) => {
-      if (left-- > 0) stack.push({ path: `${next.path}/${utf8Decode(bytes, from, to)}`, isListed: false });
-    });
-  }
-  return doomed;
-}

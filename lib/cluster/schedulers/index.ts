@@ -1,2 +1,0 @@
-export { SchedulerRemover } from './remover.js';
-export { schedulersHandlers } from './service.js';

@@ -1,0 +1,79 @@
+// Creates a scheduler's head and znodes.
+import { TepuiError, randomHex, type Random } from '../../../base/primitives/index.js';
+import { historyStart, type PlainCommand, type StateMachine } from '../../../consensus/state/index.js';
+import { schedulerPathOf, teamSchedulerPathOf, type Access } from '../../../protocol/auth/index.js';
+import type { api } from '../../../protocol/wire/index.js';
+import { SCHEDULERS_PER_OWNER, readScheduler } from '../compat/stored.js';
+import { creatingTeam, headAt, schedulerTarget } from '../directory.js';
+import { ID_RANDOM_BYTES, headKey, headWrite, newHead, type SchedulerHead } from '../records.js';
+import { asMaster, creation, withZnodes } from '../znodes.js';
+
+/** Returns the head of a new scheduler of the caller. Throws unless the caller may run a framework with its settings. */
+export function freshHead(
+  state: StateMachine,
+  random: Random,
+  access: Access,
+  { name, path, settings }: Pick<SchedulerHead, 'name' | 'path' | 'settings'>,
+): SchedulerHead {
+  const head = newHead({
+    id: headKey(name, path) + randomHex(random, ID_RANDOM_BYTES),
+    name,
+    principal: access.principal.name,
+    team: creatingTeam(access, settings.roles),
+    path,
+    czxid: state.revision,
+    settings,
+    framework_id: randomHex(random, 16),
+    history_start: historyStart(state),
+    salt: randomHex(random, 16),
+  });
+  checkSettingsAllowed(access, head);
+  return head;
+}
+
+export function checkSettingsAllowed(access: Access, head: SchedulerHead): void {
+  access.check('framework.call', { ...schedulerTarget(access, head), requested: true });
+}
+
+/** Returns the command that creates the caller's scheduler. It is refused if another call creates that scheduler first. */
+export function planCreation(
+  state: StateMachine,
+  random: Random,
+  access: Access,
+  name: string,
+  settings: api.SchedulerSettings,
+): PlainCommand {
+  const principal = access.principal.name;
+  const team = creatingTeam(access, settings.roles);
+  const path = team === '' ? schedulerPathOf(principal, name) : teamSchedulerPathOf(team, name);
+  const head = freshHead(state, random, access, { name, path, settings });
+  checkNewScheduler(state, principal, name, path);
+  // A standby that campaigns just after a removal creates the missing ancestors of its contender.
+  const container = state.tree.exists(path);
+  const data = `${path}/data`;
+  const transaction = asMaster([
+    container === null ? creation(path) : { op: 'set', path, data: new Uint8Array(0), version: container.version },
+    ...(state.tree.exists(data) === null ? [creation(data)] : []),
+  ]);
+  return withZnodes(transaction, { kind: 'records-write', term: 0, writes: [headWrite(state, head.id, head)] });
+}
+
+/** Throws if the principal may not create a scheduler at this path. */
+export function checkNewScheduler(state: StateMachine, principal: string, name: string, path: string): void {
+  const { tree } = state;
+  if ((tree.exists(path.slice(0, path.lastIndexOf('/')))?.numChildren ?? 0) >= SCHEDULERS_PER_OWNER) {
+    const message = `a team or principal may have ${SCHEDULERS_PER_OWNER} schedulers; remove finished ones, or give finish a retention`;
+    throw new TepuiError('TOO_LARGE', message);
+  }
+  if ((tree.exists(path)?.dataLength ?? 0) > 0) {
+    const message = `the znode ${path} holds something other than a scheduler; delete it, or use another name`;
+    throw new TepuiError('NODE_EXISTS', message);
+  }
+  // Otherwise a program that is given a token when the cluster turns authentication on would repeat all of its work.
+  const anonymousPath = schedulerPathOf('', name);
+  const anonymous = headAt(state, name, anonymousPath) ?? readScheduler(tree, anonymousPath)?.head;
+  if (principal !== '' && anonymous?.removing === false) {
+    const message = `scheduler ${name} was started without credentials, and ${principal} would run its tasks again; let it finish and remove it, or use another name`;
+    throw new TepuiError('NODE_EXISTS', message);
+  }
+}

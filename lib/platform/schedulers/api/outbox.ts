@@ -1,0 +1,134 @@
+import type { StateMachine } from '../../../consensus/state/index.js';
+import type { api } from '../../../protocol/wire/index.js';
+import { readTask, type SchedulerHead, type StoredTask, type TaskPhase } from '../records.js';
+import { describeFailure } from '../task-info.js';
+import { fencePath } from '../znodes.js';
+import type { ApiContext } from './ports.js';
+import { infoBytes, readResult } from './results.js';
+
+/** The limits of one reply, which is made in one turn of the event loop. */
+const ITEMS_PER_REPLY = 250;
+const BYTES_PER_REPLY = 1 << 20;
+const REASONS_REMEMBERED = 100;
+
+type ReplyContent = Pick<api.AttachReply, 'tasks' | 'answers' | 'notices'>;
+
+/**
+ * What one stream has yet to send: the watched tasks that have changed, and the answers to its steps. It keeps only ids, and
+ * reads each task when it is sent, so a slow program costs little memory.
+ */
+export class Outbox {
+  /** Whether anything of the scheduler has changed since the last reply. */
+  isStale: boolean = false;
+  private readonly context: ApiContext;
+  /** The ids of the watched tasks, each with what the program was last told of it. */
+  private readonly watched: Map<string, string> = new Map();
+  /** The watched tasks that have changed, in the order of their latest changes. Results are therefore in their order. */
+  private readonly changed: Set<string> = new Set();
+  private readonly answers: { readonly step: api.SchedulerStep; readonly answer: api.StepAnswer }[] = [];
+  private readonly toldReasons: Set<string> = new Set();
+
+  constructor(context: ApiContext) {
+    this.context = context;
+  }
+
+  get hasAnswers(): boolean {
+    return this.answers.length > 0;
+  }
+
+  get isDue(): boolean {
+    return this.answers.length + this.changed.size > 0;
+  }
+
+  addAnswers(steps: readonly api.SchedulerStep[], answers: readonly api.StepAnswer[]): void {
+    for (const [i, step] of steps.entries()) this.answers.push({ step, answer: answers[i]! });
+  }
+
+  /** Notes a change of a task's record. Returns whether the program waits for it. */
+  taskChanged(phase: TaskPhase, id: string): boolean {
+    this.isStale = true;
+    // The end of an attempt also changes the namespace of the task's next phase.
+    if (phase === 'RUNNING' || !this.watched.has(id)) return false;
+    this.changed.delete(id);
+    this.changed.add(id);
+    return true;
+  }
+
+  /** Returns the content of the next reply, all of it as of the present state. */
+  async take(
+    state: StateMachine,
+    head: SchedulerHead | null,
+    summary: api.SchedulerSummary,
+    seesContent: boolean,
+  ): Promise<ReplyContent> {
+    this.isStale = false;
+    if (head === null) return { tasks: [], answers: this.answers.splice(0).map(({ answer }) => answer), notices: [] };
+    const tasks: Promise<api.ScheduledTaskInfo>[] = [];
+    const answers: (api.StepAnswer | Promise<api.StepAnswer>)[] = [];
+    const notices: api.AttachReplyNotice[] = [];
+    let [items, bytes] = [0, 0];
+    const hasRoom = (): boolean => items++ < ITEMS_PER_REPLY && bytes < BYTES_PER_REPLY;
+    const describe = (id: string, task: StoredTask | null, isStored: boolean): Promise<api.ScheduledTaskInfo> => {
+      bytes += infoBytes(task);
+      return readResult(this.context, head, id, task, { seesContent, isStored });
+    };
+    for (const id of this.changed) {
+      if (!hasRoom()) break;
+      this.changed.delete(id);
+      const task = readTask(state, head.id, id);
+      const told = this.watched.get(id);
+      if (this.watch(id, task) === told) continue;
+      if (hasEnded(task)) tasks.push(describe(id, task, false));
+      else if (task!.phase === 'WAITING' && task!.record.attempts > 0) notices.push(retryNotice(task!));
+    }
+    // An answer may have a later result than those that are still to be sent.
+    while (this.changed.size === 0 && this.answers.length > 0 && hasRoom()) {
+      const { step, answer } = this.answers.shift()!;
+      const { id } = answer;
+      const watches = answer.refusal === undefined && (step.watch !== undefined || step.submit?.watch === true);
+      const task = watches ? readTask(state, head.id, id) : null;
+      if (watches) this.watch(id, task);
+      if (watches && hasEnded(task)) answers.push(describe(id, task, answer.joined === true).then((info) => ({ ...answer, task: info })));
+      else answers.push(step.activate && answer.refusal === undefined ? withFence(state, head, answer) : answer);
+    }
+    notices.push(...this.waitNotices(summary.progress!));
+    const [described, answered] = await Promise.all([Promise.all(tasks), Promise.all(answers)]);
+    return { tasks: described, answers: answered, notices };
+  }
+
+  /** Watches a task until it has a result. Returns a text that changes whenever the program has something to learn. */
+  private watch(id: string, task: StoredTask | null): string {
+    const told = `${task?.phase} ${task?.record.attempts}`;
+    if (hasEnded(task) && task?.phase !== 'UNCOMMITTED') this.watched.delete(id);
+    else this.watched.set(id, told);
+    return told;
+  }
+
+  /** Tells a program that waits for results each reason for a wait once. */
+  private *waitNotices({ waiting, waits }: api.SchedulerProgress): Generator<api.AttachReplyNotice> {
+    const { toldReasons } = this;
+    if (waiting === 0) toldReasons.clear();
+    for (const { id, tasks, reason } of this.watched.size === 0 ? [] : waits) {
+      const kind = reason.replaceAll(/\(\d+ agents?\)/g, '');
+      if (toldReasons.has(kind) || toldReasons.size === REASONS_REMEMBERED) continue;
+      toldReasons.add(kind);
+      const who = tasks === 1 ? 'waits' : `and ${tasks - 1} like it wait`;
+      yield { kind: 'waiting', id, message: `task ${JSON.stringify(id)} ${who}: ${reason}` };
+    }
+  }
+}
+
+function hasEnded(task: StoredTask | null): boolean {
+  return task?.phase !== 'WAITING' && task?.phase !== 'RUNNING';
+}
+
+function retryNotice({ id, record }: StoredTask): api.AttachReplyNotice {
+  const message = `task ${JSON.stringify(id)} will run again after attempt ${record.attempts}: ${describeFailure(record)}`;
+  return { kind: 'retry', id, message };
+}
+
+/** The stream has just checked that its replica is still the active one, so the znode is that replica's. */
+function withFence({ tree }: StateMachine, head: SchedulerHead, answer: api.StepAnswer): api.StepAnswer {
+  const path = fencePath(head.path);
+  return { ...answer, fence: { path, check: { absent: false, czxid: tree.exists(path)?.czxid ?? 0, unrestored: true } } };
+}

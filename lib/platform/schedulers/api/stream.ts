@@ -1,0 +1,241 @@
+import { TepuiError, equalBytes, randomHex, utf8Encode, type TimerHandle } from '../../../base/primitives/index.js';
+import { commit, currentState } from '../../../consensus/replica/index.js';
+import { wasRolledBackSince, type StateMachine } from '../../../consensus/state/index.js';
+import { asTepuiError, type ServerStream } from '../../../protocol/net/index.js';
+import { retryAdviceOf, type api } from '../../../protocol/wire/index.js';
+import { beginAdoption } from '../compat/adopt.js';
+import { summarizeZnodes } from '../compat/list.js';
+import { readScheduler } from '../compat/stored.js';
+import { headAt, missingScheduler, seesContent, seesScheduler } from '../directory.js';
+import { refusedStep } from '../engine/inbox.js';
+import { clientFault, lockLostError, removedError, restoredError } from '../engine/steps.js';
+import type { RecordGroup, SchedulerHead } from '../records.js';
+import { checkedSettings } from '../spec.js';
+import { summarize } from '../summary.js';
+import { asMaster, deletion, fencePath, holdsLock } from '../znodes.js';
+import { originOf, takeSteps, type CallSource } from './calls.js';
+import { openScheduler, settle, type SchedulerPlace } from './open.js';
+import type { ApiContext } from './ports.js';
+import { Outbox } from './outbox.js';
+
+const HEARTBEAT_MS = 1_000;
+/** Changes that the program does not wait for, such as the counts, are gathered for this long. */
+const COUNTS_MS = 100;
+/** A client leaves a master that is silent for 5 s. A master that was silent for this long cannot tell why a client left. */
+const SILENT_MS = 3_000;
+/** The time in which a replica that only changes masters is activated again, and so keeps its lock. */
+const RELEASE_GRACE_MS = 500;
+/** How long steps are tried again at this master, as during an election, before the client is sent to another. */
+const RETRY_FOR_MS = 3_000;
+const RETRY_MS = 25;
+
+export interface StreamRegistry {
+  /** Starts to tell the stream of the changes of the scheduler at this place. Returns a function that stops that. */
+  follow(place: SchedulerPlace, stream: AttachedStream): () => void;
+}
+
+/** One program's `Attach` stream. */
+export class AttachedStream {
+  private readonly context: ApiContext;
+  private readonly registry: StreamRegistry;
+  private readonly stream: ServerStream<api.AttachRequest, api.AttachReply>;
+  private readonly outbox: Outbox;
+  private opened: { readonly place: SchedulerPlace; source: CallSource; readonly unfollow: () => void } | null = null;
+  /** The replica's contender, once this stream has activated it. */
+  private contender: api.SchedulerStepActivate | null = null;
+  private isHandling = false;
+  private isSending = false;
+  private isEndedByMaster = false;
+  private sentMs: number;
+  private leaderSeenMs: number;
+  private timer: { readonly handle: TimerHandle; readonly dueMs: number } | null = null;
+
+  constructor(context: ApiContext, registry: StreamRegistry, stream: AttachedStream['stream']) {
+    this.context = context;
+    this.registry = registry;
+    this.stream = stream;
+    this.outbox = new Outbox(context);
+    this.sentMs = this.leaderSeenMs = context.clock.monotonicMs();
+  }
+
+  start(): void {
+    this.stream.listen({
+      message: (request) => void this.handle(request),
+      ended: () => this.stream.end(),
+      closed: () => this.closed(),
+    });
+  }
+
+  recordChanged(group: RecordGroup, key: string): void {
+    this.sendWithin(group !== 'NOTES' && this.outbox.taskChanged(group, key) ? 0 : COUNTS_MS);
+  }
+
+  headChanged(): void {
+    this.sendWithin(0);
+  }
+
+  fail(error: TepuiError): void {
+    this.isEndedByMaster ||= !this.stream.closed;
+    this.stream.fail(error);
+  }
+
+  private async handle(request: api.AttachRequest): Promise<void> {
+    try {
+      if (this.isHandling || this.outbox.hasAnswers || (request.open === undefined) === (this.opened === null))
+        throw new TepuiError('INVALID_ARGUMENT', 'send `open` first, and each further request after the answers to the last');
+      this.isHandling = true;
+      if (request.open !== undefined) await this.open(request.open);
+      if (request.steps.length > 0 && !this.stream.closed) await this.take(request);
+      this.isHandling = false;
+      this.sendWithin(0);
+    } catch (error) {
+      this.fail(asTepuiError(error));
+    }
+  }
+
+  private async open(open: api.AttachRequestOpen): Promise<void> {
+    const { context, stream } = this;
+    const { replica_id: replicaId, since_index: sinceIndex, scheduler = { name: '', id: '' } } = open;
+    if (replicaId.length > 255) throw new TepuiError('INVALID_ARGUMENT', 'replica_id has more than 255 characters');
+    const settings = open.settings && checkedSettings(open.settings);
+    const origin = originOf(stream.caller, open.user, open.process_user);
+    const place = await openScheduler(context, stream.caller.access, { ...open, scheduler, settings });
+    if (stream.closed) return;
+    const source: CallSource = {
+      origin,
+      replica_id: replicaId,
+      since_index: sinceIndex === 0 && replicaId === '' ? context.replica.stateMachine.revision : sinceIndex,
+      seen_index: 0,
+      stream: randomHex(context.random, 8),
+      ...(settings && { settings }),
+    };
+    this.opened = { place, source, unfollow: this.registry.follow(place, this) };
+  }
+
+  private async take({ steps, seen_index: seenIndex }: api.AttachRequest): Promise<void> {
+    const { context, stream } = this;
+    const opened = this.opened!;
+    const deadlineMs = context.clock.monotonicMs() + RETRY_FOR_MS;
+    for (;;) {
+      try {
+        const answers = await this.decide(steps, Math.max(1, seenIndex));
+        const activation = steps.findLast((step, i) => step.activate !== undefined && answers[i]!.refusal === undefined);
+        if (activation !== undefined) {
+          this.contender = activation.activate!;
+          const sinceIndex = opened.source.since_index || context.replica.stateMachine.revision;
+          opened.source = { ...opened.source, since_index: sinceIndex };
+        }
+        return this.outbox.addAnswers(steps, answers);
+      } catch (cause) {
+        const error = asTepuiError(cause);
+        if (error.code === 'STALE_CONNECTION') throw new TepuiError('OVERLOADED', `${error.message}; send it again`);
+        if (retryAdviceOf(error.code) === 'NEVER' || context.clock.monotonicMs() >= deadlineMs) throw error;
+      }
+      await new Promise<void>((resolve) => context.timers.after(RETRY_MS, resolve));
+      if (stream.closed) return;
+    }
+  }
+
+  private async decide(steps: readonly api.SchedulerStep[], seenIndex: number): Promise<api.StepAnswer[]> {
+    const { context, stream } = this;
+    const { source } = this.opened!;
+    const head = this.currentHead(context.replica.stateMachine) ?? (await this.adopt(steps[0]!.activate));
+    if (head instanceof TepuiError) return steps.map((step) => refusedStep(step, head));
+    return takeSteps(context, stream.caller, head, { ...source, seen_index: seenIndex }, steps);
+  }
+
+  /** Begins to adopt a scheduler of release 0.5.0, and returns its head. Returns the refusal if this replica may not. */
+  private adopt(activate: api.SchedulerStepActivate | undefined): Promise<SchedulerHead | TepuiError> {
+    const { replica, random } = this.context;
+    const { access } = this.stream.caller;
+    const { place, source } = this.opened!;
+    return settle<SchedulerHead | TepuiError>(replica, (state) => {
+      const head = this.currentHead(state);
+      if (head !== null) return head;
+      if (activate === undefined) return missingScheduler(state, access, { name: place.name, id: '' });
+      const { tree } = state;
+      if (!holdsLock(tree, place.path, activate)) return lockLostError(place.name);
+      const origin = { ...source.origin!, user: source.origin!.user || source.settings!.user };
+      return beginAdoption(state, random, readScheduler(tree, place.path)!, { access, origin, activate, settings: source.settings! });
+    });
+  }
+
+  /** Returns the scheduler's head, or null before its adoption. Throws the error that ends this client, if there is one. */
+  private currentHead(state: StateMachine): SchedulerHead | null {
+    const { place, source } = this.opened!;
+    if (source.since_index !== 0 && wasRolledBackSince(source.since_index, state)) throw restoredError(place.name);
+    const head = headAt(state, place.name, place.path);
+    if (head === null) {
+      const old = readScheduler(state.tree, place.path);
+      if (old?.stat.czxid === place.czxid && !old.head.removing) return null;
+    }
+    if (head?.czxid !== place.czxid) throw removedError(place.name);
+    const fault = clientFault(state, head, source);
+    if (fault !== null) throw fault;
+    if (seesScheduler(this.stream.caller.access, head)) return head;
+    throw new TepuiError('PERMISSION_DENIED', `the caller's policies no longer cover scheduler ${place.name}`);
+  }
+
+  private sendWithin(delayMs: number): void {
+    const { clock, timers, slices } = this.context;
+    if (this.opened === null || this.stream.closed) return;
+    if (delayMs === 0) return slices.add(this.send, this.stream.caller.access.principal.name);
+    const dueMs = clock.monotonicMs() + delayMs;
+    if (this.timer !== null && this.timer.dueMs <= dueMs) return;
+    this.timer?.handle.cancel();
+    const handle = timers.after(delayMs, () => {
+      this.timer = null;
+      this.sendWithin(0);
+    });
+    this.timer = { handle, dueMs };
+  }
+
+  private readonly send = (): void => {
+    if (this.isSending || this.stream.closed) return;
+    this.isSending = true;
+    this.sendReply().then(
+      () => {
+        this.isSending = false;
+        this.sendWithin(this.outbox.isDue ? 0 : this.outbox.isStale ? COUNTS_MS : HEARTBEAT_MS);
+      },
+      (error: unknown) => this.fail(asTepuiError(error)),
+    );
+  };
+
+  private async sendReply(): Promise<void> {
+    const { context, stream, outbox } = this;
+    const { replica, clock } = context;
+    const state = replica.stateMachine;
+    if (replica.leadership().kind !== 'none' && (!replica.stale || replica.overloaded)) this.leaderSeenMs = clock.monotonicMs();
+    else if (clock.monotonicMs() - this.leaderSeenMs > SILENT_MS)
+      throw new TepuiError('NO_LEADER', 'this master cannot reach a leader');
+    const head = this.currentHead(state);
+    const index = state.revision;
+    const scheduler = head ? summarize(state, head) : summarizeZnodes(state, readScheduler(state.tree, this.opened!.place.path)!);
+    const content = await outbox.take(state, head, scheduler, head !== null && seesContent(stream.caller.access, head));
+    this.timer?.handle.cancel();
+    this.timer = null;
+    this.sentMs = clock.monotonicMs();
+    if (!stream.write({ index, scheduler, ...content })) await new Promise<void>((resolve) => stream.drained(resolve));
+  }
+
+  /** A standby takes over from a replica whose process has exited, without a wait for its znode session. */
+  private closed(): void {
+    const { clock, timers, replica } = this.context;
+    const { opened, contender } = this;
+    this.timer?.handle.cancel();
+    opened?.unfollow();
+    if (contender === null || this.isEndedByMaster || clock.monotonicMs() - this.sentMs > SILENT_MS) return;
+    // The listener closes a stream whose token has expired, and the replica may return with a new one.
+    if (!this.stream.caller.access.allows('framework.call')) return;
+    const path = fencePath(opened!.place.path);
+    const release = async (): Promise<void> => {
+      const fence = (await currentState(replica)).tree.get(path);
+      if (fence === null || !equalBytes(fence.data, utf8Encode(opened!.source.stream))) return;
+      const isSameStream = { op: 'check-czxid', path, czxid: fence.stat.czxid, version: fence.stat.version } as const;
+      await commit(replica, asMaster([isSameStream, deletion(contender.contender)]));
+    };
+    // If this fails, the contender lasts until its znode session expires.
+    timers.after(RELEASE_GRACE_MS, () => void release().catch(() => undefined));
+  }
+}

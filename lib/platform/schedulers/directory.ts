@@ -1,0 +1,134 @@
+// Finds the scheduler that a caller names, and has the one rule for who may use it.
+import { TepuiError, type FrameworkId } from '../../base/primitives/index.js';
+import { teamsOf } from '../../cluster/master/index.js';
+import type { StateMachine } from '../../consensus/state/index.js';
+import {
+  schedulerPathOf,
+  teamSchedulerPathOf,
+  type Access,
+  type Action,
+  type Target,
+} from '../../protocol/auth/index.js';
+import type { api } from '../../protocol/wire/index.js';
+import { readScheduler } from './compat/stored.js';
+import { headById, headKey, headsNamed, readHead, readTask, type SchedulerHead } from './records.js';
+import { checkSchedulerName } from './spec.js';
+
+type Owned = Pick<SchedulerHead, 'name' | 'principal' | 'team' | 'framework_id' | 'settings'>;
+
+/** Policies see a scheduler as its framework, which each member of its team owns. */
+export function schedulerTarget(access: Access, { name, principal, team, framework_id: id, settings }: Owned): Target {
+  const owner = teamsOf(access).includes(team) ? access.principal.name : principal;
+  return { id, frameworkId: id, framework: name, owner, role: settings.roles };
+}
+
+export function seesScheduler(access: Access, head: Owned): boolean {
+  const target = schedulerTarget(access, head);
+  return (['framework.read', 'framework.call', 'framework.teardown'] as const).some((action) =>
+    access.allows(action, target),
+  );
+}
+
+/** Returns whether the caller may see the commands, values, errors and files of the scheduler's tasks. */
+export function seesContent(access: Access, head: Owned): boolean {
+  const target = schedulerTarget(access, head);
+  return access.allows('framework.call', target) || access.allows('sandbox.read', target);
+}
+
+export function checkScheduler(access: Access, action: Action, head: Owned): void {
+  access.check(action, schedulerTarget(access, head));
+}
+
+export function headAt(state: StateMachine, name: string, path: string): SchedulerHead | null {
+  return readHead(state, headKey(name, path));
+}
+
+/** Returns the team for which the caller creates a scheduler with these roles, or '' if it has none. */
+export function creatingTeam(access: Access, roles: readonly string[]): string {
+  const owner = access.uidOwnerIn(roles) ?? '';
+  return teamsOf(access).includes(owner) ? owner : '';
+}
+
+/**
+ * Returns the scheduler that the caller names, or null. A name alone never stands for a stranger's scheduler, which could
+ * then read what the caller submits. `team` is preferred among the caller's teams.
+ */
+export function findScheduler(
+  state: StateMachine,
+  access: Access,
+  { name, principal, id }: api.SchedulerName,
+  team: string = '',
+): SchedulerHead | null {
+  if (id !== '') {
+    const head = headById(state, id);
+    return head !== null && (seesScheduler(access, head) || isOwn(access, head)) ? head : null;
+  }
+  checkSchedulerName(name);
+  if (principal !== undefined)
+    return (
+      headsNamed(state, name).find(
+        (head) => head.principal === principal && (seesScheduler(access, head) || isOwn(access, head)),
+      ) ?? null
+    );
+  const ownPath = schedulerPathOf(access.principal.name, name);
+  const own = headAt(state, name, ownPath);
+  if (own !== null || readScheduler(state.tree, ownPath) !== null) return own;
+  const teams = teamsOf(access).toSorted((a, b) => Number(b === team) - Number(a === team));
+  for (const one of teams) {
+    const head = headAt(state, name, teamSchedulerPathOf(one, name));
+    if (head !== null) return head;
+  }
+  return teams.length === 0 ? null : (headsNamed(state, name).find((head) => teams.includes(head.team)) ?? null);
+}
+
+/** A caller knows of its own and its team's schedulers, even if its policies do not cover their roles. */
+function isOwn(access: Access, { principal, team }: Owned): boolean {
+  return team === '' ? principal === access.principal.name : teamsOf(access).includes(team);
+}
+
+/** Works like `findScheduler`, and throws unless the scheduler exists and the caller may see it. */
+export function requireScheduler(state: StateMachine, access: Access, named: api.SchedulerName): SchedulerHead {
+  const head = findScheduler(state, access, named);
+  if (head === null) throw missingScheduler(state, access, named);
+  if (!seesScheduler(access, head)) checkScheduler(access, 'framework.read', head);
+  return head;
+}
+
+/** Returns the error for a scheduler that `findScheduler` has not found. */
+export function missingScheduler(state: StateMachine, access: Access, named: api.SchedulerName): TepuiError {
+  const { name, id, principal = access.principal.name } = named;
+  if (id !== '') return new TepuiError('UNKNOWN_SCHEDULER', `there is no scheduler with the id ${id.slice(0, 64)}`);
+  const maySeeOld = principal === access.principal.name || access.allowsAll('framework.read');
+  if (maySeeOld && readScheduler(state.tree, schedulerPathOf(principal, name)) !== null) {
+    const message = `scheduler ${name} keeps its tasks as in release 0.5.0; start its program with this release once, so that the masters adopt it`;
+    return new TepuiError('UNSUPPORTED', message);
+  }
+  const others = named.principal === undefined ? strangersNamed(state, access, name) : [];
+  const hint = others.length === 0 ? '' : `; to use that of ${others.join(' or ')}, name the principal`;
+  const owner = principal === '' ? 'without credentials' : `by ${principal}`;
+  return new TepuiError('UNKNOWN_SCHEDULER', `no scheduler ${name} was started ${owner}${hint}`);
+}
+
+/** Returns the principals of some schedulers of this name that the caller may see. */
+export function strangersNamed(state: StateMachine, access: Access, name: string): string[] {
+  const visible = headsNamed(state, name).filter((head) => seesScheduler(access, head));
+  return visible.slice(0, 5).map(({ principal }) => JSON.stringify(principal));
+}
+
+export interface FoundAttempt {
+  readonly frameworkId: FrameworkId;
+  readonly taskId: string;
+  readonly agentId: string;
+}
+
+/** Returns the latest attempt of a scheduler's task. Throws unless there is one, and the caller may read its sandbox. */
+export function findAttempt(state: StateMachine, access: Access, named: api.SchedulerName, id: string): FoundAttempt {
+  const head = requireScheduler(state, access, named);
+  checkScheduler(access, 'sandbox.read', head);
+  const task = readTask(state, head.id, id);
+  const { framework_id: frameworkId = '', task_id: taskId = '', agent } = task?.record ?? {};
+  if (frameworkId !== '' && agent !== undefined)
+    return { frameworkId: frameworkId as FrameworkId, taskId, agentId: agent.id };
+  const lack = task === null ? 'no task' : 'no attempt of task';
+  throw new TepuiError('UNKNOWN_TASK', `scheduler ${head.name} has ${lack} ${JSON.stringify(id)}`);
+}

@@ -1,0 +1,45 @@
+import { TepuiError } from '../../../base/primitives/index.js';
+import { readNote } from '../records.js';
+import type { CommitDraft } from './draft.js';
+
+const REMEMBERED_IDS = 10_000;
+
+/** Thrown for a request that may be a late copy. A client that is still there sends it again on a new stream. */
+export class StaleRequest extends TepuiError {}
+
+/**
+ * Keeps a late copy of a request, which a frozen master may forward long after its client has moved on, from running or
+ * cancelling a task that was forgotten meanwhile.
+ */
+export class ForgottenIds {
+  /** The latest ids, oldest first, each with a revision at or after the one that forgot it. */
+  private readonly revisions: Map<string, number> = new Map();
+  /** No other id was forgotten after this revision. It is read from the state at first use. */
+  private floor: number | null = null;
+
+  add(draft: CommitDraft, id: string): void {
+    this.floor ??= lastForgotten(draft);
+    draft.setNote('forgotten', new Uint8Array(0));
+    draft.whenDecided((outcome) => {
+      this.revisions.delete(id);
+      if (outcome.kind === 'applied') this.revisions.set(id, outcome.result.revision);
+      else this.floor = null;
+      for (const [oldest, revision] of this.revisions) {
+        if (this.revisions.size <= REMEMBERED_IDS) break;
+        this.revisions.delete(oldest);
+        if (this.floor !== null) this.floor = Math.max(this.floor, revision);
+      }
+    });
+  }
+
+  /** Throws StaleRequest if the id may have been forgotten after the client saw `seenIndex`. 0 stands for no stream. */
+  checkNotSince(draft: CommitDraft, id: string, seenIndex: number): void {
+    this.floor ??= lastForgotten(draft);
+    if (seenIndex !== 0 && seenIndex < Math.max(this.floor, this.revisions.get(id) ?? 0))
+      throw new StaleRequest('STALE_CONNECTION', 'a task was forgotten since this request was sent');
+  }
+}
+
+function lastForgotten({ state, head }: CommitDraft): number {
+  return readNote(state, head.id, 'forgotten')?.version ?? 0;
+}

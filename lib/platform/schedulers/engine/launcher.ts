@@ -1,0 +1,273 @@
+import { PROTOCOL_OF, TepuiError, exactBackoffMs, type ErrorCode, type FrameworkId, type TimerHandle } from '../../../base/primitives/index.js';
+import { quantityOf, type Resources } from '../../../base/resources/index.js';
+import type { Assignment } from '../../../client/placement/index.js';
+import { AgentTooOld, UidMissing, type HeldOffers, type HostedDemand } from '../../../cluster/master/hosted/index.js';
+import type { AcceptTask } from '../../../consensus/state/index.js';
+import type { api } from '../../../protocol/wire/index.js';
+import { idsIn, type StoredTask } from '../records.js';
+import type { Attempts } from './attempts.js';
+import { describeMisfit, hasUntriedAgent } from './capacity.js';
+import type { CommitDraft } from './draft.js';
+import { errorOfOutcome } from './inbox.js';
+import { attemptId, attemptInfos, checkInputs, withRights } from './launch-info.js';
+import { placeWaiting, type RoundResult, type TaskRequest } from './placement.js';
+import { timeLimit, type SchedulerPorts } from './ports.js';
+import { WaitingTasks, type TaskKind } from './waiting.js';
+
+const SLICE_MS = 4;
+/** How long resources that no waiting task can use are left to others, unless something changes first. */
+const DECLINE_MS = 30_000;
+const RETRY_BACKOFF = { firstMs: 100, maxMs: 30_000 };
+const REFUSAL_BACKOFF = { firstMs: 10, maxMs: 5_000 };
+
+/** The refusals that a task would get from every agent and at every time. */
+const PERMANENT: ReadonlySet<ErrorCode> = new Set<ErrorCode>([
+  'INVALID_ARGUMENT',
+  'MALFORMED',
+  'TOO_LARGE',
+  'UNSUPPORTED',
+  'TASK_EXISTS',
+]);
+
+export interface LauncherHost {
+  wake(): void;
+  /** Makes the scheduler read the task's record again. */
+  reread(id: string): void;
+}
+
+interface Launch {
+  readonly task: StoredTask;
+  readonly accepted: AcceptTask;
+}
+
+/** Keeps one scheduler's waiting tasks, asks for offers while there are any, and launches them. */
+export class Launcher implements HostedDemand {
+  readonly waiting: WaitingTasks = new WaitingTasks();
+  /** Why the latest launch was refused, or empty. */
+  trouble: string = '';
+  hasOffers: boolean = false;
+  private readonly ports: SchedulerPorts;
+  private readonly host: LauncherHost;
+  private readonly attempts: Attempts;
+  /** The tasks that wait for the end of a retry's back-off. */
+  private readonly delayed: Map<string, TimerHandle> = new Map();
+  /** The tasks of a launch that was refused for an unknown one of them. Each is next launched by itself. */
+  private readonly suspects: Set<string> = new Set();
+  /** The tasks that apply has refused for good, each with the reason. */
+  private readonly refused: Map<string, string> = new Map();
+  /** The parked kinds that no agent could ever take. The others are parked only until the next tick. */
+  private misfits: WeakSet<TaskKind> = new WeakSet();
+  private frameworkId: FrameworkId | null = null;
+  private needsRevive = false;
+  private failures = 0;
+  private pause: TimerHandle | null = null;
+
+  constructor(ports: SchedulerPorts, host: LauncherHost, attempts: Attempts) {
+    this.ports = ports;
+    this.host = host;
+    this.attempts = attempts;
+  }
+
+  wants(offered: Resources): boolean {
+    const [cpus, mem, disk] = ['cpus', 'mem', 'disk'].map((name) => quantityOf(offered, name));
+    return this.waiting.mayFit((needs) => needs[0] <= cpus! && needs[1] <= mem! && needs[2] <= disk!);
+  }
+
+  offered(): void {
+    this.hasOffers = true;
+    this.host.wake();
+  }
+
+  add(task: StoredTask, nowMs: number): void {
+    const { attempts, ended_ms: endedMs } = task.record;
+    const backoffMs = attempts === 0 ? 0 : exactBackoffMs(RETRY_BACKOFF, attempts - 1);
+    const leftMs = Math.min(endedMs + backoffMs - nowMs, backoffMs);
+    const enter = (): void => {
+      this.waiting.add(task, nowMs + Math.max(0, leftMs));
+      this.needsRevive = true;
+    };
+    if (leftMs <= 0) return enter();
+    const timer = this.ports.timers.after(leftMs, () => {
+      this.delayed.delete(task.id);
+      enter();
+      this.host.wake();
+    });
+    this.delayed.set(task.id, timer);
+  }
+
+  delete(id: string): void {
+    this.waiting.delete(id);
+    this.delayed.get(id)?.cancel();
+    this.delayed.delete(id);
+  }
+
+  /** A constraint that counts tasks may now allow an offer that was declined. */
+  runningChanged(): void {
+    this.needsRevive ||= this.waiting.hasCountingConstraints;
+  }
+
+  /** Gives the parked kinds another chance: all of them if agents have changed. */
+  unpark(haveAgentsChanged: boolean): void {
+    if (haveAgentsChanged) this.misfits = new WeakSet();
+    this.needsRevive ||= haveAgentsChanged;
+    for (const kind of this.waiting.parked) {
+      if (this.misfits.has(kind)) continue;
+      this.waiting.unpark(kind);
+      this.needsRevive = true;
+    }
+  }
+
+  /** Asks for the offers of this framework while a task could use them, or for none if it is null. */
+  request(frameworkId: FrameworkId | null): void {
+    const { hosted } = this.ports.master;
+    const wanted = this.waiting.hasCandidates && this.pause === null ? frameworkId : null;
+    if (this.frameworkId !== null && this.frameworkId !== wanted) {
+      hosted.setDemand(this.frameworkId, null);
+      this.hasOffers = false;
+    }
+    this.frameworkId = wanted;
+    if (wanted === null) return;
+    hosted.setDemand(wanted, this);
+    if (!this.needsRevive) return;
+    hosted.revive(wanted);
+    this.needsRevive = false;
+  }
+
+  /** Plans the launches that the present offers allow, of at most `room` tasks. */
+  plan(draft: CommitDraft, room: number): void {
+    for (const [id, reason] of this.refused) {
+      if (draft.isFull) return;
+      const task = draft.touched.has(id) ? null : draft.read(id, ['WAITING']);
+      this.refused.delete(id);
+      if (task !== null) failLaunch(draft, task, reason);
+    }
+    const { frameworkId, waiting } = this;
+    if (frameworkId === null || !this.hasOffers || draft.isFull) return;
+    const { hosted } = this.ports.master;
+    const held = hosted.holdOffers(frameworkId, draft.term);
+    this.hasOffers = false;
+    if (room <= 0) return held.release(0);
+    const { offers } = held;
+    const agentIds = waiting.hasCountingConstraints ? undefined : new Set(offers.map(({ agent_id: id }) => id.value));
+    const round = placeWaiting({
+      draft,
+      waiting,
+      offers,
+      running: this.attempts.running(agentIds),
+      room,
+      hasTime: timeLimit(this.ports, SLICE_MS),
+      hasUntriedAgent: ({ record }) => hasUntriedAgent(hosted.agents(frameworkId, record.spec.role), record),
+    });
+    for (const assignment of round.assignments) this.launch(draft, held, assignment);
+    this.park(draft, round);
+    // What is too small for every task needs no filter, since `wants` keeps it away.
+    const declines = !round.isCutShort && waiting.hasCandidates && (round.failed.length > 0 || round.assignments.length === 0);
+    held.release(declines ? DECLINE_MS : 0);
+  }
+
+  /** Returns why no agent could ever take the task, or null. */
+  misfitOf({ head }: CommitDraft, { record }: StoredTask): string | null {
+    return describeMisfit(this.ports.master.hosted.agents(head.framework_id as FrameworkId, record.spec.role), record);
+  }
+
+  stop(): void {
+    for (const timer of this.delayed.values()) timer.cancel();
+    this.pause?.cancel();
+    this.request(null);
+  }
+
+  /** If failures have used up a round, their kinds step aside, so that the next round reaches the tasks behind them. */
+  private park(draft: CommitDraft, { failed, assignments, isCutShort }: RoundResult): void {
+    if (!isCutShort || assignments.length > failed.length) return;
+    const hasTime = timeLimit(this.ports, SLICE_MS);
+    for (const kind of failed) {
+      this.waiting.park(kind);
+      const task = kind.size === 1 && hasTime() ? draft.read(kind.tasks.first!.id, ['WAITING']) : null;
+      if (task !== null && this.misfitOf(draft, task) !== null) this.misfits.add(kind);
+    }
+  }
+
+  private launch(draft: CommitDraft, held: HeldOffers, { offer, agent, tasks }: Assignment<TaskRequest>): void {
+    const { state, head } = draft;
+    const planned = tasks.map(({ request: { task }, ports }) => ({
+      ...withRights(this.ports, head, task.record),
+      taskId: attemptId(state, head, task.record),
+      ports,
+      task,
+    }));
+    const infos = attemptInfos(offer, planned);
+    const launches: Launch[] = [];
+    for (const [i, attempt] of planned.entries()) {
+      const { task, access, roles } = attempt;
+      try {
+        checkInputs(state, attempt);
+        launches.push({ task, accepted: this.ports.master.hosted.prepare(access, head.framework_id, roles, infos[i]!) });
+      } catch (error) {
+        this.notPrepared(draft, task, error);
+      }
+    }
+    const alone = launches.filter(({ task }) => this.suspects.delete(task.id));
+    const together = launches.filter((one) => !alone.includes(one));
+    for (const group of [together, ...alone.map((one) => [one])])
+      if (group.length > 0) this.commit(draft, held, offer.id.value, agent as api.TaskRecordAgent, group);
+  }
+
+  private notPrepared(draft: CommitDraft, task: StoredTask, error: unknown): void {
+    if (error instanceof TepuiError) return failLaunch(draft, task, error.message);
+    if (error instanceof AgentTooOld)
+      return draft.put(task, 'WAITING', { ...task.record, agent_protocol: PROTOCOL_OF.uidOwners });
+    if (!(error instanceof UidMissing)) throw error;
+    this.host.reread(task.id);
+    if (this.pause !== null) return;
+    this.backOff();
+    this.ports.master.hosted.assignUid(error.owner).catch((cause: Error) => (this.trouble = cause.message));
+  }
+
+  private commit(
+    draft: CommitDraft,
+    held: HeldOffers,
+    offerId: string,
+    agent: api.TaskRecordAgent,
+    launches: readonly Launch[],
+  ): void {
+    const { command, settle } = held.launch(offerId, launches.map(({ accepted }) => accepted));
+    draft.withCommand(command, () => {
+      for (const { task, accepted } of launches) {
+        const { outcome: _outcome, produced: _produced, ...record } = task.record;
+        const attempt = { task_id: accepted.taskId, framework_id: draft.head.framework_id, agent };
+        const times = { started_ms: draft.nowMs, ended_ms: 0 };
+        draft.put(task, 'RUNNING', { ...record, ...attempt, ...times, attempts: record.attempts + 1 });
+      }
+      draft.whenDecided((outcome) => {
+        settle(outcome);
+        this.launched(launches, errorOfOutcome(outcome));
+      });
+    });
+  }
+
+  private launched(launches: readonly Launch[], error: TepuiError | null): void {
+    this.trouble = error === null ? '' : `a launch was refused, and will be tried again: ${error.message}`;
+    if (error === null) this.failures = 0;
+    else if (!PERMANENT.has(error.code)) this.backOff();
+    else if (launches.length === 1) this.refused.set(launches[0]!.task.id, error.message);
+    else for (const { task } of launches) this.suspects.add(task.id);
+  }
+
+  private backOff(): void {
+    this.pause ??= this.ports.timers.after(exactBackoffMs(REFUSAL_BACKOFF, this.failures++), () => {
+      this.pause = null;
+      this.host.wake();
+    });
+  }
+}
+
+/** Returns how many more tasks the scheduler may launch in this commit. */
+export function launchRoom({ state, head, endedAttempts }: CommitDraft): number {
+  const { max_running: most } = head.settings;
+  return most === 0 ? Infinity : most - idsIn(state, head.id, 'RUNNING').size + endedAttempts;
+}
+
+function failLaunch(draft: CommitDraft, task: StoredTask, reason: string): void {
+  const { produced: _ofEarlierAttempt, ...record } = task.record;
+  draft.end(task, { ...record, outcome: { state: 'TASK_ERROR', reason: '', message: reason.slice(0, 500) } });
+}

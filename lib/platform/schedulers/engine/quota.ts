@@ -1,0 +1,67 @@
+import { TepuiError, formatSize } from '../../../base/primitives/index.js';
+import type { StateMachine } from '../../../consensus/state/index.js';
+import { PHASES, RECORD_GROUPS, countIn, namespaceOf, type SchedulerHead } from '../records.js';
+import type { CommitDraft } from './draft.js';
+
+const MAX_TASKS = 1_000_000;
+/** What a task's attempt and result may add to its record. They are stored whatever the budget, so a submission reserves it. */
+const RESULT_BYTES = 2_048;
+/** The part of the room for growth that the schedulers of one team may fill. */
+const TEAM_SHARE = 0.5;
+
+interface Usage {
+  readonly owner: string;
+  readonly stored: number;
+  readonly reserved: number;
+}
+
+/** Counts the memory that the schedulers of each team use and have reserved. The leader is the only one to add to it. */
+export class QueueQuota {
+  private readonly bySchedulerId: Map<string, Usage> = new Map();
+  private readonly byOwner: Map<string, number> = new Map();
+  private reserved = 0;
+
+  /** Counts a scheduler as it is now, or no longer if `head` is null. */
+  update(state: StateMachine, id: string, head: SchedulerHead | null): void {
+    const before = this.bySchedulerId.get(id);
+    if (before !== undefined) this.count(before, -1);
+    this.bySchedulerId.delete(id);
+    if (head === null) return;
+    const stored = RECORD_GROUPS.reduce((sum, group) => sum + state.store.bytesOf(namespaceOf(id, group)), 0);
+    const usage = { owner: ownerOf(head), stored, reserved: RESULT_BYTES * countIn(state, id, ['WAITING', 'RUNNING']) };
+    this.bySchedulerId.set(id, usage);
+    this.count(usage, 1);
+  }
+
+  /** Throws unless there is room for one more task. The last task may exceed the room by its own size. */
+  checkRoom({ state, head, added }: CommitDraft): void {
+    const remedy = 'forget tasks, set a retention for them, or remove schedulers';
+    const kept = countIn(state, head.id, PHASES) - countIn(state, head.id, ['EXPIRED']) + added.tasks;
+    if (kept >= MAX_TASKS)
+      throw new TepuiError('TOO_LARGE', `a scheduler keeps at most ${MAX_TASKS} tasks and results; ${remedy}`);
+    const wanted = added.bytes + RESULT_BYTES * (added.tasks + 1);
+    const { bytes, records, budgetBytes } = state.usage();
+    if (budgetBytes === 0)
+      throw new TepuiError('GROWTH_REFUSED', 'the masters are low on disk; `tepui status` names them');
+    if (bytes + this.reserved + wanted > budgetBytes || records + added.tasks >= state.limits.records) {
+      const message = `the masters' state would outgrow its ${formatSize(budgetBytes)}, with the room for the open tasks' results; ${remedy}`;
+      throw new TepuiError('GROWTH_REFUSED', message);
+    }
+    const owner = ownerOf(head);
+    if (owner !== '' && (this.byOwner.get(owner) ?? 0) + wanted > TEAM_SHARE * budgetBytes) {
+      const message = `the schedulers of ${owner} have filled their ${formatSize(TEAM_SHARE * budgetBytes)} of the masters' state; ${remedy}`;
+      throw new TepuiError('QUOTA_EXCEEDED', message);
+    }
+  }
+
+  private count({ owner, stored, reserved }: Usage, sign: 1 | -1): void {
+    const bytes = (this.byOwner.get(owner) ?? 0) + sign * (stored + reserved);
+    if (bytes === 0) this.byOwner.delete(owner);
+    else this.byOwner.set(owner, bytes);
+    this.reserved += sign * reserved;
+  }
+}
+
+function ownerOf({ team, principal }: SchedulerHead): string {
+  return team || principal;
+}

@@ -1,0 +1,86 @@
+// Expires the results of a scheduler, and removes schedulers.
+import type { FrameworkId } from '../../../base/primitives/index.js';
+import { isHosted } from '../../../consensus/state/index.js';
+import { PHASES, frameworkOf, idsIn, taskCodec, withDefaults, type NoteKey, type TaskPhase } from '../records.js';
+import { asMaster, deletion, fencePath, firstToDelete } from '../znodes.js';
+import type { CommitDraft } from './draft.js';
+
+const RESULT_PHASES: readonly TaskPhase[] = ['SUCCEEDED', 'FAILED'];
+/** A result expires at most this part of its retention late. So each result is read about ten times, however many there are. */
+const LATENESS = 0.1;
+const SHORTEST_INTERVAL_MS = 100;
+const RECORDS_PER_STEP = 500;
+
+/** Turns the results that have outlived `task_retention_ms` into tombstones, in passes over all results. */
+export class ResultSweep {
+  /** When the next pass is due, by the cluster's time. */
+  dueMs: number = 0;
+  private pass: Iterator<string> | null = null;
+  private earliestMs = Infinity;
+
+  /** Makes the next `plan` begin a pass, because the retention has changed or a commit has failed. */
+  restart(): void {
+    this.pass = null;
+    this.dueMs = 0;
+  }
+
+  /** Notes that a result has been stored. */
+  resultAdded(nowMs: number, retentionMs: number): void {
+    this.earliestMs = Math.min(this.earliestMs, nowMs);
+    if (this.pass === null) this.dueMs = Math.min(this.dueMs, nowMs + retentionMs);
+  }
+
+  plan(draft: CommitDraft, hasTime: () => boolean): void {
+    const { state, head, nowMs } = draft;
+    const retentionMs = head.settings.task_retention_ms;
+    if (retentionMs === 0) this.dueMs = Infinity;
+    if (nowMs < this.dueMs) return;
+    if (this.pass === null) this.earliestMs = Infinity;
+    this.pass ??= (function* () {
+      for (const phase of RESULT_PHASES) yield* idsIn(state, head.id, phase);
+    })();
+    for (let left = RECORDS_PER_STEP; left > 0 && !draft.isFull; left--) {
+      const next = this.pass.next();
+      if (next.done === true) {
+        this.pass = null;
+        const restMs = Math.max(LATENESS * retentionMs, SHORTEST_INTERVAL_MS);
+        this.dueMs = Math.max(this.earliestMs + retentionMs, nowMs + restMs);
+        return;
+      }
+      const task = draft.touched.has(next.value) ? null : draft.read(next.value, RESULT_PHASES);
+      const { order = 0, ended_ms: endedMs = nowMs } = task?.record ?? {};
+      if (task === null || endedMs + retentionMs > nowMs) this.earliestMs = Math.min(this.earliestMs, endedMs);
+      else draft.put(task, 'EXPIRED', withDefaults(taskCodec, { order, ended_ms: endedMs }));
+      if (!hasTime()) return;
+    }
+  }
+}
+
+export function planTeardown(draft: CommitDraft): boolean {
+  if (!isHosted(frameworkOf(draft.state, draft.head))) return false;
+  const frameworkId = draft.head.framework_id as FrameworkId;
+  draft.propose({ kind: 'framework-teardown', frameworkId, cause: 'asked', subscription: 0 });
+  return true;
+}
+
+/** Plans the next commit of a removal. It fences the replicas first, and deletes the head last. */
+export function planRemoval(draft: CommitDraft, hasTime: () => boolean): void {
+  const { state, head } = draft;
+  const deletes = (top: string): boolean => {
+    if (state.tree.exists(top) === null) return false;
+    const doomed = firstToDelete(state.tree, top).map(deletion);
+    // The empty write ties the deletion to this term, so a late one cannot touch a new scheduler of the same name.
+    draft.transact(() => asMaster(doomed), () => {});
+    return true;
+  };
+  if (deletes(fencePath(head.path)) || planTeardown(draft)) return;
+  for (const phase of PHASES) {
+    for (const id of idsIn(state, head.id, phase)) {
+      draft.delete(draft.read(id, [phase])!);
+      if (draft.isFull || !hasTime()) return;
+    }
+  }
+  if (!draft.isEmpty || deletes(head.path)) return;
+  for (const key of idsIn(state, head.id, 'NOTES')) draft.setNote(key as NoteKey, null);
+  draft.setHead(null);
+}

@@ -1,0 +1,220 @@
+// Decides the steps that programs send. Each step is safe to repeat.
+import { isDeepStrictEqual } from 'node:util';
+import { TepuiError, randomHex, utf8Encode } from '../../../base/primitives/index.js';
+import {
+  decodeCommand,
+  historyStart,
+  wasRolledBackSince,
+  type StateMachine,
+  type TreeTransaction,
+} from '../../../consensus/state/index.js';
+import type { api } from '../../../protocol/wire/index.js';
+import { OPEN_PHASES, countIn, hasLostFramework, idsIn, isPaused, taskCodec, withDefaults } from '../records.js';
+import type { SchedulerHead, StoredTask, TaskRecord } from '../records.js';
+import { differingField, hasOtherLimits } from '../spec.js';
+import { unknownTask } from '../task-info.js';
+import { asMaster, creation, deletion, fencePath, holdsLock } from '../znodes.js';
+import type { CommitDraft, Decided } from './draft.js';
+import type { ForgottenIds } from './forgotten.js';
+import { checkLaunchable } from './launch-info.js';
+import type { SchedulerPorts } from './ports.js';
+import type { QueueQuota } from './quota.js';
+
+export interface StepContext {
+  readonly ports: SchedulerPorts;
+  readonly draft: CommitDraft;
+  readonly call: api.SchedulerCall;
+  readonly quota: QueueQuota;
+  readonly forgotten: ForgottenIds;
+  /** Returns the listener for a command that has the step's writes. A step calls it at most once. */
+  readonly listener: () => Decided;
+}
+
+type Caller = Pick<api.SchedulerCall, 'replica_id' | 'since_index'>;
+
+/** Returns the error that ends a client of this scheduler for good, or null. */
+export function clientFault(state: StateMachine, head: SchedulerHead, caller: Caller): TepuiError | null {
+  const { name } = head;
+  if (caller.since_index !== 0 && wasRolledBackSince(caller.since_index, state)) return restoredError(name);
+  if (head.removing) return removedError(name);
+  if (caller.replica_id === '' || caller.since_index === 0) return null;
+  if (head.replica_id !== caller.replica_id) {
+    const message = `another replica of scheduler ${name} has been active meanwhile, so what this one has read may be stale; start the program again`;
+    return new TepuiError('FENCED', message);
+  }
+  if (!hasLostFramework(state, head)) return null;
+  const message = `the framework of scheduler ${name} was torn down; start the program again to go on with its tasks`;
+  return new TepuiError('FRAMEWORK_REMOVED', message);
+}
+
+export function restoredError(name: string): TepuiError {
+  const message = `the cluster was restored, so scheduler ${name} may have lost tasks, results and writes that this program has seen; start the program again`;
+  return new TepuiError('RESTORED', message);
+}
+
+export function lockLostError(name: string): TepuiError {
+  return new TepuiError('LOCK_LOST', `this replica does not have the lock of scheduler ${name}`);
+}
+
+export function removedError(name: string): TepuiError {
+  return new TepuiError('FRAMEWORK_REMOVED', `scheduler ${name} has been removed`);
+}
+
+export function taskIdOf({ submit, watch, cancel, forget, commit }: api.SchedulerStep): string {
+  return submit?.spec?.id ?? watch ?? cancel ?? forget ?? commit?.id ?? '';
+}
+
+/** Plans a step, or returns false if it must wait for the next commit. Throws a TepuiError to refuse it. */
+export function planStep(context: StepContext, prepared: api.SchedulerCallStep): boolean {
+  const { draft, call } = context;
+  const step = prepared.step!;
+  const { submit, activate, finish } = step;
+  if (activate !== undefined) return draft.isEmpty && planActivation(context, activate);
+  if (call.replica_id !== '' && call.replica_id !== draft.head.replica_id)
+    throw new TepuiError('FENCED', `this replica of scheduler ${draft.head.name} is not the active one`);
+  if (finish !== undefined) return draft.isEmpty && planFinish(context, finish);
+  const id = taskIdOf(step);
+  if (draft.touched.has(id)) return false;
+  const task = draft.read(id);
+  const transaction = prepared.transaction.length === 0 ? null : (decodeCommand(prepared.transaction) as TreeTransaction);
+  if (step.forget !== undefined && task === null) return true;
+  context.forgotten.checkNotSince(draft, id, call.seen_index);
+  if (submit !== undefined) return planSubmission(context, task, { ...submit, derived: prepared.derived, transaction });
+  if (step.commit !== undefined) {
+    if (task?.phase === 'UNCOMMITTED') write(context, transaction, () => draft.storeResult(task, task.record));
+  } else if (task === null) throw unknownTask(draft.head, id);
+  else if (step.cancel !== undefined) planCancellation(context, task);
+  else planForgetting(context, task);
+  return true;
+}
+
+function write({ draft, listener }: StepContext, transaction: TreeTransaction | null, plan: () => void): void {
+  const planAndListen = (): void => {
+    plan();
+    draft.whenDecided(listener());
+  };
+  if (transaction === null) planAndListen();
+  else draft.transact(() => transaction, planAndListen);
+}
+
+/** Returns the head of a scheduler that launches tasks again. A framework that was torn down cannot return. */
+function resumed({ draft: { state, head }, ports }: StepContext): SchedulerHead {
+  const needsFramework = head.finished_ms > 0 || hasLostFramework(state, head);
+  const frameworkId = needsFramework ? randomHex(ports.random, 16) : head.framework_id;
+  const open = { finished_ms: 0, retention_ms: 0, paused: false, history_start: historyStart(state) };
+  return { ...head, ...open, framework_id: frameworkId };
+}
+
+function planActivation(context: StepContext, { contender, token }: api.SchedulerStepActivate): boolean {
+  const { draft, call } = context;
+  const { state, head } = draft;
+  const { tree } = state;
+  if (!holdsLock(tree, head.path, { contender, token })) throw lockLostError(head.name);
+  const [fence, data, stream] = [fencePath(head.path), `${head.path}/data`, utf8Encode(call.stream)];
+  const hasFence = tree.exists(fence) !== null;
+  const isSame = head.replica_id === call.replica_id;
+  const transaction = asMaster([
+    { op: 'check-czxid', path: contender, czxid: token, version: -1 },
+    ...(hasFence && !isSame ? [deletion(fence)] : []),
+    hasFence && isSame ? { op: 'set', path: fence, data: stream, version: -1 } : creation(fence, stream),
+    ...(tree.exists(data) === null ? [creation(data)] : []),
+  ]);
+  const base = isPaused(state, head) ? resumed(context) : head;
+  write(context, transaction, () => draft.setHead({ ...base, replica_id: call.replica_id, settings: call.settings! }));
+  return true;
+}
+
+function planFinish(context: StepContext, { retention_ms: retentionMs }: api.SchedulerStepFinish): boolean {
+  const { draft, call } = context;
+  const { state, head } = draft;
+  if (head.finished_ms > 0) return true;
+  const open = countIn(state, head.id, OPEN_PHASES);
+  const uncommitted = idsIn(state, head.id, 'UNCOMMITTED');
+  if (open > 0 && open === uncommitted.size && call.replica_id !== '') {
+    const [id] = uncommitted;
+    const which = `task ${JSON.stringify(id)}${open === 1 ? '' : ` and ${open - 1} more`}`;
+    const message = `scheduler ${head.name} cannot finish, because the writes of withResult have not been committed for ${which}; run it again with withResult, or forget it`;
+    throw new TepuiError('RESULT_PENDING', message);
+  }
+  if (open > 0) throw new TepuiError('NOT_EMPTY', `scheduler ${head.name} has ${open} tasks without a result`);
+  write(context, null, () => draft.setHead({ ...head, finished_ms: Math.max(1, draft.nowMs), retention_ms: retentionMs }));
+  return true;
+}
+
+interface Submission extends api.SchedulerStepSubmit {
+  readonly derived: boolean;
+  readonly transaction: TreeTransaction | null;
+}
+
+function planSubmission(context: StepContext, task: StoredTask | null, submission: Submission): boolean {
+  const { draft, call, ports } = context;
+  const { state, head } = draft;
+  const spec = submission.spec!;
+  if (task?.phase === 'EXPIRED') return true;
+  const field = task && differingField(task.record.spec, spec);
+  if (field !== null) {
+    const message = `it was already given with another value for ${field}; use a new id for other work, or forget the task`;
+    throw new TepuiError('INVALID_ARGUMENT', message);
+  }
+  const runsAgain =
+    task?.phase === 'FAILED' && submission.derived && task.record.derived && hasOtherLimits(task.record.spec, spec);
+  if (task !== null && !runsAgain) return !OPEN_PHASES.includes(task.phase) || planJoin(context, task, submission);
+  const resumes = head.finished_ms > 0 || isPaused(state, head);
+  if (resumes && !draft.isEmpty) return false;
+  const origin = { ...call.origin!, user: call.origin!.user || head.settings.user };
+  const { derived, with_result: withResult } = submission;
+  const fresh = withDefaults(taskCodec, { spec, origin, derived, with_result: withResult, submitted_ms: draft.nowMs });
+  const record = { ...fresh, agent_protocol: checkLaunchable(ports, head, fresh) };
+  context.quota.checkRoom(draft);
+  // The program's writes have committed with the task's first submission.
+  write(context, task === null ? submission.transaction : null, () => {
+    if (task !== null) context.forgotten.add(draft, task.id);
+    if (resumes) draft.setHead(resumed(context));
+    draft.enqueue(task, record);
+  });
+  return true;
+}
+
+/** Joins a task that has no result. Its next attempts get the new limits, if the caller could have submitted it. */
+function planJoin(context: StepContext, task: StoredTask, submission: Submission): boolean {
+  const { draft, call, ports } = context;
+  const { state, head } = draft;
+  const { phase, record } = task;
+  if (record.with_result && !submission.with_result && submission.watch && call.replica_id !== '')
+    throw new TepuiError('RESULT_PENDING', 'it was submitted with withResult; give that again, or forget the task');
+  const resumes = isPaused(state, head);
+  if (resumes && !draft.isEmpty) return false;
+  const spec = phase === 'UNCOMMITTED' ? record.spec : submission.spec!;
+  const origin = { ...call.origin!, user: record.origin.user, process_user: record.origin.process_user };
+  // A program that has got a new token takes its tasks along, so that revoking the old token does not fail them.
+  const isOwn = origin.principal === record.origin.principal;
+  let next: TaskRecord = { ...record, with_result: record.with_result || submission.with_result };
+  if (!isDeepStrictEqual(spec, record.spec) || (isOwn && phase !== 'UNCOMMITTED' && !isDeepStrictEqual(origin, record.origin))) {
+    next = { ...next, spec, ...(isOwn && { origin }) };
+    checkLaunchable(ports, head, { ...next, origin });
+  }
+  if (!resumes && isDeepStrictEqual(next, record)) return true;
+  write(context, null, () => {
+    if (resumes) draft.setHead(resumed(context));
+    draft.put(task, phase, next);
+  });
+  return true;
+}
+
+function planCancellation(context: StepContext, task: StoredTask): void {
+  const { draft } = context;
+  const { produced: _ofEarlierAttempt, ...record } = { ...task.record, cancelled: true };
+  const outcome = { state: 'TASK_KILLED', reason: '', message: 'cancelled while it waited' };
+  if (task.phase === 'WAITING') write(context, null, () => draft.end(task, { ...record, outcome }));
+  else if (task.phase === 'RUNNING' && !task.record.cancelled) write(context, null, () => draft.put(task, 'RUNNING', record));
+}
+
+function planForgetting(context: StepContext, task: StoredTask): void {
+  const { draft } = context;
+  if (task.phase === 'WAITING' || task.phase === 'RUNNING')
+    throw new TepuiError('NOT_EMPTY', `task ${JSON.stringify(task.id)} has not ended; cancel it, and wait for its result`);
+  write(context, null, () => {
+    context.forgotten.add(draft, task.id);
+    draft.delete(task);
+  });
+}

@@ -1,0 +1,135 @@
+import { countsTasks } from '../../../client/placement/index.js';
+import type { StoredTask } from '../records.js';
+import { requestOf } from '../spec.js';
+import { FitTree, outranks, type Needs, type Ranked } from './fit-tree.js';
+
+/** How long a task without a time limit is expected to run, when it is kept away from maintenance. */
+const ASSUMED_DURATION_MS = 3_600_000;
+
+export interface WaitingTask extends Ranked {
+  readonly id: string;
+  readonly kind: TaskKind;
+}
+
+/** The waiting tasks that differ only in their rank and their `Needs`. An agent that refuses one for anything else refuses all. */
+export interface TaskKind {
+  readonly key: string;
+  readonly tasks: FitTree<WaitingTask>;
+  /** Whether a constraint counts the running tasks. */
+  readonly counts: boolean;
+  size: number;
+  /** The kind's place among the others: the rank of its first task, and the least needs. Null while it is parked. */
+  entry: (Ranked & { readonly kind: TaskKind }) | null;
+  /** When a task of this kind last arrived in an empty kind, or was placed. */
+  movedMs: number;
+  /** Why the latest offers did not fit, or empty. */
+  refusal: string;
+}
+
+/** The tasks of one scheduler that wait for an offer. Finding the next one to place takes no longer if more of them wait. */
+export class WaitingTasks {
+  private readonly byId: Map<string, WaitingTask> = new Map();
+  private readonly kinds: Map<string, TaskKind> = new Map();
+  private readonly order: FitTree<NonNullable<TaskKind['entry']>> = new FitTree();
+  /** The kinds that placement leaves out for now, because they have failed. */
+  readonly parked: Set<TaskKind> = new Set();
+  private countingKinds = 0;
+
+  /** Whether any task waits that is not parked. */
+  get hasCandidates(): boolean {
+    return this.order.least !== null;
+  }
+
+  get hasCountingConstraints(): boolean {
+    return this.countingKinds > 0;
+  }
+
+  add({ id, record }: StoredTask, nowMs: number): void {
+    const { spec, sequence } = record;
+    const { disk = 0, ...scalars } = spec.scalars;
+    const counts = requestOf(spec).constraints!.some(countsTasks);
+    const key = JSON.stringify([
+      [spec.role, spec.constraints, counts && spec.group, spec.volumes, spec.ports, scalars],
+      [[...new Set(record.failed_on)].sort(), record.agent_protocol],
+      // Tasks with many cpus and tasks with much memory stay apart, or the least needs of a subtree would be no task's.
+      Math.round(Math.log2(spec.mem_mb / spec.cpus)),
+    ]);
+    const kind = this.kinds.get(key) ?? this.addKind(key, counts, nowMs);
+    const milli = (amount: number): number => Math.round(amount * 1000);
+    const needs: Needs = [milli(spec.cpus), milli(spec.mem_mb), milli(disk), spec.timeout_ms || ASSUMED_DURATION_MS];
+    const task = { id, kind, priority: spec.priority, sequence, needs };
+    this.byId.set(id, task);
+    kind.tasks.add(task);
+    kind.size++;
+    this.unpark(kind);
+  }
+
+  delete(id: string): void {
+    const task = this.byId.get(id);
+    if (task === undefined) return;
+    const { kind } = task;
+    this.byId.delete(id);
+    kind.tasks.delete(task);
+    if (--kind.size === 0) {
+      this.kinds.delete(kind.key);
+      this.parked.delete(kind);
+      this.countingKinds -= Number(kind.counts);
+    }
+    this.rank(kind);
+  }
+
+  park(kind: TaskKind): void {
+    if (kind.size > 0) this.parked.add(kind);
+    this.rank(kind);
+  }
+
+  unpark(kind: TaskKind): void {
+    this.parked.delete(kind);
+    this.rank(kind);
+  }
+
+  mayFit(fits: (needs: Needs) => boolean): boolean {
+    return this.order.find(fits) !== null;
+  }
+
+  /** Returns the first task in rank that fits. `fitsKind` narrows `fits` for one kind, and returns null to leave it out. */
+  next(
+    fits: (needs: Needs) => boolean,
+    fitsKind: (kind: TaskKind) => ((needs: Needs) => boolean) | null,
+  ): WaitingTask | null {
+    let best: WaitingTask | null = null;
+    this.order.find(fits, (entry) => {
+      if (best !== null && outranks(best, entry)) return true;
+      const narrowed = fitsKind(entry.kind);
+      const task = narrowed && entry.kind.tasks.find(narrowed);
+      if (task !== null && (best === null || outranks(task, best))) best = task;
+      return false;
+    });
+    return best;
+  }
+
+  /** Returns up to `limit` parked kinds, and as many others in the order of their rank. */
+  someKinds(limit: number): TaskKind[] {
+    const kinds: TaskKind[] = [];
+    this.order.find(
+      () => true,
+      ({ kind }) => kinds.push(kind) === limit,
+    );
+    for (const kind of this.parked) if (kinds.push(kind) >= 2 * limit) break;
+    return kinds;
+  }
+
+  private addKind(key: string, counts: boolean, nowMs: number): TaskKind {
+    const kind = { key, tasks: new FitTree<WaitingTask>(), counts, size: 0, entry: null, movedMs: nowMs, refusal: '' };
+    this.kinds.set(key, kind);
+    this.countingKinds += Number(counts);
+    return kind;
+  }
+
+  private rank(kind: TaskKind): void {
+    if (kind.entry !== null) this.order.delete(kind.entry);
+    const first = this.parked.has(kind) ? null : kind.tasks.first;
+    kind.entry = first && { priority: first.priority, sequence: first.sequence, needs: kind.tasks.least!, kind };
+    if (kind.entry !== null) this.order.add(kind.entry);
+  }
+}
