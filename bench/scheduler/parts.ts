@@ -1,19 +1,15 @@
-import { posix } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import { Scheduler } from '../../lib/client/index.js';
-import { loadRecords, recordOperation } from '../../lib/client/scheduler/records.js';
-import { attemptId, storedSpecOf } from '../../lib/client/scheduler/spec.js';
 import { Program } from '../../test/support/program.js';
 import type { Masters } from '../cluster/masters.js';
 import { meterCpu, type CpuTime } from '../coordination/cpu.js';
 import { percentile, round } from '../support/statistics.js';
-import { runBare, runScheduled, specOf } from './load.js';
+import { runBare, runScheduled } from './load.js';
 
 const REPLICA = fileURLToPath(new URL('replica-main.js', import.meta.url));
 /** The default of `sessionTimeoutMs`. */
 const SESSION_MS = 10_000;
-const RECORDS_PER_TRANSACTION = 500;
 
 export interface Settings {
   readonly rounds: number;
@@ -95,20 +91,9 @@ export async function* measureRate(masters: Masters, { rounds, tasks }: Settings
   yield `Scheduler's rate divided by Framework's: ${spreadText(ratios, 2)}`;
 }
 
-/** Stores results as if their tasks had run, which is far quicker than running them. */
 async function storeResults(addresses: readonly string[], name: string, count: number): Promise<void> {
   const scheduler = await Scheduler.start({ addresses, name });
-  await runScheduled(scheduler, 0, 1);
-  const { tree, dataPath } = scheduler;
-  const path = posix.dirname(dataPath);
-  const [real] = (await loadRecords(tree, path)).records;
-  for (let first = 1; first < count; first += RECORDS_PER_TRANSACTION) {
-    const length = Math.min(RECORDS_PER_TRANSACTION, count - first);
-    const specs = Array.from({ length }, (_, i) => storedSpecOf(specOf(first + i), {}));
-    await tree.transaction(
-      specs.map((spec) => recordOperation(path, { ...real!, spec, task_id: attemptId(spec.id, 1) }, true)),
-    );
-  }
+  await runScheduled(scheduler, 0, count);
   await scheduler.close();
 }
 
@@ -128,11 +113,13 @@ export async function* measureGrowth(
   yield `before any results are stored: ${await costIn('before', 0)}`;
   await storeResults(addresses, 'full', stored);
   for (let i = 0; i < rounds; i++) {
-    const startMs = performance.now();
-    const replica = startReplica(masters, 'full', stored);
-    const [cpuMs, memoryMb] = (await replica.next('ran')).split(' ').map((one) => Math.round(Number(one)));
-    yield `a new process resumes with ${stored} results in ${Math.round(performance.now() - startMs)} ms, with ${cpuMs} ms of CPU time and ${memoryMb} MB`;
-    await replica.kill();
+    for (const replayed of [0, stored]) {
+      const startMs = performance.now();
+      const replica = startReplica(masters, 'full', replayed);
+      const [cpuMs, memoryMb] = (await replica.next('ran')).split(' ').map((one) => Math.round(Number(one)));
+      yield `a new process reads ${replayed} of ${stored} results and runs a task in ${Math.round(performance.now() - startMs)} ms, with ${cpuMs} ms of CPU time and ${memoryMb} MB`;
+      await replica.kill();
+    }
   }
   for (let i = 0; i < rounds; i++) {
     yield `a new scheduler: ${await costIn(`new-${i}`, 0)}`;

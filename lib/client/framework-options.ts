@@ -200,7 +200,7 @@ export function frameworkInfo(options: FrameworkOptions): FrameworkInfo {
   };
 }
 
-function ownUser(): string {
+export function ownUser(): string {
   try {
     return userInfo().username;
   } catch {

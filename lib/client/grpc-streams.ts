@@ -5,6 +5,7 @@ import {
   ZNODE_REQUEST_STREAM,
   agentService,
   schedulerService,
+  schedulersService,
   znodesService,
   type Bidi,
 } from '../protocol/wire/index.js';
@@ -51,6 +52,7 @@ type BidiName = Exclude<keyof StreamTypes, 'generated'>;
 const BIDI_METHODS: Record<BidiName, unknown> = {
   scheduler: schedulerService.methods.connect,
   schedulerWithTransactions: schedulerService.methods.connectWithTransactions,
+  attach: schedulersService.methods.attach,
   agent: agentService.methods.connect,
   znodes: ZNODE_REQUEST_STREAM,
   transact: znodesService.methods.transactStream,

@@ -27,6 +27,7 @@ export interface StreamTypes {
   readonly generated: Exchange<Addressed, unknown>;
   readonly scheduler: Exchange<SchedulerRequest, SchedulerReply>;
   readonly schedulerWithTransactions: Exchange<SchedulerRequest, SchedulerReply>;
+  readonly attach: Exchange<Given<api.AttachRequest>, api.AttachReply>;
   readonly agent: Exchange<WireAgentMessage, WireMasterMessage>;
   /** The connection joins the requests into batches. */
   readonly znodes: Exchange<Given<api.ZnodeRequest>, api.ZnodeReplies>;

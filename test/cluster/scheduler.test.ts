@@ -132,7 +132,6 @@ describe('Scheduler, on a secure cluster', function () {
       second.run(task('a', 'true', { memMb: 64 })),
       /already given with another value for memMb/,
     );
-    await assert.rejects(second.run(task('d')), { code: 'SCHEDULER_FINISHED' });
     await second.finish();
     assert.deepEqual(starts(), ['a', 'b', 'c']);
   });

@@ -338,11 +338,6 @@ export const CATALOGUE: Readonly<Record<ErrorCode, CatalogueEntry>> = {
     meaning: 'The principal has no scheduler with this name.',
     remedy: 'Check the name and the principal with `tepui schedulers`.',
   },
-  SCHEDULER_FINISHED: {
-    certainty: 'not-done',
-    meaning: 'The scheduler has finished, so it returns its stored results and runs no new task.',
-    remedy: 'Use another name for new work, or remove the scheduler with its results.',
-  },
   UNKNOWN_TASK: {
     certainty: 'not-done',
     meaning: 'The framework has no task with this id.',

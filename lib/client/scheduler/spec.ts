@@ -1,36 +1,35 @@
-// Converts between the argument of `Scheduler.run`, the spec that is stored, and the task that is launched.
+// Checks the types and the spelling of a task's spec, and converts it to its wire form. The masters check the rest.
 import { createHash } from 'node:crypto';
-import { isDeepStrictEqual } from 'node:util';
 import { TepuiError } from '../../base/primitives/index.js';
 import { scheduledTaskCodec, type api } from '../../protocol/wire/index.js';
-import { checkRequest } from '../placement/attempt.js';
-import { checkConstraint } from '../placement/constraints.js';
-import type { Constraint, PlacementRequest } from '../placement/types.js';
-import type { ImageTaskSpec, TaskSpec } from '../tasks.js';
+import type { ImageTaskSpec } from '../tasks.js';
 import {
   checkOptions,
   isRecord,
+  wholeNumber,
   wrongArgument,
   type ArgumentRule,
   type OptionRules,
 } from '../tree/arguments.js';
-import type { RunSpec, SchedulerOptions } from './types.js';
+import { encodeOperations, type WireOperation } from '../tree/operations.js';
+import type { TransactionOperation } from '../tree/types.js';
+import type { RunSpec } from './types.js';
 
 const ID_BYTES = 1024;
 const MAX_RETRIES = 1000;
 
-const isText = (value: unknown): value is string => typeof value === 'string';
+export const isText = (value: unknown): value is string => typeof value === 'string';
 const isAmount = (value: unknown): boolean =>
   typeof value === 'number' && Number.isFinite(value) && value >= 0;
 
-function between(least: number, most: number): ArgumentRule {
+export function between(least: number, most: number): ArgumentRule {
   return {
     expected: `a whole number from ${least} to ${most}`,
     accepts: (value) => Number.isInteger(value) && (value as number) >= least && (value as number) <= most,
   };
 }
 
-function listOf(expected: string, accepts: (item: unknown) => boolean): ArgumentRule {
+export function listOf(expected: string, accepts: (item: unknown) => boolean): ArgumentRule {
   return {
     expected: `a list of ${expected}`,
     accepts: (value) => Array.isArray(value) && Array.from(value).every(accepts),
@@ -51,11 +50,17 @@ export const TEXT: ArgumentRule = {
 export const TEXTS: ArgumentRule = listOf('strings', isText);
 const AMOUNT: ArgumentRule = { expected: 'a number of 0 or more', accepts: isAmount };
 
+export const TASK_ID: ArgumentRule = {
+  expected: `a string of 1 to ${ID_BYTES} bytes`,
+  accepts: (value) => TEXT.accepts(value) && Buffer.byteLength(value as string) <= ID_BYTES,
+};
+const REFERENCE: ArgumentRule = {
+  expected: "a file's reference, from `await upload(path)` or from a result's outputs",
+  accepts: (value) => isRecord(value) && isText(value['sha256']) && wholeNumber(0).accepts(value['size']),
+};
+
 const FIELDS: OptionRules = {
-  id: {
-    expected: `a string of 1 to ${ID_BYTES} bytes`,
-    accepts: (value) => TEXT.accepts(value) && Buffer.byteLength(value as string) <= ID_BYTES,
-  },
+  id: TASK_ID,
   name: TEXT,
   command: {
     expected: 'a command line, or a list of a program and its arguments',
@@ -81,10 +86,19 @@ const FIELDS: OptionRules = {
   ),
   group: TEXT,
   role: TEXT,
+  killGraceMs: between(0, 9e12),
+  inputs: recordOf("files' references", REFERENCE.accepts),
+  outputs: TEXTS,
 };
 
 const STRING: ArgumentRule = { expected: 'a string', accepts: isText };
-const ENTRIES: OptionRules = { command: STRING, env: STRING, secrets: STRING, scalars: AMOUNT };
+const ENTRIES: OptionRules = {
+  command: STRING,
+  env: STRING,
+  secrets: STRING,
+  scalars: AMOUNT,
+  inputs: REFERENCE,
+};
 
 /** Names the wrong entry of a list or an object, such as a variable that is undefined. */
 function checkEntries(spec: Readonly<Record<string, unknown>>): void {
@@ -99,126 +113,51 @@ function checkEntries(spec: Readonly<Record<string, unknown>>): void {
   }
 }
 
-/** Checks the argument of `run`, and returns it as it will be stored. Throws INVALID_ARGUMENT or TOO_LARGE. */
-export function storedSpecOf(
-  given: RunSpec,
-  scheduler: Pick<SchedulerOptions, 'roles' | 'gpus'>,
-): api.ScheduledTask {
+/** Checks the argument of `run`, and returns a copy in its wire form. Throws INVALID_ARGUMENT or TOO_LARGE. */
+export function wireSpecOf(given: RunSpec): api.ScheduledTask {
   if (isRecord(given)) checkEntries(given);
   checkOptions('run', given, FIELDS);
-  for (const key of [
-    'id',
-    'cpus',
-    'memMb',
-    ...(given.image === undefined ? ['command' as const] : []),
-  ] as const)
+  for (const key of ['cpus', 'memMb', ...(given.image === undefined ? ['command' as const] : [])] as const)
     if (given[key] === undefined)
       throw wrongArgument(`the ${key} of a task`, FIELDS[key]!.expected, undefined);
   const {
     command,
     memMb,
     timeoutMs,
+    killGraceMs,
     containerPorts,
     constraints = [],
     ...same
-  } = given as ImageTaskSpec & RunSpec;
-  for (const constraint of constraints) checkConstraint(constraint);
+  } = given as Partial<ImageTaskSpec> & RunSpec;
   const fields = {
     ...same,
     ...(isText(command) ? { shell: command } : { arguments: command }),
     mem_mb: memMb,
     timeout_ms: timeoutMs,
+    kill_grace_ms: killGraceMs,
     container_ports: containerPorts,
     constraints: constraints.map(({ field, operator, value }) => ({ field, operator, value })),
   };
   // The round trip fills in the defaults, and copies what the program might change later.
-  const spec = scheduledTaskCodec.decode(scheduledTaskCodec.encode(fields as unknown as api.ScheduledTask));
-  checkRequest(requestOf(spec));
-  const fault = specFault(spec, scheduler);
-  if (fault !== null) throw new TepuiError('INVALID_ARGUMENT', `task ${JSON.stringify(spec.id)}: ${fault}`);
-  return spec;
+  return scheduledTaskCodec.decode(scheduledTaskCodec.encode(fields as unknown as api.ScheduledTask));
 }
 
-function specFault(
-  spec: api.ScheduledTask,
-  { roles = ['*'], gpus = false }: Pick<SchedulerOptions, 'roles' | 'gpus'>,
-): string | null {
-  if (spec.role !== '' && !roles.includes(spec.role))
-    return `its role ${spec.role} is not among the scheduler's roles: ${roles.join(', ')}`;
-  if ((spec.scalars['gpus'] ?? 0) > 0 && !gpus)
-    return 'it needs gpus, which only a scheduler with the option gpus: true is offered';
-  if (spec.container_ports.length > 0 && spec.image === '') return 'containerPorts needs an image';
-  if (spec.container_ports.length > spec.ports.length)
-    return 'it needs one of ports for each of containerPorts; write 0 for any port';
-  return null;
+/** Returns a key that is equal for specs with an equal identity, whatever the order of their entries. */
+export function identityKeyOf(spec: api.ScheduledTask): string {
+  const entries = (map: object): string[] =>
+    Object.entries(map)
+      .map((one) => JSON.stringify(one))
+      .sort();
+  const identity = [
+    [spec.shell, spec.arguments, spec.image, spec.user, spec.role, spec.ports, spec.container_ports],
+    [spec.env, spec.secrets, spec.inputs].map(entries),
+    [spec.volumes.toSorted(), spec.outputs.toSorted()],
+  ];
+  return createHash('sha256').update(JSON.stringify(identity)).digest('base64').slice(0, 22);
 }
 
-const SDK_NAMES: Readonly<Record<string, string>> = {
-  shell: 'command',
-  arguments: 'command',
-  mem_mb: 'memMb',
-  timeout_ms: 'timeoutMs',
-  container_ports: 'containerPorts',
-};
-
-/** Returns the name of the first field in which two specs differ, or null if they are the same. */
-export function differingField(a: api.ScheduledTask, b: api.ScheduledTask): string | null {
-  const key = (Object.keys(a) as (keyof api.ScheduledTask)[]).find(
-    (one) => a[one] !== b[one] && !isDeepStrictEqual(a[one], b[one]),
-  );
-  return key === undefined ? null : (SDK_NAMES[key] ?? key);
-}
-
-export function requestOf(spec: api.ScheduledTask): PlacementRequest & { readonly group: string } {
-  const { id, cpus, mem_mb: memMb, scalars, ports, volumes, priority, group, role } = spec;
-  const constraints = spec.constraints.map(
-    ({ field, operator, value }) => ({ field, operator, value: value || undefined }) as Constraint,
-  );
-  return { id, cpus, memMb, scalars, ports, volumes, priority, group, constraints, role: role || undefined };
-}
-
-/** Returns the Mesos task id of an attempt. Mesos allows few characters there, and at most 255 bytes. */
-export function attemptId(id: string, attempt: number): string {
-  if (/^\w[\w.@:+=,-]{0,199}$/.test(id)) return `${id}.${attempt}`;
-  const readable = id.replaceAll(/[^\w.]+/g, '_').slice(0, 160);
-  return `${readable}~${hashOfId(id).slice(0, 16)}.${attempt}`;
-}
-
-export function hashOfId(id: string): string {
-  return createHash('sha256').update(id).digest('hex').slice(0, 32);
-}
-
-/** Returns the argument of `taskInfos` for one attempt, which has been assigned these host ports. */
-export function attemptSpec(
-  spec: api.ScheduledTask,
-  taskId: string,
-  ports: readonly number[],
-): TaskSpec | ImageTaskSpec {
-  const {
-    shell,
-    arguments: argv,
-    image,
-    user,
-    container_ports: containerPorts,
-    cpus,
-    env,
-    secrets,
-    scalars,
-    volumes,
-  } = spec;
-  return {
-    id: taskId,
-    name: spec.name || (Buffer.byteLength(spec.id) <= 255 ? spec.id : taskId),
-    cpus,
-    memMb: spec.mem_mb,
-    env,
-    secrets,
-    scalars,
-    ports,
-    volumes,
-    command: shell || (argv.length > 0 ? argv : undefined),
-    image: image || undefined,
-    user: user || undefined,
-    containerPorts: containerPorts.length > 0 ? containerPorts : undefined,
-  } as TaskSpec | ImageTaskSpec;
+/** Converts the operations of `withLaunch` or `withResult`. Throws INVALID_ARGUMENT. */
+export function ownOperations(option: string, operations: readonly TransactionOperation[]): WireOperation[] {
+  if (Array.isArray(operations)) return encodeOperations(operations);
+  throw new TepuiError('INVALID_ARGUMENT', `${option} must give a list of operations`);
 }

@@ -29,7 +29,7 @@ export const CREATE_OPTIONS: OptionRules = {
 };
 
 const OPTIONS: Readonly<Record<TransactionOperation['op'], OptionRules>> = {
-  check: { op: ANY, path: ANY, version: VERSION, czxid: wholeNumber(0), absent: FLAG },
+  check: { op: ANY, path: ANY, version: VERSION, czxid: wholeNumber(0), absent: FLAG, unrestored: FLAG },
   create: { op: ANY, path: ANY, data: ANY, ...CREATE_OPTIONS },
   set: { op: ANY, path: ANY, data: ANY, version: VERSION },
   put: { op: ANY, path: ANY, data: ANY },
@@ -75,8 +75,8 @@ function encodeOperation(operation: TransactionOperation, position: number): Wir
   checkPath(path, `the path of ${name}`);
   switch (operation.op) {
     case 'check': {
-      const { absent, czxid, version } = operation;
-      return { path, check: { absent, czxid, version: wireVersion(version) } };
+      const { absent, czxid, unrestored, version } = operation;
+      return { path, check: { absent, czxid, unrestored, version: wireVersion(version) } };
     }
     case 'create': {
       const { data = NO_DATA } = operation;

@@ -102,7 +102,9 @@ export class Registrar {
       const session = ports.sessions.current();
       session.hasNamedZnodes = true;
       try {
-        const { results } = await ports.stream.writes.transact([{ path, register: { data } }], session, true);
+        const { results } = await ports.stream.writes.transact([{ path, register: { data } }], session, {
+          persists: true,
+        });
         return { session, czxid: results[0]!.stat!.czxid };
       } catch (thrown) {
         const error = asTepuiError(thrown);

@@ -72,6 +72,14 @@ const SEMAPHORE_OPTIONS: OptionRules = { ...WAIT_OPTIONS, value: ANY };
 const LOCK_OPTIONS: OptionRules = { ...SEMAPHORE_OPTIONS, shared: FLAG };
 const WATCH_OPTIONS: OptionRules = { signal: SIGNAL, onStale: FUNCTION, onCurrent: FUNCTION };
 
+/** The fences of the trees that belong to schedulers' replicas. They are no part of the public class. */
+const FENCES = new WeakMap<Tree, WireOperation>();
+
+/** Makes each later write of the tree begin with this check, except for those of its locks and registrations. */
+export function fenceWrites(tree: Tree, fence: WireOperation): void {
+  FENCES.set(tree, fence);
+}
+
 /**
  * A gRPC client for the cluster's znodes, which are the same znodes that ZooKeeper clients see. It has transactions,
  * watches, locks and elections. It connects at the first call, and keeps the process alive until `close`.
@@ -199,7 +207,7 @@ export class Tree {
   async deleteAll(path: string, ...further: unknown[]): Promise<{ readonly index: number }> {
     checkPath(path);
     checkNoFurtherArguments('deleteAll', further);
-    return { index: (await this.stream.writes.deleteAll(path)).index };
+    return { index: (await this.stream.writes.deleteAll(path, FENCES.get(this))).index };
   }
 
   /**
@@ -223,7 +231,8 @@ export class Tree {
     checkPath(path);
     checkArgument('the ACL', acl, ACL);
     checkArgument("the ACL's version", aversion, VERSION);
-    return writtenOf(await this.stream.writes.transact([encodeSetAcl(path, acl, aversion)], null));
+    const operations = [encodeSetAcl(path, acl, aversion)];
+    return writtenOf(await this.stream.writes.transact(operations, null, { fence: FENCES.get(this) }));
   }
 
   /**
@@ -395,7 +404,9 @@ export class Tree {
     const owner = isEphemeral.includes(true) ? this.sessions.current() : null;
     if (operations.some(({ create }) => create?.ephemeral === true && create.sequential !== true))
       owner!.hasNamedZnodes = true;
-    const { index, term, results } = await this.stream.writes.transact(operations, owner);
+    const { index, term, results } = await this.stream.writes.transact(operations, owner, {
+      fence: FENCES.get(this),
+    });
     return {
       index,
       term,
@@ -412,7 +423,13 @@ export class Tree {
     resolve: (result: Result) => void,
     reject: (error: Error) => void,
   ): void {
-    const call = { operations: [operation], owner: null, persists: false, isLock: false };
+    const call = {
+      operations: [operation],
+      owner: null,
+      persists: false,
+      isLock: false,
+      fence: FENCES.get(this),
+    };
     this.stream.writes.submit(call, (error, answer) =>
       error === null ? resolve(resultOf(answer!.committed)) : reject(error),
     );

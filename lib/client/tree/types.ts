@@ -136,6 +136,8 @@ export interface CheckOperation {
   readonly version?: number | undefined;
   /** The znode must exist and have this `stat.czxid` (FENCED). */
   readonly czxid?: number | undefined;
+  /** With `czxid`, the cluster must not have been restored since the znode was created (FENCED). `Scheduler.fence` sets it. */
+  readonly unrestored?: boolean | undefined;
   /** The znode must not exist (NODE_EXISTS). It cannot be combined with the other conditions. */
   readonly absent?: boolean | undefined;
 }

@@ -10,6 +10,9 @@ import { ANSWER_TIMEOUT_MS, type TreeContext } from './context.js';
 import type { WireOperation } from './operations.js';
 import type { ZnodeSession } from './znode-session.js';
 
+const DEPOSED =
+  'this replica may no longer write, because another one has taken over, or its scheduler was removed or restored';
+
 export interface TransactionCall {
   readonly operations: readonly WireOperation[];
   /** The znode session in which the transaction runs, if it needs one. */
@@ -18,6 +21,8 @@ export interface TransactionCall {
   readonly persists: boolean;
   /** Whether it goes as a `lock` request, whose id then is a subscription to the new contender. */
   readonly isLock: boolean;
+  /** A check that goes before `operations`. The positions of results and errors do not count it. */
+  readonly fence?: WireOperation | undefined;
 }
 
 export type Committed = api.TransactReplyCommitted;
@@ -55,45 +60,51 @@ export class TreeWrites implements ChannelUser {
   }
 
   /** `settle` is called before the stream's next reply is handled, and gets the id of the request. */
-  submit(
-    call: TransactionCall,
-    settle: SettleCall<{ readonly id: number; readonly committed: Committed }>,
-  ): void {
+  submit(call: TransactionCall, settle: SettleTransaction): void {
     const { owner } = call;
     if (owner !== null && owner.error !== null) return settle(owner.error);
     this.channel.start();
-    if (owner === null) return this.session.submit(call, settle);
-    this.session.submit(call, (error, answer) => {
-      settle(error, answer);
-      if (error?.code === 'ZNODE_SESSION_LOST') owner.end(error);
-    });
+    if (owner === null) return this.session.submit(call, hidingFence(call, settle));
+    this.session.submit(
+      call,
+      hidingFence(call, (error, answer) => {
+        settle(error, answer);
+        if (error?.code === 'ZNODE_SESSION_LOST') owner.end(error);
+      }),
+    );
   }
 
   transact(
     operations: readonly WireOperation[],
     owner: ZnodeSession | null,
-    persists = false,
+    { persists = false, fence }: Partial<Pick<TransactionCall, 'persists' | 'fence'>> = {},
   ): Promise<Committed> {
     return new Promise((resolve, reject) => {
-      this.submit({ operations, owner, persists, isLock: false }, (error, answer) =>
+      this.submit({ operations, owner, persists, isLock: false, fence }, (error, answer) =>
         error === null ? resolve(answer!.committed) : reject(error),
       );
     });
   }
 
   /** Deletes a subtree in as many transactions as it takes, with no other write of this client between them. */
-  deleteAll(path: string): Promise<Committed> {
-    const call = { operations: [{ path, delete_all: {} }], owner: null, persists: false, isLock: false };
+  deleteAll(path: string, fence: WireOperation | undefined): Promise<Committed> {
+    const call = {
+      operations: [{ path, delete_all: {} }],
+      owner: null,
+      persists: false,
+      isLock: false,
+      fence,
+    };
     return new Promise((resolve, reject) => {
       const step = (hasBegun: boolean): void =>
         this.session.submit(
           call,
-          (error, answer) => {
+          hidingFence(call, (error, answer) => {
             if (answer?.committed.results[0]?.unfinished === true) return step(true);
             if (this.deletion === call) this.deletion = null;
             if (error === null) resolve(answer!.committed);
             else reject(hasBegun ? partlyDeleted(path, error) : error);
-          },
+          }),
           hasBegun,
         );
       this.channel.start();
@@ -113,8 +124,9 @@ export class TreeWrites implements ChannelUser {
 
   attach(connection: MasterConnection): void {
     this.session.attach(connection, ({ session, sequence, acknowledgedBelow }, call) => {
-      const { operations, owner, isLock } = call;
-      if (operations[0]?.delete_all !== undefined) this.deletion = call;
+      const { owner, isLock, fence } = call;
+      if (call.operations[0]?.delete_all !== undefined) this.deletion = call;
+      const operations = fence === undefined ? call.operations : [fence, ...call.operations];
       const id = requestId('write', sequence);
       const transaction = { operations, znode_session: owner?.key ?? undefined };
       const request = { session, sequence, acknowledged_below: acknowledgedBelow, transaction };
@@ -151,6 +163,27 @@ export class TreeWrites implements ChannelUser {
   close(): SessionId | null {
     return this.session.close();
   }
+}
+
+type SettleTransaction = SettleCall<{ readonly id: number; readonly committed: Committed }>;
+
+/** Takes a call's fence out of its results, and out of the position of a refused operation. */
+function hidingFence({ fence }: TransactionCall, settle: SettleTransaction): SettleTransaction {
+  if (fence === undefined) return settle;
+  return (error, answer) => {
+    if (error === null) {
+      const { id, committed } = answer!;
+      return settle(null, { id, committed: { ...committed, results: committed.results.slice(1) } });
+    }
+    const { operation, ...others } = error.fields;
+    if (typeof operation !== 'number') return settle(error);
+    if (operation > 0) {
+      const message = error.message.replace(/^operation \d+/, `operation ${operation - 1}`);
+      return settle(new TepuiError(error.code, message, { fields: { ...others, operation: operation - 1 } }));
+    }
+    const message = error.code === 'FENCED' ? DEPOSED : error.message;
+    settle(new TepuiError(error.code, message, { fields: others, cause: error }));
+  };
 }
 
 function partlyDeleted(path: string, cause: TepuiError): TepuiError {

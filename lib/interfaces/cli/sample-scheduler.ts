@@ -22,6 +22,7 @@ const MAX_TASKS = 10_000;
 const PASSING: ReadonlySet<ErrorCode> = new Set<ErrorCode>([
   'FRAMEWORK_REMOVED',
   'FENCED',
+  'RESTORED',
   'UNSUPPORTED',
   'UNREACHABLE',
   'NO_LEADER',
@@ -31,7 +32,7 @@ const PASSING: ReadonlySet<ErrorCode> = new Set<ErrorCode>([
 
 /**
  * One replica of the scheduler that `tepui dev` shows: long tasks that write a line per second, and a short one every
- * second. A replica that takes over asks for every task from the first one on, and gets the stored results at once.
+ * second. A replica that takes over joins the long tasks, and goes on with the next short one.
  */
 export class SampleScheduler {
   private readonly context: Context;
@@ -79,10 +80,9 @@ export class SampleScheduler {
       this.report('started', `${scheduler.counts.succeeded} tasks have succeeded so far`);
       for (let number = 0; number < LONG_TASKS; number++) keepRunning(scheduler, number, signal).catch(fail);
       void scheduler.whenEnded().then(fail);
-      for (let number = 0; taskCount(scheduler) < this.maxTasks; number++) {
-        const { isNew, ended } = run(scheduler, `short-${number}`, SHORT_COMMAND);
-        ended.catch(fail);
-        if (isNew) await awaitTurn(scheduler, signal);
+      for (let number = await nextShortNumber(scheduler); taskCount(scheduler) < this.maxTasks; number++) {
+        await scheduler.submit({ id: `short-${number}`, command: SHORT_COMMAND, ...DEMAND });
+        await awaitTurn(scheduler, signal);
       }
       this.report(
         'reset',
@@ -119,18 +119,21 @@ export class SampleScheduler {
 /** Runs one long task, and another under a new id whenever it ends. */
 async function keepRunning(scheduler: Scheduler, number: number, signal: AbortSignal): Promise<never> {
   for (let generation = 0; ; generation++) {
-    const { isNew, ended } = run(scheduler, `long-${number}.${generation}`, LONG_COMMAND);
-    await Promise.all([ended, isNew && delay(PERIOD_MS, undefined, { signal })]);
+    const known = taskCount(scheduler);
+    await scheduler
+      .run({ id: `long-${number}.${generation}`, command: LONG_COMMAND, ...DEMAND })
+      .catch((error: unknown) => {
+        if (!(error instanceof TepuiError && error.code === 'TASK_FAILED')) throw error;
+      });
+    // A task that fails at once must not be repeated in a tight loop. A stored result adds no task, and needs no pause.
+    if (taskCount(scheduler) > known) await delay(PERIOD_MS, undefined, { signal });
   }
 }
 
-/** `ended` also resolves if the task fails. A task is new unless a replica has launched it before. */
-function run(scheduler: Scheduler, id: string, command: string): { isNew: boolean; ended: Promise<unknown> } {
-  const known = taskCount(scheduler);
-  const ended = scheduler.run({ id, command, ...DEMAND }).catch((error: unknown) => {
-    if (!(error instanceof TepuiError && error.code === 'TASK_FAILED')) throw error;
-  });
-  return { isNew: taskCount(scheduler) > known, ended };
+async function nextShortNumber(scheduler: Scheduler): Promise<number> {
+  let count = 0;
+  for await (const { id } of scheduler.tasks()) count += Number(id.startsWith('short-'));
+  return count;
 }
 
 /** Waits for a period, and then for as long as too many short tasks are under way. */

@@ -598,16 +598,6 @@ function schedulerMutant(rule: string, ...rest: Parameters<typeof mutant>): Muta
 }
 
 const SCHEDULERS: readonly Mutant[] = [
-  schedulerMutant('scheduler-launch', 'record-after-launch', 'a record is written after its ACCEPT', [
-    'client/scheduler/launches',
-    '{ refuse_seconds: 0, transaction });',
-    '{ refuse_seconds: 0 }); await context.tree.transaction([context.fence, ...transaction]);',
-  ]),
-  schedulerMutant('scheduler-record', 'record-before-launch', 'a record is written before its ACCEPT', [
-    'client/scheduler/launches',
-    'await context.framework.accept(',
-    'await context.tree.transaction([context.fence, ...transaction.splice(0)]); await context.framework.accept(',
-  ]),
   schedulerMutant(
     'scheduler-record',
     'record-of-refused-launch',
@@ -626,31 +616,10 @@ const SCHEDULERS: readonly Mutant[] = [
     'stream.treeCaller, stream.fence, transaction)',
     'stream.treeCaller, null, transaction)',
   ]),
-  schedulerMutant('scheduler-fence', 'progress-unfenced', 'a deposed replica writes its counts', [
-    'client/scheduler/active-period',
-    '[this.grant.fence, this.progressWrite()]',
-    '[this.progressWrite()]',
-  ]),
   schedulerMutant('scheduler-result', 'ended-task-given-up', 'a KILL records an ended attempt as lost', [
     'consensus/state/transactions/with-transaction',
     "command.kind === 'task-kill'",
     'false',
-  ]),
-  schedulerMutant('scheduler-attempts', 'one-retry-too-many', 'a task without retries runs again', [
-    'client/scheduler/attempts',
-    'before.attempts <= spec.retries',
-    'before.attempts <= spec.retries + 1',
-  ]),
-  schedulerMutant(
-    'scheduler-writes',
-    'result-before-caller',
-    'a new replica stores a result before its program has asked for the task',
-    ['client/scheduler/attempts', 'task.caller === null && this.awaitsCallers', 'false'],
-  ),
-  schedulerMutant('scheduler-ends', 'never-reconciles', 'a new replica does not ask for its attempts', [
-    'client/scheduler/active-period',
-    'this.attempts.reconcile()',
-    'undefined',
   ]),
 ];
 

@@ -9,6 +9,7 @@ import {
   ZNODE_REQUEST_STREAM,
   operatorService,
   schedulerService,
+  schedulersService,
   znodesService,
   type Given,
   type Unary,
@@ -21,6 +22,7 @@ import type { AnyMethod, Down, Up } from './listener.js';
 
 const BIDI_METHODS: Partial<Record<keyof StreamTypes, unknown>> = {
   schedulerWithTransactions: schedulerService.methods.connectWithTransactions,
+  attach: schedulersService.methods.attach,
   znodes: ZNODE_REQUEST_STREAM,
   keepAlive: znodesService.methods.keepAlive,
 };
