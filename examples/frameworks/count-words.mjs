@@ -1,51 +1,38 @@
 // Counts the words of many files with a graph of tasks: one task for each file, and then a tree of merges.
-// Start it once or several times with the same arguments. The agents must see the files and OUTPUT at the same paths.
-import { accessSync, constants, mkdirSync, readFileSync, renameSync, statSync, writeFileSync } from 'node:fs';
-import path from 'node:path';
+// The files travel through the masters, so the agents need no shared disk. A later run counts only what has changed.
+import { readFileSync } from 'node:fs';
 import { parseArgs } from 'node:util';
 import { Scheduler, connectionFromEnv } from 'tepui';
 
-const USAGE = 'Usage: count-words.mjs [--user USER] [--pause SECONDS] OUTPUT FILE...';
+const USAGE = 'Usage: count-words.mjs [--pause SECONDS] OUTPUT FILE...';
 const FILES_PER_MERGE = 10;
 const COUNT = '{ for (i = 1; i <= NF; i++) n[$i]++ }';
 const MERGE = '{ n[$2] += $1 }';
-// A retry can overlap a lost attempt, so each attempt writes a file of its own and then renames it.
-const TASK = `set -e
-echo "$ID" >> "$OUTPUT/started"
-sleep "$PAUSE"
-awk "$PROGRAM"' END { for (word in n) print n[word], word }' "$@" > unsorted
-temporary=$(mktemp "$OUTPUT/.$ID.XXXXXX")
-sort -k1,1nr -k2 unsorted > "$temporary"
-chmod a+r "$temporary"
-mv "$temporary" "$OUTPUT/$ID"`;
+const TASK = `sleep "$PAUSE" &&
+awk "$PROGRAM"' END { for (word in n) print n[word], word }' in/* > unsorted &&
+sort -k1,1nr -k2 unsorted > counts`;
 
-async function countWords({ output, files, user, pause }) {
-  // Another output directory is other work, so it gets a scheduler of its own.
-  const name = `count-words ${output}`;
-  const scheduler = await Scheduler.start({ ...connectionFromEnv(), name, user, lostAfterMs: 10_000 });
-  const attempts = [];
+async function countWords(output, files, pause) {
+  const scheduler = await Scheduler.start({
+    ...connectionFromEnv(),
+    name: 'count-words',
+    lostAfterMs: 10_000,
+  });
 
-  /** Runs a task once the tasks that make its inputs have finished. Resolves with the path of its output. */
-  async function run(id, program, inputs, seconds = '0') {
-    const command = ['/bin/sh', '-c', TASK, id, ...(await Promise.all(inputs))];
-    const env = { ID: id, OUTPUT: output, PROGRAM: program, PAUSE: seconds, LC_ALL: 'C' };
-    const result = await scheduler.run({ id, command, env, cpus: 1, memMb: 128, retries: 3 });
-    attempts.push(`${id} ${result.attempts}\n`);
-    return path.join(output, id);
+  /** Runs an awk program once its input files exist, and resolves with the reference of its counts. */
+  async function run(program, references, seconds = '0') {
+    const inputs = Object.fromEntries((await Promise.all(references)).map((one, i) => [`in/${i}`, one]));
+    const env = { PROGRAM: program, PAUSE: seconds, LC_ALL: 'C' };
+    const task = { command: TASK, env, inputs, outputs: ['counts'], cpus: 1, memMb: 128, retries: 3 };
+    return (await scheduler.run(task)).outputs.counts;
   }
 
-  // Each replica derives the same ids from the arguments, so it joins the tasks that an earlier replica launched.
-  let parts = files.map((file, i) => run(`count-${i}`, COUNT, [file], pause));
-  for (let level = 1; parts.length > FILES_PER_MERGE; level++)
-    parts = groupsOf(parts).map((group, i) => run(`merge-${level}-${i}`, MERGE, group));
-  const total = await run('total', MERGE, parts);
+  let parts = files.map((file) => run(COUNT, [scheduler.upload(file)], pause));
+  while (parts.length > 1) parts = groupsOf(parts).map((group) => run(MERGE, group));
+  await scheduler.download(await parts[0], `${output}/total`);
   await scheduler.finish();
-
-  const temporary = path.join(output, `.attempts.${process.pid}`);
-  writeFileSync(temporary, attempts.join(''));
-  renameSync(temporary, path.join(output, 'attempts'));
-  console.log(`${attempts.length} tasks counted ${files.length} files. The most frequent words are:`);
-  console.log(readFileSync(total, 'utf8').split('\n', 3).join('\n'));
+  console.log(`The most frequent words of ${files.length} files are:`);
+  console.log(readFileSync(`${output}/total`, 'utf8').split('\n', 3).join('\n'));
 }
 
 function groupsOf(items) {
@@ -53,26 +40,14 @@ function groupsOf(items) {
   return Array.from({ length }, (_, i) => items.slice(i * FILES_PER_MERGE, (i + 1) * FILES_PER_MERGE));
 }
 
-function readArguments() {
-  const options = { user: { type: 'string' }, pause: { type: 'string', default: '0' } };
-  const { values, positionals } = parseArgs({ options, allowPositionals: true });
-  const [output, ...files] = positionals.map((one) => path.resolve(one));
-  if (files.length === 0 || !/^\d+(\.\d+)?$/.test(values.pause)) throw new Error(USAGE);
-  for (const file of files) {
-    accessSync(file, constants.R_OK);
-    if (!statSync(file).isFile()) throw new Error(`${file} is not a file`);
-  }
-  mkdirSync(output, { recursive: true });
-  return { output, files, ...values };
-}
-
 try {
-  await countWords(readArguments());
+  const options = { pause: { type: 'string', default: '0' } };
+  const { values, positionals } = parseArgs({ options, allowPositionals: true });
+  const [output, ...files] = positionals;
+  if (files.length === 0 || !/^\d+(\.\d+)?$/.test(values.pause)) throw new Error(USAGE);
+  await countWords(output, files, values.pause);
 } catch (error) {
-  const isOutputGone = error.code === 'ENOENT' && error.syscall === 'open';
-  console.error(
-    isOutputGone ? `${error.path} was deleted; count again into another directory` : error.message,
-  );
+  console.error(error.code === undefined ? error.message : `${error.code}: ${error.message}`);
   // The other tasks go on, and the masters keep their results.
   process.exit(1);
 }

@@ -88,10 +88,11 @@ describe('Scheduler, in two replicas under the scenario my-framework', function 
       console.log(`seed ${seed}: ${lost.size} attempts were lost, and ${retried} tasks ran again`);
     });
 
-  it('counts words, and passes the chaos test of the guide "Write a framework"', async () => {
-    const { text } = blocksOf('docs/guides/write-a-framework.md').find(({ where }) => where === 'chaos')!;
-    await assertPasses(
-      new Program('bash', ['-ec', `${text.trim()} --json`], { env: { TMPDIR: directory.path } }),
-    );
-  });
+  for (const guide of ['write-a-framework.md', 'run-a-pipeline.md'])
+    it(`passes the chaos test of the guide ${guide}`, async () => {
+      const { text } = blocksOf(`docs/guides/${guide}`).find(({ where }) => where === 'chaos')!;
+      await assertPasses(
+        new Program('bash', ['-ec', `${text.trim()} --json`], { env: { TMPDIR: directory.path } }),
+      );
+    });
 });

@@ -76,25 +76,22 @@ describe('the guide "Write a framework", on a secure cluster', function () {
       assert.deepEqual(await linesOf(programs.at(-1)!), comments);
     });
 
-  it('counts words in two replicas, and the check finds a wrong total and a repeated start', async () => {
+  it('counts words in two replicas, and the check finds a wrong total', async () => {
     const [first, second] = await Promise.all([0, 1].map(() => linesOf(start(script('words')))));
-    assert.match(first!.join('\n'), /^\d+ tasks counted \d+ files.*(\n\d+ \S+){3}$/);
+    assert.match(first!.join('\n'), /^The most frequent words of \d+ files.*(\n\d+ \S+){3}$/);
     assert.deepEqual(second, first);
     const check = () => start('examples/frameworks/check-words.sh .tepui/words docs/*/*.md');
     await linesOf(check());
-    appendFileSync(path.join(work.path, '.tepui/words/started'), 'count-3\n');
-    const repeated = await check().whenEnded;
-    assert.deepEqual([repeated.code, repeated.stdout], [1, 'count-3 started too often\n']);
     appendFileSync(path.join(work.path, '.tepui/words/total'), '1 stray\n');
     assert.match((await check().whenEnded).stdout, /^> 1 stray$/m);
   });
 
-  it('counts a file with any name, and refuses a missing file before it starts', async () => {
+  it('counts a file with any name, and names a missing file', async () => {
     writeFileSync(path.join(work.path, "a=b $x's.txt"), 'é b\né');
     const count = (rest: string) => start(`node examples/frameworks/count-words.mjs ${rest}`);
     assert.deepEqual((await linesOf(count('odd *.txt'))).slice(1), ['2 é', '1 b', '']);
     const { code, stderr } = await count('none missing.txt').whenEnded;
-    assert.match(stderr, /^ENOENT.*missing\.txt'\n$/);
+    assert.match(stderr, /missing\.txt/);
     assert.deepEqual([code, existsSync(path.join(work.path, 'none'))], [1, false]);
   });
 });
