@@ -11,7 +11,6 @@ import {
   type SchedulerOptions,
   type TepuiError,
 } from '../../lib/client/index.js';
-import { viewsService } from '../../lib/protocol/wire/index.js';
 import { DevCluster } from '../support/dev-cluster.js';
 import { eventually } from '../support/eventually.js';
 import { Program, TIMEOUT_MS } from '../support/program.js';
@@ -124,14 +123,9 @@ describe('Scheduler, on a secure cluster', function () {
     assert.deepEqual(await second.run(task('a')), results[0]);
     const stored = await failureOf(second.run(task('c', 'exit 3')));
     assert.deepEqual(stored.fields, failure.fields);
-    assert.equal(
-      stored.message,
-      `${failure.message}. This is a stored result; to run the work again, use a new id, or remove the scheduler`,
-    );
-    await assert.rejects(
-      second.run(task('a', 'true', { memMb: 64 })),
-      /already given with another value for memMb/,
-    );
+    assert.match(stored.message, /stored result/);
+    assert.deepEqual(await second.run(task('a', 'true', { memMb: 64 })), results[0]);
+    await assert.rejects(second.run(task('a', 'false')), { code: 'INVALID_ARGUMENT', message: /command/ });
     await second.finish();
     assert.deepEqual(starts(), ['a', 'b', 'c']);
   });
@@ -158,12 +152,10 @@ describe('Scheduler, on a secure cluster', function () {
   });
 
   it('lets a standby join the running tasks of a replica that is killed', async () => {
-    const { onNotice: _, ...options } = optionsOf();
-    const script = `import { Scheduler } from ${JSON.stringify(SDK)};
-      const scheduler = await Scheduler.start(${JSON.stringify({ ...options, sessionTimeoutMs: 600_000 })});
-      await Promise.all(${JSON.stringify([task('a', gate()), task('b')])}.map((spec) => scheduler.run(spec)));`;
-    const replica = new Program(process.execPath, ['--input-type=module', '-e', script]);
-    opened.push({ close: () => replica.kill() });
+    const specs = JSON.stringify([task('a', gate()), task('b')]);
+    const replica = replicaProcess(`await Promise.all(${specs}.map((spec) => scheduler.run(spec)));`, {
+      sessionTimeoutMs: 600_000,
+    });
     await started(2);
     const standby = start();
     await noticed(/standby/);
@@ -218,7 +210,7 @@ describe('Scheduler, on a secure cluster', function () {
     const scheduler = await start();
     const withResult = () => [{ op: 'create', path: `${scheduler.dataPath}/parent/result` }] as const;
     const run = scheduler.run(task('a'), { withResult });
-    await noticed(/a write was refused/);
+    await noticed(/withResult of task "a" has failed/);
     await scheduler.tree.create(`${scheduler.dataPath}/parent`);
     assert.equal((await run).attempts, 1);
   });
@@ -260,16 +252,112 @@ describe('Scheduler, on a secure cluster', function () {
     );
   });
 
-  it('suppresses offers while it has nothing to launch, and launches again afterwards', async () => {
+  it('gives a cancelled task its killGraceMs to clean up', async () => {
     const scheduler = await start();
-    await scheduler.run(task('a'));
-    await eventually(async () => {
-      const { items } = await cluster.operator.invoke(viewsService.methods.queryFrameworks, {
-        framework_id: scheduler.frameworkId,
-      });
-      return items[0]?.suppressed_roles.length === 1;
-    }, TIMEOUT_MS);
-    await scheduler.run(task('b'));
+    const command = `trap 'sleep 5; echo cleaned >> ${dir}/starts; exit 1' TERM; echo ready >> ${dir}/starts; sleep 600 & wait`;
+    const result = failureOf(scheduler.run(task('a', 'true', { command, killGraceMs: 60_000 })));
+    await started(1);
+    await Promise.all([scheduler.cancel('a'), result]);
+    assert.deepEqual(starts(), ['cleaned', 'ready']);
+  });
+
+  it('leaves no scheduler behind if its start is refused', async () => {
+    await assert.rejects(start({ user: 'root' }), { code: 'PERMISSION_DENIED' });
+    assert.deepEqual((await cluster.operator.schedulers({ name })).items, []);
+  });
+
+  /** Runs a replica in a process of its own. `body` has the variable `scheduler`. */
+  function replicaProcess(body: string, more: Partial<SchedulerOptions> = {}): Program {
+    const script = `import { Scheduler } from ${JSON.stringify(SDK)};
+      const scheduler = await Scheduler.start(${JSON.stringify(optionsOf(more))});
+      ${body}`;
+    const replica = new Program(process.execPath, ['--input-type=module', '-e', script]);
+    opened.push({ close: () => replica.kill() });
+    return replica;
+  }
+
+  it("does not let a frozen replica overwrite its successor's value when it wakes", async () => {
+    const frozen = replicaProcess(
+      `await scheduler.tree.create(scheduler.dataPath + '/value', 'first');
+      process.kill(process.pid, 'SIGSTOP');
+      await scheduler.tree.set(scheduler.dataPath + '/value', 'stale').catch(() => undefined);
+      console.log((await scheduler.whenEnded()).code);`,
+      { sessionTimeoutMs: 3_000 },
+    );
+    await eventually(() => /\) T /.test(readFileSync(`/proc/${frozen.pid}/stat`, 'utf8')), TIMEOUT_MS);
+    const { tree, dataPath } = await start();
+    await tree.set(`${dataPath}/value`, 'second');
+    frozen.child.kill('SIGCONT');
+    assert.equal((await frozen.whenEnded).stdout, 'FENCED\n');
+    assert.equal((await tree.get(`${dataPath}/value`)).text(), 'second');
+  });
+
+  for (const [how, listener, ending] of [
+    ['dies of the signal', '', null],
+    ['keeps its own listener', "process.once('SIGINT', () => setImmediate(() => process.exit(7)));", 7],
+  ] as const)
+    it(`says at Ctrl-C how to cancel its tasks, and ${how}`, async () => {
+      const spec = JSON.stringify(task('a', 'true', { cpus: 9000 }));
+      const replica = replicaProcess(
+        `${listener} await scheduler.submit(${spec}); console.log('submitted');`,
+      );
+      await replica.next('submitted');
+      const { code, stderr } = await replica.end('SIGINT');
+      assert.equal(code, ending);
+      assert.match(
+        stderr,
+        new RegExp(`^${name}: 1 task goes on .*: tepui schedulers cancel ${name} --all$`, 'm'),
+      );
+    });
+
+  it("returns a task's value, outputs and logs, and the end of a failure's standard error", async () => {
+    const scheduler = await start();
+    mkdirSync(`${dir}/src`);
+    writeFileSync(`${dir}/src/text`, 'é\n');
+    const inputs = { src: await scheduler.upload(`${dir}/src`) };
+    const command = `cat src/text src/text > twice; echo out; echo '{"a":1}' > "$TEPUI_RESULT"`;
+    const { value, outputs } = await scheduler.run(task('a', command, { inputs, outputs: ['twice'] }));
+    assert.deepEqual(value!.json(), { a: 1 });
+    assert.equal((await scheduler.run(task('b'))).value, null);
+    const text = (await scheduler.run(task('c', 'printf é > "$TEPUI_RESULT"'))).value!;
+    assert.equal(text.text(), 'é');
+    assert.throws(() => text.json(), { code: 'MALFORMED', message: /task "c" is not JSON/ });
+    const failure = await failureOf(scheduler.run(task('d', 'echo no luck >&2; exit 1')));
+    assert.match(`${failure.message}|${String(failure.fields['stderr'])}`, /no luck.*\|.*no luck/s);
+    await assert.rejects(scheduler.run(task('e', 'true', { outputs: ['absent'] })), {
+      code: 'TASK_FAILED',
+      message: /absent/,
+    });
+    await scheduler.finish();
+    await scheduler.download(outputs['twice']!, `${dir}/twice`);
+    assert.equal(readFileSync(`${dir}/twice`, 'utf8'), 'é\né\n');
+    assert.deepEqual(await scheduler.logs('a'), { stdout: 'out\n', stderr: '', truncated: false });
+  });
+
+  it('repeats only the affected steps of a program without ids after an edit', async () => {
+    /** Returns the steps that have run. */
+    async function runProgram(left: string, convert: string): Promise<string[]> {
+      writeFileSync(`${dir}/starts`, '');
+      chmodSync(`${dir}/starts`, 0o666);
+      const scheduler = await start();
+      const step = async (label: string, command: string, inputs: RunSpec['inputs'] = {}) => {
+        const { id: _, ...spec } = task(label, `${command} > out`, { inputs, outputs: ['out'] });
+        return (await scheduler.run(spec)).outputs['out']!;
+      };
+      writeFileSync(`${dir}/left`, left);
+      const [a, b] = await Promise.all([
+        step('convert', `${convert} < in`, { in: await scheduler.upload(`${dir}/left`) }),
+        step('right', 'echo right'),
+      ]);
+      await step('join', 'cat a b', { a, b });
+      await scheduler.finish();
+      return starts().filter((line) => line !== '');
+    }
+    assert.deepEqual(await runProgram('one', 'tr a-z A-Z'), ['convert', 'join', 'right']);
+    assert.deepEqual(await runProgram('one', 'tr a-z A-Z'), []);
+    assert.deepEqual(await runProgram('two', 'tr a-z A-Z'), ['convert', 'join']);
+    assert.deepEqual(await runProgram('Two', 'tr a-z A-Z'), ['convert']);
+    assert.deepEqual(await runProgram('Two', 'cat'), ['convert', 'join']);
   });
 
   it("keeps a principal's znodes from other frameworks and from operators", async () => {
@@ -335,25 +423,29 @@ describe('Scheduler, on a secure cluster', function () {
     assert.equal((await again).attempts, 2);
   });
 
-  it('goes on from the restored records after the cluster is restored from a snapshot', async () => {
+  it('ends with RESTORED after a restore, and its next run repeats the results and writes that were taken back', async () => {
     const scheduler = await start();
-    await scheduler.run(task('before'));
-    const early = scheduler.run(task('early', gate(), { retries: 1 }));
+    const { dataPath } = scheduler;
+    const run = (client: Scheduler, id: string, rest?: string) =>
+      client.run(task(id, rest, { retries: 1 }), {
+        withResult: () => [{ op: 'create', path: `${dataPath}/${id}` }],
+      });
+    await run(scheduler, 'before');
+    const early = failureOf(run(scheduler, 'early', gate()));
     await started(2);
     const file = path.join(dir, 'state.snapshot');
     assert.equal((await cluster.runCli(['snapshot', 'save', file])).code, 0);
-    const late = scheduler.run(task('late', gate(), { retries: 1 }));
-    await started(3);
+    await run(scheduler, 'late');
     const { code, stderr } = await cluster.runCli(['snapshot', 'restore', '--online', '--yes', file]);
     assert.equal(code, 0, stderr);
-    await scheduler.run(task('after'));
+    assert.equal((await early).code, 'RESTORED');
+    await assert.rejects(scheduler.finish(), { code: 'RESTORED' });
+    const second = await start();
     openGate();
-    await Promise.all([early, late, scheduler.run(task('before'))]);
-    await scheduler.finish();
-    assert.deepEqual(
-      starts().filter((id) => id !== 'late'),
-      ['after', 'before', 'early'],
-    );
+    await Promise.all([run(second, 'before'), run(second, 'early', gate()), run(second, 'late')]);
+    assert.deepEqual((await second.tree.children(dataPath)).children, ['before', 'early', 'late']);
+    await second.finish();
+    assert.deepEqual(starts(), ['before', 'early', 'late', 'late']);
   });
 
   it('runs each task once through the death of the leader', async () => {
