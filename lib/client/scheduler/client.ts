@@ -9,7 +9,7 @@ import type { CheckOperation } from '../tree/types.js';
 import { ReplicaElection } from './election.js';
 import { settingsOf } from './options.js';
 import { SchedulerReporter } from './reporter.js';
-import { SchedulerRequests } from './requests.js';
+import { SchedulerUnaryCalls } from './requests.js';
 import { AwaitedResults } from './results.js';
 import { SchedulerStream, newStep, type Step } from './stream.js';
 import type { SchedulerConnectOptions, SchedulerNotice, SchedulerOptions } from './types.js';
@@ -29,7 +29,7 @@ export class SchedulerClient {
   readonly tree: Tree;
   readonly reporter: SchedulerReporter;
   readonly results: AwaitedResults;
-  readonly requests: SchedulerRequests;
+  readonly requests: SchedulerUnaryCalls;
   /** Null for a program that is no replica. */
   readonly election: ReplicaElection | null;
   /** Resolves at a replica's first activation, and at the first reply for any other program. */
@@ -89,7 +89,7 @@ export class SchedulerClient {
       // This client's own removal can end the stream before `remove` has its reply.
       ended: (error) => this.end(error.code === 'FRAMEWORK_REMOVED' && this.removals > 0 ? 'removed' : error),
     }));
-    this.requests = new SchedulerRequests(options, ports);
+    this.requests = new SchedulerUnaryCalls(options, ports);
     this.results = new AwaitedResults({
       stream,
       timers,
@@ -150,7 +150,7 @@ export class SchedulerClient {
 
   finish(retentionMs: number | undefined): Promise<void> {
     this.busyAt = Infinity;
-    return (this.finishing ??= this.finishWhenDone(retentionMs).finally(() => this.close()));
+    return (this.finishing ??= this.finishAndClose(retentionMs));
   }
 
   async remove(): Promise<void> {
@@ -231,6 +231,14 @@ export class SchedulerClient {
     const message =
       'no task is waiting or running; the program stays the active replica until it calls finish or close';
     this.reporter.notify({ kind: 'idle', message });
+  }
+
+  private async finishAndClose(retentionMs: number | undefined): Promise<void> {
+    try {
+      await this.finishWhenDone(retentionMs);
+    } finally {
+      await this.close();
+    }
   }
 
   private async finishWhenDone(retentionMs: number | undefined): Promise<void> {

@@ -9,7 +9,7 @@ import type { ListedTask, ListedTaskState, TaskLogs } from './types.js';
 const REQUEST_TIMEOUT_MS = 30_000;
 
 /** A scheduler's unary calls and transfers. They also work after `close`, and each then closes its connection again. */
-export class SchedulerRequests {
+export class SchedulerUnaryCalls {
   private readonly endpoints: Endpoints;
   private readonly requests: MasterRequests;
   private readonly newFileClient: () => FileClient;
