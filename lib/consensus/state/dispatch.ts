@@ -124,7 +124,9 @@ function executePlain(
         executePlain(state, context, command.command, sizeBytes),
       );
     case 'with-records':
-      return applyWithRecords(state, context, command, () => executePlain(state, context, command.command, sizeBytes));
+      return applyWithRecords(state, context, command, () =>
+        executePlain(state, context, command.command, sizeBytes),
+      );
     case 'session-open':
       return sessions.applyOpen(state.sessions, context, command);
     case 'session-close':

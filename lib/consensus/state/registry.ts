@@ -249,9 +249,9 @@ export function commandNeed(bytes: Uint8Array): CommandNeed {
 
 /** The commands of a task's life. `with-transaction` wraps only a scheduler's calls. */
 const TASK_COMMANDS: ReadonlySet<number | undefined> = new Set(
-  (['accept', 'task-launch', 'task-update', 'task-acknowledge', 'with-transaction', 'with-records'] as const).map(
-    (kind) => COMMAND_NUMBERS[kind],
-  ),
+  (
+    ['accept', 'task-launch', 'task-update', 'task-acknowledge', 'with-transaction', 'with-records'] as const
+  ).map((kind) => COMMAND_NUMBERS[kind]),
 );
 
 /** Returns whether an encoded command launches, updates or acknowledges a task. It reads only the headers. */

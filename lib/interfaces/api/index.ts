@@ -5,6 +5,7 @@ export { agentHandlers } from './grpc/agent.js';
 export { mesosOperatorHandlers } from './grpc/mesos-operator.js';
 export { relayHandlers } from './grpc/relay.js';
 export { schedulerHandlers } from './grpc/scheduler.js';
+export { znodeCallerOf } from './grpc/znodes/caller.js';
 export { secretsHandlers } from './grpc/secrets.js';
 export type { Backups } from './grpc/snapshot.js';
 export { basicFamilies } from './http/metrics.js';

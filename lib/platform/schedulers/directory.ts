@@ -17,7 +17,10 @@ import { checkSchedulerName } from './spec.js';
 type Owned = Pick<SchedulerHead, 'name' | 'principal' | 'team' | 'framework_id' | 'settings'>;
 
 /** Policies see a scheduler as its framework, which each member of its team owns. */
-export function schedulerTarget(access: Access, { name, principal, team, framework_id: id, settings }: Owned): Target {
+export function schedulerTarget(
+  access: Access,
+  { name, principal, team, framework_id: id, settings }: Owned,
+): Target {
   const owner = teamsOf(access).includes(team) ? access.principal.name : principal;
   return { id, frameworkId: id, framework: name, owner, role: settings.roles };
 }
@@ -78,7 +81,9 @@ export function findScheduler(
     const head = headAt(state, name, teamSchedulerPathOf(one, name));
     if (head !== null) return head;
   }
-  return teams.length === 0 ? null : (headsNamed(state, name).find((head) => teams.includes(head.team)) ?? null);
+  return teams.length === 0
+    ? null
+    : (headsNamed(state, name).find((head) => teams.includes(head.team)) ?? null);
 }
 
 /** A caller knows of its own and its team's schedulers, even if its policies do not cover their roles. */
@@ -87,7 +92,11 @@ function isOwn(access: Access, { principal, team }: Owned): boolean {
 }
 
 /** Works like `findScheduler`, and throws unless the scheduler exists and the caller may see it. */
-export function requireScheduler(state: StateMachine, access: Access, named: api.SchedulerName): SchedulerHead {
+export function requireScheduler(
+  state: StateMachine,
+  access: Access,
+  named: api.SchedulerName,
+): SchedulerHead {
   const head = findScheduler(state, access, named);
   if (head === null) throw missingScheduler(state, access, named);
   if (!seesScheduler(access, head)) checkScheduler(access, 'framework.read', head);
@@ -97,7 +106,8 @@ export function requireScheduler(state: StateMachine, access: Access, named: api
 /** Returns the error for a scheduler that `findScheduler` has not found. */
 export function missingScheduler(state: StateMachine, access: Access, named: api.SchedulerName): TepuiError {
   const { name, id, principal = access.principal.name } = named;
-  if (id !== '') return new TepuiError('UNKNOWN_SCHEDULER', `there is no scheduler with the id ${id.slice(0, 64)}`);
+  if (id !== '')
+    return new TepuiError('UNKNOWN_SCHEDULER', `there is no scheduler with the id ${id.slice(0, 64)}`);
   const maySeeOld = principal === access.principal.name || access.allowsAll('framework.read');
   if (maySeeOld && readScheduler(state.tree, schedulerPathOf(principal, name)) !== null) {
     const message = `scheduler ${name} keeps its tasks as in release 0.5.0; start its program with this release once, so that the masters adopt it`;
@@ -122,7 +132,12 @@ export interface FoundAttempt {
 }
 
 /** Returns the latest attempt of a scheduler's task. Throws unless there is one, and the caller may read its sandbox. */
-export function findAttempt(state: StateMachine, access: Access, named: api.SchedulerName, id: string): FoundAttempt {
+export function findAttempt(
+  state: StateMachine,
+  access: Access,
+  named: api.SchedulerName,
+  id: string,
+): FoundAttempt {
   const head = requireScheduler(state, access, named);
   checkScheduler(access, 'sandbox.read', head);
   const task = readTask(state, head.id, id);

@@ -14,7 +14,10 @@ import { ownCodec, type MessageCodec, type api } from '../../protocol/wire/index
 export const HEAD_NAMESPACE = 'schedulers';
 
 export type SchedulerHead = api.StoredScheduler & { readonly settings: api.SchedulerSettings };
-export type TaskRecord = api.QueuedTask & { readonly spec: api.ScheduledTask; readonly origin: api.TaskOrigin };
+export type TaskRecord = api.QueuedTask & {
+  readonly spec: api.ScheduledTask;
+  readonly origin: api.TaskOrigin;
+};
 export type TaskPhase = Exclude<api.ScheduledTaskInfoPhase, 'UNKNOWN'>;
 
 export interface StoredTask {
@@ -32,7 +35,15 @@ export interface StoredTask {
  */
 export type NoteKey = 'counters' | 'waits' | 'forgotten';
 
-const LETTERS = { WAITING: 'w', RUNNING: 'r', UNCOMMITTED: 'u', SUCCEEDED: 's', FAILED: 'f', EXPIRED: 'x', NOTES: 'n' };
+const LETTERS = {
+  WAITING: 'w',
+  RUNNING: 'r',
+  UNCOMMITTED: 'u',
+  SUCCEEDED: 's',
+  FAILED: 'f',
+  EXPIRED: 'x',
+  NOTES: 'n',
+};
 export type RecordGroup = keyof typeof LETTERS;
 export const RECORD_GROUPS = Object.keys(LETTERS) as readonly RecordGroup[];
 export const PHASES = RECORD_GROUPS.filter((group) => group !== 'NOTES') as readonly TaskPhase[];
@@ -97,7 +108,8 @@ export function headById(state: StateMachine, id: string): SchedulerHead | null 
 export function headsNamed(state: StateMachine, name: string): SchedulerHead[] {
   const prefix = hexDigest(name, NAME_DIGITS);
   const found: SchedulerHead[] = [];
-  for (const key of state.store.keysOf(HEAD_NAMESPACE)) if (key.startsWith(prefix)) found.push(readHead(state, key)!);
+  for (const key of state.store.keysOf(HEAD_NAMESPACE))
+    if (key.startsWith(prefix)) found.push(readHead(state, key)!);
   return found.filter((head) => head.name === name);
 }
 
@@ -113,7 +125,9 @@ export function namespaceOf(schedulerId: string, group: RecordGroup): string {
 }
 
 /** The inverse of `namespaceOf`. Returns null for any other namespace. */
-export function parseNamespace(namespace: string): { readonly schedulerId: string; readonly group: RecordGroup } | null {
+export function parseNamespace(
+  namespace: string,
+): { readonly schedulerId: string; readonly group: RecordGroup } | null {
   const [, schedulerId, letter = ''] = NAMESPACE.exec(namespace) ?? [];
   const group = GROUP_OF_LETTER.get(letter);
   return schedulerId === undefined || group === undefined ? null : { schedulerId, group };
@@ -128,7 +142,13 @@ export function readTask(
   for (const phase of phases) {
     const found = store.get(namespaceOf(schedulerId, phase), id);
     if (found === null) continue;
-    return { id, phase, version: found.version, bytes: found.value.length, record: taskCodec.decode(found.value) };
+    return {
+      id,
+      phase,
+      version: found.version,
+      bytes: found.value.length,
+      record: taskCodec.decode(found.value),
+    };
   }
   return null;
 }
@@ -163,7 +183,9 @@ export function hasLostFramework(state: StateMachine, head: SchedulerHead): bool
  * since the snapshot.
  */
 export function isPaused(state: StateMachine, head: SchedulerHead): boolean {
-  return hasLostFramework(state, head) || (head.finished_ms === 0 && head.history_start < historyStart(state));
+  return (
+    hasLostFramework(state, head) || (head.finished_ms === 0 && head.history_start < historyStart(state))
+  );
 }
 
 /** Returns when the scheduler's retention ends, in ms since the Unix epoch, or 0 if it has none. */

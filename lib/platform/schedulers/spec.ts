@@ -60,7 +60,9 @@ function canonical(spec: api.ScheduledTask, field: IdentityField): unknown {
   if (field === 'env' || field === 'secrets') return sorted(Object.entries(spec[field]));
   if (field === 'outputs') return spec.outputs.toSorted();
   if (field !== 'inputs') return spec[field];
-  return sorted(Object.entries(spec.inputs).map(([path, one]) => [path, [one.sha256, one.directory, one.executable]]));
+  return sorted(
+    Object.entries(spec.inputs).map(([path, one]) => [path, [one.sha256, one.directory, one.executable]]),
+  );
 }
 
 /** Returns the clients' name of the first field in which two tasks do something different, or null. */
@@ -71,7 +73,13 @@ export function differingField(a: api.ScheduledTask, b: api.ScheduledTask): stri
 
 /** Returns whether a task that has failed with one spec gets another chance with the other. */
 export function hasOtherLimits(a: api.ScheduledTask, b: api.ScheduledTask): boolean {
-  const limits = (one: api.ScheduledTask): unknown => [one.cpus, one.mem_mb, one.scalars, one.retries, one.timeout_ms];
+  const limits = (one: api.ScheduledTask): unknown => [
+    one.cpus,
+    one.mem_mb,
+    one.scalars,
+    one.retries,
+    one.timeout_ms,
+  ];
   return !isDeepStrictEqual(limits(a), limits(b));
 }
 
@@ -99,8 +107,10 @@ export function checkSpec(spec: api.ScheduledTask): void {
   checkId(spec.id);
   const { shell, arguments: argv, image, ports, container_ports: containerPorts } = spec;
   if (Buffer.byteLength(spec.name) > ID_BYTES) invalid(`its name has more than ${ID_BYTES} bytes`);
-  if (shell !== '' && argv.length > 0) invalid('it has both a command line and a list of arguments; give one');
-  if (shell === '' && (argv.length === 0 ? image === '' : argv[0] === '')) invalid('it needs a command or an image');
+  if (shell !== '' && argv.length > 0)
+    invalid('it has both a command line and a list of arguments; give one');
+  if (shell === '' && (argv.length === 0 ? image === '' : argv[0] === ''))
+    invalid('it needs a command or an image');
   if ([shell, ...argv].some((text) => text.includes('\0'))) invalid('its command has a zero byte');
   for (const [name, value] of [...Object.entries(spec.env), ...Object.entries(spec.secrets)])
     if (!/^[^=\0]+$/.test(name) || value.includes('\0'))
@@ -115,7 +125,8 @@ export function checkSpec(spec: api.ScheduledTask): void {
   if (containerPorts.length > ports.length)
     invalid('it needs one of ports for each of containerPorts; write 0 for any port');
   for (const name of ['cpus', 'mem', 'ports'])
-    if (Object.hasOwn(spec.scalars, name)) invalid(`scalars must not have ${name}, which has a field of its own`);
+    if (Object.hasOwn(spec.scalars, name))
+      invalid(`scalars must not have ${name}, which has a field of its own`);
   checkPlacement(spec);
   checkFiles(spec);
 }
@@ -143,7 +154,11 @@ function checkFiles({ inputs, outputs }: api.ScheduledTask): void {
   }
   for (const path of [...paths, ...outputs]) {
     const parts = path.split('/');
-    if (Buffer.byteLength(path) > PATH_BYTES || path.includes('\0') || parts.some((part) => /^\.{0,2}$/.test(part)))
+    if (
+      Buffer.byteLength(path) > PATH_BYTES ||
+      path.includes('\0') ||
+      parts.some((part) => /^\.{0,2}$/.test(part))
+    )
       invalid(
         `${JSON.stringify(path.slice(0, PATH_BYTES))} is no path in the sandbox; write one like data/out.csv, of at most ${PATH_BYTES} bytes, with no . or .. and no slash at either end`,
       );
@@ -151,10 +166,13 @@ function checkFiles({ inputs, outputs }: api.ScheduledTask): void {
   if (new Set(outputs).size < outputs.length) invalid('it names an output twice');
   for (const path of paths) {
     const parts = path.split('/');
-    if (OWN_FILES.includes(parts[0]!)) invalid(`the input ${path} would replace a file of the sandbox; use another name`);
+    if (OWN_FILES.includes(parts[0]!))
+      invalid(`the input ${path} would replace a file of the sandbox; use another name`);
     const outer = parts.findIndex((_, i) => i > 0 && Object.hasOwn(inputs, parts.slice(0, i).join('/')));
     if (outer > 0)
-      invalid(`the input ${path} lies within the input ${parts.slice(0, outer).join('/')}; put them side by side`);
+      invalid(
+        `the input ${path} lies within the input ${parts.slice(0, outer).join('/')}; put them side by side`,
+      );
   }
 }
 
@@ -170,7 +188,8 @@ export function checkAgainstSettings(spec: api.ScheduledTask, { roles, gpus }: a
 export function checkedSettings(given: api.SchedulerSettings): api.SchedulerSettings {
   if (JSON.stringify(given).length > SETTINGS_BYTES)
     invalid(`a scheduler's roles, labels and other settings may have ${SETTINGS_BYTES} bytes`);
-  const badUser = userFault(given.user) ?? (Buffer.byteLength(given.user) > NAME_BYTES ? 'it is too long' : null);
+  const badUser =
+    userFault(given.user) ?? (Buffer.byteLength(given.user) > NAME_BYTES ? 'it is too long' : null);
   if (badUser !== null) invalid(`user: ${badUser}`);
   const roles = given.roles.length === 0 ? [DEFAULT_ROLE] : [...new Set(given.roles)].sort();
   if (roles.length > MAX_ROLES) invalid(`a scheduler has at most ${MAX_ROLES} roles`);

@@ -54,7 +54,11 @@ export function summarize(state: StateMachine, head: SchedulerHead): api.Schedul
   };
 }
 
-function stateOf(state: StateMachine, head: SchedulerHead, { waiting, running }: api.SchedulerProgress): string {
+function stateOf(
+  state: StateMachine,
+  head: SchedulerHead,
+  { waiting, running }: api.SchedulerProgress,
+): string {
   if (head.removing) return 'removing';
   if (head.finished_ms > 0) return 'finished';
   if (waiting > 0 && isPaused(state, head)) return 'paused';

@@ -106,7 +106,12 @@ function failureOf(record: TaskRecord, remark: string, stderr: string): api.Refu
       ? `was not launched: ${outcome!.message}`
       : `failed in attempt ${attempts} (${taskId}) with ${describeFailure(record)}`;
   const lines = withoutEscapes(stderr).trimEnd().split('\n').slice(-STDERR_LINES);
-  const end = cancelled ? '' : lines.join('\n').slice(-STDERR_CHARACTERS).replaceAll(/[^\P{Cc}\n\t]/gu, '');
+  const end = cancelled
+    ? ''
+    : lines
+        .join('\n')
+        .slice(-STDERR_CHARACTERS)
+        .replaceAll(/[^\P{Cc}\n\t]/gu, '');
   const message = `task ${JSON.stringify(spec.id)} ${what}${remark}${end && `. Its standard error ends with:\n${end}`}`;
   return apiRefusal(new TepuiError('TASK_FAILED', message, { notDone: attempts === 0 }));
 }

@@ -26,8 +26,16 @@ export function fencePath(path: string): string {
 }
 
 /** Returns whether the contender has won the election of the scheduler at `path`. */
-export function holdsLock(tree: TreeView, path: string, { contender, token }: { readonly contender: string; readonly token: number }): boolean {
-  return contender.startsWith(`${path}/lock/`) && tree.exists(contender)?.czxid === token && !tree.stillWaits(contender);
+export function holdsLock(
+  tree: TreeView,
+  path: string,
+  { contender, token }: { readonly contender: string; readonly token: number },
+): boolean {
+  return (
+    contender.startsWith(`${path}/lock/`) &&
+    tree.exists(contender)?.czxid === token &&
+    !tree.stillWaits(contender)
+  );
 }
 
 export function creation(path: string, data: Uint8Array = new Uint8Array(0)): TransactionOp {

@@ -5,7 +5,8 @@ import { Issuer, hostStatuses, type AcmeParts } from '../../platform/acme/index.
 import { SYSTEM } from '../../client/internal/index.js';
 import { NameService } from '../../platform/discovery/index.js';
 import { createMaster, type VerdictListener } from '../../cluster/master/index.js';
-import { SchedulerRemover } from '../../cluster/schedulers/index.js';
+import { znodeCallerOf } from '../../interfaces/api/index.js';
+import { SchedulersService } from '../../platform/schedulers/index.js';
 import {
   HistoryPlanFeed,
   MasterTimings,
@@ -261,7 +262,16 @@ export class MasterProcess {
           software: files.archives,
         }),
     });
+    const schedulers = new SchedulersService({
+      ...context,
+      replica,
+      master,
+      budget: LOOP_BUDGET,
+      treeCallerOf: (caller) => znodeCallerOf(caller, protection.tree),
+      readFile: (reference) => files.readSmall(reference),
+    });
     const source: ListenerSource = {
+      schedulers,
       config,
       listen,
       checks,
@@ -299,7 +309,7 @@ export class MasterProcess {
     this.stops.push(guardAgainstRollback(replica, disk, logger));
     this.stops.push(protection.start(orchestrator.view));
     master.start();
-    this.stops.push(() => master.stop(), new SchedulerRemover({ ...context, replica }).start());
+    this.stops.push(() => master.stop(), schedulers.start());
     this.stops.push(reachLoop({ ...context, replica }, master, agents, orchestrator.view).start());
     agents.start();
     this.stops.push(() => agents.stop());

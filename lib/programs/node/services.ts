@@ -5,7 +5,7 @@ import { viewsHandlers } from '../../interfaces/api/views/index.js';
 import type { Logger } from '../../base/primitives/index.js';
 import { SYSTEM } from '../../client/internal/index.js';
 import type { AgentService } from '../../cluster/master/agents/index.js';
-import { schedulersHandlers } from '../../cluster/schedulers/index.js';
+import type { SchedulersService } from '../../platform/schedulers/index.js';
 import { authHandlers, type Master } from '../../cluster/master/index.js';
 import { encryptionHandlers } from '../../platform/network/index.js';
 import { listSoftware } from '../../platform/uploads/index.js';
@@ -57,6 +57,7 @@ export interface ServiceSource {
   readonly agents: AgentService;
   readonly protection: Protection;
   readonly files: FileStore;
+  readonly schedulers: SchedulersService;
   readonly acme: AcmeParts;
   readonly backups: ServedService;
   readonly orchestrator: Orchestrator;
@@ -76,7 +77,7 @@ export function generatedServices(source: ServiceSource): ServedService[] {
   const gate = new AgentCertificateGate(replica, unnamedAgentsOf(source.config) !== undefined);
   return [
     serve(authService, authHandlers(master.authority, replica, SYSTEM.clock)),
-    serve(schedulersService, schedulersHandlers(replica, SYSTEM.random)),
+    serve(schedulersService, source.schedulers.handlers()),
     serve(jobsService, jobs),
     serve(orchestratorService, services),
     serve(specsService, specsHandlers({ ...jobs, ...services, listImageVolumes: volumes.listImageVolumes })),

@@ -8,7 +8,12 @@ import {
   type DefaultAudience,
 } from './actions.js';
 import { DEFAULT_ROLE, SELF, isException, isListed, matchesPattern } from './patterns.js';
-import { SCHEDULERS_PATH, isBelowSchedulers, schedulersPathOf, teamSchedulersPathOf } from './scheduler-paths.js';
+import {
+  SCHEDULERS_PATH,
+  isBelowSchedulers,
+  schedulersPathOf,
+  teamSchedulersPathOf,
+} from './scheduler-paths.js';
 import type { Target, TargetKind } from './target.js';
 import { NOBODY, teamBehind } from './uid-owners.js';
 import { countsAsRoot, parseUid } from './unix-users.js';
@@ -168,7 +173,10 @@ export class Permissions {
     this.readsTree = this.rules.has('tree.read');
     if (this.rules.has('framework.call')) {
       for (const action of ['tree.read', 'tree.write'] as const)
-        this.add(action, { actions: [action], paths: [schedulersPathOf(self), ...this.teamNames().map(teamSchedulersPathOf)] });
+        this.add(action, {
+          actions: [action],
+          paths: [schedulersPathOf(self), ...this.teamNames().map(teamSchedulersPathOf)],
+        });
     }
     const implied = granted('public');
     if (self !== '' || rules.length > 0) implied.push(...granted('authenticated'));

@@ -15,7 +15,8 @@ import {
   type Master,
 } from '../../../lib/cluster/master/index.js';
 import { WATCH_LIMITS } from '../../../lib/cluster/coordination/history/limits.js';
-import { SchedulerRemover, schedulersHandlers } from '../../../lib/cluster/schedulers/index.js';
+import { znodeCallerOf } from '../../../lib/interfaces/api/index.js';
+import { SchedulersService } from '../../../lib/platform/schedulers/index.js';
 import { schedulerHandlers } from '../../../lib/interfaces/api/grpc/scheduler.js';
 import { serve } from '../../../lib/interfaces/api/services.js';
 import { schedulerService, schedulersService } from '../../../lib/protocol/wire/index.js';
@@ -152,8 +153,15 @@ export class Life {
     const znodes = services && new ZnodeListener(host, services, coordination);
     if (options.schedulers !== null) {
       znodes!.add(serve(schedulerService, schedulerHandlers(master.scheduler)));
-      znodes!.add(serve(schedulersService, schedulersHandlers(member, random)));
-      new SchedulerRemover(context).start();
+      const schedulers = new SchedulersService({
+        ...context,
+        master,
+        budget: new TurnBudget(context),
+        treeCallerOf: (caller) => znodeCallerOf(caller, undefined),
+        readFile: () => Promise.reject(new Error('simulated tasks store no files')),
+      });
+      znodes!.add(serve(schedulersService, schedulers.handlers()));
+      schedulers.start();
     }
     this.listeners = { directory, member, master, agents, coordination, sessions, znodes };
   }

@@ -82,7 +82,12 @@ export class HostedFrameworks {
           const names = { agent_id: { value: agentId }, hostname: view.hostname };
           return { ...names, attributes: attributesOf(view), ...(domain && { domain }) };
         };
-        yield { agentId, protocol: view.protocol, resources: usableResources(client, view.resources), describe };
+        yield {
+          agentId,
+          protocol: view.protocol,
+          resources: usableResources(client, view.resources),
+          describe,
+        };
       }
     }
   }
@@ -114,6 +119,11 @@ export class HostedFrameworks {
     uidOf: (owner: string, agentId: AgentId) => number,
   ): AcceptTask {
     const content = new ContentCheck(this.context.replica.stateMachine, access, frameworkId);
-    return authorizeLaunch({ access, roles, user: '', uidOf, content }, info, acceptTaskOf(info, frameworkId), false);
+    return authorizeLaunch(
+      { access, roles, user: '', uidOf, content },
+      info,
+      acceptTaskOf(info, frameworkId),
+      false,
+    );
   }
 }

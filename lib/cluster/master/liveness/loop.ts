@@ -191,7 +191,8 @@ export class LivenessLoop implements LeaderLoop {
 
   private watchFramework(frameworkId: FrameworkId, nowMs: number): void {
     const framework = this.context.replica.stateMachine.frameworks.get(frameworkId);
-    if (framework?.status.kind === 'connected' && !isHosted(framework)) this.frameworks.set(frameworkId, nowMs + this.limits.frameworkTimeoutMs);
+    if (framework?.status.kind === 'connected' && !isHosted(framework))
+      this.frameworks.set(frameworkId, nowMs + this.limits.frameworkTimeoutMs);
     else this.frameworks.delete(frameworkId);
   }
 

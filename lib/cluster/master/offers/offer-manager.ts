@@ -82,7 +82,8 @@ export class OfferManager implements LeaderLoop {
             this.demands.get(frameworkId)?.wants(offered) === false,
       setAside: (client, agentId) => requests.setAside(client, agentId),
       isHeld: (agentId) => requests.holdsAgent(agentId),
-      grant: (grant) => (requests.isRequester(grant.frameworkId) ? requests.holdAgent(grant) : this.offer(grant)),
+      grant: (grant) =>
+        requests.isRequester(grant.frameworkId) ? requests.holdAgent(grant) : this.offer(grant),
       flush: () => this.send(),
     });
   }

@@ -164,7 +164,9 @@ export function authorizeStep(
       : (step.group.task_group.tasks ?? []).map((task) => ({ ...task, executor: step.group.executor }));
   const user = framework === null ? '' : namedUser(access, framework, frameworkInfoOf(framework));
   const launcher = { access, roles: framework?.roles ?? [], user, uidOf, content };
-  const tasks = operation.tasks.map((task, i) => authorizeLaunch(launcher, infos[i]!, task, step.kind !== 'task'));
+  const tasks = operation.tasks.map((task, i) =>
+    authorizeLaunch(launcher, infos[i]!, task, step.kind !== 'task'),
+  );
   return { type: operation.type, tasks };
 }
 
@@ -187,7 +189,8 @@ export function authorizeLaunch(
   const rights = authorizeTask(launcher, info);
   const launch: AuthorizedLaunch = info.launch?.work === undefined ? rights : { ...rights, scheduled: true };
   const { uidOwner } = launch;
-  const complete = uidOwner === undefined ? launch : { ...launch, uid: launcher.uidOf(uidOwner, task.agentId) };
+  const complete =
+    uidOwner === undefined ? launch : { ...launch, uid: launcher.uidOf(uidOwner, task.agentId) };
   return recordLaunch(task, complete, inPod);
 }
 

@@ -163,7 +163,11 @@ export function recordsWriteFault(
 }
 
 /** Applies writes that `recordsWriteFault` has passed, and returns whether they changed anything. */
-export function writeRecords(records: RecordTable, context: CommandContext, writes: readonly RecordWrite[]): boolean {
+export function writeRecords(
+  records: RecordTable,
+  context: CommandContext,
+  writes: readonly RecordWrite[],
+): boolean {
   const { revision } = context;
   let changed = false;
   for (const write of writes) {

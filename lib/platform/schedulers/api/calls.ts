@@ -28,7 +28,11 @@ export function originOf({ access }: Caller, user: string, processUser: string):
   const fault = userFault(user);
   if (fault !== null || Buffer.byteLength(user + processUser) > 2 * USER_BYTES)
     throw new TepuiError('INVALID_ARGUMENT', `user: ${fault ?? `a name has at most ${USER_BYTES} bytes`}`);
-  return { ...storedIdentity(access), user, process_user: userFault(processUser) === null ? processUser : '' };
+  return {
+    ...storedIdentity(access),
+    user,
+    process_user: userFault(processUser) === null ? processUser : '',
+  };
 }
 
 /**
@@ -43,7 +47,10 @@ export async function takeSteps(
   steps: readonly api.SchedulerStep[],
 ): Promise<api.StepAnswer[]> {
   if (steps.length > STEPS_PER_REQUEST)
-    throw new TepuiError('TOO_LARGE', `a request has ${steps.length} steps; the limit is ${STEPS_PER_REQUEST}`);
+    throw new TepuiError(
+      'TOO_LARGE',
+      `a request has ${steps.length} steps; the limit is ${STEPS_PER_REQUEST}`,
+    );
   const prepared = await inSlices(context, caller, prepareAll(context, caller, head, source, steps));
   const forwarded = prepared.filter((one) => 'transaction' in one);
   const decided =
@@ -51,7 +58,9 @@ export async function takeSteps(
       ? await currentState(context.replica).then(() => [])
       : await askLeader(context, { ...source, scheduler_id: head.id, steps: forwarded });
   let next = 0;
-  return prepared.map((one, i) => ('transaction' in one ? namingOperation(steps[i]!, decided[next++]!) : one));
+  return prepared.map((one, i) =>
+    'transaction' in one ? namingOperation(steps[i]!, decided[next++]!) : one,
+  );
 }
 
 function* prepareAll(
@@ -72,7 +81,9 @@ function* prepareAll(
       if (step.watch === undefined && !mayChange) checkScheduler(caller.access, 'framework.call', head);
       mayChange ||= step.watch === undefined;
       checkStep(caller, head, source, step);
-      prepared.push(step.watch === undefined ? withTransaction(context, caller, step, derived) : { id: step.watch });
+      prepared.push(
+        step.watch === undefined ? withTransaction(context, caller, step, derived) : { id: step.watch },
+      );
     } catch (error) {
       if (!(error instanceof TepuiError) || error.code === 'NO_LEADER') throw error;
       // The id of a refused spec would tell a stranger whether a guess at another task's variables is right.
@@ -83,12 +94,24 @@ function* prepareAll(
   return prepared;
 }
 
-function checkStep({ access }: Caller, head: SchedulerHead, source: CallSource, step: api.SchedulerStep): void {
+function checkStep(
+  { access }: Caller,
+  head: SchedulerHead,
+  source: CallSource,
+  step: api.SchedulerStep,
+): void {
   const { submit, commit, activate, finish } = step;
-  if (source.replica_id === '' && (submit?.with_result === true || commit !== undefined || activate !== undefined))
-    throw new TepuiError('INVALID_ARGUMENT', 'only a replica can commit writes with a result; use Scheduler.start');
+  if (
+    source.replica_id === '' &&
+    (submit?.with_result === true || commit !== undefined || activate !== undefined)
+  )
+    throw new TepuiError(
+      'INVALID_ARGUMENT',
+      'only a replica can commit writes with a result; use Scheduler.start',
+    );
   if (activate !== undefined) {
-    if (source.settings === undefined) throw new TepuiError('INVALID_ARGUMENT', 'a replica must open with settings');
+    if (source.settings === undefined)
+      throw new TepuiError('INVALID_ARGUMENT', 'a replica must open with settings');
     checkSettingsAllowed(access, { ...head, settings: source.settings });
   } else if (submit?.spec !== undefined) checkSpec(submit.spec);
   else if (finish === undefined) checkId(taskIdOf(step));
@@ -108,21 +131,34 @@ function withTransaction(
   const operations = operationsOf(step);
   if (operations.length === 0) return { step, derived, transaction: NO_TRANSACTION };
   const option = step.submit === undefined ? 'withResult' : 'withLaunch';
-  const bytes = operations.reduce((sum, { path, create, set, put }) => sum + path.length + ((create ?? set ?? put)?.data.length ?? 0), 0);
+  const bytes = operations.reduce(
+    (sum, { path, create, set, put }) => sum + path.length + ((create ?? set ?? put)?.data.length ?? 0),
+    0,
+  );
   if (operations.length > OWN_OPERATIONS || bytes > OWN_BYTES) {
     const message = `${option} has ${operations.length} operations and ${bytes} bytes; the limits are ${OWN_OPERATIONS} and ${OWN_BYTES}`;
     throw new TepuiError('TOO_LARGE', message);
   }
-  const misfit = operations.find(({ delete_all: deleteAll, create }) => deleteAll !== undefined || create?.ephemeral === true);
+  const misfit = operations.find(
+    ({ delete_all: deleteAll, create }) => deleteAll !== undefined || create?.ephemeral === true,
+  );
   if (misfit !== undefined)
-    throw new TepuiError('INVALID_ARGUMENT', `${option} can neither delete a subtree nor create an ephemeral znode, as at ${misfit.path}`);
-  const authorized = authorizeTransaction({ operations, znode_session: '' }, { caller: treeCallerOf(caller), replica, random });
+    throw new TepuiError(
+      'INVALID_ARGUMENT',
+      `${option} can neither delete a subtree nor create an ephemeral znode, as at ${misfit.path}`,
+    );
+  const authorized = authorizeTransaction(
+    { operations, znode_session: '' },
+    { caller: treeCallerOf(caller), replica, random },
+  );
   if ('code' in authorized) {
     const { code, message, operation } = authorized;
     const answer = refusedStep(step, new TepuiError(code, message));
     return operation === null ? answer : namingOperation(step, { ...answer, failed_operation: operation });
   }
-  const bare = step.submit ? { submit: { ...step.submit, with_launch: [] } } : { commit: { ...step.commit!, operations: [] } };
+  const bare = step.submit
+    ? { submit: { ...step.submit, with_launch: [] } }
+    : { commit: { ...step.commit!, operations: [] } };
   return { step: bare, derived, transaction: encodeCommand({ kind: 'tree-transaction', ...authorized }) };
 }
 
@@ -134,7 +170,10 @@ function namingOperation(step: api.SchedulerStep, answer: api.StepAnswer): api.S
   return { ...answer, refusal: { ...refusal, message: `${refusal.message} (${option}, ${operation})` } };
 }
 
-async function askLeader({ replica }: ApiContext, call: api.SchedulerCall): Promise<readonly api.StepAnswer[]> {
+async function askLeader(
+  { replica }: ApiContext,
+  call: api.SchedulerCall,
+): Promise<readonly api.StepAnswer[]> {
   const reply = await new Promise<CallReply>((resolve) =>
     replica.callLeader(CALL_METHODS.schedulerSteps, callCodec.encode(call), resolve),
   );

@@ -52,10 +52,16 @@ export function planCreation(
   const container = state.tree.exists(path);
   const data = `${path}/data`;
   const transaction = asMaster([
-    container === null ? creation(path) : { op: 'set', path, data: new Uint8Array(0), version: container.version },
+    container === null
+      ? creation(path)
+      : { op: 'set', path, data: new Uint8Array(0), version: container.version },
     ...(state.tree.exists(data) === null ? [creation(data)] : []),
   ]);
-  return withZnodes(transaction, { kind: 'records-write', term: 0, writes: [headWrite(state, head.id, head)] });
+  return withZnodes(transaction, {
+    kind: 'records-write',
+    term: 0,
+    writes: [headWrite(state, head.id, head)],
+  });
 }
 
 /** Throws if the principal may not create a scheduler at this path. */

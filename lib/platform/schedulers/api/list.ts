@@ -5,7 +5,15 @@ import type { Access } from '../../../protocol/auth/index.js';
 import { schedulersService, type api } from '../../../protocol/wire/index.js';
 import { listZnodeSchedulers } from '../compat/list.js';
 import { seesContent, seesScheduler } from '../directory.js';
-import { HEAD_NAMESPACE, PHASES, headsNamed, idsIn, readHead, readTask, type SchedulerHead } from '../records.js';
+import {
+  HEAD_NAMESPACE,
+  PHASES,
+  headsNamed,
+  idsIn,
+  readHead,
+  readTask,
+  type SchedulerHead,
+} from '../records.js';
 import { replicasOf, summarize } from '../summary.js';
 import { taskInfo } from '../task-info.js';
 
@@ -30,7 +38,10 @@ export function* listSchedulers(
     found.sort((a, b) => compare(a.principal, b.principal) || compare(a.name, b.name));
     isCut ||= found.splice(LISTED).length > 0;
   };
-  for (const summaries of [summariesOf(state, access, request), listZnodeSchedulers(state, access, request)]) {
+  for (const summaries of [
+    summariesOf(state, access, request),
+    listZnodeSchedulers(state, access, request),
+  ]) {
     for (const summary of summaries) {
       if (summary !== null && found.push(summary) === 2 * LISTED) trim();
       yield;
@@ -43,7 +54,11 @@ export function* listSchedulers(
     if (bytes > REPLY_BYTES) break;
     const item = { ...summary, replicas: replicasOf(state.tree, summary.path) };
     items.push(item);
-    bytes += schedulersService.methods.listSchedulers.response.encode({ index, items: [item], truncated: false }).length;
+    bytes += schedulersService.methods.listSchedulers.response.encode({
+      index,
+      items: [item],
+      truncated: false,
+    }).length;
     yield;
   }
   return { index, items, truncated: isCut || items.length < found.length };
@@ -82,7 +97,8 @@ export function* listTasks(
   let visited = 0;
   for (const phase of phases) {
     for (const id of idsIn(state, head.id, phase)) {
-      if (id > request.after && (highest === undefined || id < highest) && ids.push(id) > 2 * limit + 2) trim();
+      if (id > request.after && (highest === undefined || id < highest) && ids.push(id) > 2 * limit + 2)
+        trim();
       if (++visited % IDS_PER_YIELD === 0) yield;
     }
   }

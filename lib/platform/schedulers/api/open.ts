@@ -5,7 +5,13 @@ import { wasRolledBackSince, type PlainCommand, type StateMachine } from '../../
 import { schedulerPathOf, type Access } from '../../../protocol/auth/index.js';
 import type { api } from '../../../protocol/wire/index.js';
 import { readScheduler } from '../compat/stored.js';
-import { creatingTeam, findScheduler, missingScheduler, requireScheduler, strangersNamed } from '../directory.js';
+import {
+  creatingTeam,
+  findScheduler,
+  missingScheduler,
+  requireScheduler,
+  strangersNamed,
+} from '../directory.js';
 import { removedError, restoredError } from '../engine/steps.js';
 import type { SchedulerHead } from '../records.js';
 import { checkSettingsAllowed, freshHead, planCreation } from './create.js';
@@ -39,7 +45,11 @@ export interface OpenRequest extends Pick<api.AttachRequestOpen, 'replica_id' | 
   readonly settings: api.SchedulerSettings | undefined;
 }
 
-export function openScheduler({ replica, random }: ApiContext, access: Access, request: OpenRequest): Promise<SchedulerPlace> {
+export function openScheduler(
+  { replica, random }: ApiContext,
+  access: Access,
+  request: OpenRequest,
+): Promise<SchedulerPlace> {
   const { scheduler: named, settings, since_index: sinceIndex } = request;
   const { name } = named;
   const isReplica = request.replica_id !== '';
@@ -53,7 +63,8 @@ export function openScheduler({ replica, random }: ApiContext, access: Access, r
     const isOwn = (named.principal ?? access.principal.name) === access.principal.name;
     const old = head === null && named.id === '' && isOwn ? readScheduler(state.tree, ownPath) : null;
     const isGone = (head ?? old?.head)?.removing ?? true;
-    if (isReturning && (isGone || (sinceIndex !== 0 && (head?.czxid ?? Infinity) > sinceIndex))) throw removedError(name);
+    if (isReturning && (isGone || (sinceIndex !== 0 && (head?.czxid ?? Infinity) > sinceIndex)))
+      throw removedError(name);
     if (head === null && old === null) {
       const mayMeanAnother = !isReplica && strangersNamed(state, access, name).length > 0;
       if (settings === undefined || !isOwn || (mayMeanAnother && named.principal === undefined))

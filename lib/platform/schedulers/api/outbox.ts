@@ -62,13 +62,18 @@ export class Outbox {
     seesContent: boolean,
   ): Promise<ReplyContent> {
     this.isStale = false;
-    if (head === null) return { tasks: [], answers: this.answers.splice(0).map(({ answer }) => answer), notices: [] };
+    if (head === null)
+      return { tasks: [], answers: this.answers.splice(0).map(({ answer }) => answer), notices: [] };
     const tasks: Promise<api.ScheduledTaskInfo>[] = [];
     const answers: (api.StepAnswer | Promise<api.StepAnswer>)[] = [];
     const notices: api.AttachReplyNotice[] = [];
     let [items, bytes] = [0, 0];
     const hasRoom = (): boolean => items++ < ITEMS_PER_REPLY && bytes < BYTES_PER_REPLY;
-    const describe = (id: string, task: StoredTask | null, isStored: boolean): Promise<api.ScheduledTaskInfo> => {
+    const describe = (
+      id: string,
+      task: StoredTask | null,
+      isStored: boolean,
+    ): Promise<api.ScheduledTaskInfo> => {
       bytes += infoBytes(task);
       return readResult(this.context, head, id, task, { seesContent, isStored });
     };
@@ -85,11 +90,14 @@ export class Outbox {
     while (this.changed.size === 0 && this.answers.length > 0 && hasRoom()) {
       const { step, answer } = this.answers.shift()!;
       const { id } = answer;
-      const watches = answer.refusal === undefined && (step.watch !== undefined || step.submit?.watch === true);
+      const watches =
+        answer.refusal === undefined && (step.watch !== undefined || step.submit?.watch === true);
       const task = watches ? readTask(state, head.id, id) : null;
       if (watches) this.watch(id, task);
-      if (watches && hasEnded(task)) answers.push(describe(id, task, answer.joined === true).then((info) => ({ ...answer, task: info })));
-      else answers.push(step.activate && answer.refusal === undefined ? withFence(state, head, answer) : answer);
+      if (watches && hasEnded(task))
+        answers.push(describe(id, task, answer.joined === true).then((info) => ({ ...answer, task: info })));
+      else
+        answers.push(step.activate && answer.refusal === undefined ? withFence(state, head, answer) : answer);
     }
     notices.push(...this.waitNotices(summary.progress!));
     const [described, answered] = await Promise.all([Promise.all(tasks), Promise.all(answers)]);
@@ -130,5 +138,8 @@ function retryNotice({ id, record }: StoredTask): api.AttachReplyNotice {
 /** The stream has just checked that its replica is still the active one, so the znode is that replica's. */
 function withFence({ tree }: StateMachine, head: SchedulerHead, answer: api.StepAnswer): api.StepAnswer {
   const path = fencePath(head.path);
-  return { ...answer, fence: { path, check: { absent: false, czxid: tree.exists(path)?.czxid ?? 0, unrestored: true } } };
+  return {
+    ...answer,
+    fence: { path, check: { absent: false, czxid: tree.exists(path)?.czxid ?? 0, unrestored: true } },
+  };
 }

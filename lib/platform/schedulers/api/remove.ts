@@ -16,16 +16,27 @@ export interface PlannedRemoval {
 }
 
 /** Returns null if the scheduler is gone or going. */
-export function planRemoval(state: StateMachine, access: Access, request: api.RemoveSchedulerRequest): PlannedRemoval | null {
+export function planRemoval(
+  state: StateMachine,
+  access: Access,
+  request: api.RemoveSchedulerRequest,
+): PlannedRemoval | null {
   const { name, principal, czxid, fence } = request;
   const named = { name, id: '', ...(principal !== undefined && { principal }) };
   const isMeant = (found: number): boolean => czxid === 0 || found === czxid;
   const head =
-    (czxid === 0 ? undefined : headsNamed(state, name).find((one) => one.czxid === czxid && one.principal === (principal ?? one.principal) && seesScheduler(access, one))) ??
-    findScheduler(state, access, named);
+    (czxid === 0
+      ? undefined
+      : headsNamed(state, name).find(
+          (one) =>
+            one.czxid === czxid &&
+            one.principal === (principal ?? one.principal) &&
+            seesScheduler(access, one),
+        )) ?? findScheduler(state, access, named);
   const fenced = (path: string): TransactionOp[] => {
     if (fence === undefined) return [];
-    if (!holdsLock(state.tree, path, fence)) throw new TepuiError('FENCED', `this replica of scheduler ${name} is not the active one`);
+    if (!holdsLock(state.tree, path, fence))
+      throw new TepuiError('FENCED', `this replica of scheduler ${name} is not the active one`);
     return [{ op: 'check-czxid', path: fence.contender, czxid: fence.token, version: -1 }];
   };
   if (head !== null) {
@@ -40,5 +51,8 @@ export function planRemoval(state: StateMachine, access: Access, request: api.Re
     return null;
   }
   if (old.head.removing || !isMeant(old.stat.czxid)) return null;
-  return { czxid: old.stat.czxid, command: asMaster([...updateHead(old, { removing: true }), ...fenced(old.path)]) };
+  return {
+    czxid: old.stat.czxid,
+    command: asMaster([...updateHead(old, { removing: true }), ...fenced(old.path)]),
+  };
 }

@@ -25,7 +25,8 @@ export async function readResult(
   if (task === null) return unknownTaskInfo(head, id);
   const { produced } = task.record;
   const file = options.seesContent ? (produced?.value_file ?? produced?.stderr_file) : undefined;
-  const describe = (products: api.TaskProducts | undefined): api.ScheduledTaskInfo => taskInfo(task, { ...options, products });
+  const describe = (products: api.TaskProducts | undefined): api.ScheduledTaskInfo =>
+    taskInfo(task, { ...options, products });
   if (file === undefined || file.size > VALUE_BYTES) return describe(produced);
   const isValue = file === produced!.value_file;
   try {

@@ -36,7 +36,8 @@ export class SchedulersService {
     const { context } = this;
     // A snapshot skips the events of the tasks that the streams watch, so their clients must ask again.
     const sendAway = (code: 'OVERLOADED' | 'SHUTTING_DOWN', message: string): void => {
-      for (const stream of [...this.streams.values()].flatMap((some) => [...some])) stream.fail(new TepuiError(code, message));
+      for (const stream of [...this.streams.values()].flatMap((some) => [...some]))
+        stream.fail(new TepuiError(code, message));
     };
     const stops = [
       context.replica.listen({
@@ -55,7 +56,8 @@ export class SchedulersService {
     const { replica, random } = context;
     return {
       attach: (stream) => {
-        if (this.streamCount >= STREAMS) throw new TepuiError('OVERLOADED', `${STREAMS} programs are attached at this master`);
+        if (this.streamCount >= STREAMS)
+          throw new TepuiError('OVERLOADED', `${STREAMS} programs are attached at this master`);
         new AttachedStream(context, { follow: (place, one) => this.follow(place, one) }, stream).start();
       },
       updateScheduler: (request, caller) => this.update(request, caller),
@@ -87,23 +89,38 @@ export class SchedulersService {
     };
   }
 
-  private async update(request: api.UpdateSchedulerRequest, caller: Caller): Promise<api.UpdateSchedulerReply> {
+  private async update(
+    request: api.UpdateSchedulerRequest,
+    caller: Caller,
+  ): Promise<api.UpdateSchedulerReply> {
     const { context } = this;
     const { access } = caller;
     const { steps } = request;
     const scheduler = required(request.scheduler, 'scheduler');
     const settings = request.settings && checkedSettings(request.settings);
     if (scheduler.id !== '') requireScheduler(await currentState(context.replica), access, scheduler);
-    const { name, path } = await openScheduler(context, access, { scheduler, settings, replica_id: '', since_index: 0 });
+    const { name, path } = await openScheduler(context, access, {
+      scheduler,
+      settings,
+      replica_id: '',
+      since_index: 0,
+    });
     const head = headAt(context.replica.stateMachine, name, path);
     if (head === null) throw new TepuiError('OVERLOADED', `scheduler ${name} has just been removed`);
-    const source = { origin: originOf(caller, '', ''), replica_id: '', since_index: 0, seen_index: 0, stream: '' };
+    const source = {
+      origin: originOf(caller, '', ''),
+      replica_id: '',
+      since_index: 0,
+      seen_index: 0,
+      stream: '',
+    };
     const answers = await takeSteps(context, caller, head, source, steps);
     const state = context.replica.stateMachine;
     const options = { seesContent: seesContent(access, head) };
     const withTask = async (answer: api.StepAnswer, i: number): Promise<api.StepAnswer> => {
       const { id, refusal } = answer;
-      if (refusal !== undefined || (steps[i]!.watch === undefined && steps[i]!.submit?.watch !== true)) return answer;
+      if (refusal !== undefined || (steps[i]!.watch === undefined && steps[i]!.submit?.watch !== true))
+        return answer;
       return { ...answer, task: await readResult(context, head, id, readTask(state, head.id, id), options) };
     };
     return { index: state.revision, answers: await Promise.all(answers.map(withTask)) };
@@ -126,10 +143,12 @@ export class SchedulersService {
     for (const event of events) {
       if (event.kind !== 'record-changed') continue;
       const { namespace, key } = event;
-      if (namespace === HEAD_NAMESPACE) for (const stream of this.streams.get(key) ?? []) stream.headChanged();
+      if (namespace === HEAD_NAMESPACE)
+        for (const stream of this.streams.get(key) ?? []) stream.headChanged();
       const found = parseNamespace(namespace);
       if (found === null) continue;
-      for (const stream of this.streams.get(keyOfId(found.schedulerId)) ?? []) stream.recordChanged(found.group, key);
+      for (const stream of this.streams.get(keyOfId(found.schedulerId)) ?? [])
+        stream.recordChanged(found.group, key);
     }
   }
 }

@@ -1,4 +1,10 @@
-import { TepuiError, equalBytes, randomHex, utf8Encode, type TimerHandle } from '../../../base/primitives/index.js';
+import {
+  TepuiError,
+  equalBytes,
+  randomHex,
+  utf8Encode,
+  type TimerHandle,
+} from '../../../base/primitives/index.js';
 import { commit, currentState } from '../../../consensus/replica/index.js';
 import { wasRolledBackSince, type StateMachine } from '../../../consensus/state/index.js';
 import { asTepuiError, type ServerStream } from '../../../protocol/net/index.js';
@@ -40,7 +46,11 @@ export class AttachedStream {
   private readonly registry: StreamRegistry;
   private readonly stream: ServerStream<api.AttachRequest, api.AttachReply>;
   private readonly outbox: Outbox;
-  private opened: { readonly place: SchedulerPlace; source: CallSource; readonly unfollow: () => void } | null = null;
+  private opened: {
+    readonly place: SchedulerPlace;
+    source: CallSource;
+    readonly unfollow: () => void;
+  } | null = null;
   /** The replica's contender, once this stream has activated it. */
   private contender: api.SchedulerStepActivate | null = null;
   private isHandling = false;
@@ -81,8 +91,15 @@ export class AttachedStream {
 
   private async handle(request: api.AttachRequest): Promise<void> {
     try {
-      if (this.isHandling || this.outbox.hasAnswers || (request.open === undefined) === (this.opened === null))
-        throw new TepuiError('INVALID_ARGUMENT', 'send `open` first, and each further request after the answers to the last');
+      if (
+        this.isHandling ||
+        this.outbox.hasAnswers ||
+        (request.open === undefined) === (this.opened === null)
+      )
+        throw new TepuiError(
+          'INVALID_ARGUMENT',
+          'send `open` first, and each further request after the answers to the last',
+        );
       this.isHandling = true;
       if (request.open !== undefined) await this.open(request.open);
       if (request.steps.length > 0 && !this.stream.closed) await this.take(request);
@@ -96,7 +113,8 @@ export class AttachedStream {
   private async open(open: api.AttachRequestOpen): Promise<void> {
     const { context, stream } = this;
     const { replica_id: replicaId, since_index: sinceIndex, scheduler = { name: '', id: '' } } = open;
-    if (replicaId.length > 255) throw new TepuiError('INVALID_ARGUMENT', 'replica_id has more than 255 characters');
+    if (replicaId.length > 255)
+      throw new TepuiError('INVALID_ARGUMENT', 'replica_id has more than 255 characters');
     const settings = open.settings && checkedSettings(open.settings);
     const origin = originOf(stream.caller, open.user, open.process_user);
     const place = await openScheduler(context, stream.caller.access, { ...open, scheduler, settings });
@@ -119,7 +137,9 @@ export class AttachedStream {
     for (;;) {
       try {
         const answers = await this.decide(steps, Math.max(1, seenIndex));
-        const activation = steps.findLast((step, i) => step.activate !== undefined && answers[i]!.refusal === undefined);
+        const activation = steps.findLast(
+          (step, i) => step.activate !== undefined && answers[i]!.refusal === undefined,
+        );
         if (activation !== undefined) {
           this.contender = activation.activate!;
           const sinceIndex = opened.source.since_index || context.replica.stateMachine.revision;
@@ -128,7 +148,8 @@ export class AttachedStream {
         return this.outbox.addAnswers(steps, answers);
       } catch (cause) {
         const error = asTepuiError(cause);
-        if (error.code === 'STALE_CONNECTION') throw new TepuiError('OVERLOADED', `${error.message}; send it again`);
+        if (error.code === 'STALE_CONNECTION')
+          throw new TepuiError('OVERLOADED', `${error.message}; send it again`);
         if (retryAdviceOf(error.code) === 'NEVER' || context.clock.monotonicMs() >= deadlineMs) throw error;
       }
       await new Promise<void>((resolve) => context.timers.after(RETRY_MS, resolve));
@@ -156,14 +177,20 @@ export class AttachedStream {
       const { tree } = state;
       if (!holdsLock(tree, place.path, activate)) return lockLostError(place.name);
       const origin = { ...source.origin!, user: source.origin!.user || source.settings!.user };
-      return beginAdoption(state, random, readScheduler(tree, place.path)!, { access, origin, activate, settings: source.settings! });
+      return beginAdoption(state, random, readScheduler(tree, place.path)!, {
+        access,
+        origin,
+        activate,
+        settings: source.settings!,
+      });
     });
   }
 
   /** Returns the scheduler's head, or null before its adoption. Throws the error that ends this client, if there is one. */
   private currentHead(state: StateMachine): SchedulerHead | null {
     const { place, source } = this.opened!;
-    if (source.since_index !== 0 && wasRolledBackSince(source.since_index, state)) throw restoredError(place.name);
+    if (source.since_index !== 0 && wasRolledBackSince(source.since_index, state))
+      throw restoredError(place.name);
     const head = headAt(state, place.name, place.path);
     if (head === null) {
       const old = readScheduler(state.tree, place.path);
@@ -173,7 +200,10 @@ export class AttachedStream {
     const fault = clientFault(state, head, source);
     if (fault !== null) throw fault;
     if (seesScheduler(this.stream.caller.access, head)) return head;
-    throw new TepuiError('PERMISSION_DENIED', `the caller's policies no longer cover scheduler ${place.name}`);
+    throw new TepuiError(
+      'PERMISSION_DENIED',
+      `the caller's policies no longer cover scheduler ${place.name}`,
+    );
   }
 
   private sendWithin(delayMs: number): void {
@@ -206,17 +236,26 @@ export class AttachedStream {
     const { context, stream, outbox } = this;
     const { replica, clock } = context;
     const state = replica.stateMachine;
-    if (replica.leadership().kind !== 'none' && (!replica.stale || replica.overloaded)) this.leaderSeenMs = clock.monotonicMs();
+    if (replica.leadership().kind !== 'none' && (!replica.stale || replica.overloaded))
+      this.leaderSeenMs = clock.monotonicMs();
     else if (clock.monotonicMs() - this.leaderSeenMs > SILENT_MS)
       throw new TepuiError('NO_LEADER', 'this master cannot reach a leader');
     const head = this.currentHead(state);
     const index = state.revision;
-    const scheduler = head ? summarize(state, head) : summarizeZnodes(state, readScheduler(state.tree, this.opened!.place.path)!);
-    const content = await outbox.take(state, head, scheduler, head !== null && seesContent(stream.caller.access, head));
+    const scheduler = head
+      ? summarize(state, head)
+      : summarizeZnodes(state, readScheduler(state.tree, this.opened!.place.path)!);
+    const content = await outbox.take(
+      state,
+      head,
+      scheduler,
+      head !== null && seesContent(stream.caller.access, head),
+    );
     this.timer?.handle.cancel();
     this.timer = null;
     this.sentMs = clock.monotonicMs();
-    if (!stream.write({ index, scheduler, ...content })) await new Promise<void>((resolve) => stream.drained(resolve));
+    if (!stream.write({ index, scheduler, ...content }))
+      await new Promise<void>((resolve) => stream.drained(resolve));
   }
 
   /** A standby takes over from a replica whose process has exited, without a wait for its znode session. */
@@ -232,7 +271,12 @@ export class AttachedStream {
     const release = async (): Promise<void> => {
       const fence = (await currentState(replica)).tree.get(path);
       if (fence === null || !equalBytes(fence.data, utf8Encode(opened!.source.stream))) return;
-      const isSameStream = { op: 'check-czxid', path, czxid: fence.stat.czxid, version: fence.stat.version } as const;
+      const isSameStream = {
+        op: 'check-czxid',
+        path,
+        czxid: fence.stat.czxid,
+        version: fence.stat.version,
+      } as const;
       await commit(replica, asMaster([isSameStream, deletion(contender.contender)]));
     };
     // If this fails, the contender lasts until its znode session expires.

@@ -1,7 +1,12 @@
 // Turns a scheduler of release 0.5.0 into records. Its principal may have written anything into its znodes, so each record
 // is validated, and runs with the rights of the replica that adopts it.
 import { TepuiError, orElse, randomHex, utf8Decode, type Random } from '../../../base/primitives/index.js';
-import { historyStart, type PlainCommand, type StateMachine, type TreeView } from '../../../consensus/state/index.js';
+import {
+  historyStart,
+  type PlainCommand,
+  type StateMachine,
+  type TreeView,
+} from '../../../consensus/state/index.js';
 import type { Access } from '../../../protocol/auth/index.js';
 import { TASK_DIRECTORIES, taskRecordCodec, type api } from '../../../protocol/wire/index.js';
 import { checkFramework } from '../../../cluster/master/index.js';
@@ -26,7 +31,12 @@ export interface Adopter {
 }
 
 /** Returns the command that begins the adoption. It commits only while the replica has the lock, so no old one is active. */
-export function beginAdoption(state: StateMachine, random: Random, stored: ZnodeScheduler, adopter: Adopter): PlainCommand {
+export function beginAdoption(
+  state: StateMachine,
+  random: Random,
+  stored: ZnodeScheduler,
+  adopter: Adopter,
+): PlainCommand {
   const { access, origin, settings, activate } = adopter;
   const { name, path, stat, head: old } = stored;
   const framework = frameworkOf(state, stored);
@@ -87,7 +97,9 @@ function childPaths(tree: TreeView, parent: string): string[] {
 
 function finishAdoption(draft: CommitDraft): void {
   const { state, head } = draft;
-  const top = ['tasks', 'status'].map((child) => `${head.path}/${child}`).find((path) => state.tree.exists(path) !== null);
+  const top = ['tasks', 'status']
+    .map((child) => `${head.path}/${child}`)
+    .find((path) => state.tree.exists(path) !== null);
   const { adoption: _done, ...adopted } = head;
   if (top === undefined) draft.setHead(adopted);
   else draft.propose(asMaster(firstToDelete(state.tree, top).map(deletion)));
@@ -95,10 +107,14 @@ function finishAdoption(draft: CommitDraft): void {
 
 function adoptedTask(draft: CommitDraft, path: string): { phase: TaskPhase; record: TaskRecord } | null {
   const znode = draft.state.tree.get(path);
-  const old = znode !== null && znode.data.length <= RECORD_BYTES ? orElse(null, () => taskRecordCodec.decode(znode.data)) : null;
+  const old =
+    znode !== null && znode.data.length <= RECORD_BYTES
+      ? orElse(null, () => taskRecordCodec.decode(znode.data))
+      : null;
   if (!old?.spec || !path.endsWith(`/${hexDigest(old.spec.id, 32)}`)) return null;
   const { phase, agent, outcome, attempts } = old;
-  const isWhole = phase === 'RUNNING' ? agent !== undefined : phase !== 'PHASE_UNSPECIFIED' && outcome !== undefined;
+  const isWhole =
+    phase === 'RUNNING' ? agent !== undefined : phase !== 'PHASE_UNSPECIFIED' && outcome !== undefined;
   const spec = { ...old.spec, inputs: {}, outputs: [] };
   if (!isWhole || faultOf(() => checkId(spec.id)) !== null) return null;
   const { origin, framework_id: frameworkId } = draft.head.adoption!;
@@ -118,10 +134,14 @@ function adoptedTask(draft: CommitDraft, path: string): { phase: TaskPhase; reco
   });
   // The revisions of the znodes keep the results in the order of their commits.
   const ended = { ...record, order: mzxid, ended_ms: mtimeMs };
-  if (phase === 'DONE') return { phase: outcome!.state === 'TASK_FINISHED' ? 'SUCCEEDED' : 'FAILED', record: ended };
+  if (phase === 'DONE')
+    return { phase: outcome!.state === 'TASK_FINISHED' ? 'SUCCEEDED' : 'FAILED', record: ended };
   const fault = faultOf(() => checkSpec(spec));
   if (fault !== null)
-    return { phase: 'FAILED', record: { ...ended, outcome: { state: 'TASK_ERROR', reason: '', message: fault } } };
+    return {
+      phase: 'FAILED',
+      record: { ...ended, outcome: { state: 'TASK_ERROR', reason: '', message: fault } },
+    };
   if (phase === 'RUNNING') return { phase, record };
   return { phase: 'WAITING', record: { ...record, ended_ms: mtimeMs, failed_on: agent ? [agent.id] : [] } };
 }

@@ -34,7 +34,11 @@ function* candidatePaths(
 ): Generator<string> {
   if (id !== '') {
     const framework = state.frameworks.get(id as FrameworkId);
-    if (framework !== null && seesFramework(access, state, framework) && (name === '' || name === framework.name))
+    if (
+      framework !== null &&
+      seesFramework(access, state, framework) &&
+      (name === '' || name === framework.name)
+    )
       yield schedulerPathOf(framework.principal, framework.name);
     return;
   }

@@ -27,7 +27,10 @@ export function planOpen(
 ): api.OpenSchedulerReply | TransactionOp[] {
   const path = schedulerPathOf(principal, name);
   if (readHead(state, headKey(name, path)) !== null)
-    throw new TepuiError('UNSUPPORTED', `the masters run the queue of scheduler ${name}; upgrade this program's Tepui client`);
+    throw new TepuiError(
+      'UNSUPPORTED',
+      `the masters run the queue of scheduler ${name}; upgrade this program's Tepui client`,
+    );
   const stored = readScheduler(state.tree, path);
   if (czxid !== 0 && (stored?.stat.czxid !== czxid || stored.head.removing))
     throw new TepuiError('FRAMEWORK_REMOVED', `scheduler ${name} has been removed`);
@@ -45,7 +48,12 @@ export function planOpen(
   throw new TepuiError('FRAMEWORK_REMOVED', message);
 }
 
-function creation(state: StateMachine, principal: string, name: string, frameworkId: string): TransactionOp[] {
+function creation(
+  state: StateMachine,
+  principal: string,
+  name: string,
+  frameworkId: string,
+): TransactionOp[] {
   const { tree } = state;
   const path = schedulerPathOf(principal, name);
   checkNewScheduler(state, principal, name, path);
@@ -70,4 +78,3 @@ function missingChildren(tree: TreeView, head: string): TransactionOp[] {
     .filter((path) => tree.exists(path) === null)
     .map((path) => ({ op: 'create', path, data: new Uint8Array(0), ...PERSISTENT }));
 }
-

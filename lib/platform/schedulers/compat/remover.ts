@@ -144,9 +144,5 @@ function nextRemovalStep(state: StateMachine, stored: ZnodeScheduler): PlainComm
       subscription: 0,
     };
   const doomed = firstToDelete(state.tree, hasReplicas ? `${path}/lock` : path);
-  return asMaster([
-    { op: 'check-czxid', path, czxid: stat.czxid, version: -1 },
-    ...doomed.map(deletion),
-  ]);
+  return asMaster([{ op: 'check-czxid', path, czxid: stat.czxid, version: -1 }, ...doomed.map(deletion)]);
 }
-

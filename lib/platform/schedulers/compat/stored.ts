@@ -40,7 +40,8 @@ export function frameworkOf(
   { head, principal }: ZnodeScheduler,
 ): FrameworkView | null {
   const framework = frameworks.get(head.framework_id as FrameworkId);
-  const isOwn = framework?.principal === principal && !isHosted(framework) && !isBuiltInFramework(framework.frameworkId);
+  const isOwn =
+    framework?.principal === principal && !isHosted(framework) && !isBuiltInFramework(framework.frameworkId);
   return isOwn ? framework : null;
 }
 
@@ -52,11 +53,7 @@ export function expiryOf({ head, stat }: ZnodeScheduler): number | null {
 }
 
 /** Returns the paths of a znode's children, or none if there are more than `limit`. */
-export function childPaths(
-  tree: TreeView,
-  path: string,
-  limit: number = SCHEDULERS_PER_OWNER * 2,
-): string[] {
+export function childPaths(tree: TreeView, path: string, limit: number = SCHEDULERS_PER_OWNER * 2): string[] {
   const count = tree.exists(path)?.numChildren ?? 0;
   return count === 0 || count > limit ? [] : tree.children(path)!.map((name) => `${path}/${name}`);
 }
@@ -76,4 +73,3 @@ export function updateHead(
     { op: 'set', path, data: schedulerHeadCodec.encode({ ...head, ...change }), version: stat.version },
   ];
 }
-

@@ -1,4 +1,10 @@
-import { formatDuration, orElse, type FrameworkId, type TaskId, type TimerHandle } from '../../../base/primitives/index.js';
+import {
+  formatDuration,
+  orElse,
+  type FrameworkId,
+  type TaskId,
+  type TimerHandle,
+} from '../../../base/primitives/index.js';
 import type { PlacedTask } from '../../../client/placement/index.js';
 import { teamOf, taskStateName } from '../../../cluster/master/index.js';
 import { updateStatus, withDrainReason } from '../../../cluster/master/hosted/index.js';
@@ -84,7 +90,11 @@ export class Attempts {
     const placed = { id: record.task_id, group, agent, cpus, memMb, scalars, preemptible: false };
     // Only a forged znode of release 0.5.0 can name the attempt of another task.
     const other = this.byTaskId.get(placed.id);
-    const running = { id, placed: other === undefined ? placed : { ...placed, id: `${placed.id}/${id}` }, timer: null };
+    const running = {
+      id,
+      placed: other === undefined ? placed : { ...placed, id: `${placed.id}/${id}` },
+      timer: null,
+    };
     this.byId.set(id, running);
     this.byTaskId.set(running.placed.id, running);
     this.byAgent.set(agent.id, (this.byAgent.get(agent.id) ?? new Set<PlacedTask>()).add(running.placed));
@@ -146,9 +156,15 @@ export class Attempts {
     if (view === null) return endAttempt(draft, task, { outcome: UNKNOWN_TO_MASTERS });
     if (isTerminal(view.state)) return endAttempt(draft, task, this.endingOf(draft, task.record, view));
     if (view.pendingUpdates > 0) this.unacknowledged.add(view.taskId);
-    const kill = { kind: 'task-kill', frameworkId: view.frameworkId, taskId: view.taskId, graceMs: OWN_GRACE } as const;
+    const kill = {
+      kind: 'task-kill',
+      frameworkId: view.frameworkId,
+      taskId: view.taskId,
+      graceMs: OWN_GRACE,
+    } as const;
     const lostAfterMs = draft.head.settings.lost_after_ms ?? DEFAULT_LOST_AFTER_MS;
-    const leftMs = view.state === TASK_STATE.UNREACHABLE ? view.stateMs + lostAfterMs - draft.nowMs : Infinity;
+    const leftMs =
+      view.state === TASK_STATE.UNREACHABLE ? view.stateMs + lostAfterMs - draft.nowMs : Infinity;
     if (leftMs <= 0) {
       const message = `its agent was unreachable for ${formatDuration(lostAfterMs)}`;
       const outcome = { state: 'TASK_LOST', reason: 'REASON_AGENT_REMOVED', message };
@@ -170,7 +186,10 @@ export class Attempts {
     const view = state.tasks.peek(head.framework_id as FrameworkId, taskId as TaskId);
     if (view === null) return;
     if (!isTerminal(view.state) && view.kill === null)
-      this.send({ kind: 'task-kill', frameworkId: view.frameworkId, taskId: view.taskId, graceMs: OWN_GRACE }, taskId);
+      this.send(
+        { kind: 'task-kill', frameworkId: view.frameworkId, taskId: view.taskId, graceMs: OWN_GRACE },
+        taskId,
+      );
     this.acknowledge(state, view);
   }
 
@@ -183,7 +202,8 @@ export class Attempts {
   private send(command: PlainCommand, taskId: string): void {
     const { replica } = this.ports;
     replica.proposeWhile(inThisTerm(replica), encodeCommand(command), (outcome) => {
-      const isDecided = outcome.kind === 'applied' && (outcome.result.ok || outcome.result.code !== 'DIVERGED');
+      const isDecided =
+        outcome.kind === 'applied' && (outcome.result.ok || outcome.result.code !== 'DIVERGED');
       // The scheduler's next tick looks at it.
       if (!isDecided) this.changed.add(taskId);
     });
@@ -201,9 +221,11 @@ export class Attempts {
       ...(exitCode !== null && { exit_code: exitCode }),
     };
     const lost = (message: string): Ending => ({ outcome: { state: 'TASK_LOST', reason: '', message } });
-    if (succeeded && status === undefined) return lost('it succeeded, but its framework was torn down with its result');
+    if (succeeded && status === undefined)
+      return lost('it succeeded, but its framework was torn down with its result');
     const produced = status && orElse(undefined, () => readStatusDetails(status).produced);
-    const missing = succeeded && record.spec.outputs.find((path) => !Object.hasOwn(produced?.outputs ?? {}, path));
+    const missing =
+      succeeded && record.spec.outputs.find((path) => !Object.hasOwn(produced?.outputs ?? {}, path));
     if (missing) return lost(`it succeeded, but its agent has not stored the output ${missing}`);
     if (produced === undefined) return { outcome };
     const files = producedFiles(produced);
@@ -221,8 +243,14 @@ export class Attempts {
 /** Stores how the running attempt has ended, and puts the task back into the queue if it has a retry left. */
 function endAttempt(draft: CommitDraft, task: StoredTask, { outcome, produced }: Ending): void {
   const { id, hostname } = task.record.agent!;
-  const record = { ...task.record, agent: { id, hostname, attributes: {} }, outcome, ...(produced && { produced }) };
-  const runsAgain = outcome.state !== 'TASK_FINISHED' && !record.cancelled && record.attempts <= record.spec.retries;
+  const record = {
+    ...task.record,
+    agent: { id, hostname, attributes: {} },
+    outcome,
+    ...(produced && { produced }),
+  };
+  const runsAgain =
+    outcome.state !== 'TASK_FINISHED' && !record.cancelled && record.attempts <= record.spec.retries;
   if (!runsAgain) return draft.end(task, record);
   const failedOn = [...record.failed_on, id].slice(-FAILURES_KEPT);
   draft.put(task, 'WAITING', { ...record, failed_on: failedOn, ended_ms: draft.nowMs });

@@ -9,7 +9,10 @@ import { requestOf } from '../spec.js';
 /** Returns a function that says why the task would not fit on an agent even if it were empty, or null. */
 function misfitTest(record: TaskRecord): (agent: HostedAgent) => string | null {
   const { spec } = record;
-  const tests = requestOf(spec).constraints!.map((constraint) => ({ constraint, holds: valueTest(constraint) }));
+  const tests = requestOf(spec).constraints!.map((constraint) => ({
+    constraint,
+    holds: valueTest(constraint),
+  }));
   return (agent) => {
     const { resources, protocol } = agent;
     if (protocol < record.agent_protocol) return 'is of this release';
@@ -18,11 +21,16 @@ function misfitTest(record: TaskRecord): (agent: HostedAgent) => string | null {
     if (broken !== undefined) return `meets the constraint ${describeConstraint(broken.constraint)}`;
     const volume = spec.volumes.find((id) => !resources.some((one) => volumeId(one) === id));
     if (volume !== undefined) return `has the volume ${volume}`;
-    const ranges = resources.flatMap(({ name, amount }) => (name === 'ports' && amount.type === 'RANGES' ? amount.ranges : []));
-    const port = spec.ports.find((one) => !ranges.some(({ begin, end }) => one === 0 || (begin <= one && one <= end)));
+    const ranges = resources.flatMap(({ name, amount }) =>
+      name === 'ports' && amount.type === 'RANGES' ? amount.ranges : [],
+    );
+    const port = spec.ports.find(
+      (one) => !ranges.some(({ begin, end }) => one === 0 || (begin <= one && one <= end)),
+    );
     if (port !== undefined) return port === 0 ? 'has ports' : `has port ${port}`;
     const needs = scalarNeeds(record);
-    if (needs.every(([name, wanted]) => quantityOf(resources, name) >= Math.round(wanted * 1000))) return null;
+    if (needs.every(([name, wanted]) => quantityOf(resources, name) >= Math.round(wanted * 1000)))
+      return null;
     return `has ${needs.map(([name, wanted]) => `${wanted} ${name}`).join(' and ')}`;
   };
 }
@@ -34,7 +42,8 @@ function scalarNeeds({ spec: { cpus, mem_mb: mem, scalars } }: TaskRecord): [str
 /** Returns whether an agent on which the task has not failed could take it. */
 export function hasUntriedAgent(agents: Iterable<HostedAgent>, record: TaskRecord): boolean {
   const misfit = misfitTest(record);
-  for (const agent of agents) if (!record.failed_on.includes(agent.agentId) && misfit(agent) === null) return true;
+  for (const agent of agents)
+    if (!record.failed_on.includes(agent.agentId) && misfit(agent) === null) return true;
   return false;
 }
 
@@ -47,7 +56,8 @@ export function describeMisfit(agents: Iterable<HostedAgent>, record: TaskRecord
     const reason = misfit(agent);
     if (reason === null) return null;
     reasons.add(reason);
-    for (const need of needs) need.largest = Math.max(need.largest, quantityOf(agent.resources, need.name) / 1000);
+    for (const need of needs)
+      need.largest = Math.max(need.largest, quantityOf(agent.resources, need.name) / 1000);
   }
   if (reasons.size === 0) return 'the cluster has no active agent for this scheduler';
   const short = needs.find(({ wanted, largest }) => largest < wanted);

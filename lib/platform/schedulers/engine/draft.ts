@@ -12,7 +12,15 @@ import {
 } from '../../../consensus/state/index.js';
 import type { api } from '../../../protocol/wire/index.js';
 import { referenceWrites } from '../../store/index.js';
-import { countersCodec, headWrite, hexDigest, namespaceOf, readNote, readTask, taskCodec } from '../records.js';
+import {
+  countersCodec,
+  headWrite,
+  hexDigest,
+  namespaceOf,
+  readNote,
+  readTask,
+  taskCodec,
+} from '../records.js';
 import type { NoteKey, SchedulerHead, StoredTask, TaskPhase, TaskRecord } from '../records.js';
 import { withZnodes } from '../znodes.js';
 
@@ -61,7 +69,9 @@ export class CommitDraft {
     this.head = head;
     this.term = term;
     this.nowMs = nowMs;
-    this.counters = this.writtenCounters = countersCodec.decode(readNote(state, head.id, 'counters')?.value ?? NOTHING);
+    this.counters = this.writtenCounters = countersCodec.decode(
+      readNote(state, head.id, 'counters')?.value ?? NOTHING,
+    );
   }
 
   get isEmpty(): boolean {
@@ -142,7 +152,8 @@ export class CommitDraft {
     this.cut();
     plan();
     const planned = transaction();
-    for (const op of planned.ops) this.size.bytes += OPERATION_BYTES + (('data' in op && op.data?.length) || 0);
+    for (const op of planned.ops)
+      this.size.bytes += OPERATION_BYTES + (('data' in op && op.data?.length) || 0);
     this.cut((records) => withZnodes(planned, records));
   }
 
@@ -176,7 +187,12 @@ export class CommitDraft {
   }
 
   private deleteRecord({ id, phase, version }: StoredTask): void {
-    this.write({ namespace: namespaceOf(this.head.id, phase), key: id, expectedVersion: version, value: null });
+    this.write({
+      namespace: namespaceOf(this.head.id, phase),
+      key: id,
+      expectedVersion: version,
+      value: null,
+    });
   }
 
   /** Keeps the files that the task's new record names, and lets the others go. */
@@ -187,7 +203,8 @@ export class CommitDraft {
     const missingFrom = (files: typeof had, others: typeof had): api.FileReference[] =>
       [...files.values()].filter(({ sha256 }) => !others.has(sha256));
     const referrer = hexDigest(`${this.head.id} ${id}`, 24);
-    for (const write of referenceWrites(referrer, missingFrom(has, had), missingFrom(had, has))) this.write(write);
+    for (const write of referenceWrites(referrer, missingFrom(has, had), missingFrom(had, has)))
+      this.write(write);
   }
 
   private write(write: RecordWrite): void {

@@ -82,7 +82,8 @@ export class SchedulerEngine {
       const call = callCodec.decode(body);
       const queue = this.headChanged(keyOfId(call.scheduler_id));
       // The caller reads the state again, and then knows whether a removal or a restore has taken the scheduler.
-      if (queue?.id !== call.scheduler_id) throw new TepuiError('OVERLOADED', 'the leader does not know the scheduler');
+      if (queue?.id !== call.scheduler_id)
+        throw new TepuiError('OVERLOADED', 'the leader does not know the scheduler');
       queue.inbox.add(call, reply);
     } catch (error) {
       reply(failedCall(asTepuiError(error)));

@@ -43,7 +43,13 @@ export class FitTree<T extends Ranked> {
   add(item: T): void {
     // The weights need only look random, and a fixed sequence keeps simulated runs repeatable.
     this.lastWeight = (this.lastWeight * 48_271) % 2_147_483_647;
-    this.root = insert(this.root, { item, weight: this.lastWeight, left: null, right: null, least: item.needs });
+    this.root = insert(this.root, {
+      item,
+      weight: this.lastWeight,
+      left: null,
+      right: null,
+      least: item.needs,
+    });
   }
 
   delete(item: T): void {
@@ -57,7 +63,9 @@ export class FitTree<T extends Ranked> {
   find(fits: (needs: Needs) => boolean, accepts: (item: T) => boolean = () => true): T | null {
     const search = (node: TreapNode<T> | null): T | null => {
       if (node === null || !fits(node.least)) return null;
-      return search(node.left) ?? (fits(node.item.needs) && accepts(node.item) ? node.item : search(node.right));
+      return (
+        search(node.left) ?? (fits(node.item.needs) && accepts(node.item) ? node.item : search(node.right))
+      );
     };
     return search(this.root);
   }
@@ -75,7 +83,9 @@ function updated<T extends Ranked>(node: TreapNode<T>): TreapNode<T> {
 
 function insert<T extends Ranked>(node: TreapNode<T> | null, added: TreapNode<T>): TreapNode<T> {
   if (node === null) return added;
-  const [near, far] = outranks(added.item, node.item) ? (['left', 'right'] as const) : (['right', 'left'] as const);
+  const [near, far] = outranks(added.item, node.item)
+    ? (['left', 'right'] as const)
+    : (['right', 'left'] as const);
   const child = (node[near] = insert(node[near], added));
   if (child.weight <= node.weight) return updated(node);
   node[near] = child[far];

@@ -55,7 +55,8 @@ export class Inbox {
   }
 
   add(call: api.SchedulerCall, reply: OpenCall['reply']): void {
-    if (this.calls.length < WAITING_CALLS) this.calls.push({ call, reply, answers: [], isConfirmed: false, failure: null });
+    if (this.calls.length < WAITING_CALLS)
+      this.calls.push({ call, reply, answers: [], isConfirmed: false, failure: null });
     else reply(failedCall(new TepuiError('OVERLOADED', `${WAITING_CALLS} calls wait for this scheduler`)));
   }
 
@@ -79,7 +80,8 @@ export class Inbox {
       const { reply, answers, failure, isConfirmed } = this.calls.shift()!;
       const { revision } = replica.stateMachine;
       const answer = (isLeader: boolean): void => {
-        if (!isLeader) reply(failedCall(new TepuiError('OUTCOME_UNKNOWN', 'the leader has lost its leadership')));
+        if (!isLeader)
+          reply(failedCall(new TepuiError('OUTCOME_UNKNOWN', 'the leader has lost its leadership')));
         else if (failure !== null) reply(failedCall(failure));
         else reply({ ok: true, revision, body: answersCodec.encode({ index: revision, answers }) });
       };
@@ -102,7 +104,8 @@ export class Inbox {
       const error = errorOfOutcome(outcome);
       open.isConfirmed ||= outcome.kind === 'applied' && position === call.steps.length - 1;
       if (error === null) return;
-      const operation = outcome.kind === 'applied' && !outcome.result.ok ? outcome.result.operation : undefined;
+      const operation =
+        outcome.kind === 'applied' && !outcome.result.ok ? outcome.result.operation : undefined;
       if (step.activate !== undefined && operation === 0)
         answers[position] = refusedStep(step, new TepuiError('LOCK_LOST', error.message));
       else if (operation !== undefined && step.activate === undefined)

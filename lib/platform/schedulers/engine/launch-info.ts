@@ -4,7 +4,13 @@ import { taskInfos, type ImageTaskSpec, type TaskSpec } from '../../../client/in
 import { teamOf } from '../../../cluster/master/index.js';
 import { historyStart, type StateMachine } from '../../../consensus/state/index.js';
 import { NOBODY, type Access } from '../../../protocol/auth/index.js';
-import { emptyLaunch, toNanoseconds, withTaskLaunch, type api, type mesos } from '../../../protocol/wire/index.js';
+import {
+  emptyLaunch,
+  toNanoseconds,
+  withTaskLaunch,
+  type api,
+  type mesos,
+} from '../../../protocol/wire/index.js';
 import { fileFault } from '../../store/index.js';
 import { hexDigest, readNote, type SchedulerHead, type TaskRecord } from '../records.js';
 import { checkAgainstSettings } from '../spec.js';
@@ -13,7 +19,10 @@ import type { SchedulerPorts } from './ports.js';
 /** Room in a TaskInfo for what only an attempt has: its agent, reservations, ports and uid. */
 const LAUNCH_ROOM_BYTES = 1_024;
 
-export function frameworkInfo({ name, principal, settings }: SchedulerHead, user: string): mesos.FrameworkInfo {
+export function frameworkInfo(
+  { name, principal, settings }: SchedulerHead,
+  user: string,
+): mesos.FrameworkInfo {
   const capabilities = [
     ...(['MULTI_ROLE', 'PARTITION_AWARE', 'TASK_KILLING_STATE'] as const),
     ...(settings.gpus ? (['GPU_RESOURCES'] as const) : []),
@@ -37,7 +46,11 @@ export function frameworkInfo({ name, principal, settings }: SchedulerHead, user
  * Returns the Mesos task id of a task's next attempt. Mesos allows few characters there, and at most 255 bytes. A task may
  * run again once it is forgotten or restored, so the id has the revision of the latest such event.
  */
-export function attemptId(state: StateMachine, head: SchedulerHead, { spec: { id }, attempts }: TaskRecord): string {
+export function attemptId(
+  state: StateMachine,
+  head: SchedulerHead,
+  { spec: { id }, attempts }: TaskRecord,
+): string {
   const isPlain = /^\w[\w.@:+=,-]{0,199}$/.test(id);
   const stem = isPlain ? id : `${id.replaceAll(/[^\w.]+/g, '_').slice(0, 160)}~${hexDigest(id, 16)}`;
   const restored = head.czxid < historyStart(state) ? historyStart(state) : 0;
@@ -52,7 +65,11 @@ export interface AuthorizedTask {
   readonly roles: readonly string[];
 }
 
-export function withRights({ master }: SchedulerPorts, head: SchedulerHead, record: TaskRecord): AuthorizedTask {
+export function withRights(
+  { master }: SchedulerPorts,
+  head: SchedulerHead,
+  record: TaskRecord,
+): AuthorizedTask {
   const access = master.authority.accessOfStored(record.origin, 'task.launch', `scheduler ${head.name}`);
   return { record, access, roles: record.spec.role === '' ? head.settings.roles : [record.spec.role] };
 }
@@ -72,14 +89,27 @@ export function attemptInfos(offer: mesos.Offer, attempts: readonly PlannedAttem
       ...(timeoutMs > 0 && { max_completion_time: toNanoseconds(timeoutMs) }),
       ...(graceMs !== undefined && { kill_policy: { grace_period: toNanoseconds(graceMs) } }),
     };
-    return withTaskLaunch(limited, { ...emptyLaunch(), work: { inputs, outputs, team: teamOf(access) ?? '' } });
+    return withTaskLaunch(limited, {
+      ...emptyLaunch(),
+      work: { inputs, outputs, team: teamOf(access) ?? '' },
+    });
   });
 }
 
 function taskSpecOf(attempt: PlannedAttempt): TaskSpec | ImageTaskSpec {
   const { record, taskId, ports } = attempt;
   const { spec } = record;
-  const { shell, arguments: argv, image, container_ports: containerPorts, cpus, env, secrets, scalars, volumes } = spec;
+  const {
+    shell,
+    arguments: argv,
+    image,
+    container_ports: containerPorts,
+    cpus,
+    env,
+    secrets,
+    scalars,
+    volumes,
+  } = spec;
   return {
     id: taskId,
     name: spec.name || (Buffer.byteLength(spec.id) <= 255 ? spec.id : taskId),
@@ -119,7 +149,9 @@ export function checkLaunchable(ports: SchedulerPorts, head: SchedulerHead, reco
   checkInputs(state, task);
   const anyAgent = { id: { value: '' }, framework_id: { value: '' }, agent_id: { value: '' }, hostname: '' };
   const hostPorts = spec.ports.map((_, i) => 30_000 + i);
-  const [info] = attemptInfos(anyAgent, [{ ...task, taskId: attemptId(state, head, record), ports: hostPorts }]);
+  const [info] = attemptInfos(anyAgent, [
+    { ...task, taskId: attemptId(state, head, record), ports: hostPorts },
+  ]);
   const launch = ports.master.hosted.check(task.access, head.framework_id, task.roles, info!);
   const limit = state.limits.specBytes - LAUNCH_ROOM_BYTES;
   if (launch.spec.length > limit) {

@@ -1,7 +1,19 @@
-import { PROTOCOL_OF, TepuiError, exactBackoffMs, type ErrorCode, type FrameworkId, type TimerHandle } from '../../../base/primitives/index.js';
+import {
+  PROTOCOL_OF,
+  TepuiError,
+  exactBackoffMs,
+  type ErrorCode,
+  type FrameworkId,
+  type TimerHandle,
+} from '../../../base/primitives/index.js';
 import { quantityOf, type Resources } from '../../../base/resources/index.js';
 import type { Assignment } from '../../../client/placement/index.js';
-import { AgentTooOld, UidMissing, type HeldOffers, type HostedDemand } from '../../../cluster/master/hosted/index.js';
+import {
+  AgentTooOld,
+  UidMissing,
+  type HeldOffers,
+  type HostedDemand,
+} from '../../../cluster/master/hosted/index.js';
 import type { AcceptTask } from '../../../consensus/state/index.js';
 import type { api } from '../../../protocol/wire/index.js';
 import { idsIn, type StoredTask } from '../records.js';
@@ -148,7 +160,9 @@ export class Launcher implements HostedDemand {
     this.hasOffers = false;
     if (room <= 0) return held.release(0);
     const { offers } = held;
-    const agentIds = waiting.hasCountingConstraints ? undefined : new Set(offers.map(({ agent_id: id }) => id.value));
+    const agentIds = waiting.hasCountingConstraints
+      ? undefined
+      : new Set(offers.map(({ agent_id: id }) => id.value));
     const round = placeWaiting({
       draft,
       waiting,
@@ -161,13 +175,19 @@ export class Launcher implements HostedDemand {
     for (const assignment of round.assignments) this.launch(draft, held, assignment);
     this.park(draft, round);
     // What is too small for every task needs no filter, since `wants` keeps it away.
-    const declines = !round.isCutShort && waiting.hasCandidates && (round.failed.length > 0 || round.assignments.length === 0);
+    const declines =
+      !round.isCutShort &&
+      waiting.hasCandidates &&
+      (round.failed.length > 0 || round.assignments.length === 0);
     held.release(declines ? DECLINE_MS : 0);
   }
 
   /** Returns why no agent could ever take the task, or null. */
   misfitOf({ head }: CommitDraft, { record }: StoredTask): string | null {
-    return describeMisfit(this.ports.master.hosted.agents(head.framework_id as FrameworkId, record.spec.role), record);
+    return describeMisfit(
+      this.ports.master.hosted.agents(head.framework_id as FrameworkId, record.spec.role),
+      record,
+    );
   }
 
   stop(): void {
@@ -187,7 +207,11 @@ export class Launcher implements HostedDemand {
     }
   }
 
-  private launch(draft: CommitDraft, held: HeldOffers, { offer, agent, tasks }: Assignment<TaskRequest>): void {
+  private launch(
+    draft: CommitDraft,
+    held: HeldOffers,
+    { offer, agent, tasks }: Assignment<TaskRequest>,
+  ): void {
     const { state, head } = draft;
     const planned = tasks.map(({ request: { task }, ports }) => ({
       ...withRights(this.ports, head, task.record),
@@ -201,7 +225,10 @@ export class Launcher implements HostedDemand {
       const { task, access, roles } = attempt;
       try {
         checkInputs(state, attempt);
-        launches.push({ task, accepted: this.ports.master.hosted.prepare(access, head.framework_id, roles, infos[i]!) });
+        launches.push({
+          task,
+          accepted: this.ports.master.hosted.prepare(access, head.framework_id, roles, infos[i]!),
+        });
       } catch (error) {
         this.notPrepared(draft, task, error);
       }
@@ -230,7 +257,10 @@ export class Launcher implements HostedDemand {
     agent: api.TaskRecordAgent,
     launches: readonly Launch[],
   ): void {
-    const { command, settle } = held.launch(offerId, launches.map(({ accepted }) => accepted));
+    const { command, settle } = held.launch(
+      offerId,
+      launches.map(({ accepted }) => accepted),
+    );
     draft.withCommand(command, () => {
       for (const { task, accepted } of launches) {
         const { outcome: _outcome, produced: _produced, ...record } = task.record;

@@ -83,7 +83,10 @@ export function placeWaiting(input: RoundInput): RoundResult {
     const choice = task && placer.place(requestFor(task, next, input));
     if (choice !== null && choice.bin === undefined) {
       kind.refusal = describeWait(choice);
-      untried.set(kind, (untried.get(kind) ?? bins).filter((bin) => !holds(bin, needs)));
+      untried.set(
+        kind,
+        (untried.get(kind) ?? bins).filter((bin) => !holds(bin, needs)),
+      );
     } else {
       waiting.delete(id);
       kind.movedMs = draft.nowMs;
@@ -91,9 +94,14 @@ export function placeWaiting(input: RoundInput): RoundResult {
       room -= Number(task !== null);
       bytes += task?.bytes ?? 0;
     }
-    isCutShort = room === 0 || bytes >= BYTES_PER_ROUND || untried.size >= FAILURES_PER_ROUND || !input.hasTime();
+    isCutShort =
+      room === 0 || bytes >= BYTES_PER_ROUND || untried.size >= FAILURES_PER_ROUND || !input.hasTime();
   }
-  return { assignments: placementOf<TaskRequest>(hosts).assignments, failed: [...untried.keys()], isCutShort };
+  return {
+    assignments: placementOf<TaskRequest>(hosts).assignments,
+    failed: [...untried.keys()],
+    isCutShort,
+  };
 }
 
 function requestFor(task: StoredTask, { needs }: WaitingTask, { hasUntriedAgent }: RoundInput): TaskRequest {
@@ -121,7 +129,8 @@ function timesUntilMaintenance(offers: readonly mesos.Offer[], nowMs: number): M
     if (unavailability === undefined) continue;
     const { start, duration } = unavailability;
     const startMs = toMilliseconds(start);
-    if (duration === undefined || startMs + toMilliseconds(duration) > nowMs) freeMs.set(agent.value, startMs - nowMs);
+    if (duration === undefined || startMs + toMilliseconds(duration) > nowMs)
+      freeMs.set(agent.value, startMs - nowMs);
   }
   return freeMs;
 }

@@ -86,7 +86,11 @@ export class SchedulerQueue {
     this.source = head.team || head.principal;
     this.inbox = new Inbox(ports, context.quota);
     this.attempts = new Attempts(ports, this.wake);
-    this.launcher = new Launcher(ports, { wake: this.wake, reread: (id) => this.unread.add(id) }, this.attempts);
+    this.launcher = new Launcher(
+      ports,
+      { wake: this.wake, reread: (id) => this.unread.add(id) },
+      this.attempts,
+    );
     const ids = (group: RecordGroup): Iterator<string> => idsIn(state, head.id, group).values();
     this.unloaded = { running: ids('RUNNING'), waiting: ids('WAITING') };
     this.startedMs = this.attendedMs = ports.clock.monotonicMs();
@@ -134,7 +138,8 @@ export class SchedulerQueue {
     if (head === null || this.isCommitting) return;
     quota.update(state, this.id, head);
     const draft = new CommitDraft(state, head, term, this.context.nowMs());
-    const hasMore = head.removing || head.adoption !== undefined ? this.planTransition(draft) : this.plan(draft);
+    const hasMore =
+      head.removing || head.adoption !== undefined ? this.planTransition(draft) : this.plan(draft);
     if (!draft.isEmpty) return this.commit(draft);
     this.inbox.settle();
     if (hasMore || !this.inbox.isEmpty) this.wake();
@@ -173,7 +178,12 @@ export class SchedulerQueue {
     const hasRoom = launchRoom(draft) > 0;
     launcher.request(mayLaunch && hasRoom ? (head.framework_id as FrameworkId) : null);
     this.setTimer(draft);
-    return unloaded.waiting !== null || attempts.hasChanges || this.unread.size > 0 || this.sweep.dueMs <= draft.nowMs;
+    return (
+      unloaded.waiting !== null ||
+      attempts.hasChanges ||
+      this.unread.size > 0 ||
+      this.sweep.dueMs <= draft.nowMs
+    );
   }
 
   /** Creates, updates or tears down the framework as the head demands. Returns whether that needs a commit. */
@@ -188,7 +198,8 @@ export class SchedulerQueue {
     this.reconciled = head;
     this.sweep.restart();
     this.attempts.touchAll();
-    for (const { taskId } of state.tasks.namesOf(head.framework_id as FrameworkId, () => true)) this.attempts.touch(taskId);
+    for (const { taskId } of state.tasks.namesOf(head.framework_id as FrameworkId, () => true))
+      this.attempts.touch(taskId);
     return false;
   }
 
@@ -199,7 +210,11 @@ export class SchedulerQueue {
     // An adopted framework keeps its user, as which its tasks that have yet to start will run.
     const info = frameworkInfo(head, framework?.user ?? (head.settings.user || NOBODY));
     const kept = { ...info, ...(framework?.principal && { principal: framework.principal }) };
-    const command = this.context.ports.master.hosted.subscription(head.framework_id as FrameworkId, kept, term);
+    const command = this.context.ports.master.hosted.subscription(
+      head.framework_id as FrameworkId,
+      kept,
+      term,
+    );
     if (isHosted(framework) && equalBytes(framework!.spec, command.spec)) return false;
     draft.propose(command);
     return true;
@@ -260,15 +275,25 @@ export class SchedulerQueue {
     const { state, head, nowMs } = draft;
     const frameworkId = head.framework_id as FrameworkId;
     this.hasInverseOffers = false;
-    const ids = inverseOffers(state, frameworkId).map(({ agentId, version }) => ({ value: `${agentId}-I${version}` }));
-    const command = answerWrite(state, frameworkId, { status: 'DECLINE', ids, nowMs, refuseMs: INVERSE_OFFER_MS });
+    const ids = inverseOffers(state, frameworkId).map(({ agentId, version }) => ({
+      value: `${agentId}-I${version}`,
+    }));
+    const command = answerWrite(state, frameworkId, {
+      status: 'DECLINE',
+      ids,
+      nowMs,
+      refuseMs: INVERSE_OFFER_MS,
+    });
     if (command.writes.length > 0) draft.propose({ ...command, term: draft.term });
   }
 
   /** Makes sure of a step when something is next due. An idle scheduler has no timer. */
   private setTimer({ state, head, nowMs }: CommitDraft): void {
     const { clock, timers } = this.context.ports;
-    const hasWork = countIn(state, head.id, ['WAITING', 'RUNNING']) + state.tasks.countOfFramework(head.framework_id as FrameworkId) > 0;
+    const hasWork =
+      countIn(state, head.id, ['WAITING', 'RUNNING']) +
+        state.tasks.countOfFramework(head.framework_id as FrameworkId) >
+      0;
     const ticks = hasWork || head.settings.abandoned_after_ms > 0;
     const monotonicMs = clock.monotonicMs();
     const waitMs = Math.min(
@@ -295,7 +320,8 @@ export class SchedulerQueue {
         for (const listener of listeners) listener(outcome);
         isUnknown ||= outcome.kind === 'unknown';
         // A refused operation is the program's own affair.
-        const isOwn = outcome.kind === 'applied' && !outcome.result.ok && outcome.result.operation !== undefined;
+        const isOwn =
+          outcome.kind === 'applied' && !outcome.result.ok && outcome.result.operation !== undefined;
         hasFailed ||= errorOfOutcome(outcome) !== null && !(isOwn && listeners.length > 0);
         if (--left > 0) return;
         if (isUnknown) this.awaitEarlierCommands(() => this.committed(draft, true));
@@ -309,13 +335,21 @@ export class SchedulerQueue {
     const { ports, term } = this.context;
     this.propose({ kind: 'records-write', term, writes: [] }, (outcome) => {
       if (outcome.kind === 'applied') done();
-      else ports.timers.after(FAILURE_BACKOFF.maxMs, () => void (this.isStopped || this.awaitEarlierCommands(done)));
+      else
+        ports.timers.after(
+          FAILURE_BACKOFF.maxMs,
+          () => void (this.isStopped || this.awaitEarlierCommands(done)),
+        );
     });
   }
 
   private propose(command: PlainCommand, done: (outcome: ProposalOutcome) => void): void {
     const { replica } = this.context.ports;
-    replica.proposeWhile(inThisTerm(replica), encodeCommand(command), (outcome) => void (this.isStopped || done(outcome)));
+    replica.proposeWhile(
+      inThisTerm(replica),
+      encodeCommand(command),
+      (outcome) => void (this.isStopped || done(outcome)),
+    );
   }
 
   private committed(draft: CommitDraft, hasFailed: boolean): void {

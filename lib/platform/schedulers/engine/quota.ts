@@ -28,7 +28,11 @@ export class QueueQuota {
     this.bySchedulerId.delete(id);
     if (head === null) return;
     const stored = RECORD_GROUPS.reduce((sum, group) => sum + state.store.bytesOf(namespaceOf(id, group)), 0);
-    const usage = { owner: ownerOf(head), stored, reserved: RESULT_BYTES * countIn(state, id, ['WAITING', 'RUNNING']) };
+    const usage = {
+      owner: ownerOf(head),
+      stored,
+      reserved: RESULT_BYTES * countIn(state, id, ['WAITING', 'RUNNING']),
+    };
     this.bySchedulerId.set(id, usage);
     this.count(usage, 1);
   }
@@ -38,7 +42,10 @@ export class QueueQuota {
     const remedy = 'forget tasks, set a retention for them, or remove schedulers';
     const kept = countIn(state, head.id, PHASES) - countIn(state, head.id, ['EXPIRED']) + added.tasks;
     if (kept >= MAX_TASKS)
-      throw new TepuiError('TOO_LARGE', `a scheduler keeps at most ${MAX_TASKS} tasks and results; ${remedy}`);
+      throw new TepuiError(
+        'TOO_LARGE',
+        `a scheduler keeps at most ${MAX_TASKS} tasks and results; ${remedy}`,
+      );
     const wanted = added.bytes + RESULT_BYTES * (added.tasks + 1);
     const { bytes, records, budgetBytes } = state.usage();
     if (budgetBytes === 0)

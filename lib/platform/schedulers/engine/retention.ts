@@ -1,7 +1,15 @@
 // Expires the results of a scheduler, and removes schedulers.
 import type { FrameworkId } from '../../../base/primitives/index.js';
 import { isHosted } from '../../../consensus/state/index.js';
-import { PHASES, frameworkOf, idsIn, taskCodec, withDefaults, type NoteKey, type TaskPhase } from '../records.js';
+import {
+  PHASES,
+  frameworkOf,
+  idsIn,
+  taskCodec,
+  withDefaults,
+  type NoteKey,
+  type TaskPhase,
+} from '../records.js';
 import { asMaster, deletion, fencePath, firstToDelete } from '../znodes.js';
 import type { CommitDraft } from './draft.js';
 
@@ -49,7 +57,8 @@ export class ResultSweep {
       }
       const task = draft.touched.has(next.value) ? null : draft.read(next.value, RESULT_PHASES);
       const { order = 0, ended_ms: endedMs = nowMs } = task?.record ?? {};
-      if (task === null || endedMs + retentionMs > nowMs) this.earliestMs = Math.min(this.earliestMs, endedMs);
+      if (task === null || endedMs + retentionMs > nowMs)
+        this.earliestMs = Math.min(this.earliestMs, endedMs);
       else draft.put(task, 'EXPIRED', withDefaults(taskCodec, { order, ended_ms: endedMs }));
       if (!hasTime()) return;
     }
@@ -70,7 +79,10 @@ export function planRemoval(draft: CommitDraft, hasTime: () => boolean): void {
     if (state.tree.exists(top) === null) return false;
     const doomed = firstToDelete(state.tree, top).map(deletion);
     // The empty write ties the deletion to this term, so a late one cannot touch a new scheduler of the same name.
-    draft.transact(() => asMaster(doomed), () => {});
+    draft.transact(
+      () => asMaster(doomed),
+      () => {},
+    );
     return true;
   };
   if (deletes(fencePath(head.path)) || planTeardown(draft)) return;

@@ -9,7 +9,15 @@ import {
   type TreeTransaction,
 } from '../../../consensus/state/index.js';
 import type { api } from '../../../protocol/wire/index.js';
-import { OPEN_PHASES, countIn, hasLostFramework, idsIn, isPaused, taskCodec, withDefaults } from '../records.js';
+import {
+  OPEN_PHASES,
+  countIn,
+  hasLostFramework,
+  idsIn,
+  isPaused,
+  taskCodec,
+  withDefaults,
+} from '../records.js';
 import type { SchedulerHead, StoredTask, TaskRecord } from '../records.js';
 import { differingField, hasOtherLimits } from '../spec.js';
 import { unknownTask } from '../task-info.js';
@@ -76,19 +84,26 @@ export function planStep(context: StepContext, prepared: api.SchedulerCallStep):
   const id = taskIdOf(step);
   if (draft.touched.has(id)) return false;
   const task = draft.read(id);
-  const transaction = prepared.transaction.length === 0 ? null : (decodeCommand(prepared.transaction) as TreeTransaction);
+  const transaction =
+    prepared.transaction.length === 0 ? null : (decodeCommand(prepared.transaction) as TreeTransaction);
   if (step.forget !== undefined && task === null) return true;
   context.forgotten.checkNotSince(draft, id, call.seen_index);
-  if (submit !== undefined) return planSubmission(context, task, { ...submit, derived: prepared.derived, transaction });
+  if (submit !== undefined)
+    return planSubmission(context, task, { ...submit, derived: prepared.derived, transaction });
   if (step.commit !== undefined) {
-    if (task?.phase === 'UNCOMMITTED') write(context, transaction, () => draft.storeResult(task, task.record));
+    if (task?.phase === 'UNCOMMITTED')
+      write(context, transaction, () => draft.storeResult(task, task.record));
   } else if (task === null) throw unknownTask(draft.head, id);
   else if (step.cancel !== undefined) planCancellation(context, task);
   else planForgetting(context, task);
   return true;
 }
 
-function write({ draft, listener }: StepContext, transaction: TreeTransaction | null, plan: () => void): void {
+function write(
+  { draft, listener }: StepContext,
+  transaction: TreeTransaction | null,
+  plan: () => void,
+): void {
   const planAndListen = (): void => {
     plan();
     draft.whenDecided(listener());
@@ -120,7 +135,9 @@ function planActivation(context: StepContext, { contender, token }: api.Schedule
     ...(tree.exists(data) === null ? [creation(data)] : []),
   ]);
   const base = isPaused(state, head) ? resumed(context) : head;
-  write(context, transaction, () => draft.setHead({ ...base, replica_id: call.replica_id, settings: call.settings! }));
+  write(context, transaction, () =>
+    draft.setHead({ ...base, replica_id: call.replica_id, settings: call.settings! }),
+  );
   return true;
 }
 
@@ -136,8 +153,11 @@ function planFinish(context: StepContext, { retention_ms: retentionMs }: api.Sch
     const message = `scheduler ${head.name} cannot finish, because the writes of withResult have not been committed for ${which}; run it again with withResult, or forget it`;
     throw new TepuiError('RESULT_PENDING', message);
   }
-  if (open > 0) throw new TepuiError('NOT_EMPTY', `scheduler ${head.name} has ${open} tasks without a result`);
-  write(context, null, () => draft.setHead({ ...head, finished_ms: Math.max(1, draft.nowMs), retention_ms: retentionMs }));
+  if (open > 0)
+    throw new TepuiError('NOT_EMPTY', `scheduler ${head.name} has ${open} tasks without a result`);
+  write(context, null, () =>
+    draft.setHead({ ...head, finished_ms: Math.max(1, draft.nowMs), retention_ms: retentionMs }),
+  );
   return true;
 }
 
@@ -157,13 +177,23 @@ function planSubmission(context: StepContext, task: StoredTask | null, submissio
     throw new TepuiError('INVALID_ARGUMENT', message);
   }
   const runsAgain =
-    task?.phase === 'FAILED' && submission.derived && task.record.derived && hasOtherLimits(task.record.spec, spec);
-  if (task !== null && !runsAgain) return !OPEN_PHASES.includes(task.phase) || planJoin(context, task, submission);
+    task?.phase === 'FAILED' &&
+    submission.derived &&
+    task.record.derived &&
+    hasOtherLimits(task.record.spec, spec);
+  if (task !== null && !runsAgain)
+    return !OPEN_PHASES.includes(task.phase) || planJoin(context, task, submission);
   const resumes = head.finished_ms > 0 || isPaused(state, head);
   if (resumes && !draft.isEmpty) return false;
   const origin = { ...call.origin!, user: call.origin!.user || head.settings.user };
   const { derived, with_result: withResult } = submission;
-  const fresh = withDefaults(taskCodec, { spec, origin, derived, with_result: withResult, submitted_ms: draft.nowMs });
+  const fresh = withDefaults(taskCodec, {
+    spec,
+    origin,
+    derived,
+    with_result: withResult,
+    submitted_ms: draft.nowMs,
+  });
   const record = { ...fresh, agent_protocol: checkLaunchable(ports, head, fresh) };
   context.quota.checkRoom(draft);
   // The program's writes have committed with the task's first submission.
@@ -181,7 +211,10 @@ function planJoin(context: StepContext, task: StoredTask, submission: Submission
   const { state, head } = draft;
   const { phase, record } = task;
   if (record.with_result && !submission.with_result && submission.watch && call.replica_id !== '')
-    throw new TepuiError('RESULT_PENDING', 'it was submitted with withResult; give that again, or forget the task');
+    throw new TepuiError(
+      'RESULT_PENDING',
+      'it was submitted with withResult; give that again, or forget the task',
+    );
   const resumes = isPaused(state, head);
   if (resumes && !draft.isEmpty) return false;
   const spec = phase === 'UNCOMMITTED' ? record.spec : submission.spec!;
@@ -189,7 +222,10 @@ function planJoin(context: StepContext, task: StoredTask, submission: Submission
   // A program that has got a new token takes its tasks along, so that revoking the old token does not fail them.
   const isOwn = origin.principal === record.origin.principal;
   let next: TaskRecord = { ...record, with_result: record.with_result || submission.with_result };
-  if (!isDeepStrictEqual(spec, record.spec) || (isOwn && phase !== 'UNCOMMITTED' && !isDeepStrictEqual(origin, record.origin))) {
+  if (
+    !isDeepStrictEqual(spec, record.spec) ||
+    (isOwn && phase !== 'UNCOMMITTED' && !isDeepStrictEqual(origin, record.origin))
+  ) {
     next = { ...next, spec, ...(isOwn && { origin }) };
     checkLaunchable(ports, head, { ...next, origin });
   }
@@ -206,13 +242,17 @@ function planCancellation(context: StepContext, task: StoredTask): void {
   const { produced: _ofEarlierAttempt, ...record } = { ...task.record, cancelled: true };
   const outcome = { state: 'TASK_KILLED', reason: '', message: 'cancelled while it waited' };
   if (task.phase === 'WAITING') write(context, null, () => draft.end(task, { ...record, outcome }));
-  else if (task.phase === 'RUNNING' && !task.record.cancelled) write(context, null, () => draft.put(task, 'RUNNING', record));
+  else if (task.phase === 'RUNNING' && !task.record.cancelled)
+    write(context, null, () => draft.put(task, 'RUNNING', record));
 }
 
 function planForgetting(context: StepContext, task: StoredTask): void {
   const { draft } = context;
   if (task.phase === 'WAITING' || task.phase === 'RUNNING')
-    throw new TepuiError('NOT_EMPTY', `task ${JSON.stringify(task.id)} has not ended; cancel it, and wait for its result`);
+    throw new TepuiError(
+      'NOT_EMPTY',
+      `task ${JSON.stringify(task.id)} has not ended; cancel it, and wait for its result`,
+    );
   write(context, null, () => {
     context.forgotten.add(draft, task.id);
     draft.delete(task);

@@ -56,7 +56,12 @@ export class WaitingTasks {
     ]);
     const kind = this.kinds.get(key) ?? this.addKind(key, counts, nowMs);
     const milli = (amount: number): number => Math.round(amount * 1000);
-    const needs: Needs = [milli(spec.cpus), milli(spec.mem_mb), milli(disk), spec.timeout_ms || ASSUMED_DURATION_MS];
+    const needs: Needs = [
+      milli(spec.cpus),
+      milli(spec.mem_mb),
+      milli(disk),
+      spec.timeout_ms || ASSUMED_DURATION_MS,
+    ];
     const task = { id, kind, priority: spec.priority, sequence, needs };
     this.byId.set(id, task);
     kind.tasks.add(task);
@@ -120,7 +125,15 @@ export class WaitingTasks {
   }
 
   private addKind(key: string, counts: boolean, nowMs: number): TaskKind {
-    const kind = { key, tasks: new FitTree<WaitingTask>(), counts, size: 0, entry: null, movedMs: nowMs, refusal: '' };
+    const kind = {
+      key,
+      tasks: new FitTree<WaitingTask>(),
+      counts,
+      size: 0,
+      entry: null,
+      movedMs: nowMs,
+      refusal: '',
+    };
     this.kinds.set(key, kind);
     this.countingKinds += Number(counts);
     return kind;
@@ -129,7 +142,12 @@ export class WaitingTasks {
   private rank(kind: TaskKind): void {
     if (kind.entry !== null) this.order.delete(kind.entry);
     const first = this.parked.has(kind) ? null : kind.tasks.first;
-    kind.entry = first && { priority: first.priority, sequence: first.sequence, needs: kind.tasks.least!, kind };
+    kind.entry = first && {
+      priority: first.priority,
+      sequence: first.sequence,
+      needs: kind.tasks.least!,
+      kind,
+    };
     if (kind.entry !== null) this.order.add(kind.entry);
   }
 }

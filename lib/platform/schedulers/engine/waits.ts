@@ -21,19 +21,27 @@ export function planWaits(ports: SchedulerPorts, draft: CommitDraft, launcher: L
     const task = draft.nowMs - kind.movedMs < STUCK_MS ? null : draft.read(kind.tasks.first!.id, ['WAITING']);
     if (task === null) continue;
     const misfit = isPaused(draft.state, draft.head) ? null : launcher.misfitOf(draft, task);
-    const unoffered = 'no agent has room; the resources are in use, reserved, limited by a quota or due for maintenance';
+    const unoffered =
+      'no agent has room; the resources are in use, reserved, limited by a quota or due for maintenance';
     const reason = misfit ?? hold ?? (launcher.trouble || kind.refusal || unoffered);
-    (misfit === null ? others : misfits).push({ id: task.id, tasks: kind.size, reason: reason.slice(0, REASON_CHARACTERS) });
+    (misfit === null ? others : misfits).push({
+      id: task.id,
+      tasks: kind.size,
+      reason: reason.slice(0, REASON_CHARACTERS),
+    });
     if (!hasTime()) break;
   }
   const waits = [...misfits, ...others].slice(0, WAITS_REPORTED);
   const before = readNote(draft.state, draft.head.id, 'waits')?.value;
   const value = waits.length === 0 ? null : progressCodec.encode(withDefaults(progressCodec, { waits }));
-  if (value === null ? before !== undefined : !before || !equalBytes(before, value)) draft.setNote('waits', value);
+  if (value === null ? before !== undefined : !before || !equalBytes(before, value))
+    draft.setNote('waits', value);
 }
 
 function describeHold(draft: CommitDraft): string | null {
   if (isPaused(draft.state, draft.head))
     return 'the scheduler is paused after a restore or the teardown of its framework; start its program, or submit a task';
-  return launchRoom(draft) > 0 ? null : `the scheduler runs at most ${draft.head.settings.max_running} tasks at a time`;
+  return launchRoom(draft) > 0
+    ? null
+    : `the scheduler runs at most ${draft.head.settings.max_running} tasks at a time`;
 }

@@ -10,7 +10,7 @@ import {
 } from '../../../../lib/client/index.js';
 import { TASK_STATE } from '../../../../lib/consensus/state/index.js';
 import { keepAlive } from '../../cluster/master/world.js';
-import { SchedulerRig } from '../../cluster/schedulers/rig.js';
+import { SchedulerRig } from '../../platform/schedulers/rig.js';
 
 export function task(id: string, more: Partial<RunSpec> = {}): RunSpec {
   return { id, command: 'true', cpus: 0.1, memMb: 32, ...more };

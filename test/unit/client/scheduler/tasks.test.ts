@@ -179,7 +179,7 @@ describe("a Scheduler's tasks", () => {
   ] as const)
     it(`are placed by ${name}`, async () => {
       keepAlive(rig, [rig.addAgent('a2')]);
-      const scheduler = await rig.replica({ fitness: [{ score: fitness('cpus'), weight: 1 }] });
+      const scheduler = await rig.replica({ fitness: [{ score: fitness('cpus'), weight: 100 }] });
       const ids = ['a', 'b', 'c', 'd'];
       await rig.awaited(Promise.all(ids.map((id) => scheduler.submit(task(id, { cpus: 1 })))));
       for (const id of ids) await rig.running(scheduler, id);

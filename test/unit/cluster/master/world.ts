@@ -47,6 +47,7 @@ export interface SchedulerWorldOptions {
   readonly zkPath?: string;
   readonly zookeeperPorts?: MasterOptions['zookeeperPorts'];
   readonly domain?: mesos.DomainInfo;
+  readonly auth?: MasterOptions['auth'];
   readonly launchHook?: MasterOptions['launchHook'];
   readonly isMovedByFramework?: MasterOptions['isMovedByFramework'];
 }
@@ -74,6 +75,7 @@ export class World {
         ...(options.zookeeperPorts && { listeners: [], zookeeperPorts: options.zookeeperPorts }),
         domain: options.domain,
         launchHook: options.launchHook,
+        ...(options.auth && { auth: options.auth }),
         isMovedByFramework: options.isMovedByFramework,
         ...(options.verdict === undefined ? {} : { verdict: options.verdict }),
       }),

@@ -74,6 +74,15 @@ export class Generator {
   private maybeWithTransaction(command: PlainCommand): PlainCommand {
     const { random, stateMachine } = this;
     if (!('frameworkId' in command) || chance(random, 0.85)) return command;
+    if ((command.kind === 'accept' || command.kind === 'task-kill') && chance(random, 0.5)) {
+      const write = {
+        namespace: 'queue',
+        key: 't',
+        expectedVersion: pick(random, [-1, 0]),
+        value: Uint8Array.of(1),
+      };
+      return { kind: 'with-records', records: { kind: 'records-write', term: 0, writes: [write] }, command };
+    }
     const path = this.somePath();
     const fence = chance(random, 0.5) ? { path, token: stateMachine.tree.exists(path)?.czxid ?? 1 } : null;
     const ops = Array.from({ length: below(random, 3) }, () => transactionOp(random, stateMachine, path));

@@ -333,6 +333,15 @@ export const SAMPLES: { readonly [Kind in CommandKind]: Extract<Command, { reado
     transaction: { identities: [], owner: null, ops: [{ op: 'check-absent', path: '/b' }] },
     command: { kind: 'task-kill', frameworkId: F, taskId: T, graceMs: -1 },
   },
+  'with-records': {
+    kind: 'with-records',
+    records: {
+      kind: 'records-write',
+      term: 2,
+      writes: [{ namespace: 'q', key: 't', expectedVersion: 7, value: null }],
+    },
+    command: { kind: 'task-kill', frameworkId: F, taskId: T, graceMs: -1 },
+  },
   'role-weight': { kind: 'role-weight', role: 'batch', weightMilli: 2500 },
 };
 

@@ -46,7 +46,7 @@ function headOf(frameworkId: string, more: Partial<api.SchedulerHead> = {}): Uin
   });
 }
 
-describe('the service Schedulers', () => {
+describe('the znodes of a scheduler of release 0.5.0', () => {
   let rig: SchedulerRig;
 
   beforeEach(() => {
@@ -97,8 +97,8 @@ describe('the service Schedulers', () => {
     await assert.rejects(remove(GREEN), { code: 'UNKNOWN_SCHEDULER' });
     for (const name of ['s', 'idle', 'none'])
       await assert.rejects(remove(GREEN, { name, principal: 'blue' }), {
-        code: 'PERMISSION_DENIED',
-        message: 'no framework.teardown for {}',
+        code: 'UNKNOWN_SCHEDULER',
+        message: `no scheduler ${name} was started by blue`,
       });
     await rig.pass(1_000);
     assert.deepEqual([rig.has(blue.path), rig.has(idle), statusOf(blue.id)], [true, true, 'connected']);

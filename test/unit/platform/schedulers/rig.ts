@@ -4,8 +4,9 @@ import type { ClientPorts } from '../../../../lib/client/connection.js';
 import { Scheduler, type SchedulerNotice } from '../../../../lib/client/index.js';
 import { CoordinationService, ZnodeServices } from '../../../../lib/cluster/coordination/index.js';
 import { ACCESS_NAMESPACES, encodeReport } from '../../../../lib/cluster/master/index.js';
-import { SchedulerRemover, schedulersHandlers } from '../../../../lib/cluster/schedulers/index.js';
-import { asMaster } from '../../../../lib/cluster/schedulers/stored.js';
+import { znodeCallerOf } from '../../../../lib/interfaces/api/index.js';
+import { SchedulersService } from '../../../../lib/platform/schedulers/index.js';
+import { asMaster } from '../../../../lib/platform/schedulers/znodes.js';
 import { OPEN_ACL, TASK_STATE } from '../../../../lib/consensus/state/index.js';
 import { schedulerHandlers } from '../../../../lib/interfaces/api/grpc/scheduler.js';
 import { serve } from '../../../../lib/interfaces/api/services.js';
@@ -13,11 +14,11 @@ import { schedulerService, schedulersService } from '../../../../lib/protocol/wi
 import { SimConnection, type OpenLine } from '../../../sim/node/znodes/connection.js';
 import { ZnodeListener } from '../../../sim/node/znodes/listener.js';
 import { quiet } from '../../../support/quiet.js';
-import { World } from '../master/world.js';
+import { World, type SchedulerWorldOptions } from '../../cluster/master/world.js';
 
-/** One master in virtual time, with the real handlers for schedulers, and the SDK's `Scheduler` as their client. */
+/** Masters in virtual time, with the real service and engine of schedulers. Clients talk to the first master. */
 export class SchedulerRig extends World {
-  readonly handlers: ReturnType<typeof schedulersHandlers>;
+  readonly handlers: ReturnType<SchedulersService['handlers']>;
   readonly notices: SchedulerNotice[] = [];
   /** How long the replies of a method take, by its path. */
   readonly replyDelaysMs: Map<string, number> = new Map();
@@ -26,8 +27,8 @@ export class SchedulerRig extends World {
   private readonly random = new SeededRandom(1);
   private readonly listener: ZnodeListener;
 
-  constructor() {
-    super();
+  constructor(options: SchedulerWorldOptions = {}) {
+    super(options);
     const { random } = this;
     const [replica, { time }, { liveness, scheduler }] = [this.group.member(1), this.group, this.master(1)];
     const ports = { replica, clock: time, timers: time, random };
@@ -40,8 +41,20 @@ export class SchedulerRig extends World {
       report: (sessions) => replica.reportLiveness(encodeReport({ agents: [], frameworks: [], sessions })),
     });
     znodes.start();
-    new SchedulerRemover({ ...ports, logger: quiet }).start();
-    this.handlers = schedulersHandlers(replica, random);
+    const services = this.masters.map(
+      (master, i) =>
+        new SchedulersService({
+          ...ports,
+          replica: this.group.member(i + 1),
+          master,
+          logger: quiet,
+          budget: new TurnBudget(ports),
+          treeCallerOf: (caller) => znodeCallerOf(caller, undefined),
+          readFile: () => Promise.reject(new Error('the rig stores no files')),
+        }),
+    );
+    for (const service of services) service.start();
+    this.handlers = services[0]!.handlers();
     this.listener = new ZnodeListener(replica, znodes, new CoordinationService(replica, random));
     this.listener.add(serve(schedulerService, schedulerHandlers(scheduler)));
     this.listener.add(serve(schedulersService, this.handlers));
