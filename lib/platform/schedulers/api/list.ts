@@ -33,10 +33,10 @@ export function* listSchedulers(
 ): Generator<void, api.ListSchedulersReply> {
   const index = state.revision;
   const found: api.SchedulerSummary[] = [];
-  let isCut = false;
+  let isTruncated = false;
   const trim = (): void => {
     found.sort((a, b) => compare(a.principal, b.principal) || compare(a.name, b.name));
-    isCut ||= found.splice(LISTED).length > 0;
+    isTruncated ||= found.splice(LISTED).length > 0;
   };
   for (const summaries of [
     summariesOf(state, access, request),
@@ -61,7 +61,7 @@ export function* listSchedulers(
     }).length;
     yield;
   }
-  return { index, items, truncated: isCut || items.length < found.length };
+  return { index, items, truncated: isTruncated || items.length < found.length };
 }
 
 function* summariesOf(

@@ -22,7 +22,7 @@ import { asMaster, deletion, fencePath, holdsLock } from '../znodes.js';
 import { originOf, takeSteps, type CallSource } from './calls.js';
 import { openScheduler, settle, type SchedulerPlace } from './open.js';
 import type { ApiContext } from './ports.js';
-import { Outbox } from './outbox.js';
+import { ReplyQueue } from './reply-queue.js';
 
 const HEARTBEAT_MS = 1_000;
 /** Changes that the program does not wait for, such as the counts, are gathered for this long. */
@@ -45,7 +45,7 @@ export class AttachedStream {
   private readonly context: ApiContext;
   private readonly registry: StreamRegistry;
   private readonly stream: ServerStream<api.AttachRequest, api.AttachReply>;
-  private readonly outbox: Outbox;
+  private readonly replies: ReplyQueue;
   private opened: {
     readonly place: SchedulerPlace;
     source: CallSource;
@@ -64,7 +64,7 @@ export class AttachedStream {
     this.context = context;
     this.registry = registry;
     this.stream = stream;
-    this.outbox = new Outbox(context);
+    this.replies = new ReplyQueue(context);
     this.sentMs = this.leaderSeenMs = context.clock.monotonicMs();
   }
 
@@ -77,7 +77,7 @@ export class AttachedStream {
   }
 
   recordChanged(group: RecordGroup, key: string): void {
-    this.sendWithin(group !== 'NOTES' && this.outbox.taskChanged(group, key) ? 0 : COUNTS_MS);
+    this.sendWithin(group !== 'NOTES' && this.replies.taskChanged(group, key) ? 0 : COUNTS_MS);
   }
 
   headChanged(): void {
@@ -93,7 +93,7 @@ export class AttachedStream {
     try {
       if (
         this.isHandling ||
-        this.outbox.hasAnswers ||
+        this.replies.hasAnswers ||
         (request.open === undefined) === (this.opened === null)
       )
         throw new TepuiError(
@@ -145,7 +145,7 @@ export class AttachedStream {
           const sinceIndex = opened.source.since_index || context.replica.stateMachine.revision;
           opened.source = { ...opened.source, since_index: sinceIndex };
         }
-        return this.outbox.addAnswers(steps, answers);
+        return this.replies.addAnswers(steps, answers);
       } catch (cause) {
         const error = asTepuiError(cause);
         if (error.code === 'STALE_CONNECTION')
@@ -226,14 +226,14 @@ export class AttachedStream {
     this.sendReply().then(
       () => {
         this.isSending = false;
-        this.sendWithin(this.outbox.isDue ? 0 : this.outbox.isStale ? COUNTS_MS : HEARTBEAT_MS);
+        this.sendWithin(this.replies.isDue ? 0 : this.replies.isStale ? COUNTS_MS : HEARTBEAT_MS);
       },
       (error: unknown) => this.fail(asTepuiError(error)),
     );
   };
 
   private async sendReply(): Promise<void> {
-    const { context, stream, outbox } = this;
+    const { context, stream, replies } = this;
     const { replica, clock } = context;
     const state = replica.stateMachine;
     if (replica.leadership().kind !== 'none' && (!replica.stale || replica.overloaded))
@@ -245,7 +245,7 @@ export class AttachedStream {
     const scheduler = head
       ? summarize(state, head)
       : summarizeZnodes(state, readScheduler(state.tree, this.opened!.place.path)!);
-    const content = await outbox.take(
+    const content = await replies.take(
       state,
       head,
       scheduler,

@@ -63,7 +63,7 @@ export function beginAdoption(
 }
 
 /** Moves one scheduler's task records out of its znodes, some in each commit. */
-export class Adoption {
+export class ZnodeImport {
   private paths: string[] = [];
   private readonly directories: string[] = [...TASK_DIRECTORIES];
 

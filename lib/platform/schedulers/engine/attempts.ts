@@ -56,7 +56,7 @@ interface RunningTask {
  * Follows the attempts of one scheduler to their ends. It acts on what the state says now, and not on single updates, so a
  * new leader needs no recovery. An attempt's last update is acknowledged only after its outcome is in the task's record.
  */
-export class Attempts {
+export class RunningAttempts {
   private readonly ports: SchedulerPorts;
   private readonly wake: () => void;
   private readonly byId: Map<string, RunningTask> = new Map();

@@ -149,34 +149,33 @@ export class CommitDraft {
 
   /** Commits the writes of `plan` together with a transaction on znodes, and apart from all other writes. */
   transact(transaction: () => TreeTransaction, plan: () => void): void {
-    this.cut();
+    this.endCommand();
     plan();
     const planned = transaction();
     for (const op of planned.ops)
       this.size.bytes += OPERATION_BYTES + (('data' in op && op.data?.length) || 0);
-    this.cut((records) => withZnodes(planned, records));
+    this.endCommand((records) => withZnodes(planned, records));
   }
 
   /** Commits the writes of `plan` together with a launch or a kill, and apart from all other writes. */
   withCommand(command: Accept | TaskKill, plan: () => void): void {
-    this.cut();
+    this.endCommand();
     plan();
-    this.cut((records) => ({ kind: 'with-records', records, command }));
+    this.endCommand((records) => ({ kind: 'with-records', records, command }));
   }
 
   propose(command: PlainCommand): void {
-    this.cut();
+    this.endCommand();
     this.commands.push({ command, listeners: [] });
   }
 
   /** Returns the commands, in the order in which they must be proposed. */
   finish(): readonly PlannedCommand[] {
-    this.cut();
+    this.endCommand();
     return this.commands;
   }
 
-  /** Ends the present command. */
-  private cut(wrap?: (records: RecordsWrite) => PlainCommand): void {
+  private endCommand(wrap?: (records: RecordsWrite) => PlainCommand): void {
     if (this.counters !== this.writtenCounters) this.setNote('counters', countersCodec.encode(this.counters));
     this.writtenCounters = this.counters;
     if (wrap === undefined && this.writes.length === 0) return;

@@ -16,8 +16,8 @@ import { hexDigest, readNote, type SchedulerHead, type TaskRecord } from '../rec
 import { checkAgainstSettings } from '../spec.js';
 import type { SchedulerPorts } from './ports.js';
 
-/** Room in a TaskInfo for what only an attempt has: its agent, reservations, ports and uid. */
-const LAUNCH_ROOM_BYTES = 1_024;
+/** Space in a TaskInfo for what only an attempt has: its agent, reservations, ports and uid. */
+const ATTEMPT_BYTES = 1_024;
 
 export function frameworkInfo(
   { name, principal, settings }: SchedulerHead,
@@ -153,7 +153,7 @@ export function checkLaunchable(ports: SchedulerPorts, head: SchedulerHead, reco
     { ...task, taskId: attemptId(state, head, record), ports: hostPorts },
   ]);
   const launch = ports.master.hosted.check(task.access, head.framework_id, task.roles, info!);
-  const limit = state.limits.specBytes - LAUNCH_ROOM_BYTES;
+  const limit = state.limits.specBytes - ATTEMPT_BYTES;
   if (launch.spec.length > limit) {
     const message = `its launch would have ${launch.spec.length} bytes; the limit is ${limit}, so pass the data in a file`;
     throw new TepuiError('TOO_LARGE', message);

@@ -17,14 +17,14 @@ import {
 import type { AcceptTask } from '../../../consensus/state/index.js';
 import type { api } from '../../../protocol/wire/index.js';
 import { idsIn, type StoredTask } from '../records.js';
-import type { Attempts } from './attempts.js';
+import type { RunningAttempts } from './attempts.js';
 import { describeMisfit, hasUntriedAgent } from './capacity.js';
 import type { CommitDraft } from './draft.js';
 import { errorOfOutcome } from './inbox.js';
 import { attemptId, attemptInfos, checkInputs, withRights } from './launch-info.js';
 import { placeWaiting, type RoundResult, type TaskRequest } from './placement.js';
 import { timeLimit, type SchedulerPorts } from './ports.js';
-import { WaitingTasks, type TaskKind } from './waiting.js';
+import { WaitingIndex, type TaskKind } from './waiting.js';
 
 const SLICE_MS = 4;
 /** How long resources that no waiting task can use are left to others, unless something changes first. */
@@ -54,13 +54,13 @@ interface Launch {
 
 /** Keeps one scheduler's waiting tasks, asks for offers while there are any, and launches them. */
 export class Launcher implements HostedDemand {
-  readonly waiting: WaitingTasks = new WaitingTasks();
+  readonly waiting: WaitingIndex = new WaitingIndex();
   /** Why the latest launch was refused, or empty. */
   trouble: string = '';
   hasOffers: boolean = false;
   private readonly ports: SchedulerPorts;
   private readonly host: LauncherHost;
-  private readonly attempts: Attempts;
+  private readonly attempts: RunningAttempts;
   /** The tasks that wait for the end of a retry's back-off. */
   private readonly delayed: Map<string, TimerHandle> = new Map();
   /** The tasks of a launch that was refused for an unknown one of them. Each is next launched by itself. */
@@ -74,7 +74,7 @@ export class Launcher implements HostedDemand {
   private failures = 0;
   private pause: TimerHandle | null = null;
 
-  constructor(ports: SchedulerPorts, host: LauncherHost, attempts: Attempts) {
+  constructor(ports: SchedulerPorts, host: LauncherHost, attempts: RunningAttempts) {
     this.ports = ports;
     this.host = host;
     this.attempts = attempts;
@@ -145,8 +145,8 @@ export class Launcher implements HostedDemand {
     this.needsRevive = false;
   }
 
-  /** Plans the launches that the present offers allow, of at most `room` tasks. */
-  plan(draft: CommitDraft, room: number): void {
+  /** Plans the launches that the present offers allow, of at most `capacity` tasks. */
+  plan(draft: CommitDraft, capacity: number): void {
     for (const [id, reason] of this.refused) {
       if (draft.isFull) return;
       const task = draft.touched.has(id) ? null : draft.read(id, ['WAITING']);
@@ -158,7 +158,7 @@ export class Launcher implements HostedDemand {
     const { hosted } = this.ports.master;
     const held = hosted.holdOffers(frameworkId, draft.term);
     this.hasOffers = false;
-    if (room <= 0) return held.release(0);
+    if (capacity <= 0) return held.release(0);
     const { offers } = held;
     const agentIds = waiting.hasCountingConstraints
       ? undefined
@@ -168,7 +168,7 @@ export class Launcher implements HostedDemand {
       waiting,
       offers,
       running: this.attempts.running(agentIds),
-      room,
+      capacity,
       hasTime: timeLimit(this.ports, SLICE_MS),
       hasUntriedAgent: ({ record }) => hasUntriedAgent(hosted.agents(frameworkId, record.spec.role), record),
     });
@@ -176,7 +176,7 @@ export class Launcher implements HostedDemand {
     this.park(draft, round);
     // What is too small for every task needs no filter, since `wants` keeps it away.
     const declines =
-      !round.isCutShort &&
+      !round.isIncomplete &&
       waiting.hasCandidates &&
       (round.failed.length > 0 || round.assignments.length === 0);
     held.release(declines ? DECLINE_MS : 0);
@@ -197,8 +197,8 @@ export class Launcher implements HostedDemand {
   }
 
   /** If failures have used up a round, their kinds step aside, so that the next round reaches the tasks behind them. */
-  private park(draft: CommitDraft, { failed, assignments, isCutShort }: RoundResult): void {
-    if (!isCutShort || assignments.length > failed.length) return;
+  private park(draft: CommitDraft, { failed, assignments, isIncomplete }: RoundResult): void {
+    if (!isIncomplete || assignments.length > failed.length) return;
     const hasTime = timeLimit(this.ports, SLICE_MS);
     for (const kind of failed) {
       this.waiting.park(kind);
@@ -292,7 +292,7 @@ export class Launcher implements HostedDemand {
 }
 
 /** Returns how many more tasks the scheduler may launch in this commit. */
-export function launchRoom({ state, head, endedAttempts }: CommitDraft): number {
+export function launchCapacity({ state, head, endedAttempts }: CommitDraft): number {
   const { max_running: most } = head.settings;
   return most === 0 ? Infinity : most - idsIn(state, head.id, 'RUNNING').size + endedAttempts;
 }

@@ -17,7 +17,7 @@ import type { StoredTask } from '../records.js';
 import { requestOf } from '../spec.js';
 import type { CommitDraft } from './draft.js';
 import type { Needs } from './fit-tree.js';
-import type { TaskKind, WaitingTask, WaitingTasks } from './waiting.js';
+import type { TaskKind, WaitingTask, WaitingIndex } from './waiting.js';
 
 /** The limits of one round, which bound its time and the size of its commit. */
 const TASKS_PER_ROUND = 128;
@@ -33,11 +33,11 @@ export type TaskRequest = ExtendedPlacementRequest & {
 
 export interface RoundInput {
   readonly draft: CommitDraft;
-  readonly waiting: WaitingTasks;
+  readonly waiting: WaitingIndex;
   readonly offers: readonly mesos.Offer[];
   readonly running: readonly PlacedTask[];
   /** How many more tasks may run. */
-  readonly room: number;
+  readonly capacity: number;
   readonly hasTime: () => boolean;
   readonly hasUntriedAgent: (task: StoredTask) => boolean;
 }
@@ -47,7 +47,7 @@ export interface RoundResult {
   /** The kinds of which a task was small enough for an offer, but could not use it. */
   readonly failed: readonly TaskKind[];
   /** Whether the round has ended while more tasks may fit. */
-  readonly isCutShort: boolean;
+  readonly isIncomplete: boolean;
 }
 
 /** Places tasks in the order of their rank, and takes them out of `waiting`. */
@@ -73,10 +73,10 @@ export function placeWaiting(input: RoundInput): RoundResult {
     const left = untried.get(kind) ?? bins;
     return left.length === 0 ? null : fitsAny(left);
   };
-  let [room, bytes] = [Math.min(input.room, TASKS_PER_ROUND), 0];
+  let [capacity, bytes] = [Math.min(input.capacity, TASKS_PER_ROUND), 0];
   let next: WaitingTask | null;
-  let isCutShort = false;
-  while (!isCutShort && (next = waiting.next(fitsAny(bins), fitsKind)) !== null) {
+  let isIncomplete = false;
+  while (!isIncomplete && (next = waiting.next(fitsAny(bins), fitsKind)) !== null) {
     const { id, kind, needs } = next;
     // A task that this commit changes comes back with its new record.
     const task = draft.touched.has(id) ? null : draft.read(id, ['WAITING'])!;
@@ -91,16 +91,16 @@ export function placeWaiting(input: RoundInput): RoundResult {
       waiting.delete(id);
       kind.movedMs = draft.nowMs;
       kind.refusal = '';
-      room -= Number(task !== null);
+      capacity -= Number(task !== null);
       bytes += task?.bytes ?? 0;
     }
-    isCutShort =
-      room === 0 || bytes >= BYTES_PER_ROUND || untried.size >= FAILURES_PER_ROUND || !input.hasTime();
+    isIncomplete =
+      capacity === 0 || bytes >= BYTES_PER_ROUND || untried.size >= FAILURES_PER_ROUND || !input.hasTime();
   }
   return {
     assignments: placementOf<TaskRequest>(hosts).assignments,
     failed: [...untried.keys()],
-    isCutShort,
+    isIncomplete,
   };
 }
 

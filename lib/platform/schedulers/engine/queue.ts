@@ -10,15 +10,15 @@ import { answerWrite, inverseOffers } from '../../../cluster/master/hosted/index
 import { inThisTerm, type ProposalOutcome } from '../../../consensus/replica/index.js';
 import { encodeCommand, isHosted, type PlainCommand } from '../../../consensus/state/index.js';
 import { NOBODY } from '../../../protocol/auth/index.js';
-import { Adoption } from '../compat/adopt.js';
+import { ZnodeImport } from '../compat/adopt.js';
 import { countIn, expiryOf, frameworkOf, hasLostFramework, headById, idsIn, isPaused } from '../records.js';
 import type { RecordGroup, SchedulerHead } from '../records.js';
 import { contenderCount } from '../summary.js';
-import { Attempts } from './attempts.js';
+import { RunningAttempts } from './attempts.js';
 import { CommitDraft } from './draft.js';
 import { Inbox, errorOfOutcome } from './inbox.js';
 import { frameworkInfo } from './launch-info.js';
-import { Launcher, launchRoom } from './launcher.js';
+import { Launcher, launchCapacity } from './launcher.js';
 import { timeLimit, type SchedulerPorts } from './ports.js';
 import type { QueueQuota } from './quota.js';
 import { ResultSweep, planRemoval, planTeardown } from './retention.js';
@@ -55,7 +55,7 @@ export class SchedulerQueue {
   readonly name: string;
   readonly inbox: Inbox;
   private readonly context: QueueContext;
-  private readonly attempts: Attempts;
+  private readonly attempts: RunningAttempts;
   private readonly launcher: Launcher;
   private readonly sweep = new ResultSweep();
   /** Teams take turns, however many schedulers each has. */
@@ -65,7 +65,7 @@ export class SchedulerQueue {
   private readonly unread: Set<string> = new Set();
   /** The running and the waiting tasks that this leader has yet to index. */
   private readonly unloaded: { running: Iterator<string> | null; waiting: Iterator<string> | null };
-  private adoption: Adoption | null = null;
+  private adoption: ZnodeImport | null = null;
   /** The head for which the framework was last found to be right. */
   private reconciled: SchedulerHead | null = null;
   private timer: { readonly handle: TimerHandle; readonly dueMs: number } | null = null;
@@ -85,7 +85,7 @@ export class SchedulerQueue {
     this.name = head.name;
     this.source = head.team || head.principal;
     this.inbox = new Inbox(ports, context.quota);
-    this.attempts = new Attempts(ports, this.wake);
+    this.attempts = new RunningAttempts(ports, this.wake);
     this.launcher = new Launcher(
       ports,
       { wake: this.wake, reread: (id) => this.unread.add(id) },
@@ -154,7 +154,7 @@ export class SchedulerQueue {
     if (head.adoption !== undefined && head.finished_ms === 0 && this.subscribe(draft)) return true;
     if (head.removing) planRemoval(draft, timeLimit(ports, SLICE_MS));
     else
-      (this.adoption ??= new Adoption()).step(draft, (path) =>
+      (this.adoption ??= new ZnodeImport()).step(draft, (path) =>
         ports.logger.warn({ path }, "a znode of an adopted scheduler is no task's record, and is dropped"),
       );
     return true;
@@ -172,11 +172,11 @@ export class SchedulerQueue {
     attempts.plan(draft);
     const isLoading = unloaded.waiting !== null && ports.clock.monotonicMs() - this.startedMs < LOADING_MS;
     const mayLaunch = !isLoading && head.finished_ms === 0 && !isPaused(state, head);
-    if (mayLaunch) launcher.plan(draft, launchRoom(draft));
-    if (!draft.isFull) this.planUpkeep(draft);
-    // Offers that arrive during a commit wait for the next step, which may have room again.
-    const hasRoom = launchRoom(draft) > 0;
-    launcher.request(mayLaunch && hasRoom ? (head.framework_id as FrameworkId) : null);
+    if (mayLaunch) launcher.plan(draft, launchCapacity(draft));
+    if (!draft.isFull) this.planPeriodic(draft);
+    // Offers that arrive during a commit wait for the next step, which may have capacity again.
+    const hasSpace = launchCapacity(draft) > 0;
+    launcher.request(mayLaunch && hasSpace ? (head.framework_id as FrameworkId) : null);
     this.setTimer(draft);
     return (
       unloaded.waiting !== null ||
@@ -249,7 +249,7 @@ export class SchedulerQueue {
     else if (task !== null) launcher.add(task, draft.nowMs);
   }
 
-  private planUpkeep(draft: CommitDraft): void {
+  private planPeriodic(draft: CommitDraft): void {
     const { ports } = this.context;
     const { state, head } = draft;
     const nowMs = ports.clock.monotonicMs();

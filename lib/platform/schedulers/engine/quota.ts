@@ -6,7 +6,7 @@ import type { CommitDraft } from './draft.js';
 const MAX_TASKS = 1_000_000;
 /** What a task's attempt and result may add to its record. They are stored whatever the budget, so a submission reserves it. */
 const RESULT_BYTES = 2_048;
-/** The part of the room for growth that the schedulers of one team may fill. */
+/** The part of the space for growth that the schedulers of one team may fill. */
 const TEAM_SHARE = 0.5;
 
 interface Usage {
@@ -37,8 +37,8 @@ export class QueueQuota {
     this.count(usage, 1);
   }
 
-  /** Throws unless there is room for one more task. The last task may exceed the room by its own size. */
-  checkRoom({ state, head, added }: CommitDraft): void {
+  /** Throws unless there is space for one more task. The last task may exceed the space by its own size. */
+  checkSpace({ state, head, added }: CommitDraft): void {
     const remedy = 'forget tasks, set a retention for them, or remove schedulers';
     const kept = countIn(state, head.id, PHASES) - countIn(state, head.id, ['EXPIRED']) + added.tasks;
     if (kept >= MAX_TASKS)
@@ -51,7 +51,7 @@ export class QueueQuota {
     if (budgetBytes === 0)
       throw new TepuiError('GROWTH_REFUSED', 'the masters are low on disk; `tepui status` names them');
     if (bytes + this.reserved + wanted > budgetBytes || records + added.tasks >= state.limits.records) {
-      const message = `the masters' state would outgrow its ${formatSize(budgetBytes)}, with the room for the open tasks' results; ${remedy}`;
+      const message = `the masters' state would outgrow its ${formatSize(budgetBytes)}, with the space for the open tasks' results; ${remedy}`;
       throw new TepuiError('GROWTH_REFUSED', message);
     }
     const owner = ownerOf(head);

@@ -28,7 +28,7 @@ import { checkLaunchable } from './launch-info.js';
 import type { SchedulerPorts } from './ports.js';
 import type { QueueQuota } from './quota.js';
 
-export interface StepContext {
+export interface PlanningContext {
   readonly ports: SchedulerPorts;
   readonly draft: CommitDraft;
   readonly call: api.SchedulerCall;
@@ -73,7 +73,7 @@ export function taskIdOf({ submit, watch, cancel, forget, commit }: api.Schedule
 }
 
 /** Plans a step, or returns false if it must wait for the next commit. Throws a TepuiError to refuse it. */
-export function planStep(context: StepContext, prepared: api.SchedulerCallStep): boolean {
+export function planStep(context: PlanningContext, prepared: api.SchedulerCallStep): boolean {
   const { draft, call } = context;
   const step = prepared.step!;
   const { submit, activate, finish } = step;
@@ -100,7 +100,7 @@ export function planStep(context: StepContext, prepared: api.SchedulerCallStep):
 }
 
 function write(
-  { draft, listener }: StepContext,
+  { draft, listener }: PlanningContext,
   transaction: TreeTransaction | null,
   plan: () => void,
 ): void {
@@ -113,14 +113,14 @@ function write(
 }
 
 /** Returns the head of a scheduler that launches tasks again. A framework that was torn down cannot return. */
-function resumed({ draft: { state, head }, ports }: StepContext): SchedulerHead {
+function resumed({ draft: { state, head }, ports }: PlanningContext): SchedulerHead {
   const needsFramework = head.finished_ms > 0 || hasLostFramework(state, head);
   const frameworkId = needsFramework ? randomHex(ports.random, 16) : head.framework_id;
   const open = { finished_ms: 0, retention_ms: 0, paused: false, history_start: historyStart(state) };
   return { ...head, ...open, framework_id: frameworkId };
 }
 
-function planActivation(context: StepContext, { contender, token }: api.SchedulerStepActivate): boolean {
+function planActivation(context: PlanningContext, { contender, token }: api.SchedulerStepActivate): boolean {
   const { draft, call } = context;
   const { state, head } = draft;
   const { tree } = state;
@@ -141,7 +141,10 @@ function planActivation(context: StepContext, { contender, token }: api.Schedule
   return true;
 }
 
-function planFinish(context: StepContext, { retention_ms: retentionMs }: api.SchedulerStepFinish): boolean {
+function planFinish(
+  context: PlanningContext,
+  { retention_ms: retentionMs }: api.SchedulerStepFinish,
+): boolean {
   const { draft, call } = context;
   const { state, head } = draft;
   if (head.finished_ms > 0) return true;
@@ -166,7 +169,7 @@ interface Submission extends api.SchedulerStepSubmit {
   readonly transaction: TreeTransaction | null;
 }
 
-function planSubmission(context: StepContext, task: StoredTask | null, submission: Submission): boolean {
+function planSubmission(context: PlanningContext, task: StoredTask | null, submission: Submission): boolean {
   const { draft, call, ports } = context;
   const { state, head } = draft;
   const spec = submission.spec!;
@@ -195,7 +198,7 @@ function planSubmission(context: StepContext, task: StoredTask | null, submissio
     submitted_ms: draft.nowMs,
   });
   const record = { ...fresh, agent_protocol: checkLaunchable(ports, head, fresh) };
-  context.quota.checkRoom(draft);
+  context.quota.checkSpace(draft);
   // The program's writes have committed with the task's first submission.
   write(context, task === null ? submission.transaction : null, () => {
     if (task !== null) context.forgotten.add(draft, task.id);
@@ -206,7 +209,7 @@ function planSubmission(context: StepContext, task: StoredTask | null, submissio
 }
 
 /** Joins a task that has no result. Its next attempts get the new limits, if the caller could have submitted it. */
-function planJoin(context: StepContext, task: StoredTask, submission: Submission): boolean {
+function planJoin(context: PlanningContext, task: StoredTask, submission: Submission): boolean {
   const { draft, call, ports } = context;
   const { state, head } = draft;
   const { phase, record } = task;
@@ -237,7 +240,7 @@ function planJoin(context: StepContext, task: StoredTask, submission: Submission
   return true;
 }
 
-function planCancellation(context: StepContext, task: StoredTask): void {
+function planCancellation(context: PlanningContext, task: StoredTask): void {
   const { draft } = context;
   const { produced: _ofEarlierAttempt, ...record } = { ...task.record, cancelled: true };
   const outcome = { state: 'TASK_KILLED', reason: '', message: 'cancelled while it waited' };
@@ -246,7 +249,7 @@ function planCancellation(context: StepContext, task: StoredTask): void {
     write(context, null, () => draft.put(task, 'RUNNING', record));
 }
 
-function planForgetting(context: StepContext, task: StoredTask): void {
+function planForgetting(context: PlanningContext, task: StoredTask): void {
   const { draft } = context;
   if (task.phase === 'WAITING' || task.phase === 'RUNNING')
     throw new TepuiError(

@@ -27,7 +27,7 @@ export interface TaskKind {
 }
 
 /** The tasks of one scheduler that wait for an offer. Finding the next one to place takes no longer if more of them wait. */
-export class WaitingTasks {
+export class WaitingIndex {
   private readonly byId: Map<string, WaitingTask> = new Map();
   private readonly kinds: Map<string, TaskKind> = new Map();
   private readonly order: FitTree<NonNullable<TaskKind['entry']>> = new FitTree();

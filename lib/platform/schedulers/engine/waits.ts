@@ -3,7 +3,7 @@ import { equalBytes } from '../../../base/primitives/index.js';
 import type { api } from '../../../protocol/wire/index.js';
 import { isPaused, progressCodec, readNote, withDefaults } from '../records.js';
 import type { CommitDraft } from './draft.js';
-import { launchRoom, type Launcher } from './launcher.js';
+import { launchCapacity, type Launcher } from './launcher.js';
 import { timeLimit, type SchedulerPorts } from './ports.js';
 
 /** A kind of task is reported once none of its tasks has been placed for this long. */
@@ -22,7 +22,7 @@ export function planWaits(ports: SchedulerPorts, draft: CommitDraft, launcher: L
     if (task === null) continue;
     const misfit = isPaused(draft.state, draft.head) ? null : launcher.misfitOf(draft, task);
     const unoffered =
-      'no agent has room; the resources are in use, reserved, limited by a quota or due for maintenance';
+      'no agent has space; the resources are in use, reserved, limited by a quota or due for maintenance';
     const reason = misfit ?? hold ?? (launcher.trouble || kind.refusal || unoffered);
     (misfit === null ? others : misfits).push({
       id: task.id,
@@ -41,7 +41,7 @@ export function planWaits(ports: SchedulerPorts, draft: CommitDraft, launcher: L
 function describeHold(draft: CommitDraft): string | null {
   if (isPaused(draft.state, draft.head))
     return 'the scheduler is paused after a restore or the teardown of its framework; start its program, or submit a task';
-  return launchRoom(draft) > 0
+  return launchCapacity(draft) > 0
     ? null
     : `the scheduler runs at most ${draft.head.settings.max_running} tasks at a time`;
 }

@@ -17,7 +17,7 @@ type ReplyContent = Pick<api.AttachReply, 'tasks' | 'answers' | 'notices'>;
  * What one stream has yet to send: the watched tasks that have changed, and the answers to its steps. It keeps only ids, and
  * reads each task when it is sent, so a slow program costs little memory.
  */
-export class Outbox {
+export class ReplyQueue {
   /** Whether anything of the scheduler has changed since the last reply. */
   isStale: boolean = false;
   private readonly context: ApiContext;
@@ -68,7 +68,7 @@ export class Outbox {
     const answers: (api.StepAnswer | Promise<api.StepAnswer>)[] = [];
     const notices: api.AttachReplyNotice[] = [];
     let [items, bytes] = [0, 0];
-    const hasRoom = (): boolean => items++ < ITEMS_PER_REPLY && bytes < BYTES_PER_REPLY;
+    const hasSpace = (): boolean => items++ < ITEMS_PER_REPLY && bytes < BYTES_PER_REPLY;
     const describe = (
       id: string,
       task: StoredTask | null,
@@ -78,7 +78,7 @@ export class Outbox {
       return readResult(this.context, head, id, task, { seesContent, isStored });
     };
     for (const id of this.changed) {
-      if (!hasRoom()) break;
+      if (!hasSpace()) break;
       this.changed.delete(id);
       const task = readTask(state, head.id, id);
       const told = this.watched.get(id);
@@ -87,7 +87,7 @@ export class Outbox {
       else if (task!.phase === 'WAITING' && task!.record.attempts > 0) notices.push(retryNotice(task!));
     }
     // An answer may have a later result than those that are still to be sent.
-    while (this.changed.size === 0 && this.answers.length > 0 && hasRoom()) {
+    while (this.changed.size === 0 && this.answers.length > 0 && hasSpace()) {
       const { step, answer } = this.answers.shift()!;
       const { id } = answer;
       const watches =
