@@ -75,8 +75,8 @@ function* prepareAll(
   for (const given of steps) {
     const { submit } = given;
     const derived = submit?.spec?.id === '';
-    const id = derived ? derivedId(head.salt, submit.spec!, submit.occurrence) : '';
-    const step = derived ? { submit: { ...submit, spec: { ...submit.spec!, id } } } : given;
+    const id = derived ? derivedId(head.salt, submit.spec, submit.occurrence) : '';
+    const step = derived ? { submit: { ...submit, spec: { ...submit.spec, id } } } : given;
     try {
       if (step.watch === undefined && !mayChange) checkScheduler(caller.access, 'framework.call', head);
       mayChange ||= step.watch === undefined;

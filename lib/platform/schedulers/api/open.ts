@@ -32,7 +32,7 @@ export async function settle<Result extends object>(
   for (let attempt = 0; attempt < ATTEMPTS; attempt++) {
     const step = plan(await currentState(replica));
     if (!('kind' in step)) return step;
-    await commit(replica, step as PlainCommand).catch((error: unknown) => {
+    await commit(replica, step).catch((error: unknown) => {
       if (!(error instanceof TepuiError && RACES.has(error.code))) throw error;
     });
   }

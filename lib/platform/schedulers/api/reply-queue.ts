@@ -65,7 +65,7 @@ export class ReplyQueue {
     if (head === null)
       return { tasks: [], answers: this.answers.splice(0).map(({ answer }) => answer), notices: [] };
     const tasks: Promise<api.ScheduledTaskInfo>[] = [];
-    const answers: (api.StepAnswer | Promise<api.StepAnswer>)[] = [];
+    const answers: Promise<api.StepAnswer>[] = [];
     const notices: api.AttachReplyNotice[] = [];
     let [items, bytes] = [0, 0];
     const hasSpace = (): boolean => items++ < ITEMS_PER_REPLY && bytes < BYTES_PER_REPLY;
@@ -97,7 +97,11 @@ export class ReplyQueue {
       if (watches && hasEnded(task))
         answers.push(describe(id, task, answer.joined === true).then((info) => ({ ...answer, task: info })));
       else
-        answers.push(step.activate && answer.refusal === undefined ? withFence(state, head, answer) : answer);
+        answers.push(
+          Promise.resolve(
+            step.activate && answer.refusal === undefined ? withFence(state, head, answer) : answer,
+          ),
+        );
     }
     notices.push(...this.waitNotices(summary.progress!));
     const [described, answered] = await Promise.all([Promise.all(tasks), Promise.all(answers)]);

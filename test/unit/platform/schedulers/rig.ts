@@ -24,7 +24,8 @@ export class SchedulerRig extends World {
   readonly replyDelaysMs: Map<string, number> = new Map();
   /** The paths of the methods whose requests are lost. */
   readonly lostMethods: Set<string> = new Set();
-  private readonly random = new SeededRandom(1);
+  /** The masters have the seeds from 1 up, and would draw the same framework ids. */
+  private readonly random = new SeededRandom(1_000);
   private readonly listener: ZnodeListener;
 
   constructor(options: SchedulerWorldOptions = {}) {

@@ -114,7 +114,7 @@ export const OTHER_ENTRIES: Readonly<Record<string, readonly string[]>> = {
   'a framework stores no spec, and each of its launches is authorized': [
     ...commands({ frameworks: 'list show remove', schedulers: 'list show remove' }),
     ...entries('Scheduler', 'connect connectWithTransactions call'),
-    ...entries('Schedulers', 'openScheduler removeScheduler'),
+    ...entries('Schedulers', 'attach updateScheduler openScheduler removeScheduler'),
     'Operator teardownFramework',
     ...entries('POST', '/api/v1/scheduler /teardown'),
   ],

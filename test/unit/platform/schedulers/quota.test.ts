@@ -1,0 +1,24 @@
+import assert from 'node:assert/strict';
+import type { CommitDraft } from '../../../../lib/platform/schedulers/engine/draft.js';
+import { QueueQuota } from '../../../../lib/platform/schedulers/engine/quota.js';
+import { QueueRig, submit } from './queue-rig.js';
+
+describe('the quota of schedulers', () => {
+  it("refuses a team's task at half of the state's budget, while another team's is taken", async () => {
+    const rig = new QueueRig();
+    await rig.steps([submit('a', { shell: 'x'.repeat(100_000) })]);
+    const state = rig.stateMachine;
+    const usage = state.usage();
+    state.usage = () => ({ ...usage, budgetBytes: 2 * 100_000 });
+    const quota = new QueueQuota();
+    const check = (team: string) => (): void => {
+      const head = { ...rig.head, id: 'another', team };
+      quota.checkSpace({ state, head, added: { tasks: 0, bytes: 0 } } as CommitDraft);
+    };
+    quota.update(state, rig.head.id, { ...rig.head, team: 'shop' });
+    assert.throws(check('shop'), { code: 'QUOTA_EXCEEDED', message: /schedulers of shop have filled/ });
+    assert.doesNotThrow(check('bank'));
+    quota.update(state, rig.head.id, null);
+    assert.doesNotThrow(check('shop'));
+  });
+});
