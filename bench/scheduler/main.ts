@@ -8,8 +8,16 @@ import { between, someOf } from '../support/flags.js';
 import { hostSize } from '../support/report.js';
 import { round } from '../support/statistics.js';
 import { measureGrowth, measureRate, measureTakeover, type Settings } from './parts.js';
+import { measureCrowd, measureLeader, measureWaiting } from './queues.js';
 
-const PARTS = { takeover: measureTakeover, rate: measureRate, growth: measureGrowth };
+const PARTS = {
+  takeover: measureTakeover,
+  rate: measureRate,
+  growth: measureGrowth,
+  waiting: measureWaiting,
+  crowd: measureCrowd,
+  leader: measureLeader,
+};
 const NAMES = Object.keys(PARTS);
 
 const { parts, agents, ...settings } = new Command('npm run bench -- scheduler')
@@ -20,7 +28,12 @@ const { parts, agents, ...settings } = new Command('npm run bench -- scheduler')
   .option('--agents <n>', 'agents, each with space for 40 tasks', between(1, 1000), 25)
   .option('--rounds <n>', 'repetitions of each measurement', between(1, 100), 3)
   .option('--tasks <n>', 'tasks in one turn', between(1, 100_000), 5000)
-  .option('--stored <n>', 'results that the part growth stores', between(1, 500_000), 100_000)
+  .option(
+    '--stored <n>',
+    'stored results in the parts growth and leader, and waiting tasks in crowd',
+    between(1, 500_000),
+    100_000,
+  )
   .parse()
   .opts<Settings & { parts: (keyof typeof PARTS)[]; agents: number }>();
 

@@ -17,29 +17,29 @@ export interface Settings {
   readonly stored: number;
 }
 
-interface Cost extends CpuTime {
+export interface Cost extends CpuTime {
   readonly perSecond: number;
 }
 
-const addressesOf = (masters: Masters): string[] => masters.all.map(({ grpc }) => grpc);
+export const addressesOf = (masters: Masters): string[] => masters.all.map(({ grpc }) => grpc);
 
 function startReplica(masters: Masters, name: string, stored: number): Program {
   const env = { TEPUI_MASTERS: addressesOf(masters).join(',') };
   return new Program(process.execPath, [REPLICA, name, String(stored), String(SESSION_MS)], { env });
 }
 
-async function costOf(masters: Masters, tasks: number, work: () => Promise<unknown>): Promise<Cost> {
+export async function costOf(masters: Masters, tasks: number, work: () => Promise<unknown>): Promise<Cost> {
   const cpu = meterCpu(masters.all.map(({ process }) => process.pid!));
   const startMs = performance.now();
   await work();
   return { perSecond: (1000 * tasks) / (performance.now() - startMs), ...cpu(tasks) };
 }
 
-function costText({ perSecond, serversMs, clientsMs }: Cost): string {
+export function costText({ perSecond, serversMs, clientsMs }: Cost): string {
   return `${Math.round(perSecond)} tasks a second; CPU time for each: ${round(serversMs, 3)} ms in the masters, ${round(clientsMs, 3)} ms in the program`;
 }
 
-function spreadText(values: readonly number[], digits: number): string {
+export function spreadText(values: readonly number[], digits: number): string {
   const [median, least, most] = [percentile(values, 50), Math.min(...values), Math.max(...values)];
   return `median ${round(median, digits)} (${round(least, digits)} to ${round(most, digits)})`;
 }
@@ -91,7 +91,7 @@ export async function* measureRate(masters: Masters, { rounds, tasks }: Settings
   yield `Scheduler's rate divided by Framework's: ${spreadText(ratios, 2)}`;
 }
 
-async function storeResults(addresses: readonly string[], name: string, count: number): Promise<void> {
+export async function storeResults(addresses: readonly string[], name: string, count: number): Promise<void> {
   const scheduler = await Scheduler.start({ addresses, name });
   await runScheduled(scheduler, 0, count);
   await scheduler.close();
