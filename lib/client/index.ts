@@ -63,6 +63,7 @@ export type {
   TransferLeadershipReply,
   WireSnapshotFacts,
 } from './operator-replies.js';
+export type * from './scheduled-tasks.js';
 export type { ChangeMembersRequest, RestoreStep } from './operator-requests.js';
 export type { SubscriptionHandlers } from './operator-subscription.js';
 export type { JobInput, JobSpec, ServiceInput, ServiceSpec, Spec } from '../workloads/spec/index.js';

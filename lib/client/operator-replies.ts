@@ -59,14 +59,26 @@ export type Restored = SdkShape<api.Restored, { readonly snapshot: WireSnapshotF
 export type SchedulerSummary = SdkShape<
   api.SchedulerSummary,
   {
-    /** An `idle` scheduler is unfinished and has no replica. */
-    readonly state: 'running' | 'idle' | 'finished' | 'removing';
+    /**
+     * An `idle` scheduler has no replica and no open task. A `paused` one launches nothing, after a restore or the removal
+     * of its framework, until a program starts or submits.
+     */
+    readonly state: 'running' | 'idle' | 'paused' | 'finished' | 'removing';
     /** The names of at most 100 replicas: the active one, and then the standbys. */
     readonly replicas: readonly string[];
-    /** The counts of tasks and the reasons why tasks wait, as the active replica last wrote them. */
+    /** The counts of tasks and the reasons why tasks wait. */
     readonly progress: SdkShape<api.SchedulerProgress>;
   }
 >;
+
+export function schedulerSummaryOf(summary: api.SchedulerSummary): SchedulerSummary {
+  const shape = toSdkShape<SchedulerSummary>(summary);
+  // The keys of labels are the user's, so they keep their spelling.
+  return shape.settings === undefined
+    ? shape
+    : { ...shape, settings: { ...shape.settings, labels: summary.settings!.labels } };
+}
+
 export type RestoreReply = api.RestoreReply;
 
 export type StatusReply = SdkShape<

@@ -32,6 +32,7 @@ import {
   type FrameworkSummary,
   type ListReply,
   type RestoreReply,
+  schedulerSummaryOf,
   type SchedulerSummary,
   type TaskSummary,
   type TransferLeadershipReply,
@@ -45,6 +46,7 @@ import {
 } from './operator-requests.js';
 import { operatorSubscription, type SubscriptionHandlers } from './operator-subscription.js';
 import { READ_TIMEOUT_MS, MasterRequests } from './requests.js';
+import { ScheduledTasks } from './scheduled-tasks.js';
 import { Services } from './services.js';
 import { isRead } from './sharing/calls.js';
 import { drainCall, type DrainOptions } from './sharing/drain.js';
@@ -112,6 +114,8 @@ export class Operator {
     (method, request, extraMs = 0) => this.invoke(method, request, this.timeoutMs + extraMs),
     () => this.services,
   );
+  /** The tasks of schedulers. */
+  readonly scheduledTasks: ScheduledTasks = new ScheduledTasks((...call) => this.requests.send(...call));
   /** The files of removed and replaced volumes. */
   readonly volumeTrash: VolumeTrash = new VolumeTrash((...call) => this.invoke(...call));
   /** Exports, imports, moves and failovers of volumes. */
@@ -232,7 +236,7 @@ export class Operator {
   }
 
   /**
-   * Lists the schedulers of the caller's principal, or all of them if the caller may read every framework. Finished ones
+   * Lists the schedulers of the caller and its team, or all of them if the caller may read every framework. Finished ones
    * are included. `frameworkId` finds the scheduler of any framework that the caller may read. The list has at most 1,000
    * items, and `truncated` says whether there are more.
    */
@@ -240,7 +244,8 @@ export class Operator {
     filter: { readonly name?: string; readonly frameworkId?: string } = {},
   ): Promise<ListReply<SchedulerSummary> & { readonly truncated: boolean }> {
     const request = { name: filter.name ?? '', framework_id: filter.frameworkId ?? '' };
-    return toSdkShape(await this.invoke(schedulersService.methods.listSchedulers, request));
+    const { items, ...rest } = await this.invoke(schedulersService.methods.listSchedulers, request);
+    return { ...rest, items: items.map(schedulerSummaryOf) };
   }
 
   /**

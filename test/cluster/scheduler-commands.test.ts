@@ -49,6 +49,14 @@ describe("an operator's commands for schedulers", function () {
     await scheduler.finish();
   }
 
+  /** A terminal whose user answers no. */
+  function terminal(questions: string[]): Parameters<typeof main>[1] {
+    const ask = async (question: string): Promise<string> => (questions.push(question), 'no');
+    const ports = (): ReturnType<typeof systemPorts> => systemPorts(cluster.connection);
+    const env = { TEPUI_MASTERS: cluster.grpcAddresses.join(',') };
+    return { ...new Harness().io, env, ports, ask };
+  }
+
   const principalsOf = async (name: string): Promise<string[]> =>
     (await operator.schedulers({ name })).items.map(({ principal }) => principal);
 
@@ -89,7 +97,7 @@ describe("an operator's commands for schedulers", function () {
       assert.match(text, /^ +2 {2}huge\uFFFD\[2J {2}it fits on no agent: it needs 64 cpus/m);
     }
     assert.match(await tepui('frameworks', 'show', 'render'), /^failover timeout +none$/m);
-    assert.match(await tepui('frameworks'), / render .* none +m1$/m);
+    assert.match(await tepui('frameworks'), / render .* none +leader$/m);
     assert.match(
       await tepui('schedulers'),
       /^render +blue +running +2 +1 +1 +1 +1 {2}first\uFFFD\[2J\uFFFDforged$/m,
@@ -121,12 +129,13 @@ describe("an operator's commands for schedulers", function () {
   it('say that the removal of a framework keeps the records of its scheduler', async () => {
     const scheduler = await start('torn');
     await scheduler.run({ id: 'kept', command: 'true', ...SMALL });
+    await scheduler.submit({ id: 'huge', command: 'true', ...SMALL, cpus: 64 });
     assert.match(
       await tepui('frameworks', 'remove', 'torn'),
       /keeps its records.*\n.*`tepui schedulers remove --principal blue torn`/,
     );
     await scheduler.whenEnded();
-    assert.match(await tepui('schedulers', 'show', 'torn'), /^active replica +none, so no task is launched/m);
+    assert.match(await tepui('schedulers', 'show', 'torn'), /^paused +no task is launched until/m);
     assert.equal((await start('torn')).counts.succeeded, 1);
   });
 
@@ -143,13 +152,49 @@ describe("an operator's commands for schedulers", function () {
     await eventually(async () => (await principalsOf('twin')).join() === 'blue', TIMEOUT_MS);
   });
 
+  it("reach a task of the principal that is named, and of no other team's scheduler", async () => {
+    await Promise.all([finished('same'), finished('same', green)]);
+    const submit = ['schedulers', 'submit', 'same', '--id', 'more', '--user', 'nobody', '--wait'];
+    assert.match((await cluster.runCli([...submit, '--', 'true'])).stderr, /give --principal/);
+    assert.match(await tepui(...submit, '--principal', 'green', '--', 'true'), /^state +succeeded$/m);
+    const as = (token: unknown, ...args: string[]) =>
+      cluster.runCli(['schedulers', ...args, '--token', token as string]);
+    assert.match((await as(green.token, 'tasks', 'same')).stdout, /^more +succeeded/m);
+    assert.doesNotMatch((await as(blue.token, 'tasks', 'same')).stdout, /^more/m);
+    const foreign = await as(blue.token, 'forget', 'same', 'more', '--principal', 'green');
+    assert.match(foreign.stderr, /UNKNOWN_SCHEDULER/);
+  });
+
+  it('count an uncommitted task apart, and ask on a terminal before they cancel or forget in bulk', async () => {
+    const scheduler = await start('bulk');
+    await assert.rejects(scheduler.run({ id: 'bad', command: 'false', ...SMALL }));
+    await scheduler.submit({ id: 'huge', command: 'true', ...SMALL, cpus: 64 });
+    await new Promise<void>((ended) => {
+      const withResult = (): Promise<never> => new Promise(() => ended());
+      void scheduler.run({ id: 'open', command: 'true', ...SMALL }, { withResult });
+    });
+    const questions: string[] = [];
+    const io = terminal(questions);
+    assert.equal(await main(['schedulers', 'cancel', 'bulk', '--all'], io), 2);
+    assert.equal(await main(['schedulers', 'forget', 'bulk', '--failed'], io), 2);
+    assert.match(
+      questions.join(''),
+      /the 1 waiting and 0 running tasks of bulk[^]*results of 1 failed task of bulk/,
+    );
+    assert.match(
+      await tepui('schedulers', 'show', 'bulk'),
+      /^work +1 waiting, 0 running, 1 uncommitted, 0 succeeded, 1 failed$/m,
+    );
+    assert.match(
+      await tepui('schedulers', 'tasks', 'bulk', '--uncommitted'),
+      /^TASK.*\nopen +uncommitted.*\n$/,
+    );
+  });
+
   it('ask on a terminal before they remove, unless --yes is given', async () => {
     await finished('asked');
     const questions: string[] = [];
-    const ask = async (question: string): Promise<string> => (questions.push(question), 'no');
-    const ports = (): ReturnType<typeof systemPorts> => systemPorts(cluster.connection);
-    const env = { TEPUI_MASTERS: cluster.grpcAddresses.join(',') };
-    const io = { ...new Harness().io, env, ports, ask };
+    const io = terminal(questions);
     assert.equal(await main(['schedulers', 'remove', 'asked'], io), 2);
     assert.equal((await operator.schedulers({ name: 'asked' })).items[0]?.state, 'finished');
     assert.equal(await main(['schedulers', 'remove', 'asked', '--yes'], io), 0);

@@ -17,3 +17,4 @@ export { LogPages, isUnanswered, logQuery, queryHistory, type LogQuery } from '.
 export { isLostOutput } from '../logs/stored.js';
 export { specsToApply } from '../apply-request.js';
 export { DEV_MASTERS, allowsPlaintextToken } from '../environment.js';
+export { FileClient } from '../files/index.js';

@@ -18,8 +18,10 @@ const CLIENT_COMMANDS: readonly CommandRow[] = [
   ['exec', 'daily', 'Run a command inside an instance or task', async () => (await import('./commands/exec.js')).addExec],
   ['port-forward', 'daily', 'Forward a local port to an instance or task', async () => (await import('./commands/port-forward.js')).addPortForward],
   ['run', 'daily', 'Run a command as tasks, and wait for them', async () => (await import('./commands/run.js')).addRun],
-  ['lock', 'daily', 'Run a local command while holding a lock', async () => (await import('./commands/lock.js')).addLock],
   ['secrets', 'daily', 'List, set and remove secrets', async () => (await import('./commands/secrets.js')).addSecrets],
+
+  ['schedulers', 'programs', 'Submit, list and cancel the tasks of durable queues', async () => (await import('./commands/schedulers.js')).addSchedulers],
+  ['lock', 'programs', 'Run a local command while holding a lock', async () => (await import('./commands/lock.js')).addLock],
 
   ['status', 'inspect', 'Show the leader and the health of each master', async () => (await import('./commands/status.js')).addStatus],
   ['doctor', 'inspect', 'Find what is wrong with the cluster', async () => (await import('./commands/doctor.js')).addDoctor],
@@ -68,7 +70,6 @@ const CLIENT_COMMANDS: readonly CommandRow[] = [
   ['audit', 'access', 'Show who changed what, and who was refused', async () => (await import('./commands/audit.js')).addAudit],
 
   ['frameworks', 'compatibility', 'List, show and remove Mesos frameworks', async () => (await import('./commands/frameworks.js')).addFrameworks],
-  ['schedulers', 'compatibility', 'List, show and remove schedulers and their records', async () => (await import('./commands/schedulers.js')).addSchedulers],
   ['zk', 'compatibility', 'Read and write znodes', async () => (await import('./commands/zk.js')).addZk],
   ['driver', 'compatibility', 'Build the Java driver that replaces libmesos', async () => (await import('./commands/driver.js')).addDriver],
 

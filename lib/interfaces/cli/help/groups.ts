@@ -3,6 +3,7 @@ import type { Command } from 'commander';
 /** The sections of `tepui --help`, in order. */
 export const GROUPS = {
   daily: { title: 'Run services and jobs', example: 'tepui apply -f shop/' },
+  programs: { title: 'Queue tasks and take locks', example: 'tepui schedulers tasks render --failed' },
   inspect: { title: 'Find out what is going on', example: 'tepui explain web' },
   data: { title: 'Store and back up data', example: 'tepui backups run shop' },
   packages: { title: 'Install data services', example: 'tepui install kafka' },

@@ -1,0 +1,176 @@
+/** `tepui schedulers submit`. */
+import { randomBytes } from 'node:crypto';
+import { statSync } from 'node:fs';
+import path from 'node:path';
+import type { Command } from 'commander';
+import { TepuiError, UNITS, shellWord } from '../../../base/primitives/index.js';
+import { Scheduler, type FileReference, type Operator, type RunSpec } from '../../../client/index.js';
+import { untilInterrupted, usingOperator } from '../commands/with-operator.js';
+import {
+  addClientFlags,
+  asUsage,
+  collect,
+  positive,
+  wholeNumber,
+  type CommandRunner,
+  type Context,
+} from '../context.js';
+import { durationFlag } from '../durations.js';
+import { EXIT } from '../exit.js';
+import { pairsOf, scalarsOf, type ResourceFlags } from '../run/task-flags.js';
+import { schedulerCommand } from '../scheduler-details.js';
+import { printable } from '../table.js';
+import { asAction } from '../verb.js';
+import { addSchedulerVerb, findScheduler, unknownScheduler, type SchedulerFlags } from './find.js';
+import { taskDetails, taskJson } from './task-text.js';
+
+interface SubmitFlags extends SchedulerFlags, ResourceFlags {
+  readonly id?: string;
+  readonly wait?: boolean;
+  readonly create?: boolean;
+  readonly cpus: string;
+  readonly mem: string;
+  readonly image?: string;
+  readonly env?: readonly string[];
+  readonly secret?: readonly string[];
+  readonly volume?: readonly string[];
+  readonly input?: readonly string[];
+  readonly output?: readonly string[];
+  readonly role?: string;
+  readonly user?: string;
+  readonly retries: string;
+  readonly priority: string;
+  readonly timeLimit?: string;
+}
+
+export function addSubmit(noun: Command, run: CommandRunner): void {
+  const verb = addSchedulerVerb(noun, 'submit', 'Queue a task, which then runs without this command')
+    .argument(
+      '[command...]',
+      'the program and its arguments, after --; they are not passed to a shell. Optional with --image',
+    )
+    .option('--id <id>', "the task's id; an id that exists does not run again (default: random)")
+    .option('--wait', 'wait for the result and show it; exits with 1 if the task fails')
+    .option('--create', 'create the scheduler if there is none')
+    .option('--cpus <number>', 'CPUs', '0.1')
+    .option('--mem <size>', 'memory, such as 512M; a number is megabytes', '128')
+    .option('--gpus <count>', 'GPUs')
+    .option('--resource <name=amount>', 'another scalar resource, such as disk=512; repeatable', collect)
+    .option('--image <reference>', "run in this container image; a command replaces the image's entrypoint")
+    .option('--env <name=value>', 'an environment variable; repeatable', collect)
+    .option('--secret <name=secret>', 'a variable whose value is a stored secret; repeatable', collect)
+    .option('--volume <id>', 'a persistent volume of the role; repeatable', collect)
+    .option(
+      '--input <[path=]file>',
+      'upload this file or directory, which the task finds at the path (default: its name); repeatable',
+      collect,
+    )
+    .option('--output <path>', 'store this file or directory when the task succeeds; repeatable', collect)
+    .option('--role <role>', "use only this one of the scheduler's roles")
+    .option('--user <name>', 'the user to run as on agents that run as root')
+    .option('--retries <count>', 'how often to try again after a failure', '0')
+    .option('--priority <number>', 'tasks with a higher one start first', '0')
+    .option('--time-limit <duration>', 'an attempt that runs longer is stopped, and counts as failed');
+  addClientFlags(verb).action(asAction(run, usingOperator(submit)));
+}
+
+async function submit(
+  context: Context<SubmitFlags>,
+  operator: Operator,
+  name: string,
+  argv: readonly string[],
+): Promise<number> {
+  const { flags, io } = context;
+  const spec = specOf(flags, argv);
+  const inputs = inputsOf(flags.input ?? []);
+  const found = await findScheduler(context, operator, name);
+  if (found === undefined && flags.create !== true) throw unknownScheduler(name, '; --create creates it');
+  const note = (text: string): void => void (context.json || io.err(`tepui: ${printable(text)}\n`));
+  const principal = found?.principal ?? flags.principal;
+  let isSubmitted = false;
+  const code = await untilInterrupted(context, async (signal) => {
+    const scheduler = await Scheduler.connect(
+      {
+        ...context.connection,
+        name,
+        ...(principal !== undefined && { principal }),
+        // These two settings count only for a new scheduler.
+        ...(flags.role !== undefined && { roles: [flags.role] }),
+        gpus: found?.settings?.gpus ?? true,
+        signal,
+        // The notices about the client's own life are for programs, and the others may be about anybody's tasks.
+        onNotice: ({ kind, id, message }) => void ((kind === 'trouble' || id === spec.id) && note(message)),
+        onProgress: () => {},
+      },
+      io.ports(context.connection),
+    );
+    signal.addEventListener('abort', () => void scheduler.close());
+    try {
+      const references: [string, FileReference][] = [];
+      for (const [target, file] of inputs)
+        references.push([target, await scheduler.upload(file, { signal })]);
+      await scheduler.submit({ ...spec, inputs: Object.fromEntries(references) });
+      isSubmitted = true;
+      if (flags.wait !== true) {
+        context.print({ id: spec.id }, () => `${printable(spec.id)}\n`);
+        return EXIT.done;
+      }
+      note(`waiting for the task ${spec.id}`);
+      await scheduler.result(spec.id).catch((error: unknown) => {
+        if (!(error instanceof TepuiError && error.code === 'TASK_FAILED')) throw error;
+      });
+      const task = await operator.scheduledTasks.get({ name, principal }, spec.id);
+      context.print(taskJson(task, true), () => taskDetails(task));
+      return task.state === 'succeeded' ? EXIT.done : EXIT.endedBadly;
+    } finally {
+      await scheduler.close();
+    }
+  });
+  if (code === EXIT.interrupted && isSubmitted) {
+    const cancel = schedulerCommand('cancel', { name, principal: principal ?? '' }, spec.id);
+    note(`the task goes on; \`${cancel}\` cancels it`);
+  }
+  return code;
+}
+
+function specOf(flags: SubmitFlags, argv: readonly string[]): RunSpec & { readonly id: string } {
+  const { id = randomBytes(8).toString('hex'), image, role, user, timeLimit } = flags;
+  if (argv[0] === '' || (argv[0] ?? image) === undefined)
+    throw new TepuiError('USAGE', 'no command given after --');
+  if (id === '') throw new TepuiError('USAGE', '--id must not be empty');
+  return {
+    id,
+    ...(argv.length > 0 && { command: argv as readonly [string, ...string[]] }),
+    ...(image !== undefined && { image }),
+    ...(role !== undefined && { role }),
+    ...(user !== undefined && { user }),
+    ...(timeLimit !== undefined && { timeoutMs: durationFlag('--time-limit', timeLimit, 1) }),
+    cpus: positive('--cpus', flags.cpus, UNITS.cpus),
+    memMb: positive('--mem', flags.mem, UNITS.megabytes),
+    scalars: scalarsOf(flags),
+    env: Object.fromEntries(pairsOf('--env', flags.env)),
+    secrets: Object.fromEntries(pairsOf('--secret', flags.secret)),
+    volumes: [...new Set(flags.volume)],
+    outputs: [...new Set(flags.output)],
+    retries: wholeNumber('--retries', flags.retries, 0),
+    priority: wholeNumber('--priority', flags.priority, -(2 ** 31)),
+  } as RunSpec & { readonly id: string };
+}
+
+/** Returns the local file for each path in the sandbox. Throws USAGE before anything is uploaded. */
+function inputsOf(texts: readonly string[]): Map<string, string> {
+  const inputs = new Map<string, string>();
+  for (const text of texts) {
+    const [target, file] = text.includes('=')
+      ? pairsOf('--input', [text])[0]!
+      : [path.basename(path.resolve(text)), text];
+    asUsage('--input', () => statSync(file));
+    if (inputs.has(target))
+      throw new TepuiError(
+        'USAGE',
+        `two inputs are called ${target}; rename one, as in --input ${shellWord(`other=${file}`)}`,
+      );
+    inputs.set(target, file);
+  }
+  return inputs;
+}
