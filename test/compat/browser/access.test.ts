@@ -77,7 +77,7 @@ describe('the web UI of a secure cluster', () => {
     await pages().first().waitFor();
     assert.deepEqual(
       (await pages().allInnerTexts()).map((text) => text.trim()),
-      ['Overview', 'Tasks', 'Frameworks', 'Masters', 'Agents', 'Znodes', 'History', 'Events'],
+      ['Overview', 'Tasks', 'Schedulers', 'Frameworks', 'Masters', 'Agents', 'Znodes', 'History', 'Events'],
     );
     await tab.follow('red-task');
     await tab.main.getByRole('button', { name: 'Kill' }).waitFor();

@@ -53,11 +53,70 @@ describe('a scheduler in the web UI', () => {
     await tab.page.setViewportSize(wide);
   });
 
+  it('pages and filters its tasks, shows a failure as text, and cancels and forgets after asking', async () => {
+    const scheduler = await start('queue', 'only');
+    const bad = `bad/${MARKUP}`;
+    const command = `echo printed; echo '${MARKUP} broke' >&2; exit 3`;
+    await assert.rejects(scheduler.run({ id: bad, ...SMALL, command }));
+    const huge = Array.from({ length: 120 }, (_, i) => `huge-${String(i).padStart(3, '0')}`);
+    await Promise.all(huge.map((id) => scheduler.submit({ id, ...SMALL, cpus: 64 })));
+    await tab.go('schedulers');
+    await tab.follow('queue');
+    await tab.shows('huge-000', 'Page 1');
+    await tab.assertAccessible();
+    await tab.button('Next').click();
+    await tab.shows('huge-099', 'Page 2');
+    await tab.main.getByRole('button', { name: /^Failed/ }).click();
+    await tab.main.getByText('huge-099').waitFor({ state: 'detached' });
+    await tab.follow(bad);
+    await tab.shows('exited with status 3');
+    await tab.main
+      .getByRole('region', { name: 'End of standard error' })
+      .getByText(`${MARKUP} broke`)
+      .waitFor();
+    assert.equal(await tab.main.locator('img').count(), 0);
+    await tab.assertAccessible();
+    await tab.follow('Logs');
+    await tab.shows(/^printed$/m);
+    await tab.act('Forget');
+    await tab.shows('No such task');
+
+    await tab.follow('queue');
+    await tab.act('Cancel task');
+    await assert.rejects(scheduler.result('huge-000'), { code: 'TASK_FAILED' });
+    await tab.act('Cancel all');
+    await fact('Failed', '120');
+    await tab.act('Forget failed');
+    await tab.shows('No tasks');
+  });
+
+  it('takes a task from a form, shows its value, and says why it refuses another', async () => {
+    const scheduler = await start('form', 'only');
+    await tab.go('schedulers');
+    await tab.follow('form');
+    const dialog = tab.page.getByRole('dialog');
+    const fill = async (command: string): Promise<void> => {
+      await tab.button('Submit').click();
+      await dialog.getByLabel('Shell command').fill(command);
+      await dialog.getByLabel(/^Id/).fill('sum');
+    };
+    await fill('n=42\necho "$n" > $TEPUI_RESULT');
+    await tab.assertAccessible();
+    await tab.confirm('Submit');
+    assert.equal((await scheduler.result('sum')).value?.text(), '42\n');
+    await fill('true');
+    await dialog.getByRole('button', { name: 'Submit' }).click();
+    await dialog.getByText('Nothing was changed.').waitFor();
+    await dialog.getByRole('button', { name: 'Cancel' }).click();
+    await tab.follow('sum');
+    await tab.main.getByRole('region', { name: 'Value' }).getByText('42').waitFor();
+  });
+
   it('is listed after it has finished, until it is removed', async () => {
     const scheduler = await start('done', 'only');
     await scheduler.run({ id: 'good', ...SMALL });
     await scheduler.finish();
-    await tab.go('frameworks?show=schedulers');
+    await tab.go('schedulers');
     const row = tab.main.getByRole('row', { name: /^done finished/i });
     await row.waitFor();
     await tab.assertAccessible();

@@ -17,6 +17,8 @@ export const links = {
   project: (name: string) => href('projects', name),
   volume: (name: string) => href('volumes', name),
   role: (name: string) => href('roles', name),
+  scheduler: ({ name, id }: { name: string; id: string }, ...task: string[]) =>
+    href('schedulers', name, id, ...task),
   service: (name: string) => href('services', name),
   task: (frameworkId: string, id: string, ...rest: string[]) => href('tasks', frameworkId, id, ...rest),
   znode: (path: string) => href('znodes', ...path.split('/').filter(Boolean)),

@@ -8,6 +8,7 @@ import { EditorPage } from '../pages/editor/editor.js';
 import { EventsPage } from '../pages/events.js';
 import { FrameworkPage } from '../pages/frameworks/framework.js';
 import { FrameworksPage } from '../pages/frameworks/frameworks.js';
+import { SchedulerPage, SchedulersPage } from '../pages/frameworks/scheduler.js';
 import { HistoryPage, NamedHistoryPage } from '../pages/history/page.js';
 import { JobPage } from '../pages/jobs/job.js';
 import { JobsPage } from '../pages/jobs/jobs.js';
@@ -111,6 +112,19 @@ export const SECTIONS: readonly MenuSection[] = [
         <TasksPage />
       ) : (
         <TaskPage key={`${frameworkId}/${id}`} frameworkId={frameworkId!} id={id} tab={tab} file={file} />
+      ),
+  },
+  {
+    path: 'schedulers',
+    title: 'Schedulers',
+    icon: 'schedulers',
+    group: 'Workloads',
+    action: 'framework.read',
+    page: ([name, id, task, tab = '']) =>
+      id === undefined ? (
+        <SchedulersPage />
+      ) : (
+        <SchedulerPage key={id} name={name!} id={id} task={task} tab={tab} />
       ),
   },
   {

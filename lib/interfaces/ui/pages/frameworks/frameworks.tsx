@@ -10,7 +10,6 @@ import { useQuery } from '../../data/query.js';
 import { links } from '../../shell/links.js';
 import { useParam, withQuery } from '../../shell/router.js';
 import { OfferTable } from './offers.js';
-import { SchedulerTable } from './schedulers.js';
 
 const COLUMNS: readonly TableColumn<api.FrameworkRow>[] = [
   {
@@ -62,7 +61,7 @@ export function FrameworksPage() {
     <Page title="Frameworks">
       <Card flush>
         <div class="toolbar">
-          <Filter label={`Filter ${show === 'offers' || show === 'schedulers' ? show : 'frameworks'}`} />
+          <Filter label={`Filter ${show === 'offers' ? show : 'frameworks'}`} />
           <Choice
             label="List"
             value={show}
@@ -70,18 +69,11 @@ export function FrameworksPage() {
             options={[
               ['active', 'Active'],
               ['all', 'With completed'],
-              ['schedulers', 'Schedulers'],
               ['offers', 'Offers'],
             ]}
           />
         </div>
-        {show === 'offers' ? (
-          <OfferTable />
-        ) : show === 'schedulers' ? (
-          <SchedulerTable />
-        ) : (
-          <FrameworkTable completed={show === 'all'} />
-        )}
+        {show === 'offers' ? <OfferTable /> : <FrameworkTable completed={show === 'all'} />}
       </Card>
     </Page>
   );

@@ -1,4 +1,5 @@
-// What the SDK's Scheduler adds to a framework. Its program chose every text in it.
+// The list of schedulers, and the summary of one. Its program chose every text in it.
+import { formatDuration } from '../../../../base/primitives/text/index.js';
 import { Action } from '../../components/action.js';
 import { Ago, Facts, Named, None, State, Tags } from '../../components/basics.js';
 import { Card, Empty, Gaps, Loaded } from '../../components/page.js';
@@ -20,14 +21,22 @@ const COUNTS = [
   ['Failed', 'failed'],
 ] as const;
 
-export function SchedulerCard({ scheduler }: Props) {
-  const { state, replicas, progress, expires_ms: expiresMs } = scheduler;
+/** The masters count the uncommitted tasks as running, although they have ended. */
+function countOf(progress: api.SchedulerProgress, key: (typeof COUNTS)[number][1]): number {
+  return progress[key] - (key === 'running' ? progress.uncommitted : 0);
+}
+
+/** On the page of its framework, the card links to the scheduler's own page. */
+export function SchedulerCard({ scheduler, isOwnPage = false }: Props & { isOwnPage?: boolean }) {
+  const { id, state, replicas, progress, settings, expires_ms: expiresMs } = scheduler;
   const [active, ...standbys] = replicas;
-  // Without an active replica, the reasons are out of date.
+  // Unless the scheduler runs, the reasons are out of date.
   const waits = state === 'running' ? progress!.waits : [];
   return (
     <Card title="Scheduler" aside={<RemoveScheduler scheduler={scheduler} />}>
-      {state === 'idle' && (
+      {state === 'paused' && <p class="muted">No task is launched until a program starts or submits.</p>}
+      {/* A scheduler of release 0.5.0 has no id, and its replicas launch its tasks. */}
+      {state === 'idle' && id === '' && (
         <p class="muted">
           No replica runs, so no task is launched until the program is started again. The counts are those of
           the last active replica.
@@ -36,7 +45,22 @@ export function SchedulerCard({ scheduler }: Props) {
       <Facts
         of={[
           ['State', <SchedulerState scheduler={scheduler} />],
-          ...COUNTS.map(([title, key]) => [title, number(progress![key])] as const),
+          ...COUNTS.map(([title, key]) => [title, number(countOf(progress!, key))] as const),
+          ['Uncommitted', progress!.uncommitted > 0 && number(progress!.uncommitted)],
+          ['Principal', isOwnPage && scheduler.principal],
+          ['Team', scheduler.team !== scheduler.principal && scheduler.team],
+          ['Most running', settings && settings.max_running > 0 && number(settings.max_running)],
+          [
+            'Results kept for',
+            settings && settings.task_retention_ms > 0 && formatDuration(settings.task_retention_ms),
+          ],
+          [
+            'Framework',
+            isOwnPage && ['running', 'idle'].includes(state) && (
+              <a href={links.framework(scheduler.framework_id)}>Attempts and timeline</a>
+            ),
+          ],
+          ['Tasks', !isOwnPage && id !== '' && <a href={links.scheduler(scheduler)}>Queue and results</a>],
           ['Records expire', expiresMs > 0 && <Ago ms={expiresMs} />],
         ]}
       />
@@ -62,7 +86,7 @@ export function SchedulerCard({ scheduler }: Props) {
 }
 
 function SchedulerState({ scheduler: { state } }: Props) {
-  return state === 'idle' || state === 'removing' ? <State of={state} tone="warn" /> : <State of={state} />;
+  return state === 'paused' || state === 'removing' ? <State of={state} tone="warn" /> : <State of={state} />;
 }
 
 function RemoveScheduler({ scheduler: { name, principal, czxid, state } }: Props) {
@@ -87,8 +111,12 @@ function RemoveScheduler({ scheduler: { name, principal, czxid, state } }: Props
 const COLUMNS: readonly TableColumn<api.SchedulerSummary>[] = [
   {
     title: 'Scheduler',
-    cell: ({ name, principal, framework_id: id }) => (
-      <Named to={links.framework(id)} name={name} detail={principal} />
+    cell: ({ name, principal, id, framework_id: frameworkId }) => (
+      <Named
+        to={id === '' ? links.framework(frameworkId) : links.scheduler({ name, id })}
+        name={name}
+        detail={principal}
+      />
     ),
   },
   { title: 'State', width: 120, cell: (scheduler) => <SchedulerState scheduler={scheduler} /> },
@@ -98,7 +126,7 @@ const COLUMNS: readonly TableColumn<api.SchedulerSummary>[] = [
     from: 'medium',
     right: true,
     width: 96,
-    cell: ({ progress }) => number(progress![key]),
+    cell: ({ progress }) => number(countOf(progress!, key)),
   })),
   {
     title: 'Actions',
@@ -129,7 +157,10 @@ export function SchedulerTable() {
             rows={items.filter(matches)}
             keyOf={({ path }) => path}
             empty={
-              <Empty title="No schedulers" hint="A program that calls `Scheduler.start` appears here." />
+              <Empty
+                title="No schedulers"
+                hint="A program's `Scheduler`, or `tepui schedulers submit --create`, creates one."
+              />
             }
           />
         </>
