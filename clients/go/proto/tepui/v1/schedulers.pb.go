@@ -21,6 +21,71 @@ const (
 	_ = protoimpl.EnforceVersion(protoimpl.MaxVersion - 20)
 )
 
+type ScheduledTaskInfo_Phase int32
+
+const (
+	// The scheduler has no task with this id.
+	ScheduledTaskInfo_UNKNOWN ScheduledTaskInfo_Phase = 0
+	// It waits for its first attempt, or for a retry.
+	ScheduledTaskInfo_WAITING ScheduledTaskInfo_Phase = 1
+	ScheduledTaskInfo_RUNNING ScheduledTaskInfo_Phase = 2
+	// It has ended, and its result waits for a replica's `commit`.
+	ScheduledTaskInfo_UNCOMMITTED ScheduledTaskInfo_Phase = 3
+	ScheduledTaskInfo_SUCCEEDED   ScheduledTaskInfo_Phase = 4
+	ScheduledTaskInfo_FAILED      ScheduledTaskInfo_Phase = 5
+	// Its result has outlived `task_retention_ms`. Only the id is left.
+	ScheduledTaskInfo_EXPIRED ScheduledTaskInfo_Phase = 6
+)
+
+// Enum value maps for ScheduledTaskInfo_Phase.
+var (
+	ScheduledTaskInfo_Phase_name = map[int32]string{
+		0: "UNKNOWN",
+		1: "WAITING",
+		2: "RUNNING",
+		3: "UNCOMMITTED",
+		4: "SUCCEEDED",
+		5: "FAILED",
+		6: "EXPIRED",
+	}
+	ScheduledTaskInfo_Phase_value = map[string]int32{
+		"UNKNOWN":     0,
+		"WAITING":     1,
+		"RUNNING":     2,
+		"UNCOMMITTED": 3,
+		"SUCCEEDED":   4,
+		"FAILED":      5,
+		"EXPIRED":     6,
+	}
+)
+
+func (x ScheduledTaskInfo_Phase) Enum() *ScheduledTaskInfo_Phase {
+	p := new(ScheduledTaskInfo_Phase)
+	*p = x
+	return p
+}
+
+func (x ScheduledTaskInfo_Phase) String() string {
+	return protoimpl.X.EnumStringOf(x.Descriptor(), protoreflect.EnumNumber(x))
+}
+
+func (ScheduledTaskInfo_Phase) Descriptor() protoreflect.EnumDescriptor {
+	return file_tepui_v1_schedulers_proto_enumTypes[0].Descriptor()
+}
+
+func (ScheduledTaskInfo_Phase) Type() protoreflect.EnumType {
+	return &file_tepui_v1_schedulers_proto_enumTypes[0]
+}
+
+func (x ScheduledTaskInfo_Phase) Number() protoreflect.EnumNumber {
+	return protoreflect.EnumNumber(x)
+}
+
+// Deprecated: Use ScheduledTaskInfo_Phase.Descriptor instead.
+func (ScheduledTaskInfo_Phase) EnumDescriptor() ([]byte, []int) {
+	return file_tepui_v1_schedulers_proto_rawDescGZIP(), []int{10, 0}
+}
+
 type TaskRecord_Phase int32
 
 const (
@@ -60,11 +125,11 @@ func (x TaskRecord_Phase) String() string {
 }
 
 func (TaskRecord_Phase) Descriptor() protoreflect.EnumDescriptor {
-	return file_tepui_v1_schedulers_proto_enumTypes[0].Descriptor()
+	return file_tepui_v1_schedulers_proto_enumTypes[1].Descriptor()
 }
 
 func (TaskRecord_Phase) Type() protoreflect.EnumType {
-	return &file_tepui_v1_schedulers_proto_enumTypes[0]
+	return &file_tepui_v1_schedulers_proto_enumTypes[1]
 }
 
 func (x TaskRecord_Phase) Number() protoreflect.EnumNumber {
@@ -73,7 +138,1088 @@ func (x TaskRecord_Phase) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use TaskRecord_Phase.Descriptor instead.
 func (TaskRecord_Phase) EnumDescriptor() ([]byte, []int) {
-	return file_tepui_v1_schedulers_proto_rawDescGZIP(), []int{9, 0}
+	return file_tepui_v1_schedulers_proto_rawDescGZIP(), []int{20, 0}
+}
+
+// Names a scheduler.
+type SchedulerName struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// From 1 to 255 bytes, without control characters. It is also the name of the framework.
+	Name string `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	// The principal that created the scheduler. Default: the caller's own scheduler, or else that of its team.
+	Principal *string `protobuf:"bytes,2,opt,name=principal,proto3,oneof" json:"principal,omitempty"`
+	// If it is set, it names the scheduler by itself, and never a later one with the same name.
+	Id            string `protobuf:"bytes,3,opt,name=id,proto3" json:"id,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *SchedulerName) Reset() {
+	*x = SchedulerName{}
+	mi := &file_tepui_v1_schedulers_proto_msgTypes[0]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *SchedulerName) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*SchedulerName) ProtoMessage() {}
+
+func (x *SchedulerName) ProtoReflect() protoreflect.Message {
+	mi := &file_tepui_v1_schedulers_proto_msgTypes[0]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use SchedulerName.ProtoReflect.Descriptor instead.
+func (*SchedulerName) Descriptor() ([]byte, []int) {
+	return file_tepui_v1_schedulers_proto_rawDescGZIP(), []int{0}
+}
+
+func (x *SchedulerName) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *SchedulerName) GetPrincipal() string {
+	if x != nil && x.Principal != nil {
+		return *x.Principal
+	}
+	return ""
+}
+
+func (x *SchedulerName) GetId() string {
+	if x != nil {
+		return x.Id
+	}
+	return ""
+}
+
+type SchedulerSettings struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Default: the role `*`.
+	Roles []string `protobuf:"bytes,1,rep,name=roles,proto3" json:"roles,omitempty"`
+	// The Unix user of the tasks that name none and have no image. Default: the submitter's `process_user`.
+	User string `protobuf:"bytes,2,opt,name=user,proto3" json:"user,omitempty"`
+	// Whether tasks may run on agents with GPUs, and in other regions than the masters'.
+	Gpus        bool              `protobuf:"varint,3,opt,name=gpus,proto3" json:"gpus,omitempty"`
+	RegionAware bool              `protobuf:"varint,4,opt,name=region_aware,json=regionAware,proto3" json:"region_aware,omitempty"`
+	WebuiUrl    string            `protobuf:"bytes,5,opt,name=webui_url,json=webuiUrl,proto3" json:"webui_url,omitempty"`
+	Labels      map[string]string `protobuf:"bytes,6,rep,name=labels,proto3" json:"labels,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
+	// The most tasks that run at a time, or 0 for any number.
+	MaxRunning uint32 `protobuf:"varint,7,opt,name=max_running,json=maxRunning,proto3" json:"max_running,omitempty"`
+	// How long a result is kept before it becomes a tombstone, in ms, or 0 for ever.
+	TaskRetentionMs uint64 `protobuf:"varint,8,opt,name=task_retention_ms,json=taskRetentionMs,proto3" json:"task_retention_ms,omitempty"`
+	// How long an attempt may be unreachable before it is given up as TASK_LOST, in ms. Default: 30,000.
+	LostAfterMs *uint64 `protobuf:"varint,9,opt,name=lost_after_ms,json=lostAfterMs,proto3,oneof" json:"lost_after_ms,omitempty"`
+	// Scores that choose among the agents that can take a task.
+	Fitness []*SchedulerSettings_Fitness `protobuf:"bytes,10,rep,name=fitness,proto3" json:"fitness,omitempty"`
+	// The masters remove the scheduler once it has had no replica for this long, in ms. 0 means never.
+	AbandonedAfterMs uint64 `protobuf:"varint,11,opt,name=abandoned_after_ms,json=abandonedAfterMs,proto3" json:"abandoned_after_ms,omitempty"`
+	unknownFields    protoimpl.UnknownFields
+	sizeCache        protoimpl.SizeCache
+}
+
+func (x *SchedulerSettings) Reset() {
+	*x = SchedulerSettings{}
+	mi := &file_tepui_v1_schedulers_proto_msgTypes[1]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *SchedulerSettings) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*SchedulerSettings) ProtoMessage() {}
+
+func (x *SchedulerSettings) ProtoReflect() protoreflect.Message {
+	mi := &file_tepui_v1_schedulers_proto_msgTypes[1]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use SchedulerSettings.ProtoReflect.Descriptor instead.
+func (*SchedulerSettings) Descriptor() ([]byte, []int) {
+	return file_tepui_v1_schedulers_proto_rawDescGZIP(), []int{1}
+}
+
+func (x *SchedulerSettings) GetRoles() []string {
+	if x != nil {
+		return x.Roles
+	}
+	return nil
+}
+
+func (x *SchedulerSettings) GetUser() string {
+	if x != nil {
+		return x.User
+	}
+	return ""
+}
+
+func (x *SchedulerSettings) GetGpus() bool {
+	if x != nil {
+		return x.Gpus
+	}
+	return false
+}
+
+func (x *SchedulerSettings) GetRegionAware() bool {
+	if x != nil {
+		return x.RegionAware
+	}
+	return false
+}
+
+func (x *SchedulerSettings) GetWebuiUrl() string {
+	if x != nil {
+		return x.WebuiUrl
+	}
+	return ""
+}
+
+func (x *SchedulerSettings) GetLabels() map[string]string {
+	if x != nil {
+		return x.Labels
+	}
+	return nil
+}
+
+func (x *SchedulerSettings) GetMaxRunning() uint32 {
+	if x != nil {
+		return x.MaxRunning
+	}
+	return 0
+}
+
+func (x *SchedulerSettings) GetTaskRetentionMs() uint64 {
+	if x != nil {
+		return x.TaskRetentionMs
+	}
+	return 0
+}
+
+func (x *SchedulerSettings) GetLostAfterMs() uint64 {
+	if x != nil && x.LostAfterMs != nil {
+		return *x.LostAfterMs
+	}
+	return 0
+}
+
+func (x *SchedulerSettings) GetFitness() []*SchedulerSettings_Fitness {
+	if x != nil {
+		return x.Fitness
+	}
+	return nil
+}
+
+func (x *SchedulerSettings) GetAbandonedAfterMs() uint64 {
+	if x != nil {
+		return x.AbandonedAfterMs
+	}
+	return 0
+}
+
+type AttachRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	Open  *AttachRequest_Open    `protobuf:"bytes,1,opt,name=open,proto3" json:"open,omitempty"`
+	// At most 500 steps, and about 2 MiB. They take effect in order. A `forget` may be followed only by further `forget`s.
+	Steps []*SchedulerStep `protobuf:"bytes,2,rep,name=steps,proto3" json:"steps,omitempty"`
+	// The highest `AttachReply.index` that the client has received. It keeps a late copy of a request from running a task
+	// that was forgotten meanwhile.
+	SeenIndex     uint64 `protobuf:"varint,3,opt,name=seen_index,json=seenIndex,proto3" json:"seen_index,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *AttachRequest) Reset() {
+	*x = AttachRequest{}
+	mi := &file_tepui_v1_schedulers_proto_msgTypes[2]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *AttachRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*AttachRequest) ProtoMessage() {}
+
+func (x *AttachRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_tepui_v1_schedulers_proto_msgTypes[2]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use AttachRequest.ProtoReflect.Descriptor instead.
+func (*AttachRequest) Descriptor() ([]byte, []int) {
+	return file_tepui_v1_schedulers_proto_rawDescGZIP(), []int{2}
+}
+
+func (x *AttachRequest) GetOpen() *AttachRequest_Open {
+	if x != nil {
+		return x.Open
+	}
+	return nil
+}
+
+func (x *AttachRequest) GetSteps() []*SchedulerStep {
+	if x != nil {
+		return x.Steps
+	}
+	return nil
+}
+
+func (x *AttachRequest) GetSeenIndex() uint64 {
+	if x != nil {
+		return x.SeenIndex
+	}
+	return 0
+}
+
+type SchedulerStep struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Types that are valid to be assigned to Kind:
+	//
+	//	*SchedulerStep_Submit_
+	//	*SchedulerStep_Watch
+	//	*SchedulerStep_Cancel
+	//	*SchedulerStep_Forget
+	//	*SchedulerStep_Commit_
+	//	*SchedulerStep_Activate_
+	//	*SchedulerStep_Finish_
+	Kind          isSchedulerStep_Kind `protobuf_oneof:"kind"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *SchedulerStep) Reset() {
+	*x = SchedulerStep{}
+	mi := &file_tepui_v1_schedulers_proto_msgTypes[3]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *SchedulerStep) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*SchedulerStep) ProtoMessage() {}
+
+func (x *SchedulerStep) ProtoReflect() protoreflect.Message {
+	mi := &file_tepui_v1_schedulers_proto_msgTypes[3]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use SchedulerStep.ProtoReflect.Descriptor instead.
+func (*SchedulerStep) Descriptor() ([]byte, []int) {
+	return file_tepui_v1_schedulers_proto_rawDescGZIP(), []int{3}
+}
+
+func (x *SchedulerStep) GetKind() isSchedulerStep_Kind {
+	if x != nil {
+		return x.Kind
+	}
+	return nil
+}
+
+func (x *SchedulerStep) GetSubmit() *SchedulerStep_Submit {
+	if x != nil {
+		if x, ok := x.Kind.(*SchedulerStep_Submit_); ok {
+			return x.Submit
+		}
+	}
+	return nil
+}
+
+func (x *SchedulerStep) GetWatch() string {
+	if x != nil {
+		if x, ok := x.Kind.(*SchedulerStep_Watch); ok {
+			return x.Watch
+		}
+	}
+	return ""
+}
+
+func (x *SchedulerStep) GetCancel() string {
+	if x != nil {
+		if x, ok := x.Kind.(*SchedulerStep_Cancel); ok {
+			return x.Cancel
+		}
+	}
+	return ""
+}
+
+func (x *SchedulerStep) GetForget() string {
+	if x != nil {
+		if x, ok := x.Kind.(*SchedulerStep_Forget); ok {
+			return x.Forget
+		}
+	}
+	return ""
+}
+
+func (x *SchedulerStep) GetCommit() *SchedulerStep_Commit {
+	if x != nil {
+		if x, ok := x.Kind.(*SchedulerStep_Commit_); ok {
+			return x.Commit
+		}
+	}
+	return nil
+}
+
+func (x *SchedulerStep) GetActivate() *SchedulerStep_Activate {
+	if x != nil {
+		if x, ok := x.Kind.(*SchedulerStep_Activate_); ok {
+			return x.Activate
+		}
+	}
+	return nil
+}
+
+func (x *SchedulerStep) GetFinish() *SchedulerStep_Finish {
+	if x != nil {
+		if x, ok := x.Kind.(*SchedulerStep_Finish_); ok {
+			return x.Finish
+		}
+	}
+	return nil
+}
+
+type isSchedulerStep_Kind interface {
+	isSchedulerStep_Kind()
+}
+
+type SchedulerStep_Submit_ struct {
+	Submit *SchedulerStep_Submit `protobuf:"bytes,1,opt,name=submit,proto3,oneof"`
+}
+
+type SchedulerStep_Watch struct {
+	// Asks for the task with this id. The answer has the task if it has ended. Otherwise the stream sends it when it ends.
+	Watch string `protobuf:"bytes,2,opt,name=watch,proto3,oneof"`
+}
+
+type SchedulerStep_Cancel struct {
+	// Takes the task with this id out of the queue or kills its attempt, and lets no retry follow. It does nothing to a task
+	// that has ended, and is refused with UNKNOWN_TASK for an unknown id.
+	Cancel string `protobuf:"bytes,3,opt,name=cancel,proto3,oneof"`
+}
+
+type SchedulerStep_Forget struct {
+	// Deletes the record of the ended task with this id, so that the id can run again. An unknown id is no error. It is
+	// refused with NOT_EMPTY while the task waits or runs.
+	Forget string `protobuf:"bytes,4,opt,name=forget,proto3,oneof"`
+}
+
+type SchedulerStep_Commit_ struct {
+	Commit *SchedulerStep_Commit `protobuf:"bytes,5,opt,name=commit,proto3,oneof"`
+}
+
+type SchedulerStep_Activate_ struct {
+	Activate *SchedulerStep_Activate `protobuf:"bytes,6,opt,name=activate,proto3,oneof"`
+}
+
+type SchedulerStep_Finish_ struct {
+	Finish *SchedulerStep_Finish `protobuf:"bytes,7,opt,name=finish,proto3,oneof"`
+}
+
+func (*SchedulerStep_Submit_) isSchedulerStep_Kind() {}
+
+func (*SchedulerStep_Watch) isSchedulerStep_Kind() {}
+
+func (*SchedulerStep_Cancel) isSchedulerStep_Kind() {}
+
+func (*SchedulerStep_Forget) isSchedulerStep_Kind() {}
+
+func (*SchedulerStep_Commit_) isSchedulerStep_Kind() {}
+
+func (*SchedulerStep_Activate_) isSchedulerStep_Kind() {}
+
+func (*SchedulerStep_Finish_) isSchedulerStep_Kind() {}
+
+type StepAnswer struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Absent if the step has succeeded. Such a refusal is final, and the step has had no effect.
+	Refusal *Refusal `protobuf:"bytes,1,opt,name=refusal,proto3" json:"refusal,omitempty"`
+	// The position of the program's operation that was refused, from 0.
+	FailedOperation *uint32 `protobuf:"varint,2,opt,name=failed_operation,json=failedOperation,proto3,oneof" json:"failed_operation,omitempty"`
+	// The id of the step's task.
+	Id string `protobuf:"bytes,3,opt,name=id,proto3" json:"id,omitempty"`
+	// For a step that watches a task which has ended or is unknown.
+	Task *ScheduledTaskInfo `protobuf:"bytes,4,opt,name=task,proto3" json:"task,omitempty"`
+	// For `activate`: a check that passes until another replica is activated, or the cluster is restored. The replica begins
+	// each of its transactions with it.
+	Fence *Operation `protobuf:"bytes,5,opt,name=fence,proto3" json:"fence,omitempty"`
+	// For `submit`: whether the task was known before.
+	Joined        *bool `protobuf:"varint,6,opt,name=joined,proto3,oneof" json:"joined,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *StepAnswer) Reset() {
+	*x = StepAnswer{}
+	mi := &file_tepui_v1_schedulers_proto_msgTypes[4]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *StepAnswer) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*StepAnswer) ProtoMessage() {}
+
+func (x *StepAnswer) ProtoReflect() protoreflect.Message {
+	mi := &file_tepui_v1_schedulers_proto_msgTypes[4]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use StepAnswer.ProtoReflect.Descriptor instead.
+func (*StepAnswer) Descriptor() ([]byte, []int) {
+	return file_tepui_v1_schedulers_proto_rawDescGZIP(), []int{4}
+}
+
+func (x *StepAnswer) GetRefusal() *Refusal {
+	if x != nil {
+		return x.Refusal
+	}
+	return nil
+}
+
+func (x *StepAnswer) GetFailedOperation() uint32 {
+	if x != nil && x.FailedOperation != nil {
+		return *x.FailedOperation
+	}
+	return 0
+}
+
+func (x *StepAnswer) GetId() string {
+	if x != nil {
+		return x.Id
+	}
+	return ""
+}
+
+func (x *StepAnswer) GetTask() *ScheduledTaskInfo {
+	if x != nil {
+		return x.Task
+	}
+	return nil
+}
+
+func (x *StepAnswer) GetFence() *Operation {
+	if x != nil {
+		return x.Fence
+	}
+	return nil
+}
+
+func (x *StepAnswer) GetJoined() bool {
+	if x != nil && x.Joined != nil {
+		return *x.Joined
+	}
+	return false
+}
+
+// Everything in one reply is as of its `index`. A client handles `tasks` first, and then `answers`. When it gets a result, it
+// has got every earlier result that it was watching.
+type AttachReply struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	Index uint64                 `protobuf:"varint,1,opt,name=index,proto3" json:"index,omitempty"`
+	// The scheduler's present state, in every reply. It has no `replicas`.
+	Scheduler *SchedulerSummary `protobuf:"bytes,2,opt,name=scheduler,proto3" json:"scheduler,omitempty"`
+	// The watched tasks that have ended or were forgotten. A watch ends with that, unless the task is UNCOMMITTED.
+	Tasks []*ScheduledTaskInfo `protobuf:"bytes,3,rep,name=tasks,proto3" json:"tasks,omitempty"`
+	// The answers to the next steps, in order.
+	Answers []*StepAnswer `protobuf:"bytes,4,rep,name=answers,proto3" json:"answers,omitempty"`
+	// What the program's operator should know.
+	Notices       []*AttachReply_Notice `protobuf:"bytes,5,rep,name=notices,proto3" json:"notices,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *AttachReply) Reset() {
+	*x = AttachReply{}
+	mi := &file_tepui_v1_schedulers_proto_msgTypes[5]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *AttachReply) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*AttachReply) ProtoMessage() {}
+
+func (x *AttachReply) ProtoReflect() protoreflect.Message {
+	mi := &file_tepui_v1_schedulers_proto_msgTypes[5]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use AttachReply.ProtoReflect.Descriptor instead.
+func (*AttachReply) Descriptor() ([]byte, []int) {
+	return file_tepui_v1_schedulers_proto_rawDescGZIP(), []int{5}
+}
+
+func (x *AttachReply) GetIndex() uint64 {
+	if x != nil {
+		return x.Index
+	}
+	return 0
+}
+
+func (x *AttachReply) GetScheduler() *SchedulerSummary {
+	if x != nil {
+		return x.Scheduler
+	}
+	return nil
+}
+
+func (x *AttachReply) GetTasks() []*ScheduledTaskInfo {
+	if x != nil {
+		return x.Tasks
+	}
+	return nil
+}
+
+func (x *AttachReply) GetAnswers() []*StepAnswer {
+	if x != nil {
+		return x.Answers
+	}
+	return nil
+}
+
+func (x *AttachReply) GetNotices() []*AttachReply_Notice {
+	if x != nil {
+		return x.Notices
+	}
+	return nil
+}
+
+type UpdateSchedulerRequest struct {
+	state     protoimpl.MessageState `protogen:"open.v1"`
+	Scheduler *SchedulerName         `protobuf:"bytes,1,opt,name=scheduler,proto3" json:"scheduler,omitempty"`
+	// Any steps but `activate` and `commit`. A `watch` only reads the task, in whichever phase.
+	Steps []*SchedulerStep `protobuf:"bytes,2,rep,name=steps,proto3" json:"steps,omitempty"`
+	// As in `AttachRequest.Open`.
+	Settings      *SchedulerSettings `protobuf:"bytes,3,opt,name=settings,proto3" json:"settings,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *UpdateSchedulerRequest) Reset() {
+	*x = UpdateSchedulerRequest{}
+	mi := &file_tepui_v1_schedulers_proto_msgTypes[6]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *UpdateSchedulerRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*UpdateSchedulerRequest) ProtoMessage() {}
+
+func (x *UpdateSchedulerRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_tepui_v1_schedulers_proto_msgTypes[6]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use UpdateSchedulerRequest.ProtoReflect.Descriptor instead.
+func (*UpdateSchedulerRequest) Descriptor() ([]byte, []int) {
+	return file_tepui_v1_schedulers_proto_rawDescGZIP(), []int{6}
+}
+
+func (x *UpdateSchedulerRequest) GetScheduler() *SchedulerName {
+	if x != nil {
+		return x.Scheduler
+	}
+	return nil
+}
+
+func (x *UpdateSchedulerRequest) GetSteps() []*SchedulerStep {
+	if x != nil {
+		return x.Steps
+	}
+	return nil
+}
+
+func (x *UpdateSchedulerRequest) GetSettings() *SchedulerSettings {
+	if x != nil {
+		return x.Settings
+	}
+	return nil
+}
+
+type UpdateSchedulerReply struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Index         uint64                 `protobuf:"varint,1,opt,name=index,proto3" json:"index,omitempty"`
+	Answers       []*StepAnswer          `protobuf:"bytes,2,rep,name=answers,proto3" json:"answers,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *UpdateSchedulerReply) Reset() {
+	*x = UpdateSchedulerReply{}
+	mi := &file_tepui_v1_schedulers_proto_msgTypes[7]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *UpdateSchedulerReply) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*UpdateSchedulerReply) ProtoMessage() {}
+
+func (x *UpdateSchedulerReply) ProtoReflect() protoreflect.Message {
+	mi := &file_tepui_v1_schedulers_proto_msgTypes[7]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use UpdateSchedulerReply.ProtoReflect.Descriptor instead.
+func (*UpdateSchedulerReply) Descriptor() ([]byte, []int) {
+	return file_tepui_v1_schedulers_proto_rawDescGZIP(), []int{7}
+}
+
+func (x *UpdateSchedulerReply) GetIndex() uint64 {
+	if x != nil {
+		return x.Index
+	}
+	return 0
+}
+
+func (x *UpdateSchedulerReply) GetAnswers() []*StepAnswer {
+	if x != nil {
+		return x.Answers
+	}
+	return nil
+}
+
+type ListScheduledTasksRequest struct {
+	state     protoimpl.MessageState `protogen:"open.v1"`
+	Scheduler *SchedulerName         `protobuf:"bytes,1,opt,name=scheduler,proto3" json:"scheduler,omitempty"`
+	// Default: all phases.
+	Phases []ScheduledTaskInfo_Phase `protobuf:"varint,2,rep,packed,name=phases,proto3,enum=tepui.v1.ScheduledTaskInfo_Phase" json:"phases,omitempty"`
+	// Lists only ids after this one. Pass the `next` of the previous reply.
+	After string `protobuf:"bytes,3,opt,name=after,proto3" json:"after,omitempty"`
+	// At most 1,000, which is the default.
+	Limit         uint32 `protobuf:"varint,4,opt,name=limit,proto3" json:"limit,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ListScheduledTasksRequest) Reset() {
+	*x = ListScheduledTasksRequest{}
+	mi := &file_tepui_v1_schedulers_proto_msgTypes[8]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ListScheduledTasksRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ListScheduledTasksRequest) ProtoMessage() {}
+
+func (x *ListScheduledTasksRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_tepui_v1_schedulers_proto_msgTypes[8]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ListScheduledTasksRequest.ProtoReflect.Descriptor instead.
+func (*ListScheduledTasksRequest) Descriptor() ([]byte, []int) {
+	return file_tepui_v1_schedulers_proto_rawDescGZIP(), []int{8}
+}
+
+func (x *ListScheduledTasksRequest) GetScheduler() *SchedulerName {
+	if x != nil {
+		return x.Scheduler
+	}
+	return nil
+}
+
+func (x *ListScheduledTasksRequest) GetPhases() []ScheduledTaskInfo_Phase {
+	if x != nil {
+		return x.Phases
+	}
+	return nil
+}
+
+func (x *ListScheduledTasksRequest) GetAfter() string {
+	if x != nil {
+		return x.After
+	}
+	return ""
+}
+
+func (x *ListScheduledTasksRequest) GetLimit() uint32 {
+	if x != nil {
+		return x.Limit
+	}
+	return 0
+}
+
+type ListScheduledTasksReply struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	Index uint64                 `protobuf:"varint,1,opt,name=index,proto3" json:"index,omitempty"`
+	// Without `value` and `stderr`, which a `watch` returns.
+	Items []*ScheduledTaskInfo `protobuf:"bytes,2,rep,name=items,proto3" json:"items,omitempty"`
+	// Empty if there are no more.
+	Next          string `protobuf:"bytes,3,opt,name=next,proto3" json:"next,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ListScheduledTasksReply) Reset() {
+	*x = ListScheduledTasksReply{}
+	mi := &file_tepui_v1_schedulers_proto_msgTypes[9]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ListScheduledTasksReply) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ListScheduledTasksReply) ProtoMessage() {}
+
+func (x *ListScheduledTasksReply) ProtoReflect() protoreflect.Message {
+	mi := &file_tepui_v1_schedulers_proto_msgTypes[9]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ListScheduledTasksReply.ProtoReflect.Descriptor instead.
+func (*ListScheduledTasksReply) Descriptor() ([]byte, []int) {
+	return file_tepui_v1_schedulers_proto_rawDescGZIP(), []int{9}
+}
+
+func (x *ListScheduledTasksReply) GetIndex() uint64 {
+	if x != nil {
+		return x.Index
+	}
+	return 0
+}
+
+func (x *ListScheduledTasksReply) GetItems() []*ScheduledTaskInfo {
+	if x != nil {
+		return x.Items
+	}
+	return nil
+}
+
+func (x *ListScheduledTasksReply) GetNext() string {
+	if x != nil {
+		return x.Next
+	}
+	return ""
+}
+
+// What a caller may know of a task. It never has the spec's variables or secrets. `command`, `value`, `stderr` and `outputs`
+// need `framework.call` or `sandbox.read`.
+type ScheduledTaskInfo struct {
+	state protoimpl.MessageState  `protogen:"open.v1"`
+	Id    string                  `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
+	Phase ScheduledTaskInfo_Phase `protobuf:"varint,2,opt,name=phase,proto3,enum=tepui.v1.ScheduledTaskInfo_Phase" json:"phase,omitempty"`
+	// The position of the result among the scheduler's results, in the order of their commits, or 0 without a result. Each
+	// number is higher than all before it, and normally by one.
+	Order uint64 `protobuf:"varint,3,opt,name=order,proto3" json:"order,omitempty"`
+	// The error with which `run` rejects: TASK_FAILED, RESULT_EXPIRED, UNKNOWN_TASK, or the error of reading a stored value.
+	Error *Refusal `protobuf:"bytes,4,opt,name=error,proto3" json:"error,omitempty"`
+	// The number of attempts that were launched.
+	Attempts uint32 `protobuf:"varint,5,opt,name=attempts,proto3" json:"attempts,omitempty"`
+	// The latest attempt, as for `tepui logs`, and its agent. All are empty if there was none.
+	TaskId      string `protobuf:"bytes,6,opt,name=task_id,json=taskId,proto3" json:"task_id,omitempty"`
+	FrameworkId string `protobuf:"bytes,7,opt,name=framework_id,json=frameworkId,proto3" json:"framework_id,omitempty"`
+	AgentId     string `protobuf:"bytes,8,opt,name=agent_id,json=agentId,proto3" json:"agent_id,omitempty"`
+	Hostname    string `protobuf:"bytes,9,opt,name=hostname,proto3" json:"hostname,omitempty"`
+	// How the latest attempt ended: the name of a terminal mesos.v1.TaskState, or empty while it runs.
+	State string `protobuf:"bytes,10,opt,name=state,proto3" json:"state,omitempty"`
+	// The name of a mesos.v1.TaskStatus.Reason, or empty.
+	Reason    string `protobuf:"bytes,11,opt,name=reason,proto3" json:"reason,omitempty"`
+	Message   string `protobuf:"bytes,12,opt,name=message,proto3" json:"message,omitempty"`
+	ExitCode  *int32 `protobuf:"varint,13,opt,name=exit_code,json=exitCode,proto3,oneof" json:"exit_code,omitempty"`
+	Cancelled bool   `protobuf:"varint,14,opt,name=cancelled,proto3" json:"cancelled,omitempty"`
+	// What a successful task wrote to $TEPUI_RESULT, at most 64 KiB. Absent if it wrote no such file.
+	Value []byte `protobuf:"bytes,15,opt,name=value,proto3,oneof" json:"value,omitempty"`
+	// The last 4 KiB of a failed attempt's standard error.
+	Stderr string `protobuf:"bytes,16,opt,name=stderr,proto3" json:"stderr,omitempty"`
+	// The outputs of a successful task, by their paths in the spec.
+	Outputs map[string]*FileReference `protobuf:"bytes,17,rep,name=outputs,proto3" json:"outputs,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
+	Name    string                    `protobuf:"bytes,18,opt,name=name,proto3" json:"name,omitempty"`
+	// The first 200 characters of the command, for display.
+	Command string `protobuf:"bytes,19,opt,name=command,proto3" json:"command,omitempty"`
+	// The principal that submitted the task.
+	Submitter string `protobuf:"bytes,20,opt,name=submitter,proto3" json:"submitter,omitempty"`
+	// In ms since the Unix epoch, or 0. `started_ms` is the launch of the latest attempt.
+	SubmittedMs   uint64 `protobuf:"varint,21,opt,name=submitted_ms,json=submittedMs,proto3" json:"submitted_ms,omitempty"`
+	StartedMs     uint64 `protobuf:"varint,22,opt,name=started_ms,json=startedMs,proto3" json:"started_ms,omitempty"`
+	EndedMs       uint64 `protobuf:"varint,23,opt,name=ended_ms,json=endedMs,proto3" json:"ended_ms,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ScheduledTaskInfo) Reset() {
+	*x = ScheduledTaskInfo{}
+	mi := &file_tepui_v1_schedulers_proto_msgTypes[10]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ScheduledTaskInfo) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ScheduledTaskInfo) ProtoMessage() {}
+
+func (x *ScheduledTaskInfo) ProtoReflect() protoreflect.Message {
+	mi := &file_tepui_v1_schedulers_proto_msgTypes[10]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ScheduledTaskInfo.ProtoReflect.Descriptor instead.
+func (*ScheduledTaskInfo) Descriptor() ([]byte, []int) {
+	return file_tepui_v1_schedulers_proto_rawDescGZIP(), []int{10}
+}
+
+func (x *ScheduledTaskInfo) GetId() string {
+	if x != nil {
+		return x.Id
+	}
+	return ""
+}
+
+func (x *ScheduledTaskInfo) GetPhase() ScheduledTaskInfo_Phase {
+	if x != nil {
+		return x.Phase
+	}
+	return ScheduledTaskInfo_UNKNOWN
+}
+
+func (x *ScheduledTaskInfo) GetOrder() uint64 {
+	if x != nil {
+		return x.Order
+	}
+	return 0
+}
+
+func (x *ScheduledTaskInfo) GetError() *Refusal {
+	if x != nil {
+		return x.Error
+	}
+	return nil
+}
+
+func (x *ScheduledTaskInfo) GetAttempts() uint32 {
+	if x != nil {
+		return x.Attempts
+	}
+	return 0
+}
+
+func (x *ScheduledTaskInfo) GetTaskId() string {
+	if x != nil {
+		return x.TaskId
+	}
+	return ""
+}
+
+func (x *ScheduledTaskInfo) GetFrameworkId() string {
+	if x != nil {
+		return x.FrameworkId
+	}
+	return ""
+}
+
+func (x *ScheduledTaskInfo) GetAgentId() string {
+	if x != nil {
+		return x.AgentId
+	}
+	return ""
+}
+
+func (x *ScheduledTaskInfo) GetHostname() string {
+	if x != nil {
+		return x.Hostname
+	}
+	return ""
+}
+
+func (x *ScheduledTaskInfo) GetState() string {
+	if x != nil {
+		return x.State
+	}
+	return ""
+}
+
+func (x *ScheduledTaskInfo) GetReason() string {
+	if x != nil {
+		return x.Reason
+	}
+	return ""
+}
+
+func (x *ScheduledTaskInfo) GetMessage() string {
+	if x != nil {
+		return x.Message
+	}
+	return ""
+}
+
+func (x *ScheduledTaskInfo) GetExitCode() int32 {
+	if x != nil && x.ExitCode != nil {
+		return *x.ExitCode
+	}
+	return 0
+}
+
+func (x *ScheduledTaskInfo) GetCancelled() bool {
+	if x != nil {
+		return x.Cancelled
+	}
+	return false
+}
+
+func (x *ScheduledTaskInfo) GetValue() []byte {
+	if x != nil {
+		return x.Value
+	}
+	return nil
+}
+
+func (x *ScheduledTaskInfo) GetStderr() string {
+	if x != nil {
+		return x.Stderr
+	}
+	return ""
+}
+
+func (x *ScheduledTaskInfo) GetOutputs() map[string]*FileReference {
+	if x != nil {
+		return x.Outputs
+	}
+	return nil
+}
+
+func (x *ScheduledTaskInfo) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *ScheduledTaskInfo) GetCommand() string {
+	if x != nil {
+		return x.Command
+	}
+	return ""
+}
+
+func (x *ScheduledTaskInfo) GetSubmitter() string {
+	if x != nil {
+		return x.Submitter
+	}
+	return ""
+}
+
+func (x *ScheduledTaskInfo) GetSubmittedMs() uint64 {
+	if x != nil {
+		return x.SubmittedMs
+	}
+	return 0
+}
+
+func (x *ScheduledTaskInfo) GetStartedMs() uint64 {
+	if x != nil {
+		return x.StartedMs
+	}
+	return 0
+}
+
+func (x *ScheduledTaskInfo) GetEndedMs() uint64 {
+	if x != nil {
+		return x.EndedMs
+	}
+	return 0
 }
 
 type OpenSchedulerRequest struct {
@@ -90,7 +1236,7 @@ type OpenSchedulerRequest struct {
 
 func (x *OpenSchedulerRequest) Reset() {
 	*x = OpenSchedulerRequest{}
-	mi := &file_tepui_v1_schedulers_proto_msgTypes[0]
+	mi := &file_tepui_v1_schedulers_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -102,7 +1248,7 @@ func (x *OpenSchedulerRequest) String() string {
 func (*OpenSchedulerRequest) ProtoMessage() {}
 
 func (x *OpenSchedulerRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_tepui_v1_schedulers_proto_msgTypes[0]
+	mi := &file_tepui_v1_schedulers_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -115,7 +1261,7 @@ func (x *OpenSchedulerRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OpenSchedulerRequest.ProtoReflect.Descriptor instead.
 func (*OpenSchedulerRequest) Descriptor() ([]byte, []int) {
-	return file_tepui_v1_schedulers_proto_rawDescGZIP(), []int{0}
+	return file_tepui_v1_schedulers_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *OpenSchedulerRequest) GetName() string {
@@ -145,7 +1291,7 @@ type OpenSchedulerReply struct {
 
 func (x *OpenSchedulerReply) Reset() {
 	*x = OpenSchedulerReply{}
-	mi := &file_tepui_v1_schedulers_proto_msgTypes[1]
+	mi := &file_tepui_v1_schedulers_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -157,7 +1303,7 @@ func (x *OpenSchedulerReply) String() string {
 func (*OpenSchedulerReply) ProtoMessage() {}
 
 func (x *OpenSchedulerReply) ProtoReflect() protoreflect.Message {
-	mi := &file_tepui_v1_schedulers_proto_msgTypes[1]
+	mi := &file_tepui_v1_schedulers_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -170,7 +1316,7 @@ func (x *OpenSchedulerReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OpenSchedulerReply.ProtoReflect.Descriptor instead.
 func (*OpenSchedulerReply) Descriptor() ([]byte, []int) {
-	return file_tepui_v1_schedulers_proto_rawDescGZIP(), []int{1}
+	return file_tepui_v1_schedulers_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *OpenSchedulerReply) GetPath() string {
@@ -213,7 +1359,7 @@ type ListSchedulersRequest struct {
 
 func (x *ListSchedulersRequest) Reset() {
 	*x = ListSchedulersRequest{}
-	mi := &file_tepui_v1_schedulers_proto_msgTypes[2]
+	mi := &file_tepui_v1_schedulers_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -225,7 +1371,7 @@ func (x *ListSchedulersRequest) String() string {
 func (*ListSchedulersRequest) ProtoMessage() {}
 
 func (x *ListSchedulersRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_tepui_v1_schedulers_proto_msgTypes[2]
+	mi := &file_tepui_v1_schedulers_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -238,7 +1384,7 @@ func (x *ListSchedulersRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListSchedulersRequest.ProtoReflect.Descriptor instead.
 func (*ListSchedulersRequest) Descriptor() ([]byte, []int) {
-	return file_tepui_v1_schedulers_proto_rawDescGZIP(), []int{2}
+	return file_tepui_v1_schedulers_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *ListSchedulersRequest) GetFrameworkId() string {
@@ -268,7 +1414,7 @@ type ListSchedulersReply struct {
 
 func (x *ListSchedulersReply) Reset() {
 	*x = ListSchedulersReply{}
-	mi := &file_tepui_v1_schedulers_proto_msgTypes[3]
+	mi := &file_tepui_v1_schedulers_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -280,7 +1426,7 @@ func (x *ListSchedulersReply) String() string {
 func (*ListSchedulersReply) ProtoMessage() {}
 
 func (x *ListSchedulersReply) ProtoReflect() protoreflect.Message {
-	mi := &file_tepui_v1_schedulers_proto_msgTypes[3]
+	mi := &file_tepui_v1_schedulers_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -293,7 +1439,7 @@ func (x *ListSchedulersReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListSchedulersReply.ProtoReflect.Descriptor instead.
 func (*ListSchedulersReply) Descriptor() ([]byte, []int) {
-	return file_tepui_v1_schedulers_proto_rawDescGZIP(), []int{3}
+	return file_tepui_v1_schedulers_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *ListSchedulersReply) GetIndex() uint64 {
@@ -320,27 +1466,34 @@ func (x *ListSchedulersReply) GetTruncated() bool {
 type SchedulerSummary struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Name  string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
-	// Empty for a scheduler that was started without credentials.
+	// The principal that created the scheduler. Empty if it was started without credentials.
 	Principal string `protobuf:"bytes,2,opt,name=principal,proto3" json:"principal,omitempty"`
-	Path      string `protobuf:"bytes,3,opt,name=path,proto3" json:"path,omitempty"`
-	Czxid     uint64 `protobuf:"varint,4,opt,name=czxid,proto3" json:"czxid,omitempty"`
+	// The znode below which the replicas hold their election, in `lock`, and keep their own data, in `data`.
+	Path string `protobuf:"bytes,3,opt,name=path,proto3" json:"path,omitempty"`
+	// A number that no other scheduler at this path has had.
+	Czxid uint64 `protobuf:"varint,4,opt,name=czxid,proto3" json:"czxid,omitempty"`
 	// Empty if the head names another principal's framework.
 	FrameworkId string `protobuf:"bytes,5,opt,name=framework_id,json=frameworkId,proto3" json:"framework_id,omitempty"`
-	// "running", "idle" (it is unfinished and has no replica), "finished" or "removing".
+	// "running", "idle" (it has no replica and no open task), "paused" (after a restore or the removal of its framework,
+	// until a program starts or submits), "finished" or "removing".
 	State string `protobuf:"bytes,6,opt,name=state,proto3" json:"state,omitempty"`
 	// The names of at most 100 replicas: the active one, and then the standbys in the order in which they would take over.
-	Replicas []string `protobuf:"bytes,7,rep,name=replicas,proto3" json:"replicas,omitempty"`
-	// As the active replica last wrote it, which it does at most once a second.
+	Replicas []string           `protobuf:"bytes,7,rep,name=replicas,proto3" json:"replicas,omitempty"`
 	Progress *SchedulerProgress `protobuf:"bytes,8,opt,name=progress,proto3" json:"progress,omitempty"`
 	// When the leader will remove a finished scheduler, in ms since the Unix epoch, or 0 for never.
-	ExpiresMs     uint64 `protobuf:"varint,9,opt,name=expires_ms,json=expiresMs,proto3" json:"expires_ms,omitempty"`
+	ExpiresMs uint64 `protobuf:"varint,9,opt,name=expires_ms,json=expiresMs,proto3" json:"expires_ms,omitempty"`
+	// For `SchedulerName.id`. Empty for a scheduler of release 0.5.0 that has not been adopted.
+	Id string `protobuf:"bytes,10,opt,name=id,proto3" json:"id,omitempty"`
+	// The team whose members share the scheduler, or empty.
+	Team          string             `protobuf:"bytes,11,opt,name=team,proto3" json:"team,omitempty"`
+	Settings      *SchedulerSettings `protobuf:"bytes,12,opt,name=settings,proto3" json:"settings,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *SchedulerSummary) Reset() {
 	*x = SchedulerSummary{}
-	mi := &file_tepui_v1_schedulers_proto_msgTypes[4]
+	mi := &file_tepui_v1_schedulers_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -352,7 +1505,7 @@ func (x *SchedulerSummary) String() string {
 func (*SchedulerSummary) ProtoMessage() {}
 
 func (x *SchedulerSummary) ProtoReflect() protoreflect.Message {
-	mi := &file_tepui_v1_schedulers_proto_msgTypes[4]
+	mi := &file_tepui_v1_schedulers_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -365,7 +1518,7 @@ func (x *SchedulerSummary) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SchedulerSummary.ProtoReflect.Descriptor instead.
 func (*SchedulerSummary) Descriptor() ([]byte, []int) {
-	return file_tepui_v1_schedulers_proto_rawDescGZIP(), []int{4}
+	return file_tepui_v1_schedulers_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *SchedulerSummary) GetName() string {
@@ -431,11 +1584,31 @@ func (x *SchedulerSummary) GetExpiresMs() uint64 {
 	return 0
 }
 
+func (x *SchedulerSummary) GetId() string {
+	if x != nil {
+		return x.Id
+	}
+	return ""
+}
+
+func (x *SchedulerSummary) GetTeam() string {
+	if x != nil {
+		return x.Team
+	}
+	return ""
+}
+
+func (x *SchedulerSummary) GetSettings() *SchedulerSettings {
+	if x != nil {
+		return x.Settings
+	}
+	return nil
+}
+
 type RemoveSchedulerRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Name  string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
-	// Default: the caller's principal. For another principal, the caller needs `framework.teardown` on the scheduler's
-	// framework, or on all frameworks once that framework is forgotten.
+	// As in `SchedulerName`.
 	Principal *string `protobuf:"bytes,2,opt,name=principal,proto3,oneof" json:"principal,omitempty"`
 	// If it is set, only the scheduler with this `czxid` is removed, and the call also succeeds if that one is gone.
 	// Otherwise a missing scheduler is refused with UNKNOWN_SCHEDULER.
@@ -448,7 +1621,7 @@ type RemoveSchedulerRequest struct {
 
 func (x *RemoveSchedulerRequest) Reset() {
 	*x = RemoveSchedulerRequest{}
-	mi := &file_tepui_v1_schedulers_proto_msgTypes[5]
+	mi := &file_tepui_v1_schedulers_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -460,7 +1633,7 @@ func (x *RemoveSchedulerRequest) String() string {
 func (*RemoveSchedulerRequest) ProtoMessage() {}
 
 func (x *RemoveSchedulerRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_tepui_v1_schedulers_proto_msgTypes[5]
+	mi := &file_tepui_v1_schedulers_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -473,7 +1646,7 @@ func (x *RemoveSchedulerRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveSchedulerRequest.ProtoReflect.Descriptor instead.
 func (*RemoveSchedulerRequest) Descriptor() ([]byte, []int) {
-	return file_tepui_v1_schedulers_proto_rawDescGZIP(), []int{5}
+	return file_tepui_v1_schedulers_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *RemoveSchedulerRequest) GetName() string {
@@ -513,7 +1686,7 @@ type RemoveSchedulerReply struct {
 
 func (x *RemoveSchedulerReply) Reset() {
 	*x = RemoveSchedulerReply{}
-	mi := &file_tepui_v1_schedulers_proto_msgTypes[6]
+	mi := &file_tepui_v1_schedulers_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -525,7 +1698,7 @@ func (x *RemoveSchedulerReply) String() string {
 func (*RemoveSchedulerReply) ProtoMessage() {}
 
 func (x *RemoveSchedulerReply) ProtoReflect() protoreflect.Message {
-	mi := &file_tepui_v1_schedulers_proto_msgTypes[6]
+	mi := &file_tepui_v1_schedulers_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -538,7 +1711,7 @@ func (x *RemoveSchedulerReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveSchedulerReply.ProtoReflect.Descriptor instead.
 func (*RemoveSchedulerReply) Descriptor() ([]byte, []int) {
-	return file_tepui_v1_schedulers_proto_rawDescGZIP(), []int{6}
+	return file_tepui_v1_schedulers_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *RemoveSchedulerReply) GetIndex() uint64 {
@@ -548,6 +1721,8 @@ func (x *RemoveSchedulerReply) GetIndex() uint64 {
 	return 0
 }
 
+// The data of the znode at the `path` of a scheduler of release 0.5.0. Below it, `status` holds a SchedulerProgress, and
+// `tasks/D/HASH` a TaskRecord. HASH is the first 32 hexadecimal digits of the SHA-256 of the task's id, and D is their first.
 type SchedulerHead struct {
 	state       protoimpl.MessageState `protogen:"open.v1"`
 	FrameworkId string                 `protobuf:"bytes,1,opt,name=framework_id,json=frameworkId,proto3" json:"framework_id,omitempty"`
@@ -563,7 +1738,7 @@ type SchedulerHead struct {
 
 func (x *SchedulerHead) Reset() {
 	*x = SchedulerHead{}
-	mi := &file_tepui_v1_schedulers_proto_msgTypes[7]
+	mi := &file_tepui_v1_schedulers_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -575,7 +1750,7 @@ func (x *SchedulerHead) String() string {
 func (*SchedulerHead) ProtoMessage() {}
 
 func (x *SchedulerHead) ProtoReflect() protoreflect.Message {
-	mi := &file_tepui_v1_schedulers_proto_msgTypes[7]
+	mi := &file_tepui_v1_schedulers_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -588,7 +1763,7 @@ func (x *SchedulerHead) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SchedulerHead.ProtoReflect.Descriptor instead.
 func (*SchedulerHead) Descriptor() ([]byte, []int) {
-	return file_tepui_v1_schedulers_proto_rawDescGZIP(), []int{7}
+	return file_tepui_v1_schedulers_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *SchedulerHead) GetFrameworkId() string {
@@ -620,20 +1795,23 @@ func (x *SchedulerHead) GetRemoving() bool {
 }
 
 type SchedulerProgress struct {
-	state     protoimpl.MessageState `protogen:"open.v1"`
-	Waiting   uint32                 `protobuf:"varint,1,opt,name=waiting,proto3" json:"waiting,omitempty"`
-	Running   uint32                 `protobuf:"varint,2,opt,name=running,proto3" json:"running,omitempty"`
-	Succeeded uint32                 `protobuf:"varint,3,opt,name=succeeded,proto3" json:"succeeded,omitempty"`
-	Failed    uint32                 `protobuf:"varint,4,opt,name=failed,proto3" json:"failed,omitempty"`
+	state   protoimpl.MessageState `protogen:"open.v1"`
+	Waiting uint32                 `protobuf:"varint,1,opt,name=waiting,proto3" json:"waiting,omitempty"`
+	// It includes the `uncommitted` tasks.
+	Running   uint32 `protobuf:"varint,2,opt,name=running,proto3" json:"running,omitempty"`
+	Succeeded uint32 `protobuf:"varint,3,opt,name=succeeded,proto3" json:"succeeded,omitempty"`
+	Failed    uint32 `protobuf:"varint,4,opt,name=failed,proto3" json:"failed,omitempty"`
 	// Why tasks wait, for at most five kinds of task.
 	Waits         []*SchedulerProgress_Wait `protobuf:"bytes,5,rep,name=waits,proto3" json:"waits,omitempty"`
+	Uncommitted   uint32                    `protobuf:"varint,6,opt,name=uncommitted,proto3" json:"uncommitted,omitempty"`
+	Expired       uint32                    `protobuf:"varint,7,opt,name=expired,proto3" json:"expired,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *SchedulerProgress) Reset() {
 	*x = SchedulerProgress{}
-	mi := &file_tepui_v1_schedulers_proto_msgTypes[8]
+	mi := &file_tepui_v1_schedulers_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -645,7 +1823,7 @@ func (x *SchedulerProgress) String() string {
 func (*SchedulerProgress) ProtoMessage() {}
 
 func (x *SchedulerProgress) ProtoReflect() protoreflect.Message {
-	mi := &file_tepui_v1_schedulers_proto_msgTypes[8]
+	mi := &file_tepui_v1_schedulers_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -658,7 +1836,7 @@ func (x *SchedulerProgress) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SchedulerProgress.ProtoReflect.Descriptor instead.
 func (*SchedulerProgress) Descriptor() ([]byte, []int) {
-	return file_tepui_v1_schedulers_proto_rawDescGZIP(), []int{8}
+	return file_tepui_v1_schedulers_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *SchedulerProgress) GetWaiting() uint32 {
@@ -696,7 +1874,21 @@ func (x *SchedulerProgress) GetWaits() []*SchedulerProgress_Wait {
 	return nil
 }
 
-// What a scheduler knows of one task. A task has no record until its first attempt is launched, or it is cancelled.
+func (x *SchedulerProgress) GetUncommitted() uint32 {
+	if x != nil {
+		return x.Uncommitted
+	}
+	return 0
+}
+
+func (x *SchedulerProgress) GetExpired() uint32 {
+	if x != nil {
+		return x.Expired
+	}
+	return 0
+}
+
+// What a scheduler of release 0.5.0 knows of one task. A task has no record until its first attempt is launched, or it is cancelled.
 type TaskRecord struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Spec  *ScheduledTask         `protobuf:"bytes,1,opt,name=spec,proto3" json:"spec,omitempty"`
@@ -719,7 +1911,7 @@ type TaskRecord struct {
 
 func (x *TaskRecord) Reset() {
 	*x = TaskRecord{}
-	mi := &file_tepui_v1_schedulers_proto_msgTypes[9]
+	mi := &file_tepui_v1_schedulers_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -731,7 +1923,7 @@ func (x *TaskRecord) String() string {
 func (*TaskRecord) ProtoMessage() {}
 
 func (x *TaskRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_tepui_v1_schedulers_proto_msgTypes[9]
+	mi := &file_tepui_v1_schedulers_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -744,7 +1936,7 @@ func (x *TaskRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TaskRecord.ProtoReflect.Descriptor instead.
 func (*TaskRecord) Descriptor() ([]byte, []int) {
-	return file_tepui_v1_schedulers_proto_rawDescGZIP(), []int{9}
+	return file_tepui_v1_schedulers_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *TaskRecord) GetSpec() *ScheduledTask {
@@ -803,10 +1995,11 @@ func (x *TaskRecord) GetHasResultWrites() bool {
 	return false
 }
 
-// A task as the program asked for it. Two specs are the same if their fields are equal.
+// A task as the program asked for it, in at most 256 KiB. Its identity is what it does: `shell`, `arguments`, `image`,
+// `user`, `role`, `env`, `secrets`, `volumes`, `ports`, `container_ports`, `inputs` and `outputs`.
 type ScheduledTask struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// From 1 to 1,024 bytes.
+	// At most 1,024 bytes.
 	Id   string `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
 	Name string `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
 	// A command line for /bin/sh. A task has either this or `arguments`, or neither if it has an `image`.
@@ -834,14 +2027,20 @@ type ScheduledTask struct {
 	// The tasks that constraints count together.
 	Group string `protobuf:"bytes,19,opt,name=group,proto3" json:"group,omitempty"`
 	// If it is set, only offers for this role are used.
-	Role          string `protobuf:"bytes,20,opt,name=role,proto3" json:"role,omitempty"`
+	Role string `protobuf:"bytes,20,opt,name=role,proto3" json:"role,omitempty"`
+	// The time between SIGTERM and SIGKILL when an attempt is cancelled or times out, in ms. Default: 3,000.
+	KillGraceMs *uint64 `protobuf:"varint,21,opt,name=kill_grace_ms,json=killGraceMs,proto3,oneof" json:"kill_grace_ms,omitempty"`
+	// The files and directories that each attempt finds in its sandbox, by their relative paths.
+	Inputs map[string]*FileReference `protobuf:"bytes,22,rep,name=inputs,proto3" json:"inputs,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
+	// The relative paths of the files and directories that are stored when an attempt succeeds.
+	Outputs       []string `protobuf:"bytes,23,rep,name=outputs,proto3" json:"outputs,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *ScheduledTask) Reset() {
 	*x = ScheduledTask{}
-	mi := &file_tepui_v1_schedulers_proto_msgTypes[10]
+	mi := &file_tepui_v1_schedulers_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -853,7 +2052,7 @@ func (x *ScheduledTask) String() string {
 func (*ScheduledTask) ProtoMessage() {}
 
 func (x *ScheduledTask) ProtoReflect() protoreflect.Message {
-	mi := &file_tepui_v1_schedulers_proto_msgTypes[10]
+	mi := &file_tepui_v1_schedulers_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -866,7 +2065,7 @@ func (x *ScheduledTask) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ScheduledTask.ProtoReflect.Descriptor instead.
 func (*ScheduledTask) Descriptor() ([]byte, []int) {
-	return file_tepui_v1_schedulers_proto_rawDescGZIP(), []int{10}
+	return file_tepui_v1_schedulers_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *ScheduledTask) GetId() string {
@@ -1009,6 +2208,486 @@ func (x *ScheduledTask) GetRole() string {
 	return ""
 }
 
+func (x *ScheduledTask) GetKillGraceMs() uint64 {
+	if x != nil && x.KillGraceMs != nil {
+		return *x.KillGraceMs
+	}
+	return 0
+}
+
+func (x *ScheduledTask) GetInputs() map[string]*FileReference {
+	if x != nil {
+		return x.Inputs
+	}
+	return nil
+}
+
+func (x *ScheduledTask) GetOutputs() []string {
+	if x != nil {
+		return x.Outputs
+	}
+	return nil
+}
+
+type SchedulerSettings_Fitness struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// "binPacking" or "spreading", as in docs/reference/placement.md.
+	Name          string   `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	Resources     []string `protobuf:"bytes,2,rep,name=resources,proto3" json:"resources,omitempty"`
+	Weight        float64  `protobuf:"fixed64,3,opt,name=weight,proto3" json:"weight,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *SchedulerSettings_Fitness) Reset() {
+	*x = SchedulerSettings_Fitness{}
+	mi := &file_tepui_v1_schedulers_proto_msgTypes[23]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *SchedulerSettings_Fitness) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*SchedulerSettings_Fitness) ProtoMessage() {}
+
+func (x *SchedulerSettings_Fitness) ProtoReflect() protoreflect.Message {
+	mi := &file_tepui_v1_schedulers_proto_msgTypes[23]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use SchedulerSettings_Fitness.ProtoReflect.Descriptor instead.
+func (*SchedulerSettings_Fitness) Descriptor() ([]byte, []int) {
+	return file_tepui_v1_schedulers_proto_rawDescGZIP(), []int{1, 1}
+}
+
+func (x *SchedulerSettings_Fitness) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *SchedulerSettings_Fitness) GetResources() []string {
+	if x != nil {
+		return x.Resources
+	}
+	return nil
+}
+
+func (x *SchedulerSettings_Fitness) GetWeight() float64 {
+	if x != nil {
+		return x.Weight
+	}
+	return 0
+}
+
+type AttachRequest_Open struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// When the client reconnects, it sets the `id` of its first reply.
+	Scheduler *SchedulerName `protobuf:"bytes,1,opt,name=scheduler,proto3" json:"scheduler,omitempty"`
+	// With these settings, a missing scheduler is created. Without them, it is refused with UNKNOWN_SCHEDULER.
+	Settings *SchedulerSettings `protobuf:"bytes,2,opt,name=settings,proto3" json:"settings,omitempty"`
+	// A random id of this run of a replica, or empty for a program that is no replica. A replica may submit only once it
+	// has been activated.
+	ReplicaId string `protobuf:"bytes,3,opt,name=replica_id,json=replicaId,proto3" json:"replica_id,omitempty"`
+	// The `index` of the reply that first activated this replica, or of the first reply for a program that is no
+	// replica. 0 before that.
+	SinceIndex uint64 `protobuf:"varint,4,opt,name=since_index,json=sinceIndex,proto3" json:"since_index,omitempty"`
+	// The Unix user for the tasks of this caller that name none. It takes precedence over the scheduler's.
+	User string `protobuf:"bytes,5,opt,name=user,proto3" json:"user,omitempty"`
+	// The user of the client's process. If nothing names a user, tasks run as this one where the caller's policies allow
+	// it, and otherwise as the team's user.
+	ProcessUser   string `protobuf:"bytes,6,opt,name=process_user,json=processUser,proto3" json:"process_user,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *AttachRequest_Open) Reset() {
+	*x = AttachRequest_Open{}
+	mi := &file_tepui_v1_schedulers_proto_msgTypes[24]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *AttachRequest_Open) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*AttachRequest_Open) ProtoMessage() {}
+
+func (x *AttachRequest_Open) ProtoReflect() protoreflect.Message {
+	mi := &file_tepui_v1_schedulers_proto_msgTypes[24]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use AttachRequest_Open.ProtoReflect.Descriptor instead.
+func (*AttachRequest_Open) Descriptor() ([]byte, []int) {
+	return file_tepui_v1_schedulers_proto_rawDescGZIP(), []int{2, 0}
+}
+
+func (x *AttachRequest_Open) GetScheduler() *SchedulerName {
+	if x != nil {
+		return x.Scheduler
+	}
+	return nil
+}
+
+func (x *AttachRequest_Open) GetSettings() *SchedulerSettings {
+	if x != nil {
+		return x.Settings
+	}
+	return nil
+}
+
+func (x *AttachRequest_Open) GetReplicaId() string {
+	if x != nil {
+		return x.ReplicaId
+	}
+	return ""
+}
+
+func (x *AttachRequest_Open) GetSinceIndex() uint64 {
+	if x != nil {
+		return x.SinceIndex
+	}
+	return 0
+}
+
+func (x *AttachRequest_Open) GetUser() string {
+	if x != nil {
+		return x.User
+	}
+	return ""
+}
+
+func (x *AttachRequest_Open) GetProcessUser() string {
+	if x != nil {
+		return x.ProcessUser
+	}
+	return ""
+}
+
+// Stores a task, or joins the task that has its id. If that task has another identity, the step is refused with
+// INVALID_ARGUMENT. The other fields of the spec replace those of a task that has not ended. A new id opens a finished
+// scheduler again.
+type SchedulerStep_Submit struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	Spec  *ScheduledTask         `protobuf:"bytes,1,opt,name=spec,proto3" json:"spec,omitempty"`
+	// If the spec has no id, the masters derive one from its identity and this number, which counts the equal calls before
+	// this one. A failure under such an id runs again if its resources, retries or time limit have changed.
+	Occurrence uint32 `protobuf:"varint,2,opt,name=occurrence,proto3" json:"occurrence,omitempty"`
+	// Whether the step is also a `watch`.
+	Watch bool `protobuf:"varint,3,opt,name=watch,proto3" json:"watch,omitempty"`
+	// Commits with the task's record, if the task is new. At most 100 operations and 1 MiB, and no ephemeral znode.
+	WithLaunch []*Operation `protobuf:"bytes,4,rep,name=with_launch,json=withLaunch,proto3" json:"with_launch,omitempty"`
+	// Whether the task stays UNCOMMITTED when it ends, until a `commit`. Only a replica may set it. A replica's step with
+	// `watch` and without this field is refused with RESULT_PENDING if the task waits for such a `commit`.
+	WithResult    bool `protobuf:"varint,5,opt,name=with_result,json=withResult,proto3" json:"with_result,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *SchedulerStep_Submit) Reset() {
+	*x = SchedulerStep_Submit{}
+	mi := &file_tepui_v1_schedulers_proto_msgTypes[25]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *SchedulerStep_Submit) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*SchedulerStep_Submit) ProtoMessage() {}
+
+func (x *SchedulerStep_Submit) ProtoReflect() protoreflect.Message {
+	mi := &file_tepui_v1_schedulers_proto_msgTypes[25]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use SchedulerStep_Submit.ProtoReflect.Descriptor instead.
+func (*SchedulerStep_Submit) Descriptor() ([]byte, []int) {
+	return file_tepui_v1_schedulers_proto_rawDescGZIP(), []int{3, 0}
+}
+
+func (x *SchedulerStep_Submit) GetSpec() *ScheduledTask {
+	if x != nil {
+		return x.Spec
+	}
+	return nil
+}
+
+func (x *SchedulerStep_Submit) GetOccurrence() uint32 {
+	if x != nil {
+		return x.Occurrence
+	}
+	return 0
+}
+
+func (x *SchedulerStep_Submit) GetWatch() bool {
+	if x != nil {
+		return x.Watch
+	}
+	return false
+}
+
+func (x *SchedulerStep_Submit) GetWithLaunch() []*Operation {
+	if x != nil {
+		return x.WithLaunch
+	}
+	return nil
+}
+
+func (x *SchedulerStep_Submit) GetWithResult() bool {
+	if x != nil {
+		return x.WithResult
+	}
+	return false
+}
+
+// Stores the result of an UNCOMMITTED task together with the program's operations. It does nothing to any other task.
+type SchedulerStep_Commit struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Id            string                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
+	Operations    []*Operation           `protobuf:"bytes,2,rep,name=operations,proto3" json:"operations,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *SchedulerStep_Commit) Reset() {
+	*x = SchedulerStep_Commit{}
+	mi := &file_tepui_v1_schedulers_proto_msgTypes[26]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *SchedulerStep_Commit) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*SchedulerStep_Commit) ProtoMessage() {}
+
+func (x *SchedulerStep_Commit) ProtoReflect() protoreflect.Message {
+	mi := &file_tepui_v1_schedulers_proto_msgTypes[26]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use SchedulerStep_Commit.ProtoReflect.Descriptor instead.
+func (*SchedulerStep_Commit) Descriptor() ([]byte, []int) {
+	return file_tepui_v1_schedulers_proto_rawDescGZIP(), []int{3, 1}
+}
+
+func (x *SchedulerStep_Commit) GetId() string {
+	if x != nil {
+		return x.Id
+	}
+	return ""
+}
+
+func (x *SchedulerStep_Commit) GetOperations() []*Operation {
+	if x != nil {
+		return x.Operations
+	}
+	return nil
+}
+
+// Makes the replica the active one, and stores the settings of its `open`. A replica that has won the election at
+// `PATH/lock` sends it first on each of its streams. If its contender is gone, the step is refused with LOCK_LOST, and the
+// replica campaigns again. If the client closes the stream and activates no other within 500 ms, the masters delete the
+// contender.
+type SchedulerStep_Activate struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The contender's path and `stat.czxid`.
+	Contender     string `protobuf:"bytes,1,opt,name=contender,proto3" json:"contender,omitempty"`
+	Token         uint64 `protobuf:"varint,2,opt,name=token,proto3" json:"token,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *SchedulerStep_Activate) Reset() {
+	*x = SchedulerStep_Activate{}
+	mi := &file_tepui_v1_schedulers_proto_msgTypes[27]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *SchedulerStep_Activate) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*SchedulerStep_Activate) ProtoMessage() {}
+
+func (x *SchedulerStep_Activate) ProtoReflect() protoreflect.Message {
+	mi := &file_tepui_v1_schedulers_proto_msgTypes[27]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use SchedulerStep_Activate.ProtoReflect.Descriptor instead.
+func (*SchedulerStep_Activate) Descriptor() ([]byte, []int) {
+	return file_tepui_v1_schedulers_proto_rawDescGZIP(), []int{3, 2}
+}
+
+func (x *SchedulerStep_Activate) GetContender() string {
+	if x != nil {
+		return x.Contender
+	}
+	return ""
+}
+
+func (x *SchedulerStep_Activate) GetToken() uint64 {
+	if x != nil {
+		return x.Token
+	}
+	return 0
+}
+
+// Marks the scheduler as finished, and removes its framework. It is refused with NOT_EMPTY while a task has no result.
+// A replica gets RESULT_PENDING instead if all of those tasks are UNCOMMITTED.
+type SchedulerStep_Finish struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// How long the finished scheduler is kept, in ms, or 0 for ever.
+	RetentionMs   uint64 `protobuf:"varint,1,opt,name=retention_ms,json=retentionMs,proto3" json:"retention_ms,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *SchedulerStep_Finish) Reset() {
+	*x = SchedulerStep_Finish{}
+	mi := &file_tepui_v1_schedulers_proto_msgTypes[28]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *SchedulerStep_Finish) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*SchedulerStep_Finish) ProtoMessage() {}
+
+func (x *SchedulerStep_Finish) ProtoReflect() protoreflect.Message {
+	mi := &file_tepui_v1_schedulers_proto_msgTypes[28]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use SchedulerStep_Finish.ProtoReflect.Descriptor instead.
+func (*SchedulerStep_Finish) Descriptor() ([]byte, []int) {
+	return file_tepui_v1_schedulers_proto_rawDescGZIP(), []int{3, 3}
+}
+
+func (x *SchedulerStep_Finish) GetRetentionMs() uint64 {
+	if x != nil {
+		return x.RetentionMs
+	}
+	return 0
+}
+
+type AttachReply_Notice struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// "waiting" or "retry".
+	Kind string `protobuf:"bytes,1,opt,name=kind,proto3" json:"kind,omitempty"`
+	// The id of the task that the notice is about.
+	Id string `protobuf:"bytes,2,opt,name=id,proto3" json:"id,omitempty"`
+	// One line of text.
+	Message       string `protobuf:"bytes,3,opt,name=message,proto3" json:"message,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *AttachReply_Notice) Reset() {
+	*x = AttachReply_Notice{}
+	mi := &file_tepui_v1_schedulers_proto_msgTypes[29]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *AttachReply_Notice) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*AttachReply_Notice) ProtoMessage() {}
+
+func (x *AttachReply_Notice) ProtoReflect() protoreflect.Message {
+	mi := &file_tepui_v1_schedulers_proto_msgTypes[29]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use AttachReply_Notice.ProtoReflect.Descriptor instead.
+func (*AttachReply_Notice) Descriptor() ([]byte, []int) {
+	return file_tepui_v1_schedulers_proto_rawDescGZIP(), []int{5, 0}
+}
+
+func (x *AttachReply_Notice) GetKind() string {
+	if x != nil {
+		return x.Kind
+	}
+	return ""
+}
+
+func (x *AttachReply_Notice) GetId() string {
+	if x != nil {
+		return x.Id
+	}
+	return ""
+}
+
+func (x *AttachReply_Notice) GetMessage() string {
+	if x != nil {
+		return x.Message
+	}
+	return ""
+}
+
 type SchedulerProgress_Wait struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// One of the tasks, and how many tasks with the same needs are waiting.
@@ -1021,7 +2700,7 @@ type SchedulerProgress_Wait struct {
 
 func (x *SchedulerProgress_Wait) Reset() {
 	*x = SchedulerProgress_Wait{}
-	mi := &file_tepui_v1_schedulers_proto_msgTypes[11]
+	mi := &file_tepui_v1_schedulers_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1033,7 +2712,7 @@ func (x *SchedulerProgress_Wait) String() string {
 func (*SchedulerProgress_Wait) ProtoMessage() {}
 
 func (x *SchedulerProgress_Wait) ProtoReflect() protoreflect.Message {
-	mi := &file_tepui_v1_schedulers_proto_msgTypes[11]
+	mi := &file_tepui_v1_schedulers_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1046,7 +2725,7 @@ func (x *SchedulerProgress_Wait) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SchedulerProgress_Wait.ProtoReflect.Descriptor instead.
 func (*SchedulerProgress_Wait) Descriptor() ([]byte, []int) {
-	return file_tepui_v1_schedulers_proto_rawDescGZIP(), []int{8, 0}
+	return file_tepui_v1_schedulers_proto_rawDescGZIP(), []int{19, 0}
 }
 
 func (x *SchedulerProgress_Wait) GetId() string {
@@ -1084,7 +2763,7 @@ type TaskRecord_Agent struct {
 
 func (x *TaskRecord_Agent) Reset() {
 	*x = TaskRecord_Agent{}
-	mi := &file_tepui_v1_schedulers_proto_msgTypes[12]
+	mi := &file_tepui_v1_schedulers_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1096,7 +2775,7 @@ func (x *TaskRecord_Agent) String() string {
 func (*TaskRecord_Agent) ProtoMessage() {}
 
 func (x *TaskRecord_Agent) ProtoReflect() protoreflect.Message {
-	mi := &file_tepui_v1_schedulers_proto_msgTypes[12]
+	mi := &file_tepui_v1_schedulers_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1109,7 +2788,7 @@ func (x *TaskRecord_Agent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TaskRecord_Agent.ProtoReflect.Descriptor instead.
 func (*TaskRecord_Agent) Descriptor() ([]byte, []int) {
-	return file_tepui_v1_schedulers_proto_rawDescGZIP(), []int{9, 0}
+	return file_tepui_v1_schedulers_proto_rawDescGZIP(), []int{20, 0}
 }
 
 func (x *TaskRecord_Agent) GetId() string {
@@ -1164,7 +2843,7 @@ type TaskRecord_Outcome struct {
 
 func (x *TaskRecord_Outcome) Reset() {
 	*x = TaskRecord_Outcome{}
-	mi := &file_tepui_v1_schedulers_proto_msgTypes[13]
+	mi := &file_tepui_v1_schedulers_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1176,7 +2855,7 @@ func (x *TaskRecord_Outcome) String() string {
 func (*TaskRecord_Outcome) ProtoMessage() {}
 
 func (x *TaskRecord_Outcome) ProtoReflect() protoreflect.Message {
-	mi := &file_tepui_v1_schedulers_proto_msgTypes[13]
+	mi := &file_tepui_v1_schedulers_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1189,7 +2868,7 @@ func (x *TaskRecord_Outcome) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TaskRecord_Outcome.ProtoReflect.Descriptor instead.
 func (*TaskRecord_Outcome) Descriptor() ([]byte, []int) {
-	return file_tepui_v1_schedulers_proto_rawDescGZIP(), []int{9, 1}
+	return file_tepui_v1_schedulers_proto_rawDescGZIP(), []int{20, 1}
 }
 
 func (x *TaskRecord_Outcome) GetState() string {
@@ -1232,7 +2911,7 @@ type ScheduledTask_Constraint struct {
 
 func (x *ScheduledTask_Constraint) Reset() {
 	*x = ScheduledTask_Constraint{}
-	mi := &file_tepui_v1_schedulers_proto_msgTypes[18]
+	mi := &file_tepui_v1_schedulers_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1244,7 +2923,7 @@ func (x *ScheduledTask_Constraint) String() string {
 func (*ScheduledTask_Constraint) ProtoMessage() {}
 
 func (x *ScheduledTask_Constraint) ProtoReflect() protoreflect.Message {
-	mi := &file_tepui_v1_schedulers_proto_msgTypes[18]
+	mi := &file_tepui_v1_schedulers_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1257,7 +2936,7 @@ func (x *ScheduledTask_Constraint) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ScheduledTask_Constraint.ProtoReflect.Descriptor instead.
 func (*ScheduledTask_Constraint) Descriptor() ([]byte, []int) {
-	return file_tepui_v1_schedulers_proto_rawDescGZIP(), []int{10, 3}
+	return file_tepui_v1_schedulers_proto_rawDescGZIP(), []int{21, 4}
 }
 
 func (x *ScheduledTask_Constraint) GetField() string {
@@ -1285,7 +2964,155 @@ var File_tepui_v1_schedulers_proto protoreflect.FileDescriptor
 
 const file_tepui_v1_schedulers_proto_rawDesc = "" +
 	"\n" +
-	"\x19tepui/v1/schedulers.proto\x12\btepui.v1\x1a\x18tepui/v1/scheduler.proto\"@\n" +
+	"\x19tepui/v1/schedulers.proto\x12\btepui.v1\x1a\x15tepui/v1/common.proto\x1a\x14tepui/v1/files.proto\x1a\x18tepui/v1/scheduler.proto\x1a\x15tepui/v1/znodes.proto\"d\n" +
+	"\rSchedulerName\x12\x12\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\x12!\n" +
+	"\tprincipal\x18\x02 \x01(\tH\x00R\tprincipal\x88\x01\x01\x12\x0e\n" +
+	"\x02id\x18\x03 \x01(\tR\x02idB\f\n" +
+	"\n" +
+	"_principal\"\xd7\x04\n" +
+	"\x11SchedulerSettings\x12\x14\n" +
+	"\x05roles\x18\x01 \x03(\tR\x05roles\x12\x12\n" +
+	"\x04user\x18\x02 \x01(\tR\x04user\x12\x12\n" +
+	"\x04gpus\x18\x03 \x01(\bR\x04gpus\x12!\n" +
+	"\fregion_aware\x18\x04 \x01(\bR\vregionAware\x12\x1b\n" +
+	"\twebui_url\x18\x05 \x01(\tR\bwebuiUrl\x12?\n" +
+	"\x06labels\x18\x06 \x03(\v2'.tepui.v1.SchedulerSettings.LabelsEntryR\x06labels\x12\x1f\n" +
+	"\vmax_running\x18\a \x01(\rR\n" +
+	"maxRunning\x12*\n" +
+	"\x11task_retention_ms\x18\b \x01(\x04R\x0ftaskRetentionMs\x12'\n" +
+	"\rlost_after_ms\x18\t \x01(\x04H\x00R\vlostAfterMs\x88\x01\x01\x12=\n" +
+	"\afitness\x18\n" +
+	" \x03(\v2#.tepui.v1.SchedulerSettings.FitnessR\afitness\x12,\n" +
+	"\x12abandoned_after_ms\x18\v \x01(\x04R\x10abandonedAfterMs\x1a9\n" +
+	"\vLabelsEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\x1aS\n" +
+	"\aFitness\x12\x12\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\x12\x1c\n" +
+	"\tresources\x18\x02 \x03(\tR\tresources\x12\x16\n" +
+	"\x06weight\x18\x03 \x01(\x01R\x06weightB\x10\n" +
+	"\x0e_lost_after_ms\"\xff\x02\n" +
+	"\rAttachRequest\x120\n" +
+	"\x04open\x18\x01 \x01(\v2\x1c.tepui.v1.AttachRequest.OpenR\x04open\x12-\n" +
+	"\x05steps\x18\x02 \x03(\v2\x17.tepui.v1.SchedulerStepR\x05steps\x12\x1d\n" +
+	"\n" +
+	"seen_index\x18\x03 \x01(\x04R\tseenIndex\x1a\xed\x01\n" +
+	"\x04Open\x125\n" +
+	"\tscheduler\x18\x01 \x01(\v2\x17.tepui.v1.SchedulerNameR\tscheduler\x127\n" +
+	"\bsettings\x18\x02 \x01(\v2\x1b.tepui.v1.SchedulerSettingsR\bsettings\x12\x1d\n" +
+	"\n" +
+	"replica_id\x18\x03 \x01(\tR\treplicaId\x12\x1f\n" +
+	"\vsince_index\x18\x04 \x01(\x04R\n" +
+	"sinceIndex\x12\x12\n" +
+	"\x04user\x18\x05 \x01(\tR\x04user\x12!\n" +
+	"\fprocess_user\x18\x06 \x01(\tR\vprocessUser\"\xd2\x05\n" +
+	"\rSchedulerStep\x128\n" +
+	"\x06submit\x18\x01 \x01(\v2\x1e.tepui.v1.SchedulerStep.SubmitH\x00R\x06submit\x12\x16\n" +
+	"\x05watch\x18\x02 \x01(\tH\x00R\x05watch\x12\x18\n" +
+	"\x06cancel\x18\x03 \x01(\tH\x00R\x06cancel\x12\x18\n" +
+	"\x06forget\x18\x04 \x01(\tH\x00R\x06forget\x128\n" +
+	"\x06commit\x18\x05 \x01(\v2\x1e.tepui.v1.SchedulerStep.CommitH\x00R\x06commit\x12>\n" +
+	"\bactivate\x18\x06 \x01(\v2 .tepui.v1.SchedulerStep.ActivateH\x00R\bactivate\x128\n" +
+	"\x06finish\x18\a \x01(\v2\x1e.tepui.v1.SchedulerStep.FinishH\x00R\x06finish\x1a\xc2\x01\n" +
+	"\x06Submit\x12+\n" +
+	"\x04spec\x18\x01 \x01(\v2\x17.tepui.v1.ScheduledTaskR\x04spec\x12\x1e\n" +
+	"\n" +
+	"occurrence\x18\x02 \x01(\rR\n" +
+	"occurrence\x12\x14\n" +
+	"\x05watch\x18\x03 \x01(\bR\x05watch\x124\n" +
+	"\vwith_launch\x18\x04 \x03(\v2\x13.tepui.v1.OperationR\n" +
+	"withLaunch\x12\x1f\n" +
+	"\vwith_result\x18\x05 \x01(\bR\n" +
+	"withResult\x1aM\n" +
+	"\x06Commit\x12\x0e\n" +
+	"\x02id\x18\x01 \x01(\tR\x02id\x123\n" +
+	"\n" +
+	"operations\x18\x02 \x03(\v2\x13.tepui.v1.OperationR\n" +
+	"operations\x1a>\n" +
+	"\bActivate\x12\x1c\n" +
+	"\tcontender\x18\x01 \x01(\tR\tcontender\x12\x14\n" +
+	"\x05token\x18\x02 \x01(\x04R\x05token\x1a+\n" +
+	"\x06Finish\x12!\n" +
+	"\fretention_ms\x18\x01 \x01(\x04R\vretentionMsB\x06\n" +
+	"\x04kind\"\x92\x02\n" +
+	"\n" +
+	"StepAnswer\x12+\n" +
+	"\arefusal\x18\x01 \x01(\v2\x11.tepui.v1.RefusalR\arefusal\x12.\n" +
+	"\x10failed_operation\x18\x02 \x01(\rH\x00R\x0ffailedOperation\x88\x01\x01\x12\x0e\n" +
+	"\x02id\x18\x03 \x01(\tR\x02id\x12/\n" +
+	"\x04task\x18\x04 \x01(\v2\x1b.tepui.v1.ScheduledTaskInfoR\x04task\x12)\n" +
+	"\x05fence\x18\x05 \x01(\v2\x13.tepui.v1.OperationR\x05fence\x12\x1b\n" +
+	"\x06joined\x18\x06 \x01(\bH\x01R\x06joined\x88\x01\x01B\x13\n" +
+	"\x11_failed_operationB\t\n" +
+	"\a_joined\"\xc0\x02\n" +
+	"\vAttachReply\x12\x14\n" +
+	"\x05index\x18\x01 \x01(\x04R\x05index\x128\n" +
+	"\tscheduler\x18\x02 \x01(\v2\x1a.tepui.v1.SchedulerSummaryR\tscheduler\x121\n" +
+	"\x05tasks\x18\x03 \x03(\v2\x1b.tepui.v1.ScheduledTaskInfoR\x05tasks\x12.\n" +
+	"\aanswers\x18\x04 \x03(\v2\x14.tepui.v1.StepAnswerR\aanswers\x126\n" +
+	"\anotices\x18\x05 \x03(\v2\x1c.tepui.v1.AttachReply.NoticeR\anotices\x1aF\n" +
+	"\x06Notice\x12\x12\n" +
+	"\x04kind\x18\x01 \x01(\tR\x04kind\x12\x0e\n" +
+	"\x02id\x18\x02 \x01(\tR\x02id\x12\x18\n" +
+	"\amessage\x18\x03 \x01(\tR\amessage\"\xb7\x01\n" +
+	"\x16UpdateSchedulerRequest\x125\n" +
+	"\tscheduler\x18\x01 \x01(\v2\x17.tepui.v1.SchedulerNameR\tscheduler\x12-\n" +
+	"\x05steps\x18\x02 \x03(\v2\x17.tepui.v1.SchedulerStepR\x05steps\x127\n" +
+	"\bsettings\x18\x03 \x01(\v2\x1b.tepui.v1.SchedulerSettingsR\bsettings\"\\\n" +
+	"\x14UpdateSchedulerReply\x12\x14\n" +
+	"\x05index\x18\x01 \x01(\x04R\x05index\x12.\n" +
+	"\aanswers\x18\x02 \x03(\v2\x14.tepui.v1.StepAnswerR\aanswers\"\xb9\x01\n" +
+	"\x19ListScheduledTasksRequest\x125\n" +
+	"\tscheduler\x18\x01 \x01(\v2\x17.tepui.v1.SchedulerNameR\tscheduler\x129\n" +
+	"\x06phases\x18\x02 \x03(\x0e2!.tepui.v1.ScheduledTaskInfo.PhaseR\x06phases\x12\x14\n" +
+	"\x05after\x18\x03 \x01(\tR\x05after\x12\x14\n" +
+	"\x05limit\x18\x04 \x01(\rR\x05limit\"v\n" +
+	"\x17ListScheduledTasksReply\x12\x14\n" +
+	"\x05index\x18\x01 \x01(\x04R\x05index\x121\n" +
+	"\x05items\x18\x02 \x03(\v2\x1b.tepui.v1.ScheduledTaskInfoR\x05items\x12\x12\n" +
+	"\x04next\x18\x03 \x01(\tR\x04next\"\xa8\a\n" +
+	"\x11ScheduledTaskInfo\x12\x0e\n" +
+	"\x02id\x18\x01 \x01(\tR\x02id\x127\n" +
+	"\x05phase\x18\x02 \x01(\x0e2!.tepui.v1.ScheduledTaskInfo.PhaseR\x05phase\x12\x14\n" +
+	"\x05order\x18\x03 \x01(\x04R\x05order\x12'\n" +
+	"\x05error\x18\x04 \x01(\v2\x11.tepui.v1.RefusalR\x05error\x12\x1a\n" +
+	"\battempts\x18\x05 \x01(\rR\battempts\x12\x17\n" +
+	"\atask_id\x18\x06 \x01(\tR\x06taskId\x12!\n" +
+	"\fframework_id\x18\a \x01(\tR\vframeworkId\x12\x19\n" +
+	"\bagent_id\x18\b \x01(\tR\aagentId\x12\x1a\n" +
+	"\bhostname\x18\t \x01(\tR\bhostname\x12\x14\n" +
+	"\x05state\x18\n" +
+	" \x01(\tR\x05state\x12\x16\n" +
+	"\x06reason\x18\v \x01(\tR\x06reason\x12\x18\n" +
+	"\amessage\x18\f \x01(\tR\amessage\x12 \n" +
+	"\texit_code\x18\r \x01(\x05H\x00R\bexitCode\x88\x01\x01\x12\x1c\n" +
+	"\tcancelled\x18\x0e \x01(\bR\tcancelled\x12\x19\n" +
+	"\x05value\x18\x0f \x01(\fH\x01R\x05value\x88\x01\x01\x12\x16\n" +
+	"\x06stderr\x18\x10 \x01(\tR\x06stderr\x12B\n" +
+	"\aoutputs\x18\x11 \x03(\v2(.tepui.v1.ScheduledTaskInfo.OutputsEntryR\aoutputs\x12\x12\n" +
+	"\x04name\x18\x12 \x01(\tR\x04name\x12\x18\n" +
+	"\acommand\x18\x13 \x01(\tR\acommand\x12\x1c\n" +
+	"\tsubmitter\x18\x14 \x01(\tR\tsubmitter\x12!\n" +
+	"\fsubmitted_ms\x18\x15 \x01(\x04R\vsubmittedMs\x12\x1d\n" +
+	"\n" +
+	"started_ms\x18\x16 \x01(\x04R\tstartedMs\x12\x19\n" +
+	"\bended_ms\x18\x17 \x01(\x04R\aendedMs\x1aS\n" +
+	"\fOutputsEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12-\n" +
+	"\x05value\x18\x02 \x01(\v2\x17.tepui.v1.FileReferenceR\x05value:\x028\x01\"g\n" +
+	"\x05Phase\x12\v\n" +
+	"\aUNKNOWN\x10\x00\x12\v\n" +
+	"\aWAITING\x10\x01\x12\v\n" +
+	"\aRUNNING\x10\x02\x12\x0f\n" +
+	"\vUNCOMMITTED\x10\x03\x12\r\n" +
+	"\tSUCCEEDED\x10\x04\x12\n" +
+	"\n" +
+	"\x06FAILED\x10\x05\x12\v\n" +
+	"\aEXPIRED\x10\x06B\f\n" +
+	"\n" +
+	"_exit_codeB\b\n" +
+	"\x06_value\"@\n" +
 	"\x14OpenSchedulerRequest\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n" +
 	"\x05czxid\x18\x02 \x01(\x04R\x05czxid\"\x85\x01\n" +
@@ -1300,7 +3127,7 @@ const file_tepui_v1_schedulers_proto_rawDesc = "" +
 	"\x13ListSchedulersReply\x12\x14\n" +
 	"\x05index\x18\x01 \x01(\x04R\x05index\x120\n" +
 	"\x05items\x18\x02 \x03(\v2\x1a.tepui.v1.SchedulerSummaryR\x05items\x12\x1c\n" +
-	"\ttruncated\x18\x03 \x01(\bR\ttruncated\"\x9b\x02\n" +
+	"\ttruncated\x18\x03 \x01(\bR\ttruncated\"\xf8\x02\n" +
 	"\x10SchedulerSummary\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x1c\n" +
 	"\tprincipal\x18\x02 \x01(\tR\tprincipal\x12\x12\n" +
@@ -1311,7 +3138,11 @@ const file_tepui_v1_schedulers_proto_rawDesc = "" +
 	"\breplicas\x18\a \x03(\tR\breplicas\x127\n" +
 	"\bprogress\x18\b \x01(\v2\x1b.tepui.v1.SchedulerProgressR\bprogress\x12\x1d\n" +
 	"\n" +
-	"expires_ms\x18\t \x01(\x04R\texpiresMs\"\x9a\x01\n" +
+	"expires_ms\x18\t \x01(\x04R\texpiresMs\x12\x0e\n" +
+	"\x02id\x18\n" +
+	" \x01(\tR\x02id\x12\x12\n" +
+	"\x04team\x18\v \x01(\tR\x04team\x127\n" +
+	"\bsettings\x18\f \x01(\v2\x1b.tepui.v1.SchedulerSettingsR\bsettings\"\x9a\x01\n" +
 	"\x16RemoveSchedulerRequest\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12!\n" +
 	"\tprincipal\x18\x02 \x01(\tH\x00R\tprincipal\x88\x01\x01\x12\x14\n" +
@@ -1325,13 +3156,15 @@ const file_tepui_v1_schedulers_proto_rawDesc = "" +
 	"\fframework_id\x18\x01 \x01(\tR\vframeworkId\x12\x1a\n" +
 	"\bfinished\x18\x02 \x01(\bR\bfinished\x12!\n" +
 	"\fretention_ms\x18\x03 \x01(\x04R\vretentionMs\x12\x1a\n" +
-	"\bremoving\x18\x04 \x01(\bR\bremoving\"\xfb\x01\n" +
+	"\bremoving\x18\x04 \x01(\bR\bremoving\"\xb7\x02\n" +
 	"\x11SchedulerProgress\x12\x18\n" +
 	"\awaiting\x18\x01 \x01(\rR\awaiting\x12\x18\n" +
 	"\arunning\x18\x02 \x01(\rR\arunning\x12\x1c\n" +
 	"\tsucceeded\x18\x03 \x01(\rR\tsucceeded\x12\x16\n" +
 	"\x06failed\x18\x04 \x01(\rR\x06failed\x126\n" +
-	"\x05waits\x18\x05 \x03(\v2 .tepui.v1.SchedulerProgress.WaitR\x05waits\x1aD\n" +
+	"\x05waits\x18\x05 \x03(\v2 .tepui.v1.SchedulerProgress.WaitR\x05waits\x12 \n" +
+	"\vuncommitted\x18\x06 \x01(\rR\vuncommitted\x12\x18\n" +
+	"\aexpired\x18\a \x01(\rR\aexpired\x1aD\n" +
 	"\x04Wait\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x14\n" +
 	"\x05tasks\x18\x02 \x01(\rR\x05tasks\x12\x16\n" +
@@ -1370,7 +3203,7 @@ const file_tepui_v1_schedulers_proto_rawDesc = "" +
 	"\x11PHASE_UNSPECIFIED\x10\x00\x12\v\n" +
 	"\aRUNNING\x10\x01\x12\f\n" +
 	"\bRETRYING\x10\x02\x12\b\n" +
-	"\x04DONE\x10\x03\"\x94\a\n" +
+	"\x04DONE\x10\x03\"\xfa\b\n" +
 	"\rScheduledTask\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x14\n" +
@@ -1393,7 +3226,10 @@ const file_tepui_v1_schedulers_proto_rawDesc = "" +
 	"\bpriority\x18\x11 \x01(\x05R\bpriority\x12D\n" +
 	"\vconstraints\x18\x12 \x03(\v2\".tepui.v1.ScheduledTask.ConstraintR\vconstraints\x12\x14\n" +
 	"\x05group\x18\x13 \x01(\tR\x05group\x12\x12\n" +
-	"\x04role\x18\x14 \x01(\tR\x04role\x1a6\n" +
+	"\x04role\x18\x14 \x01(\tR\x04role\x12'\n" +
+	"\rkill_grace_ms\x18\x15 \x01(\x04H\x00R\vkillGraceMs\x88\x01\x01\x12;\n" +
+	"\x06inputs\x18\x16 \x03(\v2#.tepui.v1.ScheduledTask.InputsEntryR\x06inputs\x12\x18\n" +
+	"\aoutputs\x18\x17 \x03(\tR\aoutputs\x1a6\n" +
 	"\bEnvEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\x1a:\n" +
@@ -1402,17 +3238,24 @@ const file_tepui_v1_schedulers_proto_rawDesc = "" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\x1a:\n" +
 	"\fScalarsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\x01R\x05value:\x028\x01\x1aT\n" +
+	"\x05value\x18\x02 \x01(\x01R\x05value:\x028\x01\x1aR\n" +
+	"\vInputsEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12-\n" +
+	"\x05value\x18\x02 \x01(\v2\x17.tepui.v1.FileReferenceR\x05value:\x028\x01\x1aT\n" +
 	"\n" +
 	"Constraint\x12\x14\n" +
 	"\x05field\x18\x01 \x01(\tR\x05field\x12\x1a\n" +
 	"\boperator\x18\x02 \x01(\tR\boperator\x12\x14\n" +
-	"\x05value\x18\x03 \x01(\tR\x05value2\x8c\x02\n" +
+	"\x05value\x18\x03 \x01(\tR\x05valueB\x10\n" +
+	"\x0e_kill_grace_ms2\x82\x04\n" +
 	"\n" +
-	"Schedulers\x12R\n" +
-	"\rOpenScheduler\x12\x1e.tepui.v1.OpenSchedulerRequest\x1a\x1c.tepui.v1.OpenSchedulerReply\"\x03\x90\x02\x02\x12U\n" +
+	"Schedulers\x12<\n" +
+	"\x06Attach\x12\x17.tepui.v1.AttachRequest\x1a\x15.tepui.v1.AttachReply(\x010\x01\x12S\n" +
+	"\x0fUpdateScheduler\x12 .tepui.v1.UpdateSchedulerRequest\x1a\x1e.tepui.v1.UpdateSchedulerReply\x12a\n" +
+	"\x12ListScheduledTasks\x12#.tepui.v1.ListScheduledTasksRequest\x1a!.tepui.v1.ListScheduledTasksReply\"\x03\x90\x02\x01\x12U\n" +
 	"\x0eListSchedulers\x12\x1f.tepui.v1.ListSchedulersRequest\x1a\x1d.tepui.v1.ListSchedulersReply\"\x03\x90\x02\x01\x12S\n" +
-	"\x0fRemoveScheduler\x12 .tepui.v1.RemoveSchedulerRequest\x1a\x1e.tepui.v1.RemoveSchedulerReplyB,Z*tepui.invalid/tepui/proto/tepui/v1;tepuiv1b\x06proto3"
+	"\x0fRemoveScheduler\x12 .tepui.v1.RemoveSchedulerRequest\x1a\x1e.tepui.v1.RemoveSchedulerReply\x12R\n" +
+	"\rOpenScheduler\x12\x1e.tepui.v1.OpenSchedulerRequest\x1a\x1c.tepui.v1.OpenSchedulerReply\"\x03\x90\x02\x02B,Z*tepui.invalid/tepui/proto/tepui/v1;tepuiv1b\x06proto3"
 
 var (
 	file_tepui_v1_schedulers_proto_rawDescOnce sync.Once
@@ -1426,57 +3269,122 @@ func file_tepui_v1_schedulers_proto_rawDescGZIP() []byte {
 	return file_tepui_v1_schedulers_proto_rawDescData
 }
 
-var file_tepui_v1_schedulers_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-var file_tepui_v1_schedulers_proto_msgTypes = make([]protoimpl.MessageInfo, 19)
+var file_tepui_v1_schedulers_proto_enumTypes = make([]protoimpl.EnumInfo, 2)
+var file_tepui_v1_schedulers_proto_msgTypes = make([]protoimpl.MessageInfo, 40)
 var file_tepui_v1_schedulers_proto_goTypes = []any{
-	(TaskRecord_Phase)(0),            // 0: tepui.v1.TaskRecord.Phase
-	(*OpenSchedulerRequest)(nil),     // 1: tepui.v1.OpenSchedulerRequest
-	(*OpenSchedulerReply)(nil),       // 2: tepui.v1.OpenSchedulerReply
-	(*ListSchedulersRequest)(nil),    // 3: tepui.v1.ListSchedulersRequest
-	(*ListSchedulersReply)(nil),      // 4: tepui.v1.ListSchedulersReply
-	(*SchedulerSummary)(nil),         // 5: tepui.v1.SchedulerSummary
-	(*RemoveSchedulerRequest)(nil),   // 6: tepui.v1.RemoveSchedulerRequest
-	(*RemoveSchedulerReply)(nil),     // 7: tepui.v1.RemoveSchedulerReply
-	(*SchedulerHead)(nil),            // 8: tepui.v1.SchedulerHead
-	(*SchedulerProgress)(nil),        // 9: tepui.v1.SchedulerProgress
-	(*TaskRecord)(nil),               // 10: tepui.v1.TaskRecord
-	(*ScheduledTask)(nil),            // 11: tepui.v1.ScheduledTask
-	(*SchedulerProgress_Wait)(nil),   // 12: tepui.v1.SchedulerProgress.Wait
-	(*TaskRecord_Agent)(nil),         // 13: tepui.v1.TaskRecord.Agent
-	(*TaskRecord_Outcome)(nil),       // 14: tepui.v1.TaskRecord.Outcome
-	nil,                              // 15: tepui.v1.TaskRecord.Agent.AttributesEntry
-	nil,                              // 16: tepui.v1.ScheduledTask.EnvEntry
-	nil,                              // 17: tepui.v1.ScheduledTask.SecretsEntry
-	nil,                              // 18: tepui.v1.ScheduledTask.ScalarsEntry
-	(*ScheduledTask_Constraint)(nil), // 19: tepui.v1.ScheduledTask.Constraint
-	(*Fence)(nil),                    // 20: tepui.v1.Fence
+	(ScheduledTaskInfo_Phase)(0),      // 0: tepui.v1.ScheduledTaskInfo.Phase
+	(TaskRecord_Phase)(0),             // 1: tepui.v1.TaskRecord.Phase
+	(*SchedulerName)(nil),             // 2: tepui.v1.SchedulerName
+	(*SchedulerSettings)(nil),         // 3: tepui.v1.SchedulerSettings
+	(*AttachRequest)(nil),             // 4: tepui.v1.AttachRequest
+	(*SchedulerStep)(nil),             // 5: tepui.v1.SchedulerStep
+	(*StepAnswer)(nil),                // 6: tepui.v1.StepAnswer
+	(*AttachReply)(nil),               // 7: tepui.v1.AttachReply
+	(*UpdateSchedulerRequest)(nil),    // 8: tepui.v1.UpdateSchedulerRequest
+	(*UpdateSchedulerReply)(nil),      // 9: tepui.v1.UpdateSchedulerReply
+	(*ListScheduledTasksRequest)(nil), // 10: tepui.v1.ListScheduledTasksRequest
+	(*ListScheduledTasksReply)(nil),   // 11: tepui.v1.ListScheduledTasksReply
+	(*ScheduledTaskInfo)(nil),         // 12: tepui.v1.ScheduledTaskInfo
+	(*OpenSchedulerRequest)(nil),      // 13: tepui.v1.OpenSchedulerRequest
+	(*OpenSchedulerReply)(nil),        // 14: tepui.v1.OpenSchedulerReply
+	(*ListSchedulersRequest)(nil),     // 15: tepui.v1.ListSchedulersRequest
+	(*ListSchedulersReply)(nil),       // 16: tepui.v1.ListSchedulersReply
+	(*SchedulerSummary)(nil),          // 17: tepui.v1.SchedulerSummary
+	(*RemoveSchedulerRequest)(nil),    // 18: tepui.v1.RemoveSchedulerRequest
+	(*RemoveSchedulerReply)(nil),      // 19: tepui.v1.RemoveSchedulerReply
+	(*SchedulerHead)(nil),             // 20: tepui.v1.SchedulerHead
+	(*SchedulerProgress)(nil),         // 21: tepui.v1.SchedulerProgress
+	(*TaskRecord)(nil),                // 22: tepui.v1.TaskRecord
+	(*ScheduledTask)(nil),             // 23: tepui.v1.ScheduledTask
+	nil,                               // 24: tepui.v1.SchedulerSettings.LabelsEntry
+	(*SchedulerSettings_Fitness)(nil), // 25: tepui.v1.SchedulerSettings.Fitness
+	(*AttachRequest_Open)(nil),        // 26: tepui.v1.AttachRequest.Open
+	(*SchedulerStep_Submit)(nil),      // 27: tepui.v1.SchedulerStep.Submit
+	(*SchedulerStep_Commit)(nil),      // 28: tepui.v1.SchedulerStep.Commit
+	(*SchedulerStep_Activate)(nil),    // 29: tepui.v1.SchedulerStep.Activate
+	(*SchedulerStep_Finish)(nil),      // 30: tepui.v1.SchedulerStep.Finish
+	(*AttachReply_Notice)(nil),        // 31: tepui.v1.AttachReply.Notice
+	nil,                               // 32: tepui.v1.ScheduledTaskInfo.OutputsEntry
+	(*SchedulerProgress_Wait)(nil),    // 33: tepui.v1.SchedulerProgress.Wait
+	(*TaskRecord_Agent)(nil),          // 34: tepui.v1.TaskRecord.Agent
+	(*TaskRecord_Outcome)(nil),        // 35: tepui.v1.TaskRecord.Outcome
+	nil,                               // 36: tepui.v1.TaskRecord.Agent.AttributesEntry
+	nil,                               // 37: tepui.v1.ScheduledTask.EnvEntry
+	nil,                               // 38: tepui.v1.ScheduledTask.SecretsEntry
+	nil,                               // 39: tepui.v1.ScheduledTask.ScalarsEntry
+	nil,                               // 40: tepui.v1.ScheduledTask.InputsEntry
+	(*ScheduledTask_Constraint)(nil),  // 41: tepui.v1.ScheduledTask.Constraint
+	(*Refusal)(nil),                   // 42: tepui.v1.Refusal
+	(*Operation)(nil),                 // 43: tepui.v1.Operation
+	(*Fence)(nil),                     // 44: tepui.v1.Fence
+	(*FileReference)(nil),             // 45: tepui.v1.FileReference
 }
 var file_tepui_v1_schedulers_proto_depIdxs = []int32{
-	8,  // 0: tepui.v1.OpenSchedulerReply.head:type_name -> tepui.v1.SchedulerHead
-	5,  // 1: tepui.v1.ListSchedulersReply.items:type_name -> tepui.v1.SchedulerSummary
-	9,  // 2: tepui.v1.SchedulerSummary.progress:type_name -> tepui.v1.SchedulerProgress
-	20, // 3: tepui.v1.RemoveSchedulerRequest.fence:type_name -> tepui.v1.Fence
-	12, // 4: tepui.v1.SchedulerProgress.waits:type_name -> tepui.v1.SchedulerProgress.Wait
-	11, // 5: tepui.v1.TaskRecord.spec:type_name -> tepui.v1.ScheduledTask
-	0,  // 6: tepui.v1.TaskRecord.phase:type_name -> tepui.v1.TaskRecord.Phase
-	13, // 7: tepui.v1.TaskRecord.agent:type_name -> tepui.v1.TaskRecord.Agent
-	14, // 8: tepui.v1.TaskRecord.outcome:type_name -> tepui.v1.TaskRecord.Outcome
-	16, // 9: tepui.v1.ScheduledTask.env:type_name -> tepui.v1.ScheduledTask.EnvEntry
-	17, // 10: tepui.v1.ScheduledTask.secrets:type_name -> tepui.v1.ScheduledTask.SecretsEntry
-	18, // 11: tepui.v1.ScheduledTask.scalars:type_name -> tepui.v1.ScheduledTask.ScalarsEntry
-	19, // 12: tepui.v1.ScheduledTask.constraints:type_name -> tepui.v1.ScheduledTask.Constraint
-	15, // 13: tepui.v1.TaskRecord.Agent.attributes:type_name -> tepui.v1.TaskRecord.Agent.AttributesEntry
-	1,  // 14: tepui.v1.Schedulers.OpenScheduler:input_type -> tepui.v1.OpenSchedulerRequest
-	3,  // 15: tepui.v1.Schedulers.ListSchedulers:input_type -> tepui.v1.ListSchedulersRequest
-	6,  // 16: tepui.v1.Schedulers.RemoveScheduler:input_type -> tepui.v1.RemoveSchedulerRequest
-	2,  // 17: tepui.v1.Schedulers.OpenScheduler:output_type -> tepui.v1.OpenSchedulerReply
-	4,  // 18: tepui.v1.Schedulers.ListSchedulers:output_type -> tepui.v1.ListSchedulersReply
-	7,  // 19: tepui.v1.Schedulers.RemoveScheduler:output_type -> tepui.v1.RemoveSchedulerReply
-	17, // [17:20] is the sub-list for method output_type
-	14, // [14:17] is the sub-list for method input_type
-	14, // [14:14] is the sub-list for extension type_name
-	14, // [14:14] is the sub-list for extension extendee
-	0,  // [0:14] is the sub-list for field type_name
+	24, // 0: tepui.v1.SchedulerSettings.labels:type_name -> tepui.v1.SchedulerSettings.LabelsEntry
+	25, // 1: tepui.v1.SchedulerSettings.fitness:type_name -> tepui.v1.SchedulerSettings.Fitness
+	26, // 2: tepui.v1.AttachRequest.open:type_name -> tepui.v1.AttachRequest.Open
+	5,  // 3: tepui.v1.AttachRequest.steps:type_name -> tepui.v1.SchedulerStep
+	27, // 4: tepui.v1.SchedulerStep.submit:type_name -> tepui.v1.SchedulerStep.Submit
+	28, // 5: tepui.v1.SchedulerStep.commit:type_name -> tepui.v1.SchedulerStep.Commit
+	29, // 6: tepui.v1.SchedulerStep.activate:type_name -> tepui.v1.SchedulerStep.Activate
+	30, // 7: tepui.v1.SchedulerStep.finish:type_name -> tepui.v1.SchedulerStep.Finish
+	42, // 8: tepui.v1.StepAnswer.refusal:type_name -> tepui.v1.Refusal
+	12, // 9: tepui.v1.StepAnswer.task:type_name -> tepui.v1.ScheduledTaskInfo
+	43, // 10: tepui.v1.StepAnswer.fence:type_name -> tepui.v1.Operation
+	17, // 11: tepui.v1.AttachReply.scheduler:type_name -> tepui.v1.SchedulerSummary
+	12, // 12: tepui.v1.AttachReply.tasks:type_name -> tepui.v1.ScheduledTaskInfo
+	6,  // 13: tepui.v1.AttachReply.answers:type_name -> tepui.v1.StepAnswer
+	31, // 14: tepui.v1.AttachReply.notices:type_name -> tepui.v1.AttachReply.Notice
+	2,  // 15: tepui.v1.UpdateSchedulerRequest.scheduler:type_name -> tepui.v1.SchedulerName
+	5,  // 16: tepui.v1.UpdateSchedulerRequest.steps:type_name -> tepui.v1.SchedulerStep
+	3,  // 17: tepui.v1.UpdateSchedulerRequest.settings:type_name -> tepui.v1.SchedulerSettings
+	6,  // 18: tepui.v1.UpdateSchedulerReply.answers:type_name -> tepui.v1.StepAnswer
+	2,  // 19: tepui.v1.ListScheduledTasksRequest.scheduler:type_name -> tepui.v1.SchedulerName
+	0,  // 20: tepui.v1.ListScheduledTasksRequest.phases:type_name -> tepui.v1.ScheduledTaskInfo.Phase
+	12, // 21: tepui.v1.ListScheduledTasksReply.items:type_name -> tepui.v1.ScheduledTaskInfo
+	0,  // 22: tepui.v1.ScheduledTaskInfo.phase:type_name -> tepui.v1.ScheduledTaskInfo.Phase
+	42, // 23: tepui.v1.ScheduledTaskInfo.error:type_name -> tepui.v1.Refusal
+	32, // 24: tepui.v1.ScheduledTaskInfo.outputs:type_name -> tepui.v1.ScheduledTaskInfo.OutputsEntry
+	20, // 25: tepui.v1.OpenSchedulerReply.head:type_name -> tepui.v1.SchedulerHead
+	17, // 26: tepui.v1.ListSchedulersReply.items:type_name -> tepui.v1.SchedulerSummary
+	21, // 27: tepui.v1.SchedulerSummary.progress:type_name -> tepui.v1.SchedulerProgress
+	3,  // 28: tepui.v1.SchedulerSummary.settings:type_name -> tepui.v1.SchedulerSettings
+	44, // 29: tepui.v1.RemoveSchedulerRequest.fence:type_name -> tepui.v1.Fence
+	33, // 30: tepui.v1.SchedulerProgress.waits:type_name -> tepui.v1.SchedulerProgress.Wait
+	23, // 31: tepui.v1.TaskRecord.spec:type_name -> tepui.v1.ScheduledTask
+	1,  // 32: tepui.v1.TaskRecord.phase:type_name -> tepui.v1.TaskRecord.Phase
+	34, // 33: tepui.v1.TaskRecord.agent:type_name -> tepui.v1.TaskRecord.Agent
+	35, // 34: tepui.v1.TaskRecord.outcome:type_name -> tepui.v1.TaskRecord.Outcome
+	37, // 35: tepui.v1.ScheduledTask.env:type_name -> tepui.v1.ScheduledTask.EnvEntry
+	38, // 36: tepui.v1.ScheduledTask.secrets:type_name -> tepui.v1.ScheduledTask.SecretsEntry
+	39, // 37: tepui.v1.ScheduledTask.scalars:type_name -> tepui.v1.ScheduledTask.ScalarsEntry
+	41, // 38: tepui.v1.ScheduledTask.constraints:type_name -> tepui.v1.ScheduledTask.Constraint
+	40, // 39: tepui.v1.ScheduledTask.inputs:type_name -> tepui.v1.ScheduledTask.InputsEntry
+	2,  // 40: tepui.v1.AttachRequest.Open.scheduler:type_name -> tepui.v1.SchedulerName
+	3,  // 41: tepui.v1.AttachRequest.Open.settings:type_name -> tepui.v1.SchedulerSettings
+	23, // 42: tepui.v1.SchedulerStep.Submit.spec:type_name -> tepui.v1.ScheduledTask
+	43, // 43: tepui.v1.SchedulerStep.Submit.with_launch:type_name -> tepui.v1.Operation
+	43, // 44: tepui.v1.SchedulerStep.Commit.operations:type_name -> tepui.v1.Operation
+	45, // 45: tepui.v1.ScheduledTaskInfo.OutputsEntry.value:type_name -> tepui.v1.FileReference
+	36, // 46: tepui.v1.TaskRecord.Agent.attributes:type_name -> tepui.v1.TaskRecord.Agent.AttributesEntry
+	45, // 47: tepui.v1.ScheduledTask.InputsEntry.value:type_name -> tepui.v1.FileReference
+	4,  // 48: tepui.v1.Schedulers.Attach:input_type -> tepui.v1.AttachRequest
+	8,  // 49: tepui.v1.Schedulers.UpdateScheduler:input_type -> tepui.v1.UpdateSchedulerRequest
+	10, // 50: tepui.v1.Schedulers.ListScheduledTasks:input_type -> tepui.v1.ListScheduledTasksRequest
+	15, // 51: tepui.v1.Schedulers.ListSchedulers:input_type -> tepui.v1.ListSchedulersRequest
+	18, // 52: tepui.v1.Schedulers.RemoveScheduler:input_type -> tepui.v1.RemoveSchedulerRequest
+	13, // 53: tepui.v1.Schedulers.OpenScheduler:input_type -> tepui.v1.OpenSchedulerRequest
+	7,  // 54: tepui.v1.Schedulers.Attach:output_type -> tepui.v1.AttachReply
+	9,  // 55: tepui.v1.Schedulers.UpdateScheduler:output_type -> tepui.v1.UpdateSchedulerReply
+	11, // 56: tepui.v1.Schedulers.ListScheduledTasks:output_type -> tepui.v1.ListScheduledTasksReply
+	16, // 57: tepui.v1.Schedulers.ListSchedulers:output_type -> tepui.v1.ListSchedulersReply
+	19, // 58: tepui.v1.Schedulers.RemoveScheduler:output_type -> tepui.v1.RemoveSchedulerReply
+	14, // 59: tepui.v1.Schedulers.OpenScheduler:output_type -> tepui.v1.OpenSchedulerReply
+	54, // [54:60] is the sub-list for method output_type
+	48, // [48:54] is the sub-list for method input_type
+	48, // [48:48] is the sub-list for extension type_name
+	48, // [48:48] is the sub-list for extension extendee
+	0,  // [0:48] is the sub-list for field type_name
 }
 
 func init() { file_tepui_v1_schedulers_proto_init() }
@@ -1484,17 +3392,34 @@ func file_tepui_v1_schedulers_proto_init() {
 	if File_tepui_v1_schedulers_proto != nil {
 		return
 	}
+	file_tepui_v1_common_proto_init()
+	file_tepui_v1_files_proto_init()
 	file_tepui_v1_scheduler_proto_init()
-	file_tepui_v1_schedulers_proto_msgTypes[5].OneofWrappers = []any{}
-	file_tepui_v1_schedulers_proto_msgTypes[12].OneofWrappers = []any{}
-	file_tepui_v1_schedulers_proto_msgTypes[13].OneofWrappers = []any{}
+	file_tepui_v1_znodes_proto_init()
+	file_tepui_v1_schedulers_proto_msgTypes[0].OneofWrappers = []any{}
+	file_tepui_v1_schedulers_proto_msgTypes[1].OneofWrappers = []any{}
+	file_tepui_v1_schedulers_proto_msgTypes[3].OneofWrappers = []any{
+		(*SchedulerStep_Submit_)(nil),
+		(*SchedulerStep_Watch)(nil),
+		(*SchedulerStep_Cancel)(nil),
+		(*SchedulerStep_Forget)(nil),
+		(*SchedulerStep_Commit_)(nil),
+		(*SchedulerStep_Activate_)(nil),
+		(*SchedulerStep_Finish_)(nil),
+	}
+	file_tepui_v1_schedulers_proto_msgTypes[4].OneofWrappers = []any{}
+	file_tepui_v1_schedulers_proto_msgTypes[10].OneofWrappers = []any{}
+	file_tepui_v1_schedulers_proto_msgTypes[16].OneofWrappers = []any{}
+	file_tepui_v1_schedulers_proto_msgTypes[21].OneofWrappers = []any{}
+	file_tepui_v1_schedulers_proto_msgTypes[32].OneofWrappers = []any{}
+	file_tepui_v1_schedulers_proto_msgTypes[33].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_tepui_v1_schedulers_proto_rawDesc), len(file_tepui_v1_schedulers_proto_rawDesc)),
-			NumEnums:      1,
-			NumMessages:   19,
+			NumEnums:      2,
+			NumMessages:   40,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -19,38 +19,49 @@ import (
 const _ = grpc.SupportPackageIsVersion9
 
 const (
-	Schedulers_OpenScheduler_FullMethodName   = "/tepui.v1.Schedulers/OpenScheduler"
-	Schedulers_ListSchedulers_FullMethodName  = "/tepui.v1.Schedulers/ListSchedulers"
-	Schedulers_RemoveScheduler_FullMethodName = "/tepui.v1.Schedulers/RemoveScheduler"
+	Schedulers_Attach_FullMethodName             = "/tepui.v1.Schedulers/Attach"
+	Schedulers_UpdateScheduler_FullMethodName    = "/tepui.v1.Schedulers/UpdateScheduler"
+	Schedulers_ListScheduledTasks_FullMethodName = "/tepui.v1.Schedulers/ListScheduledTasks"
+	Schedulers_ListSchedulers_FullMethodName     = "/tepui.v1.Schedulers/ListSchedulers"
+	Schedulers_RemoveScheduler_FullMethodName    = "/tepui.v1.Schedulers/RemoveScheduler"
+	Schedulers_OpenScheduler_FullMethodName      = "/tepui.v1.Schedulers/OpenScheduler"
 )
 
 // SchedulersClient is the client API for Schedulers service.
 //
 // For semantics around ctx use and closing/ending streaming RPCs, please refer to https://pkg.go.dev/google.golang.org/grpc/?tab=doc#ClientConn.NewStream.
 //
-// Schedulers that survive their own death. Such a scheduler is a framework whose replicas elect an active one, and
-// which keeps a record of each task in znodes. The SDK's class `Scheduler` implements it.
+// A scheduler is a durable queue of tasks that the masters run as a framework. They store a task when it is submitted,
+// place and retry its attempts, and keep its result. Programs submit by id, and follow the results. The SDK's class
+// `Scheduler` is a client of this service, and docs/reference/client-protocol.md says how to write another.
 //
-// A scheduler belongs to the caller's principal, and has these znodes below the `path` that OpenScheduler returns:
-//
-//	(the path itself)   a SchedulerHead
-//	lock                the election, in which each replica's value is its name
-//	status              a SchedulerProgress, which the active replica writes
-//	data                free for the scheduler's program
-//	tasks/D/HASH        a TaskRecord. HASH is the first 32 hexadecimal digits of the SHA-256 of the task's id in UTF-8,
-//	                    and D is the first digit of HASH.
-//
-// Each method is refused with UNSUPPORTED while a master of release 0.4.0 or earlier is a member.
+// A scheduler belongs to the team that created it. A caller needs these actions on the scheduler's framework, for which
+// each member of the team counts as the owner: `framework.read` to see the scheduler and its tasks, `framework.call` to
+// change them, and `framework.teardown` to remove it. To other callers the scheduler is unknown.
 type SchedulersClient interface {
-	// Returns the caller's scheduler with this name, and creates it if there is none. A replica calls it before it
-	// campaigns, and again when it has won. While the scheduler is being removed, a call without `czxid` is refused with
-	// OVERLOADED, and may be repeated. If `status`, `data` or a directory of `tasks` was deleted, the call creates it again.
-	OpenScheduler(ctx context.Context, in *OpenSchedulerRequest, opts ...grpc.CallOption) (*OpenSchedulerReply, error)
-	// Lists the caller's schedulers, or all of them for a caller who may read every framework.
+	// Opens a stream to one scheduler. Send `open` first. After its reply, send one request with `steps` at a time, and the
+	// next one once each step has its answer. The master sends a reply at least every second.
+	//
+	// If the stream breaks, is silent for 5 s or ends with an error that may be retried, open it at the next master. Send a
+	// `watch` there for each result that is still awaited, and then the unanswered steps again, which is safe.
+	//
+	// The stream ends for good with FRAMEWORK_REMOVED if the scheduler or its framework was removed, with RESTORED if a
+	// restore has taken back what the client may have seen, and with FENCED if another replica has become the active one.
+	// It is refused with UNSUPPORTED while a master of release 0.5.0 is a member.
+	Attach(ctx context.Context, opts ...grpc.CallOption) (grpc.BidiStreamingClient[AttachRequest, AttachReply], error)
+	// Takes steps without a stream, for small clients. It waits for no result.
+	UpdateScheduler(ctx context.Context, in *UpdateSchedulerRequest, opts ...grpc.CallOption) (*UpdateSchedulerReply, error)
+	// Lists a scheduler's tasks in the order of their ids.
+	ListScheduledTasks(ctx context.Context, in *ListScheduledTasksRequest, opts ...grpc.CallOption) (*ListScheduledTasksReply, error)
+	// Lists the schedulers that the caller may see.
 	ListSchedulers(ctx context.Context, in *ListSchedulersRequest, opts ...grpc.CallOption) (*ListSchedulersReply, error)
 	// Starts to remove a scheduler. The leader then deposes its replicas, kills its tasks, removes its framework and
-	// deletes its znodes. A scheduler that is started with the same name afterwards runs all of its tasks again.
+	// deletes its results and znodes. A scheduler that is started with the same name afterwards runs all of its tasks again.
 	RemoveScheduler(ctx context.Context, in *RemoveSchedulerRequest, opts ...grpc.CallOption) (*RemoveSchedulerReply, error)
+	// For the clients of release 0.5.0, whose replicas run the tasks themselves and keep a TaskRecord for each in a znode.
+	// It returns the caller's scheduler with this name, and creates it if there is none. It is refused with UNSUPPORTED once
+	// a replica of this release has adopted the scheduler.
+	OpenScheduler(ctx context.Context, in *OpenSchedulerRequest, opts ...grpc.CallOption) (*OpenSchedulerReply, error)
 }
 
 type schedulersClient struct {
@@ -61,10 +72,33 @@ func NewSchedulersClient(cc grpc.ClientConnInterface) SchedulersClient {
 	return &schedulersClient{cc}
 }
 
-func (c *schedulersClient) OpenScheduler(ctx context.Context, in *OpenSchedulerRequest, opts ...grpc.CallOption) (*OpenSchedulerReply, error) {
+func (c *schedulersClient) Attach(ctx context.Context, opts ...grpc.CallOption) (grpc.BidiStreamingClient[AttachRequest, AttachReply], error) {
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
-	out := new(OpenSchedulerReply)
-	err := c.cc.Invoke(ctx, Schedulers_OpenScheduler_FullMethodName, in, out, cOpts...)
+	stream, err := c.cc.NewStream(ctx, &Schedulers_ServiceDesc.Streams[0], Schedulers_Attach_FullMethodName, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	x := &grpc.GenericClientStream[AttachRequest, AttachReply]{ClientStream: stream}
+	return x, nil
+}
+
+// This type alias is provided for backwards compatibility with existing code that references the prior non-generic stream type by name.
+type Schedulers_AttachClient = grpc.BidiStreamingClient[AttachRequest, AttachReply]
+
+func (c *schedulersClient) UpdateScheduler(ctx context.Context, in *UpdateSchedulerRequest, opts ...grpc.CallOption) (*UpdateSchedulerReply, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(UpdateSchedulerReply)
+	err := c.cc.Invoke(ctx, Schedulers_UpdateScheduler_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *schedulersClient) ListScheduledTasks(ctx context.Context, in *ListScheduledTasksRequest, opts ...grpc.CallOption) (*ListScheduledTasksReply, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(ListScheduledTasksReply)
+	err := c.cc.Invoke(ctx, Schedulers_ListScheduledTasks_FullMethodName, in, out, cOpts...)
 	if err != nil {
 		return nil, err
 	}
@@ -91,33 +125,51 @@ func (c *schedulersClient) RemoveScheduler(ctx context.Context, in *RemoveSchedu
 	return out, nil
 }
 
+func (c *schedulersClient) OpenScheduler(ctx context.Context, in *OpenSchedulerRequest, opts ...grpc.CallOption) (*OpenSchedulerReply, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(OpenSchedulerReply)
+	err := c.cc.Invoke(ctx, Schedulers_OpenScheduler_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
 // SchedulersServer is the server API for Schedulers service.
 // All implementations must embed UnimplementedSchedulersServer
 // for forward compatibility.
 //
-// Schedulers that survive their own death. Such a scheduler is a framework whose replicas elect an active one, and
-// which keeps a record of each task in znodes. The SDK's class `Scheduler` implements it.
+// A scheduler is a durable queue of tasks that the masters run as a framework. They store a task when it is submitted,
+// place and retry its attempts, and keep its result. Programs submit by id, and follow the results. The SDK's class
+// `Scheduler` is a client of this service, and docs/reference/client-protocol.md says how to write another.
 //
-// A scheduler belongs to the caller's principal, and has these znodes below the `path` that OpenScheduler returns:
-//
-//	(the path itself)   a SchedulerHead
-//	lock                the election, in which each replica's value is its name
-//	status              a SchedulerProgress, which the active replica writes
-//	data                free for the scheduler's program
-//	tasks/D/HASH        a TaskRecord. HASH is the first 32 hexadecimal digits of the SHA-256 of the task's id in UTF-8,
-//	                    and D is the first digit of HASH.
-//
-// Each method is refused with UNSUPPORTED while a master of release 0.4.0 or earlier is a member.
+// A scheduler belongs to the team that created it. A caller needs these actions on the scheduler's framework, for which
+// each member of the team counts as the owner: `framework.read` to see the scheduler and its tasks, `framework.call` to
+// change them, and `framework.teardown` to remove it. To other callers the scheduler is unknown.
 type SchedulersServer interface {
-	// Returns the caller's scheduler with this name, and creates it if there is none. A replica calls it before it
-	// campaigns, and again when it has won. While the scheduler is being removed, a call without `czxid` is refused with
-	// OVERLOADED, and may be repeated. If `status`, `data` or a directory of `tasks` was deleted, the call creates it again.
-	OpenScheduler(context.Context, *OpenSchedulerRequest) (*OpenSchedulerReply, error)
-	// Lists the caller's schedulers, or all of them for a caller who may read every framework.
+	// Opens a stream to one scheduler. Send `open` first. After its reply, send one request with `steps` at a time, and the
+	// next one once each step has its answer. The master sends a reply at least every second.
+	//
+	// If the stream breaks, is silent for 5 s or ends with an error that may be retried, open it at the next master. Send a
+	// `watch` there for each result that is still awaited, and then the unanswered steps again, which is safe.
+	//
+	// The stream ends for good with FRAMEWORK_REMOVED if the scheduler or its framework was removed, with RESTORED if a
+	// restore has taken back what the client may have seen, and with FENCED if another replica has become the active one.
+	// It is refused with UNSUPPORTED while a master of release 0.5.0 is a member.
+	Attach(grpc.BidiStreamingServer[AttachRequest, AttachReply]) error
+	// Takes steps without a stream, for small clients. It waits for no result.
+	UpdateScheduler(context.Context, *UpdateSchedulerRequest) (*UpdateSchedulerReply, error)
+	// Lists a scheduler's tasks in the order of their ids.
+	ListScheduledTasks(context.Context, *ListScheduledTasksRequest) (*ListScheduledTasksReply, error)
+	// Lists the schedulers that the caller may see.
 	ListSchedulers(context.Context, *ListSchedulersRequest) (*ListSchedulersReply, error)
 	// Starts to remove a scheduler. The leader then deposes its replicas, kills its tasks, removes its framework and
-	// deletes its znodes. A scheduler that is started with the same name afterwards runs all of its tasks again.
+	// deletes its results and znodes. A scheduler that is started with the same name afterwards runs all of its tasks again.
 	RemoveScheduler(context.Context, *RemoveSchedulerRequest) (*RemoveSchedulerReply, error)
+	// For the clients of release 0.5.0, whose replicas run the tasks themselves and keep a TaskRecord for each in a znode.
+	// It returns the caller's scheduler with this name, and creates it if there is none. It is refused with UNSUPPORTED once
+	// a replica of this release has adopted the scheduler.
+	OpenScheduler(context.Context, *OpenSchedulerRequest) (*OpenSchedulerReply, error)
 	mustEmbedUnimplementedSchedulersServer()
 }
 
@@ -128,14 +180,23 @@ type SchedulersServer interface {
 // pointer dereference when methods are called.
 type UnimplementedSchedulersServer struct{}
 
-func (UnimplementedSchedulersServer) OpenScheduler(context.Context, *OpenSchedulerRequest) (*OpenSchedulerReply, error) {
-	return nil, status.Error(codes.Unimplemented, "method OpenScheduler not implemented")
+func (UnimplementedSchedulersServer) Attach(grpc.BidiStreamingServer[AttachRequest, AttachReply]) error {
+	return status.Error(codes.Unimplemented, "method Attach not implemented")
+}
+func (UnimplementedSchedulersServer) UpdateScheduler(context.Context, *UpdateSchedulerRequest) (*UpdateSchedulerReply, error) {
+	return nil, status.Error(codes.Unimplemented, "method UpdateScheduler not implemented")
+}
+func (UnimplementedSchedulersServer) ListScheduledTasks(context.Context, *ListScheduledTasksRequest) (*ListScheduledTasksReply, error) {
+	return nil, status.Error(codes.Unimplemented, "method ListScheduledTasks not implemented")
 }
 func (UnimplementedSchedulersServer) ListSchedulers(context.Context, *ListSchedulersRequest) (*ListSchedulersReply, error) {
 	return nil, status.Error(codes.Unimplemented, "method ListSchedulers not implemented")
 }
 func (UnimplementedSchedulersServer) RemoveScheduler(context.Context, *RemoveSchedulerRequest) (*RemoveSchedulerReply, error) {
 	return nil, status.Error(codes.Unimplemented, "method RemoveScheduler not implemented")
+}
+func (UnimplementedSchedulersServer) OpenScheduler(context.Context, *OpenSchedulerRequest) (*OpenSchedulerReply, error) {
+	return nil, status.Error(codes.Unimplemented, "method OpenScheduler not implemented")
 }
 func (UnimplementedSchedulersServer) mustEmbedUnimplementedSchedulersServer() {}
 func (UnimplementedSchedulersServer) testEmbeddedByValue()                    {}
@@ -158,20 +219,45 @@ func RegisterSchedulersServer(s grpc.ServiceRegistrar, srv SchedulersServer) {
 	s.RegisterService(&Schedulers_ServiceDesc, srv)
 }
 
-func _Schedulers_OpenScheduler_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
-	in := new(OpenSchedulerRequest)
+func _Schedulers_Attach_Handler(srv interface{}, stream grpc.ServerStream) error {
+	return srv.(SchedulersServer).Attach(&grpc.GenericServerStream[AttachRequest, AttachReply]{ServerStream: stream})
+}
+
+// This type alias is provided for backwards compatibility with existing code that references the prior non-generic stream type by name.
+type Schedulers_AttachServer = grpc.BidiStreamingServer[AttachRequest, AttachReply]
+
+func _Schedulers_UpdateScheduler_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(UpdateSchedulerRequest)
 	if err := dec(in); err != nil {
 		return nil, err
 	}
 	if interceptor == nil {
-		return srv.(SchedulersServer).OpenScheduler(ctx, in)
+		return srv.(SchedulersServer).UpdateScheduler(ctx, in)
 	}
 	info := &grpc.UnaryServerInfo{
 		Server:     srv,
-		FullMethod: Schedulers_OpenScheduler_FullMethodName,
+		FullMethod: Schedulers_UpdateScheduler_FullMethodName,
 	}
 	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
-		return srv.(SchedulersServer).OpenScheduler(ctx, req.(*OpenSchedulerRequest))
+		return srv.(SchedulersServer).UpdateScheduler(ctx, req.(*UpdateSchedulerRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _Schedulers_ListScheduledTasks_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(ListScheduledTasksRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(SchedulersServer).ListScheduledTasks(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Schedulers_ListScheduledTasks_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(SchedulersServer).ListScheduledTasks(ctx, req.(*ListScheduledTasksRequest))
 	}
 	return interceptor(ctx, in, info, handler)
 }
@@ -212,6 +298,24 @@ func _Schedulers_RemoveScheduler_Handler(srv interface{}, ctx context.Context, d
 	return interceptor(ctx, in, info, handler)
 }
 
+func _Schedulers_OpenScheduler_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(OpenSchedulerRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(SchedulersServer).OpenScheduler(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Schedulers_OpenScheduler_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(SchedulersServer).OpenScheduler(ctx, req.(*OpenSchedulerRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 // Schedulers_ServiceDesc is the grpc.ServiceDesc for Schedulers service.
 // It's only intended for direct use with grpc.RegisterService,
 // and not to be introspected or modified (even as a copy)
@@ -220,8 +324,12 @@ var Schedulers_ServiceDesc = grpc.ServiceDesc{
 	HandlerType: (*SchedulersServer)(nil),
 	Methods: []grpc.MethodDesc{
 		{
-			MethodName: "OpenScheduler",
-			Handler:    _Schedulers_OpenScheduler_Handler,
+			MethodName: "UpdateScheduler",
+			Handler:    _Schedulers_UpdateScheduler_Handler,
+		},
+		{
+			MethodName: "ListScheduledTasks",
+			Handler:    _Schedulers_ListScheduledTasks_Handler,
 		},
 		{
 			MethodName: "ListSchedulers",
@@ -231,7 +339,18 @@ var Schedulers_ServiceDesc = grpc.ServiceDesc{
 			MethodName: "RemoveScheduler",
 			Handler:    _Schedulers_RemoveScheduler_Handler,
 		},
+		{
+			MethodName: "OpenScheduler",
+			Handler:    _Schedulers_OpenScheduler_Handler,
+		},
 	},
-	Streams:  []grpc.StreamDesc{},
+	Streams: []grpc.StreamDesc{
+		{
+			StreamName:    "Attach",
+			Handler:       _Schedulers_Attach_Handler,
+			ServerStreams: true,
+			ClientStreams: true,
+		},
+	},
 	Metadata: "tepui/v1/schedulers.proto",
 }

@@ -2326,7 +2326,10 @@ type Operation_Check struct {
 	// The znode must exist and have this `Stat.czxid` (FENCED in both cases). A contender of Tepui's, Curator's or
 	// kazoo's locks must also have its lock (FENCED). Together, the locks that one transaction checks may have 50,000
 	// children (TOO_LARGE).
-	Czxid         *uint64 `protobuf:"varint,3,opt,name=czxid,proto3,oneof" json:"czxid,omitempty"`
+	Czxid *uint64 `protobuf:"varint,3,opt,name=czxid,proto3,oneof" json:"czxid,omitempty"`
+	// With `czxid`, the cluster must not have been restored since the znode was created (FENCED). It is for the fence of
+	// a scheduler's replica, which only masters that know this field hand out.
+	Unrestored    bool `protobuf:"varint,4,opt,name=unrestored,proto3" json:"unrestored,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2380,6 +2383,13 @@ func (x *Operation_Check) GetCzxid() uint64 {
 		return *x.Czxid
 	}
 	return 0
+}
+
+func (x *Operation_Check) GetUnrestored() bool {
+	if x != nil {
+		return x.Unrestored
+	}
+	return false
 }
 
 // Creates a znode with at most 1 MiB of data. It is refused with NODE_EXISTS if the znode exists, and with NO_NODE if
@@ -3099,7 +3109,7 @@ const file_tepui_v1_znodes_proto_rawDesc = "" +
 	"\n" +
 	"operations\x18\x01 \x03(\v2\x13.tepui.v1.OperationR\n" +
 	"operations\x12#\n" +
-	"\rznode_session\x18\x02 \x01(\tR\fznodeSession\"\xab\v\n" +
+	"\rznode_session\x18\x02 \x01(\tR\fznodeSession\"\xcc\v\n" +
 	"\tOperation\x12\x12\n" +
 	"\x04path\x18\x01 \x01(\tR\x04path\x121\n" +
 	"\x05check\x18\x02 \x01(\v2\x19.tepui.v1.Operation.CheckH\x00R\x05check\x124\n" +
@@ -3114,11 +3124,14 @@ const file_tepui_v1_znodes_proto_rawDesc = "" +
 	"\x0econtend_shared\x18\n" +
 	" \x01(\v2!.tepui.v1.Operation.ContendSharedH\x00R\rcontendShared\x12S\n" +
 	"\x11contend_semaphore\x18\v \x01(\v2$.tepui.v1.Operation.ContendSemaphoreH\x00R\x10contendSemaphore\x12:\n" +
-	"\bregister\x18\f \x01(\v2\x1c.tepui.v1.Operation.RegisterH\x00R\bregister\x1ao\n" +
+	"\bregister\x18\f \x01(\v2\x1c.tepui.v1.Operation.RegisterH\x00R\bregister\x1a\x8f\x01\n" +
 	"\x05Check\x12\x16\n" +
 	"\x06absent\x18\x01 \x01(\bR\x06absent\x12\x1d\n" +
 	"\aversion\x18\x02 \x01(\x11H\x00R\aversion\x88\x01\x01\x12\x19\n" +
-	"\x05czxid\x18\x03 \x01(\x04H\x01R\x05czxid\x88\x01\x01B\n" +
+	"\x05czxid\x18\x03 \x01(\x04H\x01R\x05czxid\x88\x01\x01\x12\x1e\n" +
+	"\n" +
+	"unrestored\x18\x04 \x01(\bR\n" +
+	"unrestoredB\n" +
 	"\n" +
 	"\b_versionB\b\n" +
 	"\x06_czxid\x1a\xca\x01\n" +
