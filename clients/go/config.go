@@ -1,6 +1,6 @@
-// Package tepui is a client of Tepui's masters. A [Tree] has znodes, watches, locks and elections, and a [Framework]
-// runs tasks. Both move between masters by themselves, and their calls take effect at most once. All methods are safe
-// for concurrent use.
+// Package tepui is a client of Tepui's masters. A [Scheduler] runs tasks to their end, a [Tree] has znodes, watches,
+// locks and elections, and a [Framework] launches tasks on offers. They move between masters by themselves, and their
+// calls take effect at most once. All methods are safe for concurrent use.
 package tepui
 
 import (

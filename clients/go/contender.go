@@ -2,7 +2,6 @@ package tepui
 
 import (
 	"context"
-	"sync/atomic"
 
 	"google.golang.org/protobuf/proto"
 
@@ -13,12 +12,12 @@ import (
 // behind in a live session would block the lock for ever. So the writes go on for as long as the session lives, and the
 // session is abandoned if they cannot be made certain.
 type contender struct {
-	stream    *stream
-	grant     Grant
-	endGrant  context.CancelCauseFunc
-	waits     bool
-	granted   chan struct{}
-	wasBehind atomic.Bool
+	stream   *stream
+	grant    Grant
+	endGrant context.CancelCauseFunc
+	granted  chan struct{}
+	// onWaiting is called with the stream's mutex if another contender is ahead. If it is nil, this one gives up then.
+	onWaiting func()
 
 	// The stream's mutex guards the rest.
 	exchange      exchange
@@ -27,12 +26,12 @@ type contender struct {
 	held, leaving bool
 }
 
-func startContender(s *stream, l *lease, op Op, waits bool) (*contender, error) {
+func startContender(s *stream, l *lease, op Op, onWaiting func()) (*contender, error) {
 	body, err := encodeRequest(&pb.Transaction{Operations: []Op{op}, ZnodeSession: l.key})
 	if err != nil {
 		return nil, err
 	}
-	c := &contender{stream: s, waits: waits, granted: make(chan struct{})}
+	c := &contender{stream: s, onWaiting: onWaiting, granted: make(chan struct{})}
 	c.grant = Grant{ctx: l.clockedContext, contender: c}
 	c.grant.ctx.Context, c.endGrant = context.WithCancelCause(l.Context)
 	c.removal = removal{stream: s, lease: l, mustSucceed: true, settled: make(chan struct{})}
@@ -88,8 +87,8 @@ func (c *contender) receive(reply *pb.ZnodeReply) {
 	case state == pb.AwaitLockReply_GRANTED:
 		c.held = true
 		close(c.granted)
-	case c.waits:
-		c.wasBehind.Store(true)
+	case c.onWaiting != nil:
+		c.onWaiting()
 	default:
 		c.leave(newError(ErrLockTimeout, "another contender is ahead of %s", c.removal.path))
 	}

@@ -40,6 +40,11 @@ const (
 	ErrTLS              Code = "TLS"
 	ErrUnsupported      Code = "UNSUPPORTED"
 	ErrTooLarge         Code = "TOO_LARGE"
+	ErrTaskFailed       Code = "TASK_FAILED"
+	ErrUnknownTask      Code = "UNKNOWN_TASK"
+	ErrResultPending    Code = "RESULT_PENDING"
+	ErrResultExpired    Code = "RESULT_EXPIRED"
+	ErrRestored         Code = "RESTORED"
 )
 
 // Every error of a call matches exactly one of ErrNotDone and ErrOutcomeUnknown.
@@ -48,7 +53,7 @@ var (
 	ErrNotDone = errors.New("not done")
 	// ErrOutcomeUnknown means that the call may have taken effect, or may still do so. Read the state to find out.
 	ErrOutcomeUnknown = errors.New("outcome unknown")
-	// ErrClosed means that the program has closed the Tree or the Framework.
+	// ErrClosed means that the program has closed the Scheduler, the Tree or the Framework.
 	ErrClosed = errors.New("the client is closed")
 )
 

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"math"
+	"sync/atomic"
 	"time"
 
 	pb "tepui.invalid/tepui/proto/tepui/v1"
@@ -76,8 +77,24 @@ func (t *Tree) TrySemaphore(ctx context.Context, path string, limit int) (*Grant
 
 // Campaign waits like Lock until this client leads the election at path. Others see the value in [Tree.Leader].
 func (t *Tree) Campaign(ctx context.Context, path string, value []byte) (*Grant, error) {
-	contend := &pb.Operation_Contend{Value: value, Election: true}
-	return t.contend(ctx, &pb.Operation{Path: path, Kind: &pb.Operation_Contend_{Contend: contend}}, true)
+	return t.contend(ctx, campaignOp(path, value), true)
+}
+
+// campaignInOneSession fails when the znode session is lost, where Campaign would join again.
+func (t *Tree) campaignInOneSession(ctx context.Context, path string, value []byte, onWaiting func()) (*Grant, error) {
+	l, err := t.currentLease(ctx)
+	if err != nil {
+		return nil, err
+	}
+	c, err := startContender(t.stream, l, campaignOp(path, value), onWaiting)
+	if err != nil {
+		return nil, err
+	}
+	return &c.grant, c.await(ctx)
+}
+
+func campaignOp(path string, value []byte) Op {
+	return &pb.Operation{Path: path, Kind: &pb.Operation_Contend_{Contend: &pb.Operation_Contend{Value: value, Election: true}}}
 }
 
 func lockOp(path string, options []LockOption) Op {
@@ -98,24 +115,26 @@ func (t *Tree) semaphore(ctx context.Context, path string, limit int, waits bool
 
 // contend joins the queue in one znode session after another.
 func (t *Tree) contend(ctx context.Context, op Op, waits bool) (*Grant, error) {
+	var wasBehind atomic.Bool
+	onWaiting := func() { wasBehind.Store(true) }
 	if !waits {
+		onWaiting = nil
 		var cancel func()
 		ctx, cancel = context.WithTimeout(ctx, t.masters.config.CallTimeout)
 		defer cancel()
 	}
-	wasBehind := false
 	for {
 		l, err := t.currentLease(ctx)
 		passes := errors.Is(err, context.DeadlineExceeded) && t.masters.answered.Load()
 		if err == nil {
 			var c *contender
-			if c, err = startContender(t.stream, l, op, waits); err != nil {
+			if c, err = startContender(t.stream, l, op, onWaiting); err != nil {
 				return nil, err
 			}
 			if err = c.await(ctx); err == nil {
 				return &c.grant, nil
 			}
-			wasBehind, passes = wasBehind || c.wasBehind.Load(), l.Err() != nil && t.masters.ctx.Err() == nil
+			passes = l.Err() != nil && t.masters.ctx.Err() == nil
 		}
 		if passes && waits {
 			if sleep(ctx, jitter(maxPause)); ctx.Err() == nil {
@@ -124,7 +143,7 @@ func (t *Tree) contend(ctx context.Context, op Op, waits bool) (*Grant, error) {
 			err = interrupted(context.Cause(ctx), t.masters.trouble.Load(), false)
 		}
 		e := asError(notDone(err))
-		if wasBehind && errors.Is(e, context.DeadlineExceeded) {
+		if wasBehind.Load() && errors.Is(e, context.DeadlineExceeded) {
 			e.Code, e.Message = ErrLockTimeout, "the lock "+op.Path+" was not granted in time"
 		}
 		return nil, e

@@ -90,8 +90,14 @@ func repeat(ctx context.Context, send func(timeout time.Duration) error) error {
 	return interrupted(context.Cause(ctx), trouble, inDoubt)
 }
 
-// request repeats a call that is safe to run twice, until a master answers.
-func request[Reply any](ctx context.Context, ms *masters, call func(*attempt) (Reply, error)) (reply Reply, err error) {
+// request repeats a call that leaves nothing behind, until a master answers.
+func request[Reply any](ctx context.Context, ms *masters, call func(*attempt) (Reply, error)) (Reply, error) {
+	reply, err := change(ctx, ms, call)
+	return reply, notDone(err)
+}
+
+// change repeats a call that is safe to run twice, until a master answers.
+func change[Reply any](ctx context.Context, ms *masters, call func(*attempt) (Reply, error)) (reply Reply, err error) {
 	err = repeat(ctx, func(timeout time.Duration) error {
 		return ms.try(ctx, timeout, func(a *attempt) (err error) {
 			reply, err = call(a)
@@ -101,7 +107,7 @@ func request[Reply any](ctx context.Context, ms *masters, call func(*attempt) (R
 			return err
 		})
 	})
-	return reply, notDone(err)
+	return reply, err
 }
 
 // follow runs read, which reads a stream until it breaks, at one master after another. It returns when ctx ends or the

@@ -3,6 +3,7 @@ package tepui
 import (
 	"context"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"google.golang.org/protobuf/proto"
@@ -16,6 +17,8 @@ type Tree struct {
 	sessions *sessions
 	stream   *stream
 	leases   leases
+	// fence is set in the Tree of a Scheduler's replica.
+	fence atomic.Pointer[pb.Operation]
 }
 
 // NewTree checks the configuration. The Tree connects at its first call.
@@ -141,6 +144,26 @@ func onlyResult(committed *Committed, err error) (*Result, error) {
 
 // Transact applies up to 1,000 operations in order, and either all of them or none.
 func (t *Tree) Transact(ctx context.Context, ops ...Op) (*Committed, error) {
+	fence := t.fence.Load()
+	if fence == nil || !slices.ContainsFunc(ops, isPersistentWrite) {
+		return t.transact(ctx, ops)
+	}
+	if err := checkOps(ops); err != nil {
+		return nil, err
+	}
+	committed, err := t.transact(ctx, append([]Op{fence}, ops...))
+	if err != nil {
+		e := asError(err)
+		e.Operation = max(-1, e.Operation-1)
+		return nil, e
+	}
+	committed.Results = committed.Results[1:]
+	return committed, nil
+}
+
+func isPersistentWrite(op Op) bool { return op.GetCheck() == nil && !op.GetCreate().GetEphemeral() }
+
+func (t *Tree) transact(ctx context.Context, ops []Op) (*Committed, error) {
 	deadline := t.masters.deadline()
 	if !slices.ContainsFunc(ops, func(op Op) bool { return op.GetCreate().GetEphemeral() }) {
 		return t.commit(ctx, nil, deadline, ops)
