@@ -9,8 +9,8 @@ import { Program } from '../../../support/program.js';
 import { tempDirectory } from '../../../support/temp-directory.js';
 import { GO_MODULE, goEnv } from './go-tools.js';
 
-const block = (wanted: string): string =>
-  blocksOf(`${GO_MODULE}/README.md`).find(({ language }) => language === wanted)!.text;
+const BLOCKS = blocksOf(`${GO_MODULE}/README.md`);
+const PROGRAMS = BLOCKS.filter(({ text }) => text.startsWith('package main'));
 
 describe('the Go module, installed outside the checkout from a local git URL', function () {
   this.timeout(600_000);
@@ -35,10 +35,15 @@ describe('the Go module, installed outside the checkout from a local git URL', f
     cpSync(GO_MODULE, path.join(origin, GO_MODULE), { recursive: true });
     const author = '-c user.name=test -c user.email=test@tepui.invalid -c commit.gpgsign=false';
     await shell('origin', `git init -q; git add .; git ${author} commit -qm test`);
-    mkdirSync(path.join(directory.path, 'hello'));
-    writeFileSync(path.join(directory.path, 'hello/main.go'), block('go'));
-    const install = block('sh').replace('URL-OF-THIS-REPOSITORY', pathToFileURL(origin).href);
-    await shell('hello', `go mod init hello\n${install}\ngo build`);
+    for (const [i, name] of ['words', 'offers'].entries()) {
+      mkdirSync(path.join(directory.path, 'hello', name), { recursive: true });
+      writeFileSync(path.join(directory.path, 'hello', name, 'main.go'), PROGRAMS[i]!.text);
+    }
+    const install = BLOCKS.find(({ language }) => language === 'sh')!.text.replace('URL-OF-THIS-REPOSITORY', pathToFileURL(origin).href);
+    await shell('hello', `go mod init hello\n${install}\ngo build -o bin/ ./...`);
+    cluster = await DevCluster.start({ masters: 1, agents: 1, secure: true });
+    const token = (await cluster.runCli(['tokens', 'create', 'ann', '--policy', 'framework'])).stdout;
+    writeFileSync(path.join(directory.path, 'hello/token'), token);
   });
 
   after(async () => {
@@ -46,13 +51,19 @@ describe('the Go module, installed outside the checkout from a local git URL', f
     directory.remove();
   });
 
-  it("runs its README's example on a secure cluster, and repeats nothing in a second run", async () => {
-    cluster = await DevCluster.start({ masters: 1, agents: 1, secure: true });
-    const token = (await cluster.runCli(['tokens', 'create', 'ann', '--policy', 'framework'])).stdout;
-    writeFileSync(path.join(directory.path, 'hello/token'), token);
-    const env = { ...cluster.env, TEPUI_TOKEN: '@token' };
-    assert.equal(await shell('hello', './hello', env), 'ran: TASK_FINISHED');
-    assert.equal(await shell('hello', './hello', env), 'stored: TASK_FINISHED');
-    assert.equal((await cluster.tasks()).length, 1);
+  const run = (script: string): Promise<string> => shell('hello', script, { ...cluster!.env, TEPUI_TOKEN: '@token' });
+  const countTasks = async (): Promise<number> => (await cluster!.tasks()).length;
+
+  it("runs its README's scheduler on a secure cluster, and repeats only what has changed", async () => {
+    const earlier = await countTasks();
+    for (const [text, output, tasks] of [['a b', '4', 2], ['a b', '4', 2], ['c d', '4', 3], ['a b c', '6', 5]] as const)
+      assert.deepEqual([await run(`echo ${text} > text.txt; bin/words`), (await countTasks()) - earlier], [output, tasks]);
+  });
+
+  it("runs its README's framework, and repeats nothing in a second run", async () => {
+    const earlier = await countTasks();
+    assert.equal(await run('bin/offers'), 'ran: TASK_FINISHED');
+    assert.equal(await run('bin/offers'), 'stored: TASK_FINISHED');
+    assert.equal(await countTasks(), earlier + 1);
   });
 });
