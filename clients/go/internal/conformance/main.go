@@ -15,16 +15,16 @@ func main() {
 	config := must(tepui.ConfigFromEnv())
 	config.SessionTimeout = 3 * time.Second
 	config.CallTimeout = must(time.ParseDuration(cmp.Or(os.Getenv("CONFORMANCE_CALL_TIMEOUT_MS"), "30000") + "ms"))
-	tree := must(tepui.NewTree(config))
 	switch args := os.Args[1:]; {
 	case len(args) == 1 && args[0] == "tree":
-		serveTree(tree)
+		serveTree(config)
+	case len(args) == 1 && args[0] == "scheduler":
+		serveScheduler(config)
 	case len(args) == 4 && args[0] == "items":
-		runItems(config, tree, args[1], must(strconv.Atoi(args[2])), args[3])
+		runItems(config, args[1], must(strconv.Atoi(args[2])), args[3])
 	default:
-		log.Fatal("usage: conformance tree | conformance items NAME COUNT COMMAND")
+		log.Fatal("usage: conformance tree | conformance scheduler | conformance items NAME COUNT COMMAND")
 	}
-	tree.Close()
 }
 
 func must[T any](value T, err error) T {

@@ -2,11 +2,7 @@ package main
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
-	"io"
-	"log"
-	"os"
 	"slices"
 	"sync"
 	"time"
@@ -14,21 +10,10 @@ import (
 	"tepui.invalid/tepui"
 )
 
-type request struct {
-	ID, Grant, Count, Limit                int
-	Op, Path, Data                         string
-	Version                                *uint32
-	TimeoutMs                              *int
-	Sequential, Ephemeral, Parents, Shared bool
-}
-
-type fields = map[string]any
-
 type treeServer struct {
 	tree          *tepui.Tree
 	grants        sync.Map // from a request's id to its heldGrant
 	registrations sync.Map // from a request's id to its Registration
-	output        sync.Mutex
 }
 
 type heldGrant struct {
@@ -36,36 +21,12 @@ type heldGrant struct {
 	stopReporting func() bool
 }
 
-func serveTree(tree *tepui.Tree) {
-	s := &treeServer{tree: tree}
-	for input := json.NewDecoder(os.Stdin); ; {
-		var r request
-		if err := input.Decode(&r); err == io.EOF {
-			s.output.Lock() // Closing the Tree ends the grants and watches, which is no news to the suite.
-			return
-		} else if err != nil {
-			log.Fatal(err)
-		}
-		go func() {
-			reply, err := s.run(context.Background(), r)
-			if err != nil {
-				reply = fields{"error": err.(*tepui.Error).Code, "unknown": errors.Is(err, tepui.ErrOutcomeUnknown)}
-			}
-			if reply != nil {
-				s.reply(r.ID, reply)
-			}
-		}()
-	}
+func serveTree(config tepui.Config) {
+	s := &treeServer{tree: must(tepui.NewTree(config))}
+	serve(s.run)
+	s.tree.Close()
 }
 
-func (s *treeServer) reply(id int, reply fields) {
-	s.output.Lock()
-	defer s.output.Unlock()
-	reply["id"] = id
-	must(os.Stdout.Write(append(must(json.Marshal(reply)), '\n')))
-}
-
-// run returns nil if it has replied itself.
 func (s *treeServer) run(ctx context.Context, r request) (fields, error) {
 	data := []byte(r.Data)
 	switch r.Op {
@@ -135,12 +96,12 @@ func (s *treeServer) run(ctx context.Context, r request) (fields, error) {
 	for {
 		select {
 		case isStale := <-stale:
-			s.reply(r.ID, fields{"stale": isStale})
+			reply(r.ID, fields{"stale": isStale})
 		case update, ok := <-watch.C:
 			if !ok {
 				return nil, watch.Err()
 			}
-			s.reply(r.ID, updateFields(update))
+			reply(r.ID, updateFields(update))
 		}
 	}
 }
@@ -194,9 +155,9 @@ func (s *treeServer) contend(ctx context.Context, r request) (err error) {
 	defer close(replied)
 	s.grants.Store(r.ID, heldGrant{grant, context.AfterFunc(grant.Context(), func() {
 		<-replied
-		s.reply(r.ID, fields{"lost": true})
+		reply(r.ID, fields{"lost": true})
 	})})
-	s.reply(r.ID, fields{"token": grant.Token})
+	reply(r.ID, fields{"token": grant.Token})
 	return nil
 }
 

@@ -4,8 +4,7 @@ import path from 'node:path';
 import { DevCluster } from '../../../support/dev-cluster.js';
 import { Program } from '../../../support/program.js';
 import { tempDirectory } from '../../../support/temp-directory.js';
-import { runTool } from '../../frameworks/install.js';
-import { GO_MODULE, goEnv, raceFlags } from './go-tools.js';
+import { GO_MODULE, goConformanceProgram, goEnv, raceFlags } from './go-tools.js';
 import { describeConformance } from './suite.js';
 
 describe('clients/go', () => {
@@ -20,8 +19,8 @@ describe('clients/go', () => {
       const { cert, key } = JSON.parse((await cluster.runCli(issue)).stdout) as { cert: string; key: string };
       const reader = await cluster.runCli(['tokens', 'create', 'bob', '--policy', 'read-only']);
       const credentials = { CLIENT_CERT: cert, CLIENT_KEY: key, READER_TOKEN: reader.stdout };
-      const env = { ...goEnv(), ...cluster.env, ...credentials };
-      const args = ['test', ...raceFlags(), '-tags=cluster', '-count=1', '-timeout=2m', '.'];
+      const env = { ...goEnv(), ...cluster.env, ...credentials, TEPUI_PROGRAM: path.resolve('bin/tepui') };
+      const args = ['test', ...raceFlags(), '-tags=cluster', '-count=1', '-timeout=4m', '-p=1', './...'];
       const { code, stdout, stderr } = await new Program('go', args, { cwd: GO_MODULE, env }).whenEnded;
       assert.equal(code, 0, stdout + stderr);
     } finally {
@@ -31,12 +30,6 @@ describe('clients/go', () => {
 
   describeConformance('the Go client', () => {
     directory = tempDirectory();
-    const program = path.join(directory.path, 'conformance');
-    runTool(
-      'go',
-      ['build', '-C', GO_MODULE, ...raceFlags(), '-o', program, './internal/conformance'],
-      goEnv(),
-    );
-    return ['env', 'GORACE=halt_on_error=1', program];
+    return goConformanceProgram(directory.path);
   });
 });

@@ -2,6 +2,7 @@
 import { spawnSync } from 'node:child_process';
 import path from 'node:path';
 import { cached, condaPackage, runTool } from '../../frameworks/install.js';
+import type { ProgramCommand } from './rig.js';
 
 export const GO_MODULE = 'clients/go';
 /** The load program of `npm run bench -- coordination`. */
@@ -27,6 +28,13 @@ export function raceFlags(): string[] {
 /** Builds `package@version`. Returns the directory that holds the program. */
 export function goProgram(spec: string): string {
   return cached(`go-${spec}`, (GOBIN) => runTool('go', ['install', spec], { ...goEnv(), GOBIN }));
+}
+
+/** Builds the Go client's conformance program in a directory. */
+export function goConformanceProgram(directory: string): ProgramCommand {
+  const program = path.join(directory, 'conformance');
+  runTool('go', ['build', '-C', GO_MODULE, ...raceFlags(), '-o', program, './internal/conformance'], goEnv());
+  return ['env', 'GORACE=halt_on_error=1', program];
 }
 
 export function buf(): string {

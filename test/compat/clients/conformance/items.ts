@@ -1,3 +1,4 @@
+import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import { chmodSync, closeSync, existsSync, openSync, readFileSync, writeSync } from 'node:fs';
 import path from 'node:path';
@@ -5,6 +6,8 @@ import { eventually } from '../../../support/eventually.js';
 import { TIMEOUT_MS, type Program } from '../../../support/program.js';
 import { tempDirectory } from '../../../support/temp-directory.js';
 import { startProgram, type ProgramCommand } from './rig.js';
+
+const MAX_RESTARTS = 4;
 
 /** The items of one scheduler. Each item notes its start, and then waits until the test lets an item finish. */
 export class Items {
@@ -16,6 +19,8 @@ export class Items {
   private readonly permits: number;
   private readonly programs: Program[] = [];
   private released = 0;
+  private restarts = 0;
+  private isStopped = false;
 
   /** `envOf` returns the variables with which a replica reaches the masters. */
   constructor(envOf: (replica: string) => NodeJS.ProcessEnv, name: string, count: number) {
@@ -51,7 +56,21 @@ export class Items {
     );
     this.replicas.set(replica, program);
     this.programs.push(program);
+    // A deposed replica exits, and a supervisor would start it again.
+    void program.exited.then((code) => {
+      if (code && !this.isStopped && ++this.restarts <= MAX_RESTARTS) this.start(replica, command);
+    });
     return program;
+  }
+
+  /** Waits until a replica has printed every result and has finished, if need be after restarts. */
+  async assertFinishes(replica: string): Promise<void> {
+    const program = this.replicas.get(replica)!;
+    const code = await program.exited;
+    if (this.replicas.get(replica) !== program) return this.assertFinishes(replica);
+    assert.equal(code, 0, program.tail);
+    const results = this.ids.map((id) => `done ${id} TASK_FINISHED`).sort();
+    assert.deepEqual([resultsOf(program), program.lines.at(-1)], [results, 'finished']);
   }
 
   /** Lets more items finish, by default all, and waits until some replica has printed their results. */
@@ -69,6 +88,7 @@ export class Items {
   }
 
   async stop(): Promise<void> {
+    this.isStopped = true;
     await Promise.all(this.programs.map((program) => program.kill()));
     closeSync(this.permits);
     this.directory.remove();
@@ -80,6 +100,6 @@ export class Items {
 }
 
 /** The `done` lines of a program in the mode `items`, sorted. */
-export function resultsOf({ lines }: Program): string[] {
+function resultsOf({ lines }: Program): string[] {
   return lines.filter((line) => line.startsWith('done ')).sort();
 }

@@ -39,7 +39,10 @@ describe('the Go module, installed outside the checkout from a local git URL', f
       mkdirSync(path.join(directory.path, 'hello', name), { recursive: true });
       writeFileSync(path.join(directory.path, 'hello', name, 'main.go'), PROGRAMS[i]!.text);
     }
-    const install = BLOCKS.find(({ language }) => language === 'sh')!.text.replace('URL-OF-THIS-REPOSITORY', pathToFileURL(origin).href);
+    const install = BLOCKS.find(({ language }) => language === 'sh')!.text.replace(
+      'URL-OF-THIS-REPOSITORY',
+      pathToFileURL(origin).href,
+    );
     await shell('hello', `go mod init hello\n${install}\ngo build -o bin/ ./...`);
     cluster = await DevCluster.start({ masters: 1, agents: 1, secure: true });
     const token = (await cluster.runCli(['tokens', 'create', 'ann', '--policy', 'framework'])).stdout;
@@ -51,13 +54,22 @@ describe('the Go module, installed outside the checkout from a local git URL', f
     directory.remove();
   });
 
-  const run = (script: string): Promise<string> => shell('hello', script, { ...cluster!.env, TEPUI_TOKEN: '@token' });
+  const run = (script: string): Promise<string> =>
+    shell('hello', script, { ...cluster!.env, TEPUI_TOKEN: '@token' });
   const countTasks = async (): Promise<number> => (await cluster!.tasks()).length;
 
   it("runs its README's scheduler on a secure cluster, and repeats only what has changed", async () => {
     const earlier = await countTasks();
-    for (const [text, output, tasks] of [['a b', '4', 2], ['a b', '4', 2], ['c d', '4', 3], ['a b c', '6', 5]] as const)
-      assert.deepEqual([await run(`echo ${text} > text.txt; bin/words`), (await countTasks()) - earlier], [output, tasks]);
+    for (const [text, output, tasks] of [
+      ['a b', '4', 2],
+      ['a b', '4', 2],
+      ['c d', '4', 3],
+      ['a b c', '6', 5],
+    ] as const)
+      assert.deepEqual(
+        [await run(`echo ${text} > text.txt; bin/words`), (await countTasks()) - earlier],
+        [output, tasks],
+      );
   });
 
   it("runs its README's framework, and repeats nothing in a second run", async () => {

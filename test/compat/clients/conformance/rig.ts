@@ -4,6 +4,7 @@ import { Tree, type ConnectionOptions } from '../../../../lib/client/index.js';
 import { parseAddress } from '../../../../lib/protocol/net/index.js';
 import { Program } from '../../../support/program.js';
 import { TcpPath } from '../../../support/tcp-path.js';
+import { SchedulerProgram, TaskGates } from './scheduler-program.js';
 import { TreeProgram } from './tree-program.js';
 
 /** A conformance program and its first arguments. */
@@ -49,6 +50,25 @@ export class ConformanceRig {
     const program = startProgram([...command, 'tree'], { ...replicaEnv(this.cluster, replica), ...env });
     this.defer(() => program.kill());
     return new TreeProgram(program);
+  }
+
+  /** Starts the program in the mode `scheduler`, and waits until it is the active replica or is connected. */
+  scheduler(
+    replica: string,
+    op: 'start' | 'connect',
+    name: string,
+    settings: object = {},
+  ): Promise<SchedulerProgram> {
+    const program = startProgram([...this.command, 'scheduler'], replicaEnv(this.cluster, replica));
+    this.defer(() => program.kill());
+    const client = new SchedulerProgram(program);
+    return client.opened(client.send(op, { name, ...settings }));
+  }
+
+  gates(): TaskGates {
+    const gates = new TaskGates();
+    this.defer(() => gates.remove());
+    return gates;
   }
 
   /** Returns a further `Tree` for the suite itself. */

@@ -1,4 +1,6 @@
 import { addressCases } from './cases/addresses.js';
+import { fileCases } from './cases/files.js';
+import { itemCases } from './cases/items.js';
 import { loadCases } from './cases/load.js';
 import { lockCases } from './cases/locks.js';
 import { outageCases } from './cases/outages.js';
@@ -17,11 +19,14 @@ export const PREVIOUS_TOPICS: Topics = {
   writes: writeCases,
   locks: lockCases,
   watches: watchCases,
-  scheduler: schedulerCases,
+  items: (rig) => itemCases(rig, true),
 };
 
 const ALL_TOPICS: Topics = {
   ...PREVIOUS_TOPICS,
+  items: itemCases,
+  scheduler: schedulerCases,
+  files: fileCases,
   recipes: recipeCases,
   'shared locks': sharedLockCases,
   outages: outageCases,

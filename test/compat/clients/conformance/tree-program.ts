@@ -6,7 +6,7 @@ export interface TreeReply {
   readonly [field: string]: unknown;
 }
 
-/** A conformance program in the mode `tree`. */
+/** A conformance program in the mode `tree`, or in another one with the same requests and replies. */
 export class TreeProgram {
   readonly program: Program;
   private readonly repliesById = new Map<number, TreeReply[]>();

@@ -4,11 +4,40 @@ import {
   Scheduler,
   Tree,
   connectionFromEnv,
+  type FileReference,
   type Grant,
+  type ListedTaskState,
+  type RunSpec,
+  type TaskResult,
   type TepuiError,
 } from '../../../../lib/client/index.js';
 
 const sessionTimeoutMs = 3000;
+const RESOURCES = { cpus: 0.1, memMb: 32 };
+
+const reply = (id: number, fields: object | void): void => console.log(JSON.stringify({ id, ...fields }));
+
+/** Runs the requests of standard input concurrently, until it ends. */
+async function serve<Request extends { id: number }>(
+  run: (request: Request) => Promise<object | void>,
+): Promise<void> {
+  for await (const line of createInterface({ input: process.stdin })) {
+    const request = JSON.parse(line) as Request;
+    run(request).then(
+      (fields) => reply(request.id, fields),
+      ({ code, certainty, message }: TepuiError) => {
+        console.error(message);
+        reply(request.id, { error: code, unknown: certainty === 'unknown' });
+      },
+    );
+  }
+}
+
+/** Returns the result of a failed task, and throws any other error. */
+function failedResult(error: TepuiError): TaskResult {
+  if (error.code !== 'TASK_FAILED') throw error;
+  return error.fields as unknown as TaskResult;
+}
 
 async function items(name: string, count: number, command: string): Promise<void> {
   const scheduler = await Scheduler.start({ ...connectionFromEnv(), name, user: 'nobody', sessionTimeoutMs });
@@ -16,12 +45,9 @@ async function items(name: string, count: number, command: string): Promise<void
   const runs = Array.from({ length: count }, async (_, i) => {
     const id = `item-${i}`;
     const { state } = await scheduler
-      .run({ id, command, cpus: 0.1, memMb: 32, env: { ITEM: id } })
-      .catch((error: TepuiError) => {
-        if (error.code !== 'TASK_FAILED') throw error;
-        return error.fields;
-      });
-    console.log(`done ${id} ${String(state)}`);
+      .run({ id, command, ...RESOURCES, env: { ITEM: id } })
+      .catch(failedResult);
+    console.log(`done ${id} ${state}`);
   });
   await Promise.all(runs);
   await scheduler.finish();
@@ -54,7 +80,6 @@ async function serveTree(): Promise<void> {
   const grants = new Map<number, Grant>();
   const registrations = new Map<number, { release(): Promise<void> }>();
   const released = new Set<number>();
-  const reply = (id: number, fields: object | void): void => console.log(JSON.stringify({ id, ...fields }));
 
   function granted(id: number, grant: Grant): object {
     grants.set(id, grant);
@@ -128,17 +153,94 @@ async function serveTree(): Promise<void> {
     }
   }
 
-  for await (const line of createInterface({ input: process.stdin })) {
-    const request = JSON.parse(line) as TreeRequest;
-    run(request).then(
-      (fields) => reply(request.id, fields),
-      ({ code, certainty }: TepuiError) =>
-        reply(request.id, { error: code, unknown: certainty === 'unknown' }),
-    );
-  }
+  await serve(run);
   for (const id of grants.keys()) released.add(id);
   await tree.close();
 }
 
+interface SchedulerRequest {
+  readonly id: number;
+  readonly op: string;
+  readonly name: string;
+  readonly maxRunning?: number;
+  readonly spec: RunSpec;
+  readonly specs: readonly RunSpec[];
+  readonly withLaunch?: string;
+  readonly withResult?: string;
+  readonly task: string;
+  readonly state?: ListedTaskState;
+  readonly path: string;
+  readonly data: string;
+  readonly file: FileReference;
+}
+
+async function resultFields(result: Promise<TaskResult>): Promise<object> {
+  const { id, state, attempts, exitCode, cancelled, value, stderr, outputs } =
+    await result.catch(failedResult);
+  return { task: id, state, attempts, exitCode, cancelled, value: value?.text() ?? null, stderr, outputs };
+}
+
+async function serveScheduler(): Promise<void> {
+  let scheduler!: Scheduler;
+  await serve(async (request: SchedulerRequest): Promise<object | void> => {
+    const { op, name, maxRunning, withLaunch, withResult, task, path, data } = request;
+    const spec = { ...request.spec, ...RESOURCES };
+    switch (op) {
+      case 'start':
+      case 'connect':
+        scheduler = await Scheduler[op]({
+          ...connectionFromEnv(),
+          name,
+          user: 'nobody',
+          sessionTimeoutMs,
+          ...(maxRunning && { maxRunning }),
+        });
+        return { dataPath: scheduler.dataPath, finished: scheduler.isFinished };
+      case 'run':
+        return resultFields(
+          scheduler.run(spec, {
+            ...(withLaunch && { withLaunch: [{ op: 'create', path: withLaunch, data: 'launched' }] }),
+            ...(withResult && {
+              withResult: ({ state }) => [{ op: 'create', path: withResult, data: state }],
+            }),
+          }),
+        );
+      case 'submit':
+        return { task: await scheduler.submit(spec) };
+      case 'result':
+        return resultFields(scheduler.result(task));
+      case 'race':
+        return {
+          task: (await Promise.race(request.specs.map((one) => scheduler.run({ ...one, ...RESOURCES })))).id,
+        };
+      case 'tasks': {
+        const tasks: string[] = [];
+        for await (const { id } of scheduler.tasks(request.state && { state: request.state })) tasks.push(id);
+        return { tasks };
+      }
+      case 'cancel':
+      case 'forget':
+        return scheduler[op](task);
+      case 'finish':
+      case 'remove':
+        return scheduler[op]();
+      case 'put':
+        return void (await scheduler.tree.put(path, data));
+      case 'counts':
+        return scheduler.counts;
+      case 'upload':
+        return { file: await scheduler.upload(path) };
+      case 'download':
+        return scheduler.download(request.file, path);
+      case 'logs':
+        return { text: (await scheduler.logs(task)).stdout };
+      default:
+        return { code: (await scheduler.whenEnded())?.code ?? null };
+    }
+  });
+  await scheduler.close();
+}
+
 const [mode, name, count, command] = process.argv.slice(2);
-await (mode === 'tree' ? serveTree() : items(name!, Number(count), command!));
+if (mode === 'items') await items(name!, Number(count), command!);
+else await (mode === 'tree' ? serveTree() : serveScheduler());
