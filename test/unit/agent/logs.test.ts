@@ -52,6 +52,18 @@ describe('reading a sandbox', () => {
     await assert.rejects(listFiles({ sandbox, relative: 'up' }, 'up'), { code: 'NO_FILE' });
   });
 
+  it('starts a tail of bytes in the file that has its first byte, and says whether there is more', () => {
+    write('stdout.1', 'abc');
+    write('stdout', 'de');
+    const tails = [0, 2, 3, 5, 6].map((tail_bytes) =>
+      readOutput(sandbox, { stderr: false, cursor: '', tail_bytes }),
+    );
+    assert.deepEqual(
+      tails.map(({ data, more, tail_cut }) => `${String(data)} ${more} ${tail_cut === true}`),
+      [' false true', 'de false true', 'c true true', 'abc true false', 'abc true false'],
+    );
+  });
+
   it('does not open a named pipe', () => {
     execFileSync('mkfifo', [at('pipe')]);
     assert.equal(read('pipe'), null);

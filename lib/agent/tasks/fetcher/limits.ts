@@ -1,5 +1,5 @@
 export interface FetcherLimits {
-  /** Size of one URI's content. */
+  /** Size of one URI's content, and of one output of a scheduler's task. */
   readonly maxDownloadMb: number;
   /** Size of everything that the archives of one task unpack to. */
   readonly maxExtractedMb: number;

@@ -9,7 +9,7 @@ export const fetcherSchema: z.ZodType<FetcherLimits, object> = z.strictObject({
     .number()
     .positive()
     .default(FETCHER_LIMITS.maxDownloadMb)
-    .describe('The largest file that one URI may yield.'),
+    .describe("The largest file that one URI may yield, and the largest output of a scheduler's task."),
   maxExtractedMb: z
     .number()
     .positive()
@@ -28,7 +28,9 @@ export const fetcherSchema: z.ZodType<FetcherLimits, object> = z.strictObject({
     .min(1)
     .max(DAY_MS)
     .default(FETCHER_LIMITS.timeoutMs)
-    .describe('The time allowed for all URIs of one task, including the wait for a free fetcher process.'),
+    .describe(
+      'The time allowed for all URIs or inputs of one task, including the wait for a free fetcher process.',
+    ),
   stallTimeoutMs: z
     .number()
     .int()
@@ -40,12 +42,16 @@ export const fetcherSchema: z.ZodType<FetcherLimits, object> = z.strictObject({
     .number()
     .min(0)
     .default(FETCHER_LIMITS.cacheMb)
-    .describe('The size of the cache for URIs with `cache: true`; 0 turns the cache off.'),
+    .describe(
+      "The size of the cache for URIs with `cache: true`, and for the inputs of schedulers' tasks; 0 turns the cache off.",
+    ),
   concurrency: z
     .number()
     .int()
     .min(1)
     .max(256)
     .default(FETCHER_LIMITS.concurrency)
-    .describe('How many fetcher processes run at once. Further tasks wait.'),
+    .describe(
+      'How many fetcher processes run at once, and how many outputs are stored at once. Further tasks wait.',
+    ),
 });
