@@ -133,7 +133,7 @@ async function checkSameRole(operator: Operator, tasks: readonly TaskSummary[], 
   );
 }
 
-export function isActive({ state }: TaskSummary): boolean {
+export function isActive({ state }: Pick<TaskSummary, 'state'>): boolean {
   return !hasEnded(state as TaskState);
 }
 

@@ -3,6 +3,7 @@ import { TepuiError, type FrameworkId } from '../../base/primitives/index.js';
 import { teamsOf } from '../../cluster/master/index.js';
 import type { StateMachine } from '../../consensus/state/index.js';
 import {
+  NOBODY,
   schedulerPathOf,
   teamSchedulerPathOf,
   type Access,
@@ -23,6 +24,11 @@ export function schedulerTarget(
 ): Target {
   const owner = teamsOf(access).includes(team) ? access.principal.name : principal;
   return { id, frameworkId: id, framework: name, owner, role: settings.roles };
+}
+
+/** For the sandboxes of a scheduler's tasks, which count as those of its team's user. A rule with `users` needs a user. */
+export function sandboxTarget(access: Access, head: Owned): Target {
+  return { ...schedulerTarget(access, head), ...(head.team !== '' && { user: NOBODY, uidOwner: head.team }) };
 }
 
 export function seesScheduler(access: Access, head: Owned): boolean {
@@ -139,11 +145,19 @@ export function findAttempt(
   id: string,
 ): FoundAttempt {
   const head = requireScheduler(state, access, named);
-  checkScheduler(access, 'sandbox.read', head);
-  const task = readTask(state, head.id, id);
-  const { framework_id: frameworkId = '', task_id: taskId = '', agent } = task?.record ?? {};
-  if (frameworkId !== '' && agent !== undefined)
-    return { frameworkId: frameworkId as FrameworkId, taskId, agentId: agent.id };
-  const lack = task === null ? 'no task' : 'no attempt of task';
+  access.check('sandbox.read', sandboxTarget(access, head));
+  const attempt = latestAttempt(state, head, id);
+  if (attempt !== null) return attempt;
+  const lack = readTask(state, head.id, id) === null ? 'no task' : 'no attempt of task';
   throw new TepuiError('UNKNOWN_TASK', `scheduler ${head.name} has ${lack} ${JSON.stringify(id)}`);
+}
+
+export function latestAttempt(state: StateMachine, head: SchedulerHead, id: string): FoundAttempt | null {
+  const {
+    framework_id: frameworkId = '',
+    task_id: taskId = '',
+    agent,
+  } = readTask(state, head.id, id)?.record ?? {};
+  if (frameworkId === '' || agent === undefined) return null;
+  return { frameworkId: frameworkId as FrameworkId, taskId, agentId: agent.id };
 }

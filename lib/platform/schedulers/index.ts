@@ -1,2 +1,2 @@
 export { SchedulersService } from './api/service.js';
-export { findAttempt, type FoundAttempt } from './directory.js';
+export { AttemptFinder } from './attempt-finder.js';

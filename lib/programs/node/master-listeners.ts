@@ -29,6 +29,7 @@ import { DirectorySize } from './directory-size.js';
 import { generatedServices, type ServiceSource } from './services.js';
 import type { Secrets } from './secrets.js';
 import { unreservedDiskMb } from '../../platform/orchestrator/index.js';
+import { AttemptFinder } from '../../platform/schedulers/index.js';
 import { RegistryServers } from '../../platform/packages/controllers/index.js';
 import { agentRevocation } from './agent-revocation.js';
 import { every } from './every.js';
@@ -71,6 +72,7 @@ export function makeGrpcListener(source: ListenerSource): GrpcListener {
     ),
     scheduler: schedulerHandlers(master.scheduler, source.protection.tree),
     relay: relayHandlers(agents, replica, {
+      attempts: new AttemptFinder(),
       findOwnCopy: (access, service) => findOwnCopy(source.orchestrator.view.world(), access, service),
       registries: new RegistryServers(source.protection.registries, source.orchestrator.view),
     }),

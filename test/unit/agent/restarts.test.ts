@@ -8,6 +8,7 @@ import { ORCHESTRATOR_ID, type FrameworkId } from '../../../lib/base/primitives/
 import { emptyLaunch, withTaskLaunch, type RestartPolicy } from '../../../lib/protocol/wire/index.js';
 import { AgentHarness } from '../../support/agent/agent-harness.js';
 import { launch } from '../../support/agent/launches.js';
+import { ADMIN } from '../../support/agent/work.js';
 import { eventually } from '../../support/eventually.js';
 import { thisPlatform } from '../../../lib/agent/common/platform/index.js';
 
@@ -124,6 +125,24 @@ describe('an agent with a task of a service', () => {
       const { task } = await running(`t${states.length}`, { mayFinish: true });
       await rig.agent.stop('leave-tasks');
       rig.supervisor.end(taskProcess(task), success);
+      await rig.restart({ platform: { ...thisPlatform(), bootId } });
+      await eventually(() => rig.master.hasEnded(task), LIMIT_MS);
+      states.push(rig.master.lastOf(task)!.state);
+    }
+    assert.deepEqual(states, ['FINISHED', 'FAILED']);
+  });
+
+  it("does not take the exit of a scheduler's task before a reboot for a success, since its files may be cut", async () => {
+    const exit = { exitCode: 0, atMs: Date.now() };
+    const states = [];
+    for (const bootId of [thisPlatform().bootId, 'next boot']) {
+      const { task } = launch(rig.master, `t${states.length}`, {
+        launch: { work: { inputs: {}, outputs: [], team: '' } },
+        authorized: { ...ADMIN, scheduled: true },
+      });
+      await eventually(() => rig.master.statesOf(task).includes('RUNNING'), LIMIT_MS);
+      await rig.agent.stop('leave-tasks');
+      rig.supervisor.end(taskProcess(task), { kind: 'exited', exit, killed: false });
       await rig.restart({ platform: { ...thisPlatform(), bootId } });
       await eventually(() => rig.master.hasEnded(task), LIMIT_MS);
       states.push(rig.master.lastOf(task)!.state);

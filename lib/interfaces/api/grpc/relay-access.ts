@@ -1,6 +1,7 @@
 // Who may send which call to an agent through a master. The agent trusts what its master relays.
 import type { Access, Action, Target } from '../../../protocol/auth/index.js';
 import {
+  ORCHESTRATOR_ID,
   TepuiError,
   type AgentId,
   type ExecutorId,
@@ -15,7 +16,7 @@ import {
   seesTask,
   taskTarget,
 } from '../../../cluster/master/index.js';
-import type { Replica } from '../../../consensus/replica/index.js';
+import { currentState, type Replica } from '../../../consensus/replica/index.js';
 import type { StateMachine } from '../../../consensus/state/index.js';
 import {
   agentCallAction,
@@ -30,10 +31,75 @@ import {
 
 const TASK_ACTIONS: ReadonlySet<Action> = new Set(['sandbox.read', 'task.exec', 'task.forward']);
 
+/** The latest attempt of a scheduler's task. */
+export interface ScheduledAttempt {
+  readonly frameworkId: string;
+  readonly taskId: string;
+  readonly agentId: string;
+}
+
 export interface ServiceLookups {
+  /** Finds the attempts of the schedulers on which the caller has `sandbox.read`. */
+  readonly attempts: {
+    /** `framework` is an id, a scheduler's name, or empty for any. */
+    withTaskId(
+      state: StateMachine,
+      access: Access,
+      framework: string,
+      taskId: string,
+    ): Promise<ScheduledAttempt | null>;
+    /** Throws UNKNOWN_SCHEDULER, PERMISSION_DENIED or UNKNOWN_TASK. */
+    ofTask(state: StateMachine, access: Access, scheduler: api.SchedulerName, id: string): ScheduledAttempt;
+  };
   /** The service as a target, if it is a copy that the caller has applied with `tepui run --like`. */
   readonly findOwnCopy: (access: Access, service: string) => Target | null;
   readonly registries: { isServer(service: string, port: string | undefined): Promise<boolean> };
+}
+
+/**
+ * Finds the attempt whose sandbox the request reads, if only a scheduler's record leads to it or allows the read. That
+ * record outlives the masters' history of tasks, and the scheduler's framework.
+ */
+export async function findScheduledAttempt(
+  replica: Replica,
+  access: Access,
+  request: api.AgentRequest,
+  { attempts }: ServiceLookups,
+): Promise<ScheduledAttempt | null> {
+  const { task, call } = request;
+  if (task === undefined || task.framework_id === ORCHESTRATOR_ID) return null;
+  if (actionOf(request) !== 'sandbox.read' || namesParent(call)) return null;
+  const { stateMachine } = replica;
+  const { frameworkId, taskId } = idsOf(task);
+  const known = stateMachine.tasks.get(frameworkId, taskId);
+  if (known !== null && access.allows('sandbox.read', taskTarget(stateMachine, known))) return null;
+  if (task.terminal && request.agent_id !== '' && access.allowsAll('sandbox.read')) return null;
+  const find = async (state: StateMachine): Promise<ScheduledAttempt | null> => {
+    const attempt = await attempts.withTaskId(state, access, frameworkId, taskId);
+    return attempt?.frameworkId === frameworkId ? attempt : null;
+  };
+  // A master that lags lacks both the task and the record.
+  return (await find(stateMachine)) ?? (known === null ? find(await currentState(replica)) : null);
+}
+
+/** Copies only the fields that read a sandbox. If the masters still know the task, the relay corrects `terminal`. */
+export function toAttempt(
+  { call, read_output }: Pick<api.AgentRequest, 'call' | 'read_output'>,
+  { frameworkId, taskId, agentId }: ScheduledAttempt,
+): api.AgentRequest {
+  const task = {
+    framework_id: frameworkId,
+    task_id: taskId,
+    executor_id: '',
+    launch_revision: 0,
+    terminal: true,
+  };
+  return {
+    agent_id: agentId,
+    task,
+    without_root: false,
+    ...(call ? { call } : read_output && { read_output }),
+  };
 }
 
 export async function checkAgentRequest(

@@ -1,27 +1,55 @@
 import { TepuiError } from '../../../base/primitives/index.js';
 import type { AgentService } from '../../../cluster/master/agents/index.js';
-import type { Replica } from '../../../consensus/replica/index.js';
+import { currentState, type Replica } from '../../../consensus/replica/index.js';
 import { EncodedMessage, type Handlers } from '../../../protocol/net/index.js';
-import { required, type RelayMethods } from '../../../protocol/wire/index.js';
-import { checkAgentRequest, filteredReply, withCallersLimits, type ServiceLookups } from './relay-access.js';
+import { required, type RelayMethods, type api } from '../../../protocol/wire/index.js';
+import { readLogs } from './read-logs.js';
+import {
+  checkAgentRequest,
+  filteredReply,
+  findScheduledAttempt,
+  toAttempt,
+  withCallersLimits,
+  type ServiceLookups,
+} from './relay-access.js';
 
 export function relayHandlers(
   { relay }: AgentService,
   replica: Replica,
   lookups: ServiceLookups,
 ): Handlers<RelayMethods> {
+  const ask = (request: api.AgentRequest): Promise<Uint8Array> =>
+    new Promise((resolve, reject) =>
+      relay.call(request, (answer) => (answer instanceof TepuiError ? reject(answer) : resolve(answer))),
+    );
   return {
     callAgent: async (request, { access }) => {
       if (request.write_session) required(request.write_session.input, 'input');
-      await checkAgentRequest(replica, access, request, lookups);
-      const relayed = withCallersLimits(replica.stateMachine, access, request);
-      const answer = await new Promise<Uint8Array | TepuiError>((resolve) => relay.call(relayed, resolve));
-      if (answer instanceof TepuiError) throw answer;
+      const attempt = await findScheduledAttempt(replica, access, request, lookups);
+      if (attempt === null) await checkAgentRequest(replica, access, request, lookups);
+      const answer = await ask(
+        attempt === null
+          ? withCallersLimits(replica.stateMachine, access, request)
+          : toAttempt(request, attempt),
+      );
       return (
         filteredReply(replica.stateMachine, access, request, answer) ??
         new EncodedMessage([Buffer.from(answer)])
       );
     },
-    readLogs: () => Promise.reject(new TepuiError('UNSUPPORTED', 'this master runs no schedulers')),
+    readLogs: async (request, { access }) => {
+      const { scheduler, id, task_id: taskId, framework } = request;
+      const state = await currentState(replica);
+      const attempt =
+        taskId === ''
+          ? lookups.attempts.ofTask(state, access, required(scheduler, 'scheduler'), id)
+          : await lookups.attempts.withTaskId(state, access, framework, taskId);
+      if (attempt === null)
+        throw new TepuiError(
+          'UNKNOWN_TASK',
+          `no scheduler's task has the latest attempt ${JSON.stringify(taskId.slice(0, 255))}`,
+        );
+      return readLogs(ask, attempt, request.limit_bytes);
+    },
   };
 }

@@ -3,6 +3,7 @@ import type { Operator, TaskFiles } from '../../../client/index.js';
 import { fileModeText, toMilliseconds } from '../../../protocol/wire/index.js';
 import { wholeNumber, type Context, type CommandRunner } from '../context.js';
 import { EXIT } from '../exit.js';
+import { findUnlistedAttempt } from '../find-attempt.js';
 import { addTaskArgument, findTask, type TaskFlags } from '../find-task.js';
 import { count, table } from '../table.js';
 import { untilInterrupted, withOperator } from './with-operator.js';
@@ -45,7 +46,9 @@ type OpenFiles = (operator: Operator, timeoutMs: number) => Promise<TaskFiles>;
 
 function named({ flags }: Context<TaskFlags>, text: string): OpenFiles {
   return async (operator, timeoutMs) => {
-    const { frameworkId, id } = await findTask(operator, text, flags);
+    const { frameworkId, id } = await findTask(operator, text, flags).catch((error: unknown) =>
+      findUnlistedAttempt(operator, text, flags, error),
+    );
     return operator.taskFiles(frameworkId, id, timeoutMs);
   };
 }

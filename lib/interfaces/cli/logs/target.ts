@@ -6,16 +6,24 @@ import {
   type TaskState,
   type TaskSummary,
 } from '../../../client/index.js';
+import { findUnlistedAttempt, type ReadableTask } from '../find-attempt.js';
 import { findInstanceTask, isActive, isTaskMeant, listTasks, oneTask, type TaskFlags } from '../find-task.js';
 import { called } from '../names.js';
 
 export type LogTarget =
   | { readonly kind: 'workload' }
-  | { readonly kind: 'task'; readonly task: TaskSummary }
+  | { readonly kind: 'task'; readonly task: ReadableTask }
   | { readonly kind: 'tasks'; readonly tasks: readonly TaskSummary[] };
 
 /** What `tepui logs NAME` means. Throws UNKNOWN_TASK if nothing has the name. */
-export async function findLogTarget(operator: Operator, name: string, flags: TaskFlags): Promise<LogTarget> {
+export function findLogTarget(operator: Operator, name: string, flags: TaskFlags): Promise<LogTarget> {
+  return findListedTarget(operator, name, flags).catch(async (error: unknown) => ({
+    kind: 'task',
+    task: await findUnlistedAttempt(operator, name, flags, error),
+  }));
+}
+
+async function findListedTarget(operator: Operator, name: string, flags: TaskFlags): Promise<LogTarget> {
   const all = await listTasks(operator, flags);
   const found = called(all, name);
   if (!(await isTaskMeant(operator, found, name, flags))) {
@@ -33,7 +41,7 @@ export async function findLogTarget(operator: Operator, name: string, flags: Tas
   return { kind: 'task', task: oneTask(found, name) };
 }
 
-export function sourceOf({ frameworkId, id, name, agentId, state }: TaskSummary): LogSource {
+export function sourceOf({ frameworkId, id, name, agentId, state }: ReadableTask): LogSource {
   return { frameworkId, taskId: id, name, agentId, ended: hasEnded(state as TaskState) };
 }
 

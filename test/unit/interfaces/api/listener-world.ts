@@ -2,6 +2,7 @@ import { SeededRandom, TepuiError, TurnBudget } from '../../../../lib/base/primi
 import { agentHandlers } from '../../../../lib/interfaces/api/grpc/agent.js';
 import { GrpcListener, type GrpcListenerOptions } from '../../../../lib/interfaces/api/grpc/listener.js';
 import { relayHandlers } from '../../../../lib/interfaces/api/grpc/relay.js';
+import { AttemptFinder } from '../../../../lib/platform/schedulers/index.js';
 import { mesosOperatorHandlers } from '../../../../lib/interfaces/api/grpc/mesos-operator.js';
 import { schedulerHandlers } from '../../../../lib/interfaces/api/grpc/scheduler.js';
 import { CoordinationService, ZnodeServices } from '../../../../lib/cluster/coordination/index.js';
@@ -51,6 +52,7 @@ export class ListenerWorld extends AgentWorld {
       mesosOperator: mesosOperatorHandlers(master),
       scheduler: schedulerHandlers(master.scheduler),
       relay: relayHandlers(this.services[0]!, this.replica, {
+        attempts: new AttemptFinder(),
         findOwnCopy: () => null,
         registries: { isServer: async () => false },
       }),
