@@ -79,6 +79,7 @@ export type {
   ServiceVersion,
   SpecChange,
   SpecWarning,
+  SpecUpload,
   WaitingTasks,
 } from './services.js';
 export type { DrainOptions } from './sharing/drain.js';

@@ -64,6 +64,25 @@ export interface ApplyOptions {
    * author's tasks.
    */
   readonly restrictedLike?: string | undefined;
+  /**
+   * The directory to which the specs' `upload` is relative, such as `'.'`. `apply` then sends the directories whose content
+   * has changed, unless it is a dry run. Without this option it reads no local file, and a path in `upload` is refused.
+   */
+  readonly uploadFrom?: string | undefined;
+  /** Called before each directory is sent. */
+  readonly onUpload?: ((upload: SpecUpload) => void) | undefined;
+}
+
+/** A directory that `Services.apply` is about to send. */
+export interface SpecUpload {
+  readonly directory: string;
+  readonly files: number;
+  /** After compression. */
+  readonly bytes: number;
+  /** The paths that are left out, by the reason. A directory ends with a slash. */
+  readonly skipped: ReadonlyMap<string, readonly string[]>;
+  /** Whether an ignore rule has left something out. */
+  readonly hasIgnored: boolean;
 }
 
 /** The result of `Services.apply`. */
@@ -145,18 +164,19 @@ export class Services {
    * Creates or updates services and jobs in one commit, all or none. In the specs, durations are in seconds and sizes
    * are in megabytes. After an unknown outcome, apply the same specs again, which is safe.
    */
-  async apply(
+  async apply(specs: readonly (ServiceInput | JobInput)[], options: ApplyOptions = {}): Promise<ApplyResult> {
+    if (options.uploadFrom === undefined || specs.every(({ upload }) => upload === undefined))
+      return this.submit(specs, options);
+    // Few callers need the code that packs archives.
+    const { applyWithUploads } = await import('./uploads/index.js');
+    return applyWithUploads(this.invoke, specs, options, (sent, dryRun) =>
+      this.submit(sent, { ...options, dryRun }),
+    );
+  }
+
+  private async submit(
     specs: readonly (ServiceInput | JobInput)[],
-    {
-      dryRun,
-      prune,
-      manager,
-      remove,
-      strict,
-      abandonVolumes,
-      restrictedLike,
-      basedOn = [],
-    }: ApplyOptions = {},
+    { dryRun, prune, manager, remove, strict, abandonVolumes, restrictedLike, basedOn = [] }: ApplyOptions,
   ): Promise<ApplyResult> {
     if (prune === true && manager === undefined && dryRun !== true)
       throw new TepuiError(

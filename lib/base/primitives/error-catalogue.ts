@@ -373,7 +373,7 @@ export const CATALOGUE: Readonly<Record<ErrorCode, CatalogueEntry>> = {
     certainty: 'not-done',
     meaning: 'The masters keep as many uploads as they may.',
     remedy:
-      'Wait for other runs to finish, or remove the jobs that `tepui run --gang` has left: see `tepui jobs`. Deleting a Compose service frees the local files of its earlier versions.',
+      'Wait for other runs to finish, or remove the jobs that `tepui run --gang` has left: see `tepui jobs`. A service keeps the uploads and local files of its last 20 versions, until you delete it.',
   },
   UNKNOWN_SECRET: {
     certainty: 'not-done',

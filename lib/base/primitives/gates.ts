@@ -41,6 +41,9 @@ export const LEVEL_OF = {
   oncePerService: 17,
   /** Masters copy tasks' files to each other. */
   taskFiles: 17,
+  /** A service or job may have `api`. */
+  apiAccess: 17,
+  serviceUploads: 17,
   sandboxReaders: 17,
   /** The leader runs the queues of schedulers, as hosted frameworks. */
   schedulerQueues: 17,
@@ -57,6 +60,8 @@ export const PROTOCOL_OF = {
 
   portChecks: 6,
   earlyPulls: 6,
+  /** A launch has `api`. */
+  apiAccess: 6,
   /** A launch has `keep_files` or `max_restarts`. */
   restartOptions: 6,
   uidOwners: 6,

@@ -25,6 +25,7 @@ type Context = Pick<MasterContext, 'replica' | 'clock' | 'timers' | 'logger'>;
 export class UploadStore {
   private readonly context: Context;
   private timer: TimerHandle | null = null;
+  private namedBySpecs: () => ReadonlySet<string> = () => new Set();
 
   constructor(context: Context) {
     this.context = context;
@@ -33,6 +34,7 @@ export class UploadStore {
   /** `namedBySpecs` gives the ids that must stay. Returns what stops it. */
   start(namedBySpecs: () => ReadonlySet<string>): () => void {
     const { replica, timers, logger } = this.context;
+    this.namedBySpecs = namedBySpecs;
     // Without uploads there is no timer.
     const schedule = (): void => {
       if (this.timer !== null || replica.stateMachine.store.list(HEADS).length === 0) return;
@@ -40,9 +42,7 @@ export class UploadStore {
         this.timer = null;
         schedule();
         if (replica.leadership().kind === 'leading')
-          this.sweep(namedBySpecs).catch((err: unknown) =>
-            logger.debug({ err }, 'uploads are not deleted yet'),
-          );
+          this.sweep().catch((err: unknown) => logger.debug({ err }, 'uploads are not deleted yet'));
       });
     };
     const forget = replica.listen({
@@ -65,6 +65,9 @@ export class UploadStore {
     await updateRecords(replica, (stateMachine) => {
       const former = ownHead(stateMachine, id, principal);
       if (former === null && offset > 0) throw missing(id);
+      // Other bytes under a deleted upload's id would run in the spec's tasks, without an apply and its checks.
+      if (former === null && this.namedBySpecs().has(id))
+        throw new TepuiError('INVALID_ARGUMENT', `a spec already names upload ${id}; choose a new id`);
       if (former === null) checkSpace(stateMachine, size);
       const { stored = 0, version = 0 } = former ?? {};
       if (offset > stored || size !== (former?.size ?? size))
@@ -118,13 +121,13 @@ export class UploadStore {
     }
   }
 
-  private async sweep(namedBySpecs: () => ReadonlySet<string>): Promise<void> {
+  private async sweep(): Promise<void> {
     const { replica, clock } = this.context;
     const expired = replica.stateMachine.store
       .list(HEADS)
       .filter(({ value }) => STORED.decode(value).expires_ms <= clock.wallMs());
     if (expired.length === 0) return;
-    const named = namedBySpecs();
+    const named = this.namedBySpecs();
     // Made at once, so that an upload that is renewed meanwhile fails the check of its version.
     const deletions = expired
       .filter(({ key }) => !named.has(key))

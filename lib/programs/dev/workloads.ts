@@ -39,7 +39,10 @@ export class DevWorkloads {
   ) {
     this.submit = async () => {
       const ready = (await takeSteps?.(operator, masters)) ?? { specs, manager: 'dev', warnings: '' };
-      const { warnings, changes } = await operator.services.apply(ready.specs, { manager: ready.manager });
+      const { warnings, changes } = await operator.services.apply(ready.specs, {
+        manager: ready.manager,
+        uploadFrom: takeSteps === undefined ? '.' : undefined,
+      });
       warn(ready.warnings + describe(warnings) + ((await ready.afterApply?.(changes)) ?? ''));
     };
     this.pending = specs;

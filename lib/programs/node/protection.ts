@@ -30,6 +30,7 @@ import {
 import type { KeyRing } from '../../cluster/pki/index.js';
 import { currentState } from '../../consensus/replica/index.js';
 import {
+  API_SECRET,
   auditService,
   notificationsService,
   registriesService,
@@ -41,6 +42,7 @@ import {
   type Question,
 } from '../../protocol/wire/index.js';
 import type { MasterConfig } from './config/schema.js';
+import { TaskCredentialIssuer } from './task-credentials.js';
 import { RegistryServers, ImageRepositories } from '../../platform/packages/controllers/index.js';
 
 /** A master's secrets, uploads, audit log and limits per principal, and its checks for znodes and for the clients of agents. */
@@ -50,6 +52,7 @@ export class Protection {
   readonly registries: RegistryStore;
   readonly pullLogins: PullLoginStore;
   private readonly uploads: UploadStore;
+  private readonly credentials: TaskCredentialIssuer;
   private readonly context: MasterContext;
   private readonly config: MasterConfig;
   private readonly authority: Authority;
@@ -59,6 +62,7 @@ export class Protection {
   constructor(context: MasterContext, config: MasterConfig, authority: Authority, ring: KeyRing) {
     this.context = context;
     this.config = config;
+    this.credentials = new TaskCredentialIssuer(context, config);
     this.authority = authority;
     this.tree = new TreeGuard(authority, config.mesos.zkPath ?? null);
     this.audits = config.audit.enabled ?? config.auth !== undefined;
@@ -159,6 +163,7 @@ export class Protection {
       return { secret: trusted?.length ? trusted : await this.pullLogins.encodedLogin(address, role) };
     }
     if (question.kind === 'upload') return { upload: this.uploads.read(question.id, question.offset) };
+    if (question.name === API_SECRET) return { secret: await this.credentials.issue(agentId, question) };
     if (question.latest === true) await currentState(replica);
     checkSecretIsFor(replica.stateMachine, agentId, question);
     return { secret: await this.secrets.valueOf(question.name) };

@@ -13,6 +13,7 @@ import type { MasterObserver } from '../../platform/observe/index.js';
 import {
   jobsHandlers,
   mayUseFile,
+  checkPolicyIsUnused,
   orchestratorHandlers,
   volumesHandlers,
 } from '../../platform/orchestrator/index.js';
@@ -76,8 +77,13 @@ export function generatedServices(source: ServiceSource): ServedService[] {
   const volumes = volumesHandlers(withAgents);
   const gate = new AgentCertificateGate(replica, unnamedAgentsOf(source.config) !== undefined);
   return [
-    serve(authService, authHandlers(master.authority, replica, SYSTEM.clock)),
     serve(schedulersService, source.schedulers.handlers()),
+    serve(
+      authService,
+      authHandlers(master.authority, replica, SYSTEM.clock, (policy) =>
+        checkPolicyIsUnused(source.orchestrator.view.world(), policy),
+      ),
+    ),
     serve(jobsService, jobs),
     serve(orchestratorService, services),
     serve(specsService, specsHandlers({ ...jobs, ...services, listImageVolumes: volumes.listImageVolumes })),

@@ -1,13 +1,13 @@
 import type { TepuiError } from '../../base/primitives/index.js';
 import type { Action } from './actions.js';
 import type { AuthorizationRule } from './rules.js';
-import type { Target } from './target.js';
+import type { ApiIdentity, Target } from './target.js';
 
 export interface Principal {
   /** The caller's name. It is empty if `kind` is `anonymous`. */
   readonly name: string;
-  /** How the caller authenticated. */
-  readonly kind: 'anonymous' | 'token' | 'password' | 'certificate' | 'oidc' | 'module' | 'system';
+  /** How the caller authenticated. `task` stands for the token that a task gets for the key `api` of its spec. */
+  readonly kind: 'anonymous' | 'token' | 'task' | 'password' | 'certificate' | 'oidc' | 'module' | 'system';
   readonly groups: readonly string[];
   readonly tokenId?: string;
 }
@@ -19,6 +19,8 @@ export interface Principal {
  */
 export interface Access {
   readonly principal: Principal;
+  /** True if the master has no `auth`, so that nobody has verified the caller. */
+  readonly isUnchecked: boolean;
   /** Returns whether the caller may do the action. It writes nothing to the audit log, so use it to filter listings. */
   allows(action: Action, target?: Target): boolean;
   /** Returns whether the caller has the action on every target, in which case a listing needs no filter. */
@@ -39,6 +41,11 @@ export interface Access {
    */
   check(action: Action, target?: Target): void;
   /**
+   * Throws unless the caller has all rights of a task's token, as `check` does for `Target.api`. With `isNew`, it also
+   * throws INVALID_ARGUMENT for a malformed principal or an unknown policy.
+   */
+  checkApi(api: ApiIdentity, isNew: boolean): void;
+  /**
    * Calls `ended` once if the caller may no longer do the action of its call, because its credential has expired or is
    * revoked, or a policy has withdrawn the action. It does nothing unless policies are enforced. Returns a function
    * that unregisters the callback, and that must be called. The gRPC and HTTP listeners use this method to end their
@@ -52,11 +59,13 @@ export const ANONYMOUS: Principal = { name: '', kind: 'anonymous', groups: [] };
 /** Allows everything. It is meant for work that a process does on its own behalf. */
 export const FULL_ACCESS: Access = {
   principal: ANONYMOUS,
+  isUnchecked: false,
   allows: () => true,
   allowsAll: () => true,
   launchRules: () => null,
   uidOwnerIn: () => undefined,
   check: () => {},
+  checkApi: () => {},
   onEnd: () => () => {},
 };
 

@@ -9,9 +9,10 @@ export type {
   Authorizer,
   Credentials,
 } from './module-types.js';
-export { Permissions, RULE_KEYS, mixesImagesAndHost, type AuthorizationRule } from './rules.js';
+export { findExcess } from './delegation.js';
+export { Permissions, RULE_KEYS, RUNS_CODE, mixesImagesAndHost, type AuthorizationRule } from './rules.js';
 export { hostUserHint, rootInImagesHint } from './hints.js';
-export { describeTarget, type Target } from './target.js';
+export { describeTarget, type ApiIdentity, type Target } from './target.js';
 export { TOKEN_DIGEST, matchesHash, hashSecret, newToken, tokenIdOf } from './tokens.js';
 export { checkPrincipalName, describeFault, policyFault, policyLevelFault } from './validate.js';
 export { SELF, matchesPattern } from './patterns.js';

@@ -1,7 +1,7 @@
 import type { Access } from './access.js';
 import { SELF } from './patterns.js';
 import type { AuthorizationRule } from './rules.js';
-import type { Target } from './target.js';
+import type { ApiIdentity, Target } from './target.js';
 import { NOBODY } from './uid-owners.js';
 import { countsAsRoot } from './unix-users.js';
 
@@ -20,6 +20,8 @@ export interface LaunchRights {
   readonly imageOnly: boolean;
   /** The names of the secrets that the launch uses. */
   readonly secrets: readonly string[];
+  /** Present if the launch gets a token. */
+  readonly api?: ApiIdentity;
 }
 
 /**
@@ -65,12 +67,13 @@ function runsAsOwner(
 }
 
 function launchTarget(
-  { role, user, privileged, imageOnly, uidOwner }: LaunchRights,
+  { role, user, privileged, imageOnly, uidOwner, api }: LaunchRights,
   asOwner: boolean,
 ): Target {
-  return asOwner
+  const target = asOwner
     ? { role, user: NOBODY, uidOwner, privileged, imageOnly }
     : { role, user, privileged, imageOnly, inImage: imageOnly };
+  return api === undefined ? target : { ...target, api };
 }
 
 /**

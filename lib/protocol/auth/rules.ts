@@ -66,7 +66,7 @@ export const RULE_KEYS = {
 } as const;
 
 const KINDS = Object.keys(RULE_KEYS) as TargetKind[];
-const RUNS_CODE: readonly Action[] = ['task.launch', 'task.exec'];
+export const RUNS_CODE: readonly Action[] = ['task.launch', 'task.exec'];
 /**
  * Pairs of actions in which the first implies the second. The first action is useless without the second, and the
  * second has no target that a rule could restrict.
@@ -159,11 +159,11 @@ export class Permissions {
   /** Whether a policy allows reading any znode, not counting the principal's own schedulers. */
   readonly readsTree: boolean;
   private readonly rules: Map<Action, AuthorizationRule[]> = new Map();
-  private readonly self: string;
+  /** The principal's name, or an empty string for an anonymous caller. */
+  readonly self: string;
   /** The principal's teams, each with the rules of the policy that names it. */
   private readonly teams: readonly { readonly uidOwner: string; readonly permissions: Permissions }[];
 
-  /** `self` is the principal's name, or an empty string for an anonymous caller. */
   constructor(rules: readonly AuthorizationRule[], self: string, policies: readonly TeamRules[] = []) {
     this.self = self;
     this.teams = policies.flatMap((one) =>
@@ -227,6 +227,16 @@ export class Permissions {
   /** Returns the lists of paths of the rules that allow the action. An empty list stands for all paths. */
   pathsOf(action: Action): (readonly string[])[] {
     return (this.rules.get(action) ?? []).map(({ paths = [] }) => paths);
+  }
+
+  /** Returns the rules that allow the action, including those that other actions imply. */
+  rulesOf(action: Action): readonly AuthorizationRule[] {
+    return this.rules.get(action) ?? [];
+  }
+
+  /** Returns the principal's teams as owners of uids, such as `team:shop`. */
+  teamOwners(): string[] {
+    return this.teams.map(({ uidOwner }) => uidOwner);
   }
 
   private add(action: Action, rule: AuthorizationRule): void {

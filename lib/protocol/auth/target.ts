@@ -1,5 +1,11 @@
 import { SELF } from './patterns.js';
 
+/** The identity of a task's token, from the key `api` of its spec. */
+export interface ApiIdentity {
+  readonly principal: string;
+  readonly policies: readonly string[];
+}
+
 /**
  * The object to which an action applies. Set every field that the action's row in `ACTIONS` names, because a rule that
  * restricts a field does not match a target without that field. The empty target `{}` is therefore allowed only by
@@ -46,6 +52,11 @@ export interface Target {
    * match such a target.
    */
   readonly anyReader?: boolean;
+  /**
+   * Present if the task gets a token. Whoever launches the task or runs a command in it must have all rights of that
+   * token. `Access` checks this, and rules ignore it.
+   */
+  readonly api?: ApiIdentity | undefined;
   /** The id of the task, agent, token or other object, for error messages and the audit log. Rules ignore it. */
   readonly id?: string;
   /**

@@ -18,8 +18,7 @@ export interface NewToken {
   readonly digest: string;
 }
 
-export function newToken(): NewToken {
-  const id = randomBytes(8).toString('hex');
+export function newToken(id: string = randomBytes(8).toString('hex')): NewToken {
   const token = `tepui_${id}_${randomBytes(32).toString('hex')}`;
   const hash = hashSecret(token);
   return { token, id, hash, digest: `${id}:sha256:${hash.toString('hex')}` };

@@ -243,3 +243,4 @@ export {
   withHiddenSecrets,
   withHiddenTaskLabels,
 } from './mesos/hidden-values.js';
+export { API_SECRET, API_VARIABLES } from './launch/api-access.js';

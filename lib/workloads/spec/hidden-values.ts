@@ -31,13 +31,11 @@ export function withHiddenValues(stored: Spec): Spec {
   const [labels, annotations] = [withHiddenLabels(stored.labels), withHiddenLabels(stored.annotations)];
   const spec = { ...withHiddenCommands(stored), labels, annotations };
   const bundle = spec.bundle && { bundle: { sha256: spec.bundle.sha256, data: HIDDEN_DATA } };
-  if (spec.kind === 'job') {
-    const upload = spec.upload !== undefined && { upload: HIDDEN_UPLOAD };
-    return { ...hiddenProcess(withoutKeptVariables(spec)), ...bundle, ...upload };
-  }
+  const upload = spec.upload !== undefined && { upload: HIDDEN_UPLOAD };
+  if (spec.kind === 'job') return { ...hiddenProcess(withoutKeptVariables(spec)), ...bundle, ...upload };
   const sidecars = spec.sidecars.map(hiddenProcess);
   const service = hiddenProcess(withoutWrittenVariables(spec));
-  return { ...service, ...bundle, sidecars, annotations: withHiddenSettings(service.annotations) };
+  return { ...service, ...bundle, ...upload, sidecars, annotations: withHiddenSettings(service.annotations) };
 }
 
 /** Keeps a spec that was read with hidden values from running with the placeholders. */
@@ -57,7 +55,7 @@ export function hiddenValueRefusals(spec: Spec): Problem[] {
     for (const [name, value] of Object.entries(spec[key]))
       if (value === HIDDEN_VALUE) paths.push([key, name]);
   if (spec.bundle?.data === HIDDEN_DATA) paths.push(['bundle']);
-  if (spec.kind === 'job' && spec.upload === HIDDEN_UPLOAD) paths.push(['upload']);
+  if (spec.upload === HIDDEN_UPLOAD) paths.push(['upload']);
   if (hasHiddenSettings(spec.annotations)) paths.push(['annotations', PACKAGE_ANNOTATION]);
   const text = 'was hidden when the spec was read. Write the value, or read the spec with the right env.read';
   return paths.map((path) => ({ path, text }));

@@ -99,13 +99,6 @@ const fields = z.strictObject({
     .describe(
       "Runs on the agent of a service's instance, and finds that instance's volumes in its sandbox, read-only.",
     ),
-  upload: z
-    .string()
-    .regex(/^[\da-f]{32}$/, 'must be the id of an upload, which `tepui run --gang --upload DIR` sets')
-    .optional()
-    .describe(
-      'The id of a directory that `tepui run --upload` has sent. It is unpacked as `upload` in the sandbox, and is the default of `workingDir`.',
-    ),
   ...workloadFields,
 });
 

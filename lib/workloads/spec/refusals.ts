@@ -7,6 +7,7 @@ import type { Spec } from './parse.js';
 import { sandboxRefusals } from './sandbox.js';
 import { cronAmbiguity } from './schedules/cron-doubts.js';
 import { repetitionFault } from './schedules/schedule.js';
+import { uploadRefusals } from './upload.js';
 
 /**
  * Why a valid spec is not accepted: it would not start, or not run as its author meant. These rules are not in the schema, because
@@ -22,6 +23,7 @@ export function specRefusals(spec: Spec): Problem[] {
     ...marathonRefusals(spec),
     ...mountRefusals(spec),
     ...sandboxRefusals(spec),
+    ...uploadRefusals(spec),
   ];
 }
 

@@ -2,6 +2,7 @@
 import { z } from 'zod';
 import { containerPathFault } from '../../base/resources/index.js';
 import { roleFault } from '../../base/resources/index.js';
+import { api, checkApi } from './api.js';
 import { bundle } from './bundle.js';
 import { processFields, type ContainerSpec } from './container.js';
 import { checkDockerOptions } from './docker-options.js';
@@ -13,6 +14,7 @@ import { sharedVolumes } from './shared-volumes.js';
 import { MOST_ACME_HOSTS, MOST_PORTS, acmeHostNames, port } from './ports.js';
 import { checkRoutes } from './route-checks.js';
 import { templateFault } from './templates.js';
+import { upload } from './upload.js';
 
 export const workloadFields = {
   description: text.optional().describe('Free text for people.'),
@@ -30,7 +32,9 @@ export const workloadFields = {
     .default({})
     .describe('Notes for tools. Tasks do not see them, and a change restarts nothing.'),
   ...processFields,
+  upload,
   bundle,
+  api,
   sharedVolumes,
   lookups: lookups
     .optional()
@@ -176,6 +180,7 @@ export function checkWorkload(
   }
   checkRoutes(ports, refuse);
   checkNetworkOptions(spec, network, refuse);
+  checkApi(spec, network, refuse);
   checkDockerOptions(spec, network, [], refuse);
   for (const [i, one] of (spec.sidecars ?? []).entries())
     checkDockerOptions(one, network, ['sidecars', i], refuse);

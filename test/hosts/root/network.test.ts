@@ -10,6 +10,9 @@ describe('the cluster network, in namespaces of its own', function () {
   it('passes the tests of network/listings-suite.ts', () =>
     runNetworkSuite(new URL('./network/listings-suite.js', import.meta.url)));
 
+  it('passes the tests of network/api-suite.ts', () =>
+    runNetworkSuite(new URL('./network/api-suite.js', import.meta.url)));
+
   it('passes the tests of network/reach-suite.ts', () =>
     runNetworkSuite(new URL('./network/reach-suite.js', import.meta.url)));
 });

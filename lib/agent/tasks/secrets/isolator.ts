@@ -5,6 +5,7 @@ import { addEntry, makeRoot, rewriteFile, type ConfinedEntry } from '../../commo
 import type { BindMount, SpawnOrder } from '../supervisor/port.js';
 import type { Container, Isolator } from '../isolation/types.js';
 import type { Questions } from '../../common/questions.js';
+import { askForCredentials, setUpApiAccess } from './api-access.js';
 import type { SecretDirectories } from './directories.js';
 import { secretReader, variableText } from './values.js';
 
@@ -52,10 +53,12 @@ export class SecretIsolator implements Isolator {
       if (as.kind === 'file') files.push([as.to, await read(source)]);
       else if (as.kind === 'variable') variables.push([as.to, variableText(as.to, await read(source))]);
     }
-    if (variables.length + files.length === 0) return order;
+    const credentials = await askForCredentials(this.questions, container, signal);
+    if (variables.length + files.length === 0 && credentials === null) return order;
     const directory = this.directories.create(container.id);
     this.owners.add(container);
-    const env = Object.fromEntries(variables);
+    const api = credentials && setUpApiAccess(container, directory, credentials);
+    const env = { ...api?.variables, ...Object.fromEntries(variables) };
     fs.writeFileSync(path.join(directory, VARIABLES_FILE), JSON.stringify(env), { mode: 0o400 });
     const mounts = files.flatMap(([to, value], i) => {
       const file = path.join(directory, String(i));
@@ -64,6 +67,7 @@ export class SecretIsolator implements Isolator {
       asLink(order, file, value, to);
       return [];
     });
+    mounts.push(...(api?.mounts ?? []));
     const removal = { file: '/bin/rm', argv: ['rm', '-rf', directory], env: {} };
     return {
       ...withVariables(order, env),

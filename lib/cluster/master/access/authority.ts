@@ -16,6 +16,7 @@ import { Authenticators } from './authenticate.js';
 import { CallerAccess, type AccessSource, type Strictness } from './caller-access.js';
 import { POLICY_NAMESPACE, TOKEN_NAMESPACE, allPolicies, storedTokens } from './records.js';
 import { principalOfStored, type StoredIdentity } from './stored-identity.js';
+import { findLiveTask } from './task-tokens.js';
 import { TokenUse } from './token-use.js';
 import { TokenVerifier, type TokenFreshness } from './token-verifier.js';
 import type {
@@ -208,6 +209,14 @@ export class Authority implements AccessSource {
       this.permissions.set(key, found);
     }
     return found;
+  }
+
+  hasPolicy(name: string): boolean {
+    return allPolicies(this.context.replica.stateMachine).some((policy) => policy.name === name);
+  }
+
+  hasTaskEnded(taskId: string): boolean {
+    return findLiveTask(this.context.replica.stateMachine, taskId) === null;
   }
 
   decided(decision: AccessDecision): void {

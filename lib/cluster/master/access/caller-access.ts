@@ -2,6 +2,7 @@ import { createHash } from 'node:crypto';
 import {
   ACTIONS,
   ADMIN_LAUNCH,
+  RUNS_CODE,
   describeTarget,
   describeUnknownTarget,
   hostUserHint,
@@ -10,12 +11,15 @@ import {
   rootInImagesHint,
   type Access,
   type Action,
+  type ApiIdentity,
   type Permissions,
   type Principal,
   type AuthorizationRule,
   type Target,
 } from '../../../protocol/auth/index.js';
 import { TepuiError } from '../../../base/primitives/index.js';
+import { apiFault } from './api-rights.js';
+import { endedTokenError } from './token-verifier.js';
 import type { AuthenticatedCall, AccessDecision, CallerIdentity } from './types.js';
 
 /** The part of the `Authority` that a `CallerAccess` needs. */
@@ -31,6 +35,8 @@ export interface AccessSource {
   nowMs(): number;
   /** Returns the identity's permissions, or null if its token is revoked. */
   permissionsOf(identity: CallerIdentity): Permissions | null;
+  hasPolicy(name: string): boolean;
+  hasTaskEnded(taskId: string): boolean;
   decided(decision: AccessDecision): void;
   /**
    * Calls `review` periodically and after each change of a token or policy. Returns a function that stops these calls.
@@ -50,6 +56,7 @@ const ONLY_ENFORCED: readonly Action[] = ['token.write', 'policy.write'];
 export class CallerAccess implements Access {
   readonly principal: Principal;
   readonly identity: CallerIdentity;
+  readonly isUnchecked: boolean;
   private readonly source: AccessSource;
   readonly call: AuthenticatedCall;
   private readonly strictness: Strictness;
@@ -68,10 +75,14 @@ export class CallerAccess implements Access {
     this.source = source;
     this.call = call;
     this.strictness = strictness;
+    this.isUnchecked = strictness === 'open';
   }
 
   allows(action: Action, target?: Target): boolean {
-    return !this.enforces(action) || this.permits(action, target);
+    return (
+      (!this.enforces(action) || this.permits(action, target)) &&
+      this.apiRefusal(apiOf(action, target)) === null
+    );
   }
 
   allowsAll(action: Action): boolean {
@@ -97,10 +108,26 @@ export class CallerAccess implements Access {
   }
 
   check(action: Action, target?: Target): void {
-    const refusal = this.strictness === 'open' ? null : this.refusal(action, target);
-    const enforced = this.enforces(action);
+    let refusal = this.strictness === 'open' ? null : this.refusal(action, target);
+    let enforced = this.enforces(action);
+    const ofApi = refusal !== null && enforced ? null : this.apiRefusal(apiOf(action, target));
+    if (ofApi !== null) [refusal, enforced] = [ofApi, true];
     this.source.decided({ call: this.call, action, target: target ?? null, refusal, enforced });
     if (refusal !== null && enforced) throw refusal;
+  }
+
+  checkApi(api: ApiIdentity, isNew: boolean): void {
+    const refusal = this.apiRefusal(api, isNew);
+    if (refusal === null) return;
+    if (refusal.code !== 'INVALID_ARGUMENT')
+      this.source.decided({
+        call: this.call,
+        action: 'task.launch',
+        target: { api },
+        refusal,
+        enforced: true,
+      });
+    throw refusal;
   }
 
   onEnd(ended: (why: TepuiError) => void): () => void {
@@ -139,7 +166,8 @@ export class CallerAccess implements Access {
    * valid.
    */
   credentialError(): TepuiError | null {
-    const { principal, expiresMs } = this.identity;
+    const { principal, expiresMs, taskId } = this.identity;
+    if (taskId !== undefined && this.hasExpired()) return endedTokenError(taskId);
     const what =
       principal.tokenId === undefined ? `the credential of ${principal.name}` : `token ${principal.tokenId}`;
     if (this.currentPermissions() === null) return new TepuiError('UNAUTHENTICATED', `${what} is revoked`);
@@ -165,7 +193,8 @@ export class CallerAccess implements Access {
   }
 
   private hasExpired(): boolean {
-    const { expiresMs } = this.identity;
+    const { expiresMs, taskId } = this.identity;
+    if (taskId !== undefined) return this.source.hasTaskEnded(taskId);
     return expiresMs !== null && this.source.nowMs() >= expiresMs;
   }
 
@@ -181,6 +210,18 @@ export class CallerAccess implements Access {
     const { authorize } = this.source;
     if (authorize === null || this.principal.kind === 'system') return allowed;
     return authorize(this.principal, action, target ?? null, allowed);
+  }
+
+  /**
+   * Returns the refusal if a task's token has rights that the caller lacks. Like the creation of any token,
+   * this is enforced in the mode `log` too. An authorizer module's verdicts cannot be compared, so with one the caller
+   * must be allowed to create tokens.
+   */
+  private apiRefusal(api: ApiIdentity | undefined, isNew = false): TepuiError | null {
+    if (api === undefined || this.strictness === 'open') return null;
+    const own = this.source.authorize === null && !this.hasExpired() ? this.currentPermissions() : null;
+    const caller = { own, mayCreateTokens: this.permits('token.write', {}) };
+    return apiFault(this.source, this.principal, caller, api, isNew);
   }
 
   private refusal(action: Action, target: Target | undefined): TepuiError | null {
@@ -208,6 +249,10 @@ export class CallerAccess implements Access {
       this.credentialError() ?? new TepuiError('PERMISSION_DENIED', hint ? `${message}; ${hint}` : message)
     );
   }
+}
+
+function apiOf(action: Action, target: Target | undefined): ApiIdentity | undefined {
+  return RUNS_CODE.includes(action) ? target?.api : undefined;
 }
 
 /** Returns the call to which an `Access` belongs, or null if the master itself is acting. */

@@ -34,3 +34,9 @@ export function fileRefusal({ kind, id }: StoredFile): TepuiError {
         `your team has not sent the archive ${id} to the masters; \`tepui install\` and \`tepui upgrade\` send it`,
       );
 }
+
+export function isUploadComplete({ store }: StateMachine, id: string): boolean {
+  const record = store.get(UPLOAD_NAMESPACE, id);
+  const head = record && UPLOAD.decode(record.value);
+  return head !== null && head.stored === head.size;
+}

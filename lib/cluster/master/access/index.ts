@@ -22,7 +22,14 @@ export {
 } from './targets.js';
 export { seesFrameworkRole, visibleShare } from './framework-roles.js';
 export { VisibleState, mapListing, type TaskSelection } from './visible-state.js';
-export { SOFTWARE_NAMESPACE, UPLOAD_NAMESPACE, fileRefusal, teamOf, holdsFile } from './holdings.js';
+export {
+  SOFTWARE_NAMESPACE,
+  UPLOAD_NAMESPACE,
+  fileRefusal,
+  teamOf,
+  holdsFile,
+  isUploadComplete,
+} from './holdings.js';
 export {
   imageRefusal,
   mayRunFrom,
@@ -38,3 +45,10 @@ export { TreeGuard, type TreeAction, type TreeCaller } from './tree-guard.js';
 export { callOf, teamsOf } from './caller-access.js';
 export { keepUids } from './uids.js';
 export { storedIdentity } from './stored-identity.js';
+export {
+  apiAccessOf,
+  endedTokenDeletions,
+  findLiveTask,
+  mintTaskToken,
+  storedTaskToken,
+} from './task-tokens.js';

@@ -14,8 +14,16 @@ import { addToken, deletePolicy, mintToken, putPolicies, revokeTokens, tokensToR
 import { customPolicies, storedTokens } from './records.js';
 import { whoAmI } from './who-am-i.js';
 
-/** Returns the handlers of the gRPC service `Auth`, which manages tokens and policies. */
-export function authHandlers(authority: Authority, replica: Replica, clock: Clock): Handlers<AuthMethods> {
+/**
+ * Returns the handlers of the gRPC service `Auth`, which manages tokens and policies. `checkUnused` throws to keep a
+ * policy from being deleted.
+ */
+export function authHandlers(
+  authority: Authority,
+  replica: Replica,
+  clock: Clock,
+  checkUnused: (policy: string) => void = () => {},
+): Handlers<AuthMethods> {
   const nowMs = (): number => Math.floor(clock.wallMs());
   /**
    * Refuse writes while `auth` is not configured. Otherwise anybody could create a token or policy that becomes valid
@@ -74,7 +82,11 @@ export function authHandlers(authority: Authority, replica: Replica, clock: Cloc
     deletePolicy: async ({ name }, { access }) => {
       checkWrite(access, 'policy.write', name);
       return {
-        index: await updateRecords(replica, (stateMachine) => deletePolicy(stateMachine, name, nowMs())),
+        index: await updateRecords(replica, (stateMachine) => {
+          const writes = deletePolicy(stateMachine, name, nowMs());
+          checkUnused(name);
+          return writes;
+        }),
       };
     },
   };

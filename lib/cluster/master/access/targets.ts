@@ -6,12 +6,25 @@ import {
   type Action,
   type Target,
 } from '../../../protocol/auth/index.js';
-import { TepuiError, type AgentId, type FrameworkId, type TaskId } from '../../../base/primitives/index.js';
+import {
+  ORCHESTRATOR_ID,
+  TepuiError,
+  type AgentId,
+  type FrameworkId,
+  type TaskId,
+} from '../../../base/primitives/index.js';
 import { currentState, type Replica } from '../../../consensus/replica/index.js';
 import type { ExecutorView, FrameworkView, StateMachine, TaskView } from '../../../consensus/state/index.js';
-import { decodeTaskSpec, findAuthorizedLaunch, mesosCodecs } from '../../../protocol/wire/index.js';
+import {
+  decodeTaskSpec,
+  findAuthorizedLaunch,
+  mesosCodecs,
+  readTaskLaunch,
+  type mesos,
+} from '../../../protocol/wire/index.js';
 import { checkInRoles } from './framework-roles.js';
 import { rightsOf, runsInImage, type ProcessInfo, type ProcessRights } from './launch-rights.js';
+import { tokenIdentity } from './task-tokens.js';
 
 /**
  * Returns the policy target for a framework. Its roles include those that the framework has left but in which it still
@@ -185,6 +198,11 @@ function processTarget(
     },
     get privileged() {
       return rights().privileged;
+    },
+    get api() {
+      return frameworkId === ORCHESTRATOR_ID
+        ? tokenIdentity(readTaskLaunch(frameworkId, info() as mesos.TaskInfo).api)
+        : undefined;
     },
     get imageOnly() {
       return rights().imageOnly === true;

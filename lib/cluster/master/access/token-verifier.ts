@@ -3,6 +3,7 @@ import { TepuiError } from '../../../base/primitives/index.js';
 import { commit } from '../../../consensus/replica/index.js';
 import type { MasterContext } from '../context.js';
 import { storedToken, tokenWrite, type StoredToken } from './records.js';
+import { apiAccessOf, findLiveTask, storedTaskToken, tokenIdentity } from './task-tokens.js';
 import type { CallerIdentity } from './types.js';
 
 /**
@@ -37,7 +38,7 @@ export class TokenVerifier {
    */
   async verify(id: string, token: string, freshness: TokenFreshness): Promise<CallerIdentity> {
     const { replica } = this.context;
-    if (storedToken(replica.stateMachine, id) === null) {
+    if ((storedToken(replica.stateMachine, id) ?? storedTaskToken(replica.stateMachine, id)) === null) {
       // Another master may have created the token a moment ago, so catch up before refusing it.
       const current = await this.catchUp(null);
       if (!current && !(freshness === 'status' && id === this.bootstrap?.info.id)) {
@@ -48,9 +49,8 @@ export class TokenVerifier {
       }
     } else if (freshness !== 'local') await this.catchUp(CATCH_UP_MS);
     const stored = this.find(id);
-    if (stored === null || !matchesHash(token, stored.sha256)) {
-      throw new TepuiError('UNAUTHENTICATED', `token ${id} is not a token of this cluster`);
-    }
+    if (stored === null) return this.taskIdentity(id, token);
+    if (!matchesHash(token, stored.sha256)) throw unknownToken(id);
     const { principal: name, policies, expires_ms } = stored.info;
     const principal = { name, kind: 'token', groups: [], tokenId: id } as const;
     return { principal, policies, expiresMs: expires_ms === 0 ? null : expires_ms };
@@ -74,6 +74,17 @@ export class TokenVerifier {
       .finally(() => (this.seeding = false));
   }
 
+  private taskIdentity(id: string, token: string): CallerIdentity {
+    const { stateMachine } = this.context.replica;
+    const stored = storedTaskToken(stateMachine, id);
+    if (stored === null || !matchesHash(token, stored.sha256)) throw unknownToken(id);
+    const task = findLiveTask(stateMachine, stored.task_id);
+    const api = task === null ? undefined : tokenIdentity(apiAccessOf(task));
+    if (api === undefined) throw endedTokenError(stored.task_id);
+    const principal = { name: api.principal, kind: 'task', groups: [] } as const;
+    return { principal, policies: api.policies, expiresMs: null, taskId: stored.task_id };
+  }
+
   private find(id: string): StoredToken | null {
     const stored = storedToken(this.context.replica.stateMachine, id);
     return stored ?? (id === this.bootstrap?.info.id ? this.bootstrap : null);
@@ -90,6 +101,14 @@ export class TokenVerifier {
       });
     });
   }
+}
+
+function unknownToken(id: string): TepuiError {
+  return new TepuiError('UNAUTHENTICATED', `token ${id} is not a token of this cluster`);
+}
+
+export function endedTokenError(taskId: string): TepuiError {
+  return new TepuiError('UNAUTHENTICATED', `the token of task ${taskId} ended with that task`);
 }
 
 function bootstrapOf(digest: string | undefined, nowMs: number): StoredToken | null {

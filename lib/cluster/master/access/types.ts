@@ -138,4 +138,9 @@ export interface CallerIdentity {
   /** The policies that the credential itself lists. Further policies may be bound to the principal or its groups. */
   readonly policies: readonly string[];
   readonly expiresMs: number | null;
+  /**
+   * For a task's token, the task with which it ends. The principal has no `tokenId`, so that what the task has submitted
+   * to a scheduler goes on afterwards.
+   */
+  readonly taskId?: string;
 }

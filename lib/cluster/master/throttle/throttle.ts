@@ -10,6 +10,7 @@ import {
 import { Shares, TepuiError, orElse } from '../../../base/primitives/index.js';
 import {
   hostOf,
+  storedTaskToken,
   storedToken,
   type AccessHooks,
   type AuthenticatedCall,
@@ -160,7 +161,8 @@ export class CallerThrottle implements AccessHooks {
   private passesDespiteFailures(authorization: string, host: string): boolean {
     const presented = parsed(authorization);
     const token = presented?.scheme === 'basic' ? presented.password : (presented?.token ?? '');
-    const stored = storedToken(this.context.replica.stateMachine, tokenIdOf(token) ?? '');
+    const [{ stateMachine }, id] = [this.context.replica, tokenIdOf(token) ?? ''];
+    const stored = storedToken(stateMachine, id) ?? storedTaskToken(stateMachine, id);
     if (stored !== null && matchesHash(token, stored.sha256)) return true;
     const proven = this.proven.ownerOf(digestOf(authorization)) !== undefined;
     if (presented?.scheme !== 'basic') return proven;

@@ -1,6 +1,6 @@
 import { TepuiError } from '../../../base/primitives/index.js';
 import type { ApplyOptions, ApplyResult, Operator } from '../../../client/index.js';
-import { isOneOff, kindOf } from '../../../workloads/spec/index.js';
+import { isOneOff, kindOf, localUpload } from '../../../workloads/spec/index.js';
 import {
   loadSpecFiles,
   withPlaces,
@@ -127,11 +127,11 @@ export function diff(context: Context<ApplyFlags>): Promise<number> {
 
 async function checkAsMasters({ flags }: Context<ApplyFlags>, { loaded, compose }: SpecFiles): Promise<void> {
   const { validateApply } = await import('../../../platform/orchestrator/validate/index.js');
+  const specs = loaded.map(({ spec }) => spec);
   try {
-    validateApply(
-      loaded.map(({ spec }) => spec),
-      flags.manager ?? compose?.manager ?? '',
-    );
+    validateApply(specs, flags.manager ?? compose?.manager ?? '');
+    if (specs.some((spec) => localUpload(spec) !== undefined))
+      (await import('../../../client/uploads/index.js')).packUploads(specs, '.');
   } catch (error) {
     throw withPlaces(error, loaded);
   }
@@ -172,7 +172,8 @@ async function submitFiles(
       readonly hintsAfterFailure?: readonly string[];
     }
 > {
-  if (compose === undefined) return submit(context, operator, loaded, warnings, dryRun);
+  if (compose === undefined)
+    return submit(context, operator, loaded, warnings, dryRun, await uploadOptions(context, loaded));
   const prepared = await prepare({ context, operator, project: compose, performs: !dryRun });
   warn(context, warnings.addGeneral(prepared.warnings));
   const { notes, imports, edits } = prepared;
@@ -245,6 +246,12 @@ async function submitFiles(
   };
 }
 
+async function uploadOptions({ io, json }: Context, loaded: readonly LoadedSpec[]): Promise<ApplyOptions> {
+  if (loaded.every(({ spec }) => localUpload(spec) === undefined)) return {};
+  const { describeUpload } = await import('../upload/describe.js');
+  return { uploadFrom: '.', onUpload: json ? undefined : (upload) => io.err(describeUpload(upload)) };
+}
+
 async function sendSpecs(
   context: Context,
   operator: Operator,
@@ -268,10 +275,17 @@ async function submit(
   loaded: readonly LoadedSpec[],
   warnings: Warnings,
   dryRun: boolean,
+  uploads: ApplyOptions = {},
 ): Promise<ApplyResult> {
   const { strict = false, prune = false, yes = false, manager = '', abandonVolumes } = context.flags;
   const send = (options: ApplyOptions): Promise<ApplyResult> =>
-    sendSpecs(context, operator, loaded, warnings, { prune, manager, abandonVolumes, ...options });
+    sendSpecs(context, operator, loaded, warnings, {
+      prune,
+      manager,
+      abandonVolumes,
+      ...uploads,
+      ...options,
+    });
   const needsConsent = prune && manager === '' && !yes;
   if (!dryRun && !strict && !needsConsent) return send({});
   const preview = await send({ dryRun: true });

@@ -1,16 +1,14 @@
 import { randomBytes } from 'node:crypto';
 import { repeat, type TimerHandle } from '../../../base/primitives/index.js';
 import type { Operator } from '../../../client/index.js';
+import { packDirectory } from '../../../client/uploads/index.js';
 import { UPLOAD_LIMITS, uploadsService } from '../../../protocol/wire/index.js';
 import type { Context } from '../context.js';
 import { EXIT } from '../exit.js';
-import { printable } from '../table.js';
-import { OWN_IGNORE_FILE } from '../../../protocol/files/index.js';
-import { formatSize, packDirectory, type PackedUpload } from './pack.js';
+import { describeUpload } from './describe.js';
 import { untilInterrupted, withOperator } from '../commands/with-operator.js';
 
 const { methods } = uploadsService;
-const SKIPPED_SHOWN = 10;
 const RENEW_MS = UPLOAD_LIMITS.leaseMs / 5;
 /** An upload outlasts an election. */
 const TIMEOUT_MS = 30_000;
@@ -26,7 +24,7 @@ export function withUpload(
   isStillNeeded: () => boolean = () => false,
 ): Promise<number> {
   const packed = packDirectory(directory);
-  if (!context.json) context.io.err(describePacked(directory, packed));
+  if (!context.json) context.io.err(describeUpload({ ...packed, directory, bytes: packed.archive.length }));
   const id = randomBytes(16).toString('hex');
   const size = packed.archive.length;
   return withOperator(context, async (operator) => {
@@ -70,21 +68,4 @@ export async function sendUpload(
     await operator.invoke(methods.writeUpload, { id, size, offset, data }, waitLimitMs, waitLimitMs / 2);
   }
   return EXIT.done;
-}
-
-function describePacked(directory: string, { archive, files, skipped, hasIgnored }: PackedUpload): string {
-  const lines = [
-    `uploading ${files} ${files === 1 ? 'file' : 'files'} of ${directory} (${formatSize(archive.length)} compressed)`,
-  ];
-  for (const [reason, names] of skipped) {
-    const shallowFirst = names.toSorted((a, b) => depth(a) - depth(b));
-    const more = names.length > SKIPPED_SHOWN ? ` and ${names.length - SKIPPED_SHOWN} more` : '';
-    lines.push(`skipped ${reason}: ${shallowFirst.slice(0, SKIPPED_SHOWN).join(', ')}${more}`);
-  }
-  if (hasIgnored) lines.push(`to send an ignored file, write !NAME in ${OWN_IGNORE_FILE}`);
-  return lines.map((line) => `tepui: ${printable(line)}\n`).join('');
-}
-
-function depth(name: string): number {
-  return name.slice(0, -1).split('/').length;
 }

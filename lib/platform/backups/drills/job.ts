@@ -19,7 +19,7 @@ const FIRST_PORT = 31_000;
 // prettier-ignore
 const INHERITED = [
   'image', 'user', 'imageUser', 'extraGroups', 'workingDir', 'env', 'envTemplates', 'secrets', 'secretFiles',
-  'secretPermissions', 'uris', 'files', 'bundle', 'labels', 'portVariables', 'init', 'hostname', 'tmpfs', 'shmSize',
+  'secretPermissions', 'uris', 'files', 'upload', 'bundle', 'labels', 'portVariables', 'init', 'hostname', 'tmpfs', 'shmSize',
   'readOnlyRoot', 'noNewPrivileges', 'ulimits', 'maxPids',
 ] as const satisfies readonly (keyof ServiceSpec & keyof JobSpec)[];
 

@@ -7,6 +7,7 @@ import { ownerOf, splitOwner, type Owner } from '../engine/records.js';
 import type { EngineAgent, World } from '../engine/world.js';
 import type { DesiredJob } from '../jobs/records.js';
 import { usesOwnerUid } from '../launch/index.js';
+import { checkApiRights, withVerifiedApi } from '../rights/api-access.js';
 import { checkDumpRights } from '../rights/dumps.js';
 import {
   callerGrant,
@@ -95,7 +96,10 @@ export function planApply(situation: ApplyContext, sent: ApplyInput): PlannedCha
   const { world, agents, access } = situation;
   const specs = sent.specs.map((one) => ({
     ...one,
-    spec: withKeptPrivileges(world, withoutEchoedPorts(world, withKeptTiming(world, one.spec))),
+    spec: withKeptPrivileges(
+      world,
+      withoutEchoedPorts(world, withKeptTiming(world, withVerifiedApi(access, one.spec))),
+    ),
   }));
   const application = { ...sent, specs };
   const allSpecs = specs.map(({ spec }) => spec);
@@ -112,6 +116,7 @@ export function planApply(situation: ApplyContext, sent: ApplyInput): PlannedCha
     given.set(owner, spec);
     const stored = world.record<Desired<Spec>>(owner)?.value;
     if (stored !== undefined) checkWrite(access, stored.spec);
+    if (before !== null) checkApiRights(access, before.spec);
     if (isPackageManager(sent.manager))
       access.check(`${spec.kind}.write`, { role: spec.role, name: spec.name, ofPackage: true });
     const grant = withInheritedLimits(inherited, callerGrant(world, access, spec, allSpecs), before);

@@ -5,6 +5,7 @@ import type { Write } from '../engine/core.js';
 import { ownerOf, splitOwner } from '../engine/records.js';
 import type { World } from '../engine/world.js';
 import { runKey, type RunRecord } from '../jobs/records.js';
+import { checkApiRights } from '../rights/api-access.js';
 import { codeHash, jobsDone } from '../services/prerequisites.js';
 import {
   retried,
@@ -44,10 +45,12 @@ export function jobDependencyFaults(proposal: Proposal): string[] {
 /** Throws PERMISSION_DENIED unless the caller could start the service's jobs by hand. Returns which jobs those are. */
 export function authorizeJobs(proposal: Proposal, spec: ServiceSpec, nowMs: number): DesiredService['jobs'] {
   const jobs = requiredJobs(spec).flatMap((name) => {
-    const role = jobAfter(proposal, name)?.role;
-    if (role === undefined) return [];
+    const job = jobAfter(proposal, name);
+    if (job === null) return [];
+    const { role } = job;
     try {
       proposal.access.check('job.write', { role, name });
+      checkApiRights(proposal.access, job);
     } catch (cause) {
       if (!(cause instanceof TepuiError)) throw cause;
       throw new TepuiError(cause.code, `service ${spec.name}: dependsOn: ${cause.message}`, { cause });

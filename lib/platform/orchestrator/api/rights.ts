@@ -15,6 +15,7 @@ import { secretName } from '../../../protocol/wire/index.js';
 import type { Desired, SpecGrant } from '../engine/core.js';
 import type { World } from '../engine/world.js';
 import { containerRights } from '../launch/index.js';
+import { checkApiRights } from '../rights/api-access.js';
 import { ServiceRecords, type DesiredService } from '../services/records.js';
 import {
   adminOnlyKey,
@@ -42,6 +43,7 @@ export function checkRun(access: Access, spec: Spec): SpecGrant {
       'PERMISSION_DENIED',
       `${spec.kind} ${spec.name}: ${key}: need an admin, who may launch privileged containers as root. Ask one to apply this spec`,
     );
+  checkApiRights(access, spec, true);
   if (spec.preempt) access.check('task.preempt');
   for (const { secret } of balancerSecrets(spec)) access.check('secret.use', { secret: secretName(secret) });
   const grants = containersOf(spec).map((container) => checkContainer(access, spec, container));

@@ -20,9 +20,6 @@ export function softwareInUse(world: World): Set<string> {
 
 /** The ids of the uploads that specs name. */
 export function uploadsInUse(world: World): Set<string> {
-  const ids = storedSpecs(world).flatMap((spec) => [
-    spec.bundle?.upload,
-    spec.kind === 'job' ? spec.upload : undefined,
-  ]);
+  const ids = storedSpecs(world).flatMap((spec) => [spec.bundle?.upload, spec.upload]);
   return new Set(ids.filter((id) => id !== undefined));
 }

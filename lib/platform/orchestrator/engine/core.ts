@@ -1,5 +1,10 @@
 // The interface between the engine and the cores of services and jobs.
-import type { LaunchGrant, AuthorizationRule, UNRESTRICTED } from '../../../protocol/auth/index.js';
+import type {
+  LaunchGrant,
+  ApiIdentity,
+  AuthorizationRule,
+  UNRESTRICTED,
+} from '../../../protocol/auth/index.js';
 import type { HostAccess } from '../../../base/primitives/index.js';
 import type { ExtendedPlacementRequest, PlacementRequest } from '../../../client/placement/index.js';
 import type { Resources } from '../../../base/resources/index.js';
@@ -166,6 +171,8 @@ export interface DumpAuthor {
   readonly rules: readonly AuthorizationRule[];
   /** The author's team in the volume's role, or its principal. Absent if release 0.5.0 or an earlier one stored the rules. */
   readonly uidOwner?: string | undefined;
+  /** The tokens of the volume's users (the key `api`) whose rights the author had. */
+  readonly apis?: readonly ApiIdentity[];
 }
 
 /** A service as it was when a writer of the spec was last allowed to read it. */

@@ -13,6 +13,7 @@ import { shownSpec } from '../api/shown-spec.js';
 import type { Desired } from '../engine/core.js';
 import { ownerOf, splitOwner } from '../engine/records.js';
 import type { World } from '../engine/world.js';
+import { checkApiRights } from '../rights/api-access.js';
 import type { JobSpec } from '../../../workloads/spec/index.js';
 import { markSucceeded, setPaused, startRun, stopRuns } from './commands.js';
 import { JobDraft } from './draft.js';
@@ -82,6 +83,7 @@ export function jobsHandlers(parts: ApiParts): Handlers<JobsMethods> {
           `arguments must have at most ${LONGEST_ARGUMENTS} characters, and no NUL`,
         );
       const number = await change(caller, name, (draft) => {
+        checkApiRights(caller.access, draft.spec);
         // Arguments reach a shell, so they are as powerful as a change of the command.
         const grant = args === '' ? UNRESTRICTED : checkRun(caller.access, draft.spec);
         return mark_succeeded ? markSucceeded(draft) : startRun(draft, args, grant);

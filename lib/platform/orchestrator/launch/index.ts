@@ -6,7 +6,7 @@ export { releaseTask, type TaskRelease } from './release.js';
 export { launchOperation, renderFor, taskIdsOf, type LaunchIdentity, type Peer } from './operation.js';
 export { findDirectPorts, neededHostAccess } from './host-access.js';
 export { storedGrant } from './stored-grant.js';
-export { containerRights, grantCovers, usedRights } from './used-rights.js';
+export { apiIdentityOf, containerRights, grantCovers, usedRights } from './used-rights.js';
 export { pinned } from './container.js';
 export { softwareNamedBy } from './software.js';
 export { grantedRights, uidNeeds, uidOwnerOf, usesOwnerUid, type GrantedSpec } from './uid-owner.js';

@@ -1,6 +1,7 @@
 import { toLaunchGrant } from '../../../protocol/auth/index.js';
 import { add, toMesos, type Resources } from '../../../base/resources/index.js';
 import {
+  API_VARIABLES,
   toNanoseconds,
   uploadUri,
   visibleLabels,
@@ -91,7 +92,14 @@ export function launchOperation(given: Spec, grant: Place, identity: LaunchIdent
   const spec = renderFor(given, agent, ports, identity, grant.renderMs);
   const allocated = (resources: Resources): mesos.Resource[] => toMesos(resources, { allocatedTo: role });
   const ofPorts = spec.portVariables ? portVariables(spec, ports) : {};
-  const env = { ...(spec.portVariables && { HOST: host }), TEPUI_HOST_IP: ip, ...ofPorts, ...identity.env };
+  const ofApi = spec.api && Object.fromEntries(API_VARIABLES.map((name) => [name, '']));
+  const env = {
+    ...(spec.portVariables && { HOST: host }),
+    TEPUI_HOST_IP: ip,
+    ...ofPorts,
+    ...ofApi,
+    ...identity.env,
+  };
   const portVariableNames = spec.portVariables ? ['HOST', ...Object.keys(ofPorts)] : [];
   const portOf = (name: string | undefined): number =>
     spec.ports.find((port) => port.name === name)?.containerPort ?? ports[name ?? '']!;

@@ -90,6 +90,7 @@ export function taskLaunch(
     ...(container.stdinOpen && { stdin_open: true }),
     ...(allowed === UNRESTRICTED && container.readsSandboxes === true && { reads_sandboxes: true }),
     ...(isDrill && { drill: true }),
+    ...apiLaunch(spec),
     ...(held && { barrier: { mpi: launcherPort !== undefined } }),
     extra_health: isService && isMain ? spec.extraHealth.map((check) => healthCheckOf(check, portOf)) : [],
     ...(isMain && portCheck && { port_check: portCheckOf(portCheck, portOf) }),
@@ -160,6 +161,7 @@ export function podLaunch(
     ...emptyLaunch(),
     // The agent must know whose pod it is before the tasks start.
     ...(isInClusterNetwork(spec, agent) && launchOwner(spec)),
+    ...apiLaunch(spec),
     filled_mounts: containersOf(spec).flatMap((container) => filledMounts(spec, container)),
     ...networkLaunch(spec),
     used_volume_paths: used,
@@ -177,7 +179,12 @@ export function agentNeeds(spec: Spec): Pick<Want['request'], 'needs'> {
   }
   if (containersOf(spec).some((one) => one.readsSandboxes === true))
     return { needs: { protocol: PROTOCOL_OF.sandboxReaders, key: 'readsSandboxes' } };
+  if (spec.api !== undefined) return { needs: { protocol: PROTOCOL_OF.apiAccess, key: 'api' } };
   return {};
+}
+
+function apiLaunch({ api }: Spec): Pick<api.TaskLaunch, 'api'> {
+  return api === undefined ? {} : { api: { principal: api.principal ?? '', policies: api.policies ?? [] } };
 }
 
 function launchOwner({ kind, name }: Spec): Pick<api.TaskLaunch, 'service' | 'job'> {

@@ -2,6 +2,7 @@ import {
   grantAllows,
   takesOwnerUid,
   teamBehind,
+  type ApiIdentity,
   type LaunchGrant,
   type LaunchRights,
 } from '../../../protocol/auth/index.js';
@@ -18,9 +19,17 @@ import { sharePasswords } from './shares.js';
 
 /** What each container of a spec uses, whatever its grant would allow. A shared volume has no container. */
 export function usedRights(spec: Spec, uidOwner?: string): LaunchRights[] {
-  return kindOf(spec) === 'volume'
-    ? []
-    : containersOf(spec).map((one) => containerRights(spec.role, one, uidOwner));
+  if (kindOf(spec) === 'volume') return [];
+  const uses = containersOf(spec).map((one) => containerRights(spec.role, one, uidOwner));
+  const api = apiIdentityOf(spec);
+  return api === undefined ? uses : uses.map((one) => ({ ...one, api }));
+}
+
+/** Undefined if the spec's tasks get no token. */
+export function apiIdentityOf({ api }: Spec): ApiIdentity | undefined {
+  return api?.principal === undefined
+    ? undefined
+    : { principal: api.principal, policies: api.policies ?? [] };
 }
 
 /** Whether the grant's author could launch these, as far as a grant tells: it has no list of users or secrets. */

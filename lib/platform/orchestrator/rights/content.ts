@@ -1,17 +1,21 @@
 // Who may name an image of the cluster's registry, an archive or an upload in a spec. What a stored spec names is open to
 // whoever may write that spec, so a team can change what an admin or an earlier release has stored for it.
 import { SELF, type LaunchRights } from '../../../protocol/auth/index.js';
+import { TepuiError } from '../../../base/primitives/index.js';
 import {
   fileRefusal,
   holdsFile,
   imageRefusal,
+  isUploadComplete,
   mayRunFrom,
   ownRepositoryOf,
 } from '../../../cluster/master/index.js';
 import { storedFileOf, type StoredFile } from '../../../protocol/wire/index.js';
 import { containersOf, type Spec } from '../../../workloads/spec/index.js';
+import { liveRecord } from '../api/references.js';
 import { mayWrite } from '../api/rights.js';
 import { storedSpecs } from '../api/upload-users.js';
+import { ownerOf } from '../engine/records.js';
 import type { World } from '../engine/world.js';
 import { containerRights } from '../launch/index.js';
 import { ServiceRecords } from '../services/records.js';
@@ -19,7 +23,7 @@ import { withPackageTargets } from './packages.js';
 import { repositoryRoles, type ContentContext } from './repositories.js';
 
 function filesOf(spec: Spec): StoredFile[] {
-  const uploads = [spec.bundle?.upload, spec.kind === 'job' ? spec.upload : undefined];
+  const uploads = [spec.bundle?.upload, spec.upload];
   return [
     ...uploads.flatMap((id) => (id === undefined ? [] : ({ kind: 'upload', id } as const))),
     ...containersOf(spec).flatMap(({ uris }) => uris.flatMap(({ uri }) => storedFileOf(uri) ?? [])),
@@ -60,4 +64,15 @@ export function checkContent(context: ContentContext, spec: Spec, isDryRun: bool
   for (const one of containersOf(spec))
     if (one.image !== undefined) checkImage(context, one.image, containerRights(spec.role, one, SELF));
   for (const file of isDryRun ? [] : filesOf(spec)) if (!mayUseFile(context, file)) throw fileRefusal(file);
+  if (!isDryRun) checkUploadIsComplete(context, spec);
+}
+
+/** Otherwise no task could start, or the upload's sender could later choose what the tasks run. */
+function checkUploadIsComplete({ stateMachine, world }: ContentContext, { kind, name, upload }: Spec): void {
+  if (upload === undefined || isUploadComplete(stateMachine, upload)) return;
+  if (liveRecord(world, ownerOf(kind, name))?.spec.upload === upload) return;
+  throw new TepuiError(
+    'INVALID_ARGUMENT',
+    `${kind} ${name}: upload: the masters have no complete upload with this id. Name a local directory, and apply the file with \`tepui apply\``,
+  );
 }

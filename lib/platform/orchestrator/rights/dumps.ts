@@ -13,6 +13,7 @@ import {
   type LaunchGrant,
   type LaunchRights,
   type AuthorizationRule,
+  type Target,
 } from '../../../protocol/auth/index.js';
 import { TepuiError } from '../../../base/primitives/index.js';
 import { mayExecAsRoot } from '../../../cluster/master/index.js';
@@ -98,13 +99,15 @@ export function dumpAuthorOf(
   spec: Spec,
   appliedWith: readonly Spec[],
 ): DumpAuthor {
-  const verdicts = (): AuthorizationRule[] => {
-    const uses = [
+  const launchable = (): LaunchRights[] =>
+    [
       ...reachFinder(world)(spec).flatMap((one) => one.uses),
       ...appliedWith
         .filter((one) => mountedHolders(one).includes(spec.name))
         .flatMap((one) => usedRights(one, SELF)),
     ].filter((one) => mayLaunch(access, [one]));
+  const verdicts = (): AuthorizationRule[] => {
+    const uses = launchable();
     const entered = uses
       .filter((one) => access.allows('task.exec', serviceTaskTarget(plannedRights(one, UNRESTRICTED))))
       .map((one) => ({ ...one, imageOnly: false, secrets: [] }));
@@ -115,11 +118,35 @@ export function dumpAuthorOf(
   };
   const { name: principal } = access.principal;
   const uidOwner = access.uidOwnerIn(spec.role) ?? `principal:${principal}`;
-  return { principal, rules: access.launchRules() ?? verdicts(), uidOwner };
+  // Finding a volume's users reads every service, so it is left out where none can have a token.
+  const hasTokens = appliedWith.some(({ api }) => api) || hasApiUsers(world);
+  const apis = hasTokens ? launchable().flatMap(({ api }) => api ?? []) : [];
+  const distinct = [...new Map(apis.map((api) => [JSON.stringify(api), api])).values()];
+  return {
+    principal,
+    rules: access.launchRules() ?? verdicts(),
+    uidOwner,
+    ...(distinct.length > 0 && { apis: distinct }),
+  };
+}
+
+function hasApiUsers(world: World): boolean {
+  return world.owners().some((owner) => liveRecord(world, owner)?.spec.api !== undefined);
+}
+
+/** The stored rules say nothing of tokens, so a task with one needs an entry in `apis`. */
+export function authorPermissions(author: DumpAuthor): Pick<Access, 'allows' | 'uidOwnerIn'> {
+  const permissions = storedPermissions(author);
+  const holds = ({ api }: Target = {}): boolean =>
+    api === undefined || (author.apis ?? []).some((one) => isDeepStrictEqual(one, api));
+  return {
+    allows: (action, target) => permissions.allows(action, target) && holds(target),
+    uidOwnerIn: (role) => permissions.uidOwnerIn(role),
+  };
 }
 
 /** In the rules that release 0.5.0 or an earlier one stored, a missing `users` stands for every user but root. */
-export function authorPermissions({ principal, rules, uidOwner }: DumpAuthor): Permissions {
+function storedPermissions({ principal, rules, uidOwner }: DumpAuthor): Permissions {
   if (uidOwner !== undefined)
     return new Permissions(rules, principal, [{ team: /^team:(.*)/.exec(uidOwner)?.[1], rules }]);
   const widened = (rule: AuthorizationRule): AuthorizationRule =>
@@ -174,6 +201,7 @@ export function checkDump(
 function releasedGrantCovers(author: RestrictedGrant, launched: VersionRecord | undefined): boolean {
   if (launched === undefined || launched.grant === UNRESTRICTED) return false;
   const { principal, root, privileged } = launched.grant;
+  if (launched.spec.api?.principal !== undefined) return false;
   if (author.principal === principal) return true;
   if (author.imageUsers !== undefined && !usedRights(launched.spec).every(({ imageOnly }) => imageOnly))
     return false;

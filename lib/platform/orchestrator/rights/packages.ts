@@ -40,6 +40,8 @@ export function withPackageTargets(world: World, access: Access): Access {
   };
   return {
     principal: access.principal,
+    isUnchecked: access.isUnchecked,
+    checkApi: (api, isNew) => access.checkApi(api, isNew),
     allows: (action, target) => access.allows(action, complete(action, target)),
     check: (action, target) => access.check(action, complete(action, target)),
     allowsAll: (action) => access.allowsAll(action),

@@ -23,6 +23,7 @@ import {
   findCycle,
   findWaitCycle,
   launchProblems,
+  localUpload,
   pastScheduleWarnings,
   specRefusals,
   type Spec,
@@ -90,14 +91,16 @@ function readFile(name: string, included: Set<string>, variables: SpecVariables)
     included.add(path.resolve(file));
     return readText(file, PURPOSE);
   };
-  return readSource(name, () => readDocuments(name, PURPOSE), read, variables);
+  return readSource(name, () => readDocuments(name, PURPOSE), read, variables, directory);
 }
 
+/** `directory` is where local paths start. Without one, a spec may not name a directory to upload. */
 function readSource(
   name: string,
   documents: () => SourceDocument[],
   read: ReadIncluded,
   variables: SpecVariables,
+  directory?: string,
 ): FileResult {
   const result: FileResult = { loaded: [], faults: [] };
   try {
@@ -110,10 +113,14 @@ function readSource(
         result.faults.push(`${placeIn(document, problem.at ?? problem.path)}: ${keyed(problem)}`);
       // They belong to the text and not to a key, so the document's first spec carries them.
       const ofText = document.warnings.map((text) => `${name}: ${text}`);
-      for (const { spec, marathon, placeOf, warnings } of found) {
+      for (const { spec: written, marathon, placeOf, warnings } of found) {
+        const spec = directory === undefined ? written : withUploadFrom(directory, written);
         const locate = (key: KeyPath): string => placeIn(document, placeOf(key));
         const placed = (problem: Problem): string => `${locate(problem.path)}: ${keyed(problem)}`;
-        result.faults.push(...[...specRefusals(spec), ...launchProblems(spec)].map(placed));
+        const refusals = specRefusals(spec).filter(
+          ({ path }) => path[0] !== 'upload' || directory === undefined || localUpload(spec) === undefined,
+        );
+        result.faults.push(...[...refusals, ...launchProblems(spec)].map(placed));
         const doubts = [...warnings, ...pastScheduleWarnings(spec, Date.now())];
         result.loaded.push({
           spec,
@@ -128,6 +135,33 @@ function readSource(
     result.faults.push(error.message);
   }
   return result;
+}
+
+/** Makes the directory to upload relative to the working directory. Its `./` keeps it from passing for an id. */
+function withUploadFrom(directory: string, spec: Spec): Spec {
+  const local = localUpload(spec);
+  if (local === undefined || path.isAbsolute(local)) return spec;
+  const joined = path.join(directory, local);
+  return { ...spec, upload: /^(?:\/|\.\.?(?:\/|$))/.test(joined) ? joined : `./${joined}` };
+}
+
+/**
+ * Leaves out the files that specs upload, such as a program's `package.json`. That does not go for an uploaded directory
+ * that has the spec's own file, whose neighbours may be specs too.
+ */
+function withoutUploadedFiles<T extends FileResult & { readonly name: string }>(
+  results: readonly T[],
+  named: readonly string[],
+): T[] {
+  const isIn = (directory: string, name: string): boolean =>
+    path.resolve(name).startsWith(path.join(path.resolve(directory), '/'));
+  const uploaded = results.flatMap(({ name, loaded }) =>
+    loaded.flatMap(({ spec }) => localUpload(spec) ?? []).filter((directory) => !isIn(directory, name)),
+  );
+  return results.filter(
+    ({ name, loaded }) =>
+      loaded.length > 0 || named.includes(name) || !uploaded.some((directory) => isIn(directory, name)),
+  );
 }
 
 function faultsBetween(loaded: readonly LoadedSpec[]): string[] {
@@ -251,7 +285,11 @@ function loadNative(names: readonly string[], options: SpecLoadOptions): SpecFil
     .map((name) => ({ name, ...readFile(name, included, variables) }))
     // A template or a file of variables may be a YAML file too.
     .filter(({ name }) => names.includes(name) || !included.has(path.resolve(name)));
-  const loaded = joinResults(names, results, options.allowEmpty === true && names.every(isDirectory));
+  const loaded = joinResults(
+    names,
+    withoutUploadedFiles(results, names),
+    options.allowEmpty === true && names.every(isDirectory),
+  );
   return { loaded, warnings: [...warnings, ...variables.unusedWarnings()] };
 }
 

@@ -211,4 +211,12 @@ export const LATER_KEYS: readonly LaterKey[] = [
   { kind: 'job', path: ['oncePerService'], default: false, level: LEVEL_OF.oncePerService },
   { kind: 'service', path: ['allowFrom', 'hostUsers'], level: LEVEL_OF.uidOwners },
   ...ofContainers(['readsSandboxes'], { level: LEVEL_OF.sandboxReaders }),
+  ...(['service', 'job'] as const).flatMap((kind) =>
+    [['api'], ['api', 'principal'], ['api', 'policies']].map((path) => ({
+      kind,
+      path,
+      level: LEVEL_OF.apiAccess,
+    })),
+  ),
+  { kind: 'service', path: ['upload'], level: LEVEL_OF.serviceUploads },
 ];

@@ -2,7 +2,7 @@
 import type { Refuse } from '../workload.js';
 
 const LISTS = ['sidecars', 'ports', 'sharedVolumes', 'dependsOn'] as const;
-const VALUES = ['command', 'image', 'autoscale'] as const;
+const VALUES = ['command', 'image', 'autoscale', 'upload', 'api'] as const;
 
 type StoredFields = Record<(typeof LISTS)[number] | 'volumes', readonly unknown[]> &
   Partial<Record<(typeof VALUES)[number] | 'instances', unknown>>;

@@ -247,6 +247,19 @@ describe('a team with rootInImages on a secure cluster', () => {
     await own.framework.close();
   });
 
+  it('gives a container of any user its upload, the CA and a token', async () => {
+    fs.mkdirSync(path.join(cluster.dir, 'program'));
+    cluster.write('program/name', 'uploaded');
+    const api = { principal: 'ann', policies: ['team'] };
+    const spec = { name: 'caller', upload: 'program', api, user: 'app', readOnlyRoot: true };
+    await succeed(team, ...applying(spec));
+    assert.equal(await inside('caller', 'echo more >> name; cat name'), 'uploadedmore');
+    assert.equal(await inside('caller', 'cat $TEPUI_TLS_CA'), cluster.ca.cert.toString().trim());
+    const token = await inside('caller', 'echo $TEPUI_TOKEN');
+    assert.match(await succeed(token, 'whoami'), /principal +ann\ncredential +task\n/);
+    await succeed(team, 'services', 'remove', 'caller', '--yes');
+  });
+
   it('gets no bundle unpacked that is compressed twice or has a false digest', async () => {
     const { gzip } = packEntries([{ path: 'bundle', type: 'Directory' }]);
     for (const [name, data] of Object.entries({ twice: gzipSync(gzip), digest: gzip })) {

@@ -415,6 +415,14 @@ describe('what reaches a task', () => {
     assert.equal(mayDump(), false);
   });
 
+  it("keeps a dump out of a task with a token, until its author has shown that token's rights", async () => {
+    cluster.changeAgent('a0', { protocol: 6 });
+    await deploy(CI, { ...IMAGE, api: { principal: 'ci' } });
+    assert.equal(mayDump(), false);
+    apply(CI, VOLUME);
+    assert.equal(mayDump(), true);
+  });
+
   it('keeps a dump out of a service that an authorizer module would not let its author launch', async () => {
     await deploy(TEAM, ON_HOST);
     apply({ ...CI, launchRules: () => null }, VOLUME);

@@ -1,11 +1,10 @@
 // Turns a local directory into the archive of an upload.
 import fs from 'node:fs';
 import path from 'node:path';
-import { ARCHIVE_LIMITS, TepuiError } from '../../../base/primitives/index.js';
-import { packEntries, type ArchiveEntry } from '../../../workloads/spec/archive/index.js';
-import { OWN_IGNORE_FILE, listDirectory } from '../../../protocol/files/index.js';
-import { UPLOAD_DIRECTORY, UPLOAD_LIMITS } from '../../../protocol/wire/index.js';
-import { printable } from '../table.js';
+import { ARCHIVE_LIMITS, TepuiError } from '../../base/primitives/index.js';
+import { packEntries, type ArchiveEntry } from '../../workloads/spec/archive/index.js';
+import { OWN_IGNORE_FILE, listDirectory } from '../../protocol/files/index.js';
+import { UPLOAD_DIRECTORY, UPLOAD_LIMITS } from '../../protocol/wire/index.js';
 
 const MIB = 2 ** 20;
 /** Before compression. */
@@ -15,6 +14,8 @@ const REMEDY = `List what the command does not need in ${OWN_IGNORE_FILE}, and k
 
 export interface PackedUpload {
   readonly archive: Buffer;
+  /** Of the archive before compression, whose result depends on the version of zlib. */
+  readonly sha256: string;
   readonly files: number;
   /** Paths by the reason for which they were left out. A directory ends with a slash. */
   readonly skipped: ReadonlyMap<string, readonly string[]>;
@@ -28,14 +29,11 @@ export function packDirectory(given: string): PackedUpload {
     if (!fs.statSync(given).isDirectory()) refuse(given, 'it is not a directory');
     return pack(given, fs.realpathSync(given));
   } catch (error) {
-    if (error instanceof TepuiError && error.code === 'TOO_LARGE') refuse(given, printable(error.message));
+    if (error instanceof TepuiError && error.code === 'TOO_LARGE') refuse(given, error.message);
     const { syscall, code, path: file = given } = error as NodeJS.ErrnoException;
     if (syscall === undefined) throw error;
     if (file === given && code === 'ENOENT') refuse(given, 'there is no such directory');
-    refuse(
-      given,
-      `cannot read ${printable(file)} (${code}). Make it readable, or list it in ${OWN_IGNORE_FILE}`,
-    );
+    refuse(given, `cannot read ${file} (${code}). Make it readable, or list it in ${OWN_IGNORE_FILE}`);
   }
 }
 
@@ -54,7 +52,7 @@ function pack(given: string, root: string): PackedUpload {
   const checkSize = (bytes: number, limit: number, when: string): void => {
     if (bytes <= limit) return;
     const largest = files.toSorted((a, b) => b.bytes - a.bytes).slice(0, LARGEST_SHOWN);
-    const list = largest.map((file) => `${printable(file.name)} (${formatSize(file.bytes)})`).join(', ');
+    const list = largest.map((file) => `${file.name} (${formatSize(file.bytes)})`).join(', ');
     refuse(
       given,
       `it has ${formatSize(bytes)} ${when}, and the limit is ${formatSize(limit)}. The largest files are ${list}. ${REMEDY}`,
@@ -70,11 +68,14 @@ function pack(given: string, root: string): PackedUpload {
     if (one.type !== 'File') return { ...one, path: inArchive };
     return { ...one, path: inArchive, content: fs.readFileSync(path.join(root, one.name)) };
   });
-  const { gzip } = packEntries(entries);
+  const { gzip, sha256 } = packEntries(entries);
   checkSize(gzip.length, UPLOAD_LIMITS.bytes, 'compressed');
-  return { archive: gzip, files: files.length, ...left };
+  return { archive: gzip, sha256, files: files.length, ...left };
 }
 
 function refuse(given: string, why: string): never {
-  throw new TepuiError('USAGE', `cannot upload ${JSON.stringify(given)}: ${why}`);
+  throw new TepuiError(
+    'USAGE',
+    `cannot upload ${JSON.stringify(given)}: ${why.replaceAll(/\p{Cc}/gu, '\u{fffd}')}`,
+  );
 }

@@ -1,0 +1,42 @@
+// The key `api` gives tasks a token, so whoever decides what those tasks run needs all rights of that token.
+import { type Access } from '../../../protocol/auth/index.js';
+import { TepuiError } from '../../../base/primitives/index.js';
+import type { Spec } from '../../../workloads/spec/index.js';
+import type { Desired } from '../engine/core.js';
+import type { World } from '../engine/world.js';
+import { apiIdentityOf } from '../launch/index.js';
+
+const USERS_SHOWN = 5;
+
+/** Throws unless the caller has all rights of the token of the spec's tasks. `isNew` is false for a stored spec. */
+export function checkApiRights(access: Access, spec: Spec, isNew = false): void {
+  const api = apiIdentityOf(spec);
+  if (api === undefined) return;
+  try {
+    access.checkApi(api, isNew);
+  } catch (cause) {
+    if (!(cause instanceof TepuiError)) throw cause;
+    throw new TepuiError(cause.code, `${spec.kind} ${spec.name}: ${cause.message}`, { cause });
+  }
+}
+
+/** Without `auth`, anybody could name any principal, whose token the tasks would get once `auth` is turned on. */
+export function withVerifiedApi(access: Access, spec: Spec): Spec {
+  return access.isUnchecked === true && spec.api?.principal !== undefined ? { ...spec, api: {} } : spec;
+}
+
+/** The tasks would silently gain the rights of a later policy with the same name. */
+export function checkPolicyIsUnused(world: World, policy: string): void {
+  const users = world.owners().flatMap((owner) => {
+    const { spec, deleted } = world.record<Desired<Spec>>(owner)?.value ?? {};
+    return deleted !== true && spec?.api?.policies?.includes(policy) === true
+      ? `${spec.kind} ${spec.name}`
+      : [];
+  });
+  if (users.length === 0) return;
+  const shown = users.slice(0, USERS_SHOWN).join(', ') + (users.length > USERS_SHOWN ? ', …' : '');
+  throw new TepuiError(
+    'INVALID_ARGUMENT',
+    `specs name the policy ${policy} in \`api\`; change or delete them first: ${shown}`,
+  );
+}
