@@ -53,7 +53,7 @@ describe('the example of a job service', function () {
     cluster = await GuardedCluster.start({ masters: 1, agents: 1 });
     const policy = {
       name: 'deploy',
-      rules: [{ actions: ['service.*', 'task.read'], names: ['job-service'] }],
+      rules: [{ actions: ['service.*'], names: ['job-service'] }],
     };
     const { putPolicies, createToken } = authService.methods;
     await cluster.operator.invoke(putPolicies, { policies: [policy] });

@@ -22,7 +22,7 @@ export function checkApiRights(access: Access, spec: Spec, isNew = false): void 
 
 /** Without `auth`, anybody could name any principal, whose token the tasks would get once `auth` is turned on. */
 export function withVerifiedApi(access: Access, spec: Spec): Spec {
-  return access.isUnchecked === true && spec.api?.principal !== undefined ? { ...spec, api: {} } : spec;
+  return access.isUnchecked && spec.api?.principal !== undefined ? { ...spec, api: {} } : spec;
 }
 
 /** The tasks would silently gain the rights of a later policy with the same name. */
