@@ -4,15 +4,18 @@ import asyncio
 import json
 import os
 import sys
+from dataclasses import asdict
 from typing import Any
 
 from tepui_client import (
+    FileReference,
     Grant,
     OutcomeUnknownError,
     Registration,
     Scheduler,
     State,
     TaskFailedError,
+    TaskResult,
     TepuiError,
     Tree,
     op,
@@ -121,5 +124,95 @@ async def tree() -> None:
             task.cancel()
 
 
+def result_fields(result: TaskResult) -> dict[str, object]:
+    return {
+        "task": result.id,
+        "state": result.state,
+        "attempts": result.attempts,
+        "exitCode": result.exit_code,
+        "cancelled": result.cancelled,
+        "value": None if result.value is None else result.value.text(),
+        "stderr": result.stderr,
+        "outputs": {path: asdict(file) for path, file in result.outputs.items()},
+    }
+
+
+def task_arguments(spec: dict[str, Any]) -> dict[str, Any]:
+    inputs = {path: FileReference(**file) for path, file in spec.get("inputs", {}).items()}
+    return {**spec, "inputs": inputs, "cpus": 0.1, "mem_mb": 32}
+
+
+async def scheduler_reply(client: Scheduler, request: dict[str, Any]) -> dict[str, object]:
+    task = request.get("task", "")
+    match request["op"]:
+        case "start" | "connect":
+            await client.__aenter__()
+            return {"dataPath": client.data_path, "finished": client.is_finished}
+        case "run":
+            arguments = task_arguments(request["spec"])
+            if "withLaunch" in request:
+                arguments["with_launch"] = [op.create(request["withLaunch"], "launched")]
+            if "withResult" in request:
+                arguments["with_result"] = lambda result: [op.create(request["withResult"], result.state)]
+            return result_fields(await client.run(**arguments))
+        case "submit":
+            return {"task": await client.submit(**task_arguments(request["spec"]))}
+        case "result":
+            return result_fields(await client.result(task))
+        case "race":
+            runs = [asyncio.create_task(client.run(**task_arguments(spec))) for spec in request["specs"]]
+            [winner], _ = await asyncio.wait(runs, return_when=asyncio.FIRST_COMPLETED)
+            return {"task": winner.result().id}
+        case "tasks":
+            return {"tasks": sorted([one.id async for one in client.tasks(request.get("state"))])}
+        case "cancel":
+            await client.cancel(task)
+        case "forget":
+            await client.forget(task)
+        case "finish":
+            await client.finish()
+        case "remove":
+            await client.remove()
+        case "put":
+            await client.tree.put(request["path"], request["data"])
+        case "counts":
+            return {
+                name: getattr(client.counts, name) for name in ("waiting", "running", "succeeded", "failed")
+            }
+        case "upload":
+            return {"file": asdict(await client.upload(request["path"]))}
+        case "download":
+            await client.download(FileReference(**request["file"]), request["path"])
+        case "logs":
+            return {"text": (await client.logs(task)).stdout}
+        case "ended":
+            return {"code": (error := await client.ended()) and error.code}
+    return {}
+
+
+async def scheduler_mode() -> None:
+    async def answer(client: Scheduler, request: dict[str, Any]) -> None:
+        try:
+            fields = await scheduler_reply(client, request)
+        except TaskFailedError as error:
+            fields = result_fields(error.result)
+        except TepuiError as error:
+            fields = {"error": error.code, "unknown": isinstance(error, OutcomeUnknownError)}
+        except (ValueError, TypeError, OSError):
+            fields = {"error": "INVALID_ARGUMENT", "unknown": False}
+        print(json.dumps({"id": request["id"], **fields}), flush=True)
+
+    first = json.loads(await asyncio.to_thread(sys.stdin.buffer.readline))
+    create = Scheduler if first["op"] == "start" else Scheduler.connect
+    client = create(first["name"], user="nobody", session_timeout=3, max_running=first.get("maxRunning"))
+    running = [asyncio.create_task(answer(client, first))]
+    while line := await asyncio.to_thread(sys.stdin.buffer.readline):
+        running.append(asyncio.create_task(answer(client, json.loads(line))))
+    for task in running:
+        task.cancel()
+    await client.close()
+
+
 if __name__ == "__main__":
-    asyncio.run(items(*sys.argv[2:]) if sys.argv[1] == "items" else tree())
+    modes: dict[str, Any] = {"items": items, "tree": tree, "scheduler": scheduler_mode}
+    asyncio.run(modes[sys.argv[1]](*sys.argv[2:]))

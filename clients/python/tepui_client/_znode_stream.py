@@ -263,7 +263,7 @@ class ZnodeStream(Session[ZnodeReplies]):
         if not reply.HasField("committed"):
             return self._refused(reply, reply.refused)
         step = self._numbered.get(reply.sequence)
-        if isinstance(step, DeleteAllCall) and reply.committed.results[0].unfinished:
+        if isinstance(step, DeleteAllCall) and reply.committed.results[-1].unfinished:
             self._queue.appendleft(self._numbered.pop(reply.sequence))
             step.has_begun, step.is_in_flight, step.may_be_done = True, False, False
             self.deadlines.remove(step)

@@ -26,6 +26,10 @@ class NotDoneError(TepuiError):
     """The call certainly had no effect, and never will."""
 
 
+class InvalidTaskError(NotDoneError, ValueError):
+    """The masters have refused a task's arguments, for example because its id was used for other work."""
+
+
 class OutcomeUnknownError(TepuiError):
     """The call may have taken effect, or may still do so. Read the state to find out."""
 

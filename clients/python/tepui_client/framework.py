@@ -9,7 +9,7 @@ import secrets
 from collections import deque
 from collections.abc import Iterable, Sequence
 from contextlib import suppress
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, TypeVar
 
 from . import op
 from ._calls import Call as PendingCall
@@ -28,6 +28,8 @@ from .proto.znodes import Operation, Transaction
 
 if TYPE_CHECKING:
     from typing_extensions import Unpack
+
+T = TypeVar("T")
 
 _CAPABILITIES = ("MULTI_ROLE", "PARTITION_AWARE", "TASK_KILLING_STATE")
 _MAX_EVENTS = 1_000_000
@@ -328,7 +330,7 @@ class Framework:
         self._session.ended.set(closed_error())
 
 
-def as_list(name: str, values: Sequence[str]) -> list[str]:
+def as_list(name: str, values: Sequence[T]) -> list[T]:
     if isinstance(values, str):
         raise TypeError(f"{name} must be a list of strings, not the string {values!r}")
     return list(values)

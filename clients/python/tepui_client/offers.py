@@ -4,11 +4,13 @@ from __future__ import annotations
 
 import math
 from collections.abc import Mapping, Sequence
+from dataclasses import asdict
 from itertools import islice
 from typing import TYPE_CHECKING, Any, TypedDict
 
+from .files import FileReference
 from .framework import as_list
-from .proto import mesos
+from .proto import files, mesos
 from .proto.schedulers import ScheduledTask
 
 if TYPE_CHECKING:
@@ -31,15 +33,27 @@ class TaskOptions(TypedDict, total=False):
     role: str
     #: The time limit of each attempt, in seconds.
     timeout: float
-    #: Only a Scheduler uses the rest, and only its `place` uses `constraints` and `group`.
+    #: The seconds between SIGTERM and SIGKILL, when an attempt is cancelled or times out. Default: 3.
+    kill_grace: float
+    #: Only a Scheduler uses the rest.
     retries: int
     priority: int
-    constraints: Sequence[ScheduledTask.Constraint]
+    #: Rules for the agent, such as "hostname UNIQUE". They count the running tasks of the same `group`.
+    constraints: Sequence[str | ScheduledTask.Constraint]
     group: str
+    #: What `upload` or an earlier task has stored, by its path in the task's working directory.
+    inputs: Mapping[str, FileReference]
+    #: The paths in the working directory that are stored when the task succeeds.
+    outputs: Sequence[str]
 
 
 def task_spec(
-    id: str, *, command: str | Sequence[str] = (), cpus: float, mem_mb: float, **options: Unpack[TaskOptions]
+    id: str | None,
+    *,
+    command: str | Sequence[str] = (),
+    cpus: float,
+    mem_mb: float,
+    **options: Unpack[TaskOptions],
 ) -> ScheduledTask:
     """`command` is a line for /bin/sh, or a program and its arguments. Raises ValueError for a bad spec.
 
@@ -49,7 +63,13 @@ def task_spec(
         raise TypeError(f"unexpected keyword argument {min(unknown)!r}")
     given: dict[str, Any] = {"id": id, "command": command, "cpus": cpus, "mem_mb": mem_mb, **options}
     given["volumes"] = as_list("volumes", options.get("volumes", ()))
-    timeout, spec = given.pop("timeout", None), ScheduledTask()
+    given["outputs"] = as_list("outputs", options.get("outputs", ()))
+    given["constraints"] = [
+        _constraint(one) for one in as_list("constraints", options.get("constraints", ()))
+    ]
+    given["inputs"] = _inputs(options.get("inputs", {}))
+    timeout, kill_grace, spec = given.pop("timeout", None), given.pop("kill_grace", None), ScheduledTask()
+    subject = "a task" if id is None else f"task {id!r:.200}"
     for name, value in given.items():
         field = name if name != "command" else "shell" if isinstance(command, str) else "arguments"
         try:
@@ -57,13 +77,14 @@ def task_spec(
         except (TypeError, ValueError) as error:
             kind = TypeError if isinstance(error, TypeError) else ValueError
             message = f"its {name} is invalid: {error}; see `help(tepui_client.task_spec)`"
-            raise kind(f"task {id!r:.200}: {message}") from None
+            raise kind(f"{subject}: {message}") from None
     fixed_ports = [port for port in spec.ports if port]
     for is_valid, rule in [
-        (0 < len(spec.id.encode()) <= 1024, "its id must have 1 to 1,024 bytes"),
+        (id is None or 0 < len(spec.id.encode()) <= 1024, "its id must have 1 to 1,024 bytes"),
         (spec.shell or any(spec.arguments[:1]) or spec.image, "it needs a command or an image"),
         (all(0 <= one < math.inf for one in _amounts(spec).values()), "each amount must be 0 or more"),
         (timeout is None or 0.001 <= timeout <= 9e9, "its timeout must be from 0.001 to 9e9 seconds"),
+        (kill_grace is None or 0 <= kill_grace <= 9e9, "its kill_grace must be from 0 to 9e9 seconds"),
         (spec.retries <= 1000, "it may have at most 1,000 retries"),
         (max([0, *spec.ports, *spec.container_ports]) < 65536, "its ports must be below 65536"),
         (len(set(fixed_ports)) == len(fixed_ports), "it asks for a port twice"),
@@ -72,9 +93,23 @@ def task_spec(
         (spec.ByteSize() <= 256 << 10, "it may have at most 256 KiB"),
     ]:
         if not is_valid:
-            raise ValueError(f"task {spec.id[:200]!r}: {rule}")
+            raise ValueError(f"{subject}: {rule}")
     spec.timeout_ms = round((timeout or 0) * 1000)
+    if kill_grace is not None:
+        spec.kill_grace_ms = round(kill_grace * 1000)
     return spec
+
+
+def _constraint(given: object) -> object:
+    if not isinstance(given, str):
+        return given
+    return dict(zip(("field", "operator", "value"), given.split(maxsplit=2), strict=False))
+
+
+def _inputs(given: object) -> dict[str, object]:
+    if not (isinstance(given, Mapping) and all(isinstance(one, FileReference) for one in given.values())):
+        raise TypeError("inputs must map each path to the result of `await upload(…)`, or to a task's output")
+    return {path: files.FileReference(**asdict(reference)) for path, reference in given.items()}
 
 
 def _amounts(spec: ScheduledTask) -> dict[str, float]:
@@ -116,6 +151,8 @@ class OfferPool:
 
     def take(self, spec: ScheduledTask, task_id: str | None = None) -> mesos.TaskInfo:
         """Builds a task from what is left. The spec must fit."""
+        if spec.inputs or spec.outputs or not (task_id or spec.id):
+            raise ValueError("only a Scheduler runs tasks that have inputs, outputs or no id")
         if not self.fits(spec):
             raise ValueError(f"task {spec.id!r} does not fit into what is left of the offer")
         ports = self._choose_ports(spec) or []
@@ -178,4 +215,6 @@ def _task_info(spec: ScheduledTask, task_id: str, ports: list[int]) -> mesos.Tas
         task.container.docker.port_mappings.add(host_port=host_port, container_port=container_port)
     if spec.timeout_ms:
         task.max_completion_time.nanoseconds = spec.timeout_ms * 1_000_000
+    if spec.HasField("kill_grace_ms"):
+        task.kill_policy.grace_period.nanoseconds = spec.kill_grace_ms * 1_000_000
     return task

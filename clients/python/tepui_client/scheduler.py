@@ -1,57 +1,60 @@
-"""Runs tasks to their end, through the death of masters, of agents and of the program itself."""
+"""A durable queue of tasks in the masters, which runs through the death of masters, agents and programs."""
 
 from __future__ import annotations
 
 import asyncio
-import math
+import getpass
+import hashlib
 import os
+import shlex
 import socket
+import uuid
 from collections import Counter
-from collections.abc import Callable, Sequence
+from collections.abc import AsyncIterator, Callable, Sequence
 from contextlib import suppress
 from time import monotonic
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Any
 
-from . import op
-from ._launcher import Place
-from ._masters import closed_error
-from ._period import Period
-from ._records import (
-    Task,
-    TaskFailedError,
-    TaskResult,
-    WithResult,
-    check_own,
-    load_records,
-    spec_conflict,
-    task_result,
-)
-from ._waiting import Background, End, backoff, log, race
+from ._attachment import Attachment, WithResult, program_turn
+from ._masters import Masters, closed_error
+from ._replica import Replica, own_operations
+from ._terminal import CountsLine
+from ._waiting import log, race
 from .connection import Connection, ConnectionOptions, check_plain_function
 from .errors import NotDoneError, TepuiError, with_certainty
-from .framework import Framework, as_list
-from .grant import Grant
+from .files import FileClient
+from .framework import as_list
 from .offers import TaskOptions, task_spec
-from .proto import mesos, schedulers
+from .proto import relay, schedulers
 from .proto.common import Refusal
-from .proto.schedulers import SchedulerProgress, TaskRecord
+from .proto.schedulers import SchedulerProgress, SchedulerSettings, SchedulerStep
 from .proto.znodes import Operation
-from .tree import Tree
+from .results import TaskLogs, TaskResult, successful_result, task_result
+from .tree import FencedTree, Tree
 
 if TYPE_CHECKING:
     from typing_extensions import Unpack
 
-_MAX_TASKS = 1_000_000
-#: A scheduler keeps its tasks however long it has no replica. Mesos has no value for "never".
-_FAILOVER_SECONDS = 100 * 365 * 86_400
+_CALL_SECONDS = 30
+_IDENTITY = "shell arguments image user role env secrets volumes ports container_ports inputs outputs".split()
+_STATES = ("waiting", "running", "uncommitted", "succeeded", "failed", "expired")
+
+
+def bin_packing(*resources: str, weight: float = 1) -> SchedulerSettings.Fitness:
+    """A `fitness` that prefers the agent on which these resources would be most fully used."""
+    return SchedulerSettings.Fitness(name="binPacking", resources=resources, weight=weight)
+
+
+def spreading(*resources: str, weight: float = 1) -> SchedulerSettings.Fitness:
+    """A `fitness` that prefers the agent on which these resources would be least used."""
+    return SchedulerSettings.Fitness(name="spreading", resources=resources, weight=weight)
 
 
 class Scheduler:
-    """One replica of a scheduler. `async with` waits until it is the active one, or the work has finished.
+    """One replica of a scheduler. `async with` waits until it is the active one.
 
-    `run` is idempotent by id, so a program recovers by starting again from its first line. A frozen replica
-    is replaced after `session_timeout` seconds, and an unreachable attempt is given up after `lost_after`.
-    `place` chooses among the offers that a task fits into, or returns None to let it wait.
+    `run` is idempotent, so a program recovers by starting again from its first line. All times are in
+    seconds. The README describes the options.
     """
 
     def __init__(
@@ -61,37 +64,82 @@ class Scheduler:
         user: str | None = None,
         roles: Sequence[str] = ("*",),
         gpus: bool = False,
+        region_aware: bool = False,
+        max_running: int | None = None,
+        task_retention: float | None = None,
+        lost_after: float = 30,
+        abandoned_after: float | None = None,
+        fitness: Sequence[SchedulerSettings.Fitness] = (),
         replica_name: str | None = None,
         session_timeout: float = 10,
-        lost_after: float = 30,
-        place: Place | None = None,
+        on_progress: Callable[[SchedulerProgress], object] | None = None,
         **connection: Unpack[ConnectionOptions],
     ) -> None:
-        # Refuses the options that only a Tree takes.
-        Connection(connection)
-        check_plain_function("place", place)
-        #: A client of the znodes, also for the program's own use.
-        self.tree = Tree(session_timeout=session_timeout, **connection)
-        self._name, self._user, self._roles, self._gpus = name, user, as_list("roles", roles), gpus
-        self._replica = replica_name or f"{socket.gethostname()}:{os.getpid()}"
-        self._lost_after, self._place, self._connection = lost_after, place, connection
-        self._tasks: dict[str, Task] = {}
-        self._opened = schedulers.OpenSchedulerReply()
-        self._grant: Grant | None = None
-        self._period: Period | None = None
-        self._started, self._finished = asyncio.Event(), asyncio.Event()
-        self._retention_ms: int | None = None
-        self._removing = asyncio.Lock()
-        self._ended = End()
-        self._ended.future.add_done_callback(lambda _: self._notify_all())
-        self._background = Background(self._ended)
+        if "place" in connection or any(map(callable, fitness := list(fitness))):
+            remedy = "use constraints, bin_packing or spreading, or handle the offers with a Framework"
+            raise TypeError(f"the masters place a Scheduler's tasks, and cannot call your function; {remedy}")
+        if not (max_running is None or (isinstance(max_running, int) and max_running > 0)):
+            raise ValueError(f"max_running must be 1 or more, or None for no limit, not {max_running!r}")
+        check_plain_function("on_progress", on_progress)
+        settings = SchedulerSettings(
+            roles=as_list("roles", roles),
+            user=user,
+            gpus=gpus,
+            region_aware=region_aware,
+            max_running=max_running,
+            task_retention_ms=_milliseconds("task_retention", task_retention),
+            lost_after_ms=0 if lost_after == 0 else _milliseconds("lost_after", lost_after),
+            abandoned_after_ms=_milliseconds("abandoned_after", abandoned_after),
+            fitness=fitness,
+        )
+        self._opening = schedulers.AttachRequest.Open(
+            scheduler={"name": name}, settings=settings, user=user, replica_id=uuid.uuid4().hex
+        )
+        # The user of a container's process may have no name.
+        with suppress(KeyError, OSError):
+            self._opening.process_user = getpass.getuser()
+        self._connection = Connection(connection)
+        self._masters = Masters(self._connection, _CALL_SECONDS)
+        self._attachment = Attachment(
+            self._masters, self._opening, self._report_progress, lambda *ended: self._replica.commit(*ended)
+        )
+        #: A client of the znodes. A replica's writes fail with FENCED once another replica has been active.
+        self.tree: Tree = FencedTree(self._write_checks, session_timeout, connection)
+        replica_name = replica_name or f"{socket.gethostname()}:{os.getpid()}"
+        self._replica = Replica(self._attachment, self.tree, replica_name)
+        self._files = FileClient(**connection)
+        self.upload, self.download = self._files.upload, self._files.download
+        self._line = CountsLine(name)
+        self._on_progress, self._reported = on_progress or self._line.show_counts, SchedulerProgress()
+        self._occurrences: Counter[bytes] = Counter()
+        self._with_results: dict[str, WithResult] = {}
+        self._detaching: asyncio.Task[None] | None = None
+        self._principal: str | None = None
+        self._is_removing = False
+
+    @classmethod
+    def connect(cls, name: str, *, principal: str | None = None, **options: Any) -> Scheduler:
+        """Returns a client that is no replica, for a program that only submits or reads.
+
+        The options count only if it creates the scheduler. `principal` names another owner's scheduler.
+        """
+        scheduler = cls(name, **options)
+        scheduler._opening.replica_id, scheduler._principal = "", principal
+        scheduler._opening.scheduler.MergeFrom(schedulers.SchedulerName(principal=principal))
+        return scheduler
 
     async def __aenter__(self) -> Scheduler:
         """Keeps trying while the masters are unreachable, and logs why."""
-        self._background.start(self._serve())
+        if self._detaching:
+            raise RuntimeError("a Scheduler starts only once; create a new one")
+        self._detaching = asyncio.create_task(self._detach_at_end())
         try:
-            await race(self._started.wait(), self._ended)
+            await self._attachment.start()
+            if self._opening.replica_id:
+                self._attachment.background.start(self._replica.campaign())
+                await race(self._replica.activated.wait(), self._attachment.ended)
         except BaseException:
+            self._attachment.ended.set(closed_error())
             await self.close()
             raise
         return self
@@ -101,42 +149,36 @@ class Scheduler:
 
     @property
     def framework_id(self) -> str:
-        return self._opened.head.framework_id
+        return self._attachment.summary.framework_id
 
     @property
     def data_path(self) -> str:
         """A znode for the program's own data, which is removed with the scheduler."""
-        return f"{self._opened.path}/data"
+        return f"{self._attachment.summary.path}/data"
 
     @property
     def fence(self) -> Operation:
-        """An operation that refuses its transaction with FENCED unless this replica is the active one."""
+        """An operation that refuses its transaction with FENCED once another replica has been active."""
         if self.is_finished:
             remedy = "skip the program's own writes if is_finished is true"
-            message = f"scheduler {self._name} has finished, so no replica is active; {remedy}"
-            raise NotDoneError("FENCED", message)
-        return self._grant.fence if self._grant else Operation(path=self._opened.path, check={"czxid": 0})
+            raise NotDoneError("FENCED", f"scheduler {self._attachment.name.name} has finished; {remedy}")
+        if not self._attachment.fence:
+            raise NotDoneError("FENCED", "only a replica that has become the active one has a fence")
+        return self._attachment.fence
 
     @property
     def is_finished(self) -> bool:
-        """Whether the scheduler has finished. A replica then only gets the stored results."""
-        return self._finished.is_set()
+        """Whether the scheduler has finished. A new task opens it again."""
+        return self._attachment.summary.state == "finished"
 
     @property
     def counts(self) -> SchedulerProgress:
-        names: dict[int, str] = {TaskRecord.RUNNING: "running", TaskRecord.DONE: "failed"}
-        count = Counter(
-            "succeeded"
-            if one.record.outcome.state == "TASK_FINISHED"
-            else names.get(one.record.phase, "waiting")
-            for one in self._tasks.values()
-            if not one.refusal
-        )
-        return SchedulerProgress(**count)  # type: ignore[arg-type]
+        """How many tasks are `waiting`, `running`, `succeeded` and `failed`."""
+        return self._attachment.summary.progress
 
     async def run(
         self,
-        id: str,
+        id: str | None = None,
         *,
         command: str | Sequence[str] = (),
         cpus: float,
@@ -147,251 +189,199 @@ class Scheduler:
     ) -> TaskResult:
         """Runs a task, joins it, or returns its stored result. Raises TaskFailedError unless it succeeds.
 
-        `with_launch` commits with the first launch. What `with_result` returns commits once with the result,
-        but the function may be called several times. Cancelling this call does not cancel the task.
+        `with_launch` commits when the task is stored. What `with_result` returns commits once with the
+        result, but the function may be called several times. Cancelling this call does not cancel the task.
         """
-        spec = task_spec(id, command=command, cpus=cpus, mem_mb=mem_mb, **options)
-        with_launch = check_own("with_launch", with_launch)
-        if spec.role and spec.role not in self._roles:
-            raise ValueError(f"task {id!r}: its role is not among the scheduler's: {', '.join(self._roles)}")
-        if (spec.scalars.get("gpus") and not self._gpus) or (spec.constraints and not self._place):
-            raise ValueError(f"task {id!r}: gpus need the scheduler's option `gpus`, and constraints `place`")
-        if not self._started.is_set():
-            raise RuntimeError("use the scheduler in `async with`, which starts it")
-        if not (task := self._tasks.get(id)) or task.refusal:
-            if len(self._tasks) >= _MAX_TASKS:
-                raise NotDoneError("TOO_LARGE", f"a scheduler has at most {_MAX_TASKS} tasks")
-            task = self._tasks[id] = Task(spec)
-        elif conflict := spec_conflict(task.spec, spec):
-            raise conflict
-        if not task.has_caller:
-            task.has_caller, task.with_launch, task.with_result = True, with_launch, with_result
-        was_done = not task.is_open
-        await self._settle(task, lambda: False)
-        if task.refusal:
-            raise task.refusal
-        if (result := task_result(task.record)).state == "TASK_FINISHED":
-            return result
-        message = f"task {id!r} ended as {result.state}: {result.message}"
-        if was_done:
-            remedy = "to run the work again, use a new id, or remove the scheduler"
-            message += f". This is a stored result; {remedy}"
-        error = TaskFailedError("TASK_FAILED", message)
-        error.result = result
-        raise error
+        if not (with_result is None or callable(with_result)):
+            raise TypeError("with_result must be a function that returns a list of operations")
+        step = self._submission(
+            task_spec(id, command=command, cpus=cpus, mem_mb=mem_mb, **options), with_launch
+        )
+        if id and (with_result := self._with_results.get(id, with_result)):
+            self._with_results[id] = with_result
+        step.submit.watch, step.submit.with_result = True, bool(with_result)
+        try:
+            task = await self._attachment.watch(step, with_result)
+        except TepuiError:
+            self._with_results.pop(step.submit.spec.id, None)
+            raise
+        self._with_results.pop(task.id, None)
+        return successful_result(task)
+
+    async def submit(
+        self,
+        id: str | None = None,
+        *,
+        command: str | Sequence[str] = (),
+        cpus: float,
+        mem_mb: float,
+        with_launch: Sequence[Operation] = (),
+        **options: Unpack[TaskOptions],
+    ) -> str:
+        """Returns the task's id once the task is stored. It then runs with or without this program."""
+        step = self._submission(
+            task_spec(id, command=command, cpus=cpus, mem_mb=mem_mb, **options), with_launch
+        )
+        return (await self._attachment.ask(step)).id
+
+    async def result(self, id: str) -> TaskResult:
+        """Waits for the result of a task that any program has submitted. Raises as `run` does."""
+        return successful_result(await self._attachment.watch(await self._step_about(id, "watch")))
 
     async def cancel(self, id: str) -> None:
         """Takes a task out of the queue, or kills it without a retry. Returns once that is stored."""
-        # A `run` in a task that the program has just created comes first.
-        await asyncio.sleep(0)
-        if not (task := self._tasks.get(id)):
-            raise NotDoneError("UNKNOWN_TASK", f"scheduler {self._name} has no task {id!r}")
-        task.is_cancelled = True
-        await self._settle(task, lambda: task.record.cancelled)
+        await self._attachment.ask(await self._step_about(id, "cancel"))
 
-    async def _settle(self, task: Task, is_enough: Callable[[], bool]) -> None:
-        task.notify()
-        if self._period:
-            self._period.adopt(task)
-        while task.is_open and not is_enough():
-            if self._finished.is_set():
-                remedy = "use another name for new work, or remove the scheduler to start afresh"
-                message = f"scheduler {self._name} has finished without a task {task.spec.id!r}; {remedy}"
-                task.refusal = NotDoneError("SCHEDULER_FINISHED", message)
-            elif self._ended.error:
-                # The task may have been launched, and then goes on without this replica.
-                raise with_certainty(self._ended.error, unknown=True)
-            else:
-                await task.changed()
+    async def forget(self, id: str) -> None:
+        """Deletes the record of a task that has ended, so that its id can run again."""
+        await self._attachment.ask(await self._step_about(id, "forget"))
+
+    async def tasks(self, state: str | None = None) -> AsyncIterator[TaskResult]:
+        """Yields the tasks in the order of their ids, without `value` and `stderr`."""
+        self._check_started()
+        if state not in (None, *_STATES):
+            raise ValueError(f"state must be one of {', '.join(_STATES)}, not {state!r}")
+        phases = [state.upper()] if state else []
+        request = schedulers.ListScheduledTasksRequest(scheduler=self._attachment.name, phases=phases)
+        while True:
+            reply = schedulers.ListScheduledTasksReply
+            page = await self._masters.call("Schedulers/ListScheduledTasks", request, reply)
+            for task in page.items:
+                yield task_result(task)
+            if not page.next:
+                return
+            request.after = page.next
+
+    async def logs(self, id: str) -> TaskLogs:
+        """Returns the output of the task's latest attempt, for as long as its sandbox exists."""
+        self._check_started()
+        request = relay.ReadLogsRequest(scheduler=self._attachment.name, id=id)
+        logs = await self._masters.repeat(
+            lambda one: one.call("Relay/ReadLogs", request, relay.ReadLogsReply, 15)
+        )
+        return TaskLogs(
+            logs.stdout.decode(errors="replace"), logs.stderr.decode(errors="replace"), logs.truncated
+        )
 
     async def finish(self, *, retention: float | None = None) -> None:
         """Waits for all results, and removes the framework. `retention` limits how long they stay."""
-        if retention is not None and not 0.001 <= retention < 9e9:
-            raise ValueError("retention must be from 0.001 to 9e9 seconds")
-        self._retention_ms = round((retention or 0) * 1000)
-        # A `run` in a task that the program has just created comes first.
-        await asyncio.sleep(0)
-        if leftovers := [id for id, task in self._tasks.items() if task.is_open and not task.has_caller]:
-            text = "%s: finish waits for %d tasks that only an earlier run has asked for, such as %r"
-            log.warning(text, self._name, len(leftovers), leftovers[0])
-        if self._period:
-            self._period.progressed.set()
-        if not self._finished.is_set():
-            await race(self._finished.wait(), self._ended)
+        self._check_started()
+        step = SchedulerStep(finish={"retention_ms": _milliseconds("retention", retention)})
+        attachment, warn_at = self._attachment, monotonic() + 2
+        while True:
+            # A result may make the program run another task.
+            await program_turn()
+            if attachment.awaited:
+                await race(asyncio.wait(attachment.awaited), attachment.ended)
+                warn_at = monotonic() + 2
+                continue
+            if not (others := self.counts.waiting + self.counts.running - self.counts.uncommitted):
+                try:
+                    await attachment.ask(step)
+                    return await self._detach()
+                except NotDoneError as error:
+                    if error.code != "NOT_EMPTY":
+                        raise
+            elif monotonic() > warn_at:
+                text = (
+                    "%s: finish waits for %d tasks that this program does not await; to cancel them, run `%s`"
+                )
+                log.warning(text, attachment.name.name, others, self._cancel_command())
+                warn_at = float("inf")
+            await attachment.next_reply()
 
     async def remove(self) -> None:
-        """Kills the tasks, deletes the results, and ends all replicas. Fails with FENCED in a standby."""
-        fence = self._grant._as_fence() if self._grant and not self._finished.is_set() else None
-        request = schedulers.RemoveSchedulerRequest(name=self._name, czxid=self._opened.czxid, fence=fence)
-        if not request.czxid:
-            raise RuntimeError("use the scheduler in `async with`, which starts it")
-        reply = schedulers.RemoveSchedulerReply
-        async with self._removing:
-            try:
-                await self.tree._masters.call("Schedulers/RemoveScheduler", request, reply)
-            except TepuiError as error:
-                raise with_certainty(error, unknown=error.retry != Refusal.NEVER) from None
-            self._ended.set(closed_error())
+        """Kills the tasks, deletes the results, and ends all replicas. A deposed replica gets FENCED."""
+        self._check_started()
+        summary, fence = self._attachment.summary, None if self.is_finished else self._replica.lock
+        request = schedulers.RemoveSchedulerRequest(
+            name=summary.name, principal=summary.principal, czxid=summary.czxid, fence=fence
+        )
+        # The removal can end the stream, or the program can close it, before the reply arrives.
+        self._is_removing = True
+        masters = Masters(self._connection, _CALL_SECONDS)
+        try:
+            await masters.call("Schedulers/RemoveScheduler", request, schedulers.RemoveSchedulerReply)
+        except TepuiError as error:
+            self._is_removing = False
+            raise with_certainty(error, unknown=error.retry != Refusal.NEVER) from None
+        finally:
+            await masters.close()
         await self.close()
 
     async def close(self) -> None:
-        """Ends this replica, so that a standby takes over. The running tasks go on."""
-        try:
-            if self._period and not self._ended.error:
-                # Operators would otherwise miss the last second, such as the failure that ends the program.
-                with suppress(TepuiError, asyncio.TimeoutError):
-                    await asyncio.wait_for(self.tree.transaction(self.fence, self._progress_write()), 1)
-        finally:
-            self._ended.set(closed_error())
-            await self._background.stop()
-            await self.tree.close()
+        """Ends this replica, so that a standby takes over. The tasks go on."""
+        count = self.counts.waiting + self.counts.running
+        if count and not (self._attachment.ended.error or self._is_removing):
+            text = "%s: %d unfinished tasks go on without this program; to cancel them, run `%s`"
+            log.warning(text, self._attachment.name.name, count, self._cancel_command())
+        await self._detach()
+        await self._files.close()
+        await self._masters.close()
 
-    def _notify_all(self) -> None:
-        for task in self._tasks.values():
-            task.notify()
+    async def ended(self) -> TepuiError | None:
+        """Waits for this client's end. Returns its cause, or None after `finish`, `remove` or `close`."""
+        error = await self._attachment.ended.wait()
+        return None if error.code == "SHUTTING_DOWN" or self._is_removing else error
 
-    async def _open(self) -> bool:
-        """Returns whether the scheduler is unfinished."""
-        request = schedulers.OpenSchedulerRequest(name=self._name, czxid=self._opened.czxid)
-        self._opened = await self.tree._masters.call(
-            "Schedulers/OpenScheduler", request, type(self._opened), 9
-        )
-        return not self._opened.head.finished
+    async def _detach_at_end(self) -> None:
+        await self._attachment.ended.wait()
+        self._line.end()
+        await self._attachment.background.stop()
+        await self.tree.close()
 
-    async def _serve(self) -> None:
-        failures, failed_at = 0, -math.inf
-        refusal: TepuiError | None = None
-        while not self._finished.is_set():
-            is_opened = False
-            try:
-                is_unfinished, is_opened = await self._open(), True
-                if is_unfinished and refusal:
-                    return self._ended.set(refusal)
-                await (self._campaign() if is_unfinished else self._replay())
-            except TepuiError as error:
-                # This replica's own removal can depose it before `remove` has its reply.
-                async with self._removing:
-                    self._ended.check()
-                is_final = error.retry == Refusal.NEVER and error.code not in (
-                    "LOCK_LOST",
-                    "ZNODE_SESSION_LOST",
-                )
-                if is_final and (not is_opened or refusal):
-                    raise
-                # The next OpenScheduler says whether the scheduler has finished or was removed.
-                refusal = error if is_final else None
-                log.warning("%s: this replica is not active: %s", self._name, error)
-                failures, failed_at = 0 if monotonic() - failed_at > 10 else failures + 1, monotonic()
-                await asyncio.sleep(backoff(failures, 5))
+    async def _detach(self) -> None:
+        if self._attachment.ended.is_inherited:
+            return
+        self._attachment.ended.set(closed_error())
+        if self._detaching:
+            await asyncio.wait([self._detaching])
+        # After Ctrl-C, `asyncio.run` may have cancelled every task.
+        if not self._detaching or self._detaching.cancelled():
+            await self._detach_at_end()
 
-    async def _replay(self) -> None:
-        records = await load_records(self.tree, self._opened.path)
-        # A removal that began meanwhile may have deleted some of the records.
-        await self._open()
-        self._load(records)
-        self._mark_finished()
+    def _submission(self, spec: schedulers.ScheduledTask, with_launch: Sequence[Operation]) -> SchedulerStep:
+        self._check_started()
+        step = SchedulerStep(submit={"spec": spec, "with_launch": own_operations("with_launch", with_launch)})
+        if not spec.id and not self._opening.replica_id:
+            step.submit.spec.id = str(uuid.uuid4())
+        elif not spec.id:
+            identity = type(spec)(**{name: getattr(spec, name) for name in _IDENTITY})
+            identity.outputs.sort()
+            key = hashlib.sha256(identity.SerializeToString(deterministic=True)).digest()
+            step.submit.occurrence = self._occurrences[key]
+            self._occurrences[key] += 1
+        return step
 
-    def _mark_finished(self) -> None:
-        self._finished.set()
-        self._started.set()
-        self._notify_all()
+    async def _step_about(self, id: str, kind: str) -> SchedulerStep:
+        self._check_started()
+        if not (isinstance(id, str) and 0 < len(id.encode()) <= 1024):
+            raise ValueError(f"a task's id must be a string of 1 to 1,024 bytes, not {id!r:.200}")
+        # A `run` in an asyncio task that the program has just created comes first.
+        await asyncio.sleep(0)
+        setattr(step := SchedulerStep(), kind, id)
+        return step
 
-    async def _campaign(self) -> None:
-        log.info("%s: this replica waits to become the active one", self._name)
-        grant = await self.tree.acquire(f"{self._opened.path}/lock", self._replica, election=True)
-        try:
-            if not await self._open():
-                return
-            self._load(await load_records(self.tree, self._opened.path))
-            info = mesos.FrameworkInfo(
-                hostname=self._replica, capabilities=[{"type": "GPU_RESOURCES"}] * self._gpus
-            )
-            async with Framework(
-                self._name,
-                id=self.framework_id,
-                user=self._user,
-                roles=self._roles,
-                failover_timeout=_FAILOVER_SECONDS,
-                info=info,
-                fence=grant,
-                release_on_disconnect=True,
-                call_timeout=math.inf,
-                **self._connection,
-            ) as framework:
-                self._grant = grant
-                await self._lead(framework, grant)
-        finally:
-            if not self._ended.error:
-                await grant.release()
+    def _check_started(self) -> None:
+        if not self._attachment.summary.path:
+            raise RuntimeError("use the scheduler in `async with`, which starts it")
 
-    async def _lead(self, framework: Framework, grant: Grant) -> None:
-        log.info("%s: this replica is the active one", self._name)
-        period = self._period = Period(
-            self.tree, framework, grant, self._opened.path, self._lost_after, self._place
-        )
-        try:
-            for task in self._tasks.values():
-                period.adopt(task)
-            self._started.set()
-            await race(self._await_finish(period), period.ended)
-            await period.background.stop()
-            head = schedulers.SchedulerHead.FromString(self._opened.head.SerializeToString())
-            head.finished, head.retention_ms = True, self._retention_ms or 0
-            write = op.set(self._opened.path, head.SerializeToString(), version=self._opened.version)
-            await framework.teardown(transaction=[write, self._progress_write()])
-            self._mark_finished()
-        except TepuiError as error:
-            if error.code in ("UNAUTHENTICATED", "PERMISSION_DENIED", "NO_AUTH", "INTERNAL"):
-                raise
-            # Whatever else has ended the period, the next one starts from what is stored.
-            raise NotDoneError("LOCK_LOST", error.message) from error
-        finally:
-            self._period = None
-            period.ended.set(closed_error())
-            await period.background.stop()
+    def _write_checks(self) -> list[Operation]:
+        self._attachment.ended.check()
+        return [self._attachment.fence] if self._attachment.fence else []
 
-    async def _await_finish(self, period: Period) -> None:
-        reporting: asyncio.Task[None] | None = None
-        period.progressed.set()
-        while True:
-            await period.progressed.wait()
-            period.progressed.clear()
-            if self._retention_ms is not None and period.awaits_callers:
-                period.awaits_callers = False
-                self._notify_all()
-            if not reporting or reporting.done():
-                reporting = period.background.start(self._report_progress())
-            # The program gets its turn, in which a result may make it run another task.
-            await asyncio.sleep(0.05)
-            if self._retention_ms is not None and not period.open and not period.progressed.is_set():
-                self._period = None
-                return
+    def _report_progress(self) -> None:
+        if self.counts != self._reported:
+            self._reported = self.counts
+            # An exception in the program's function must not end the stream.
+            asyncio.get_running_loop().call_soon(self._on_progress, self.counts)
 
-    async def _report_progress(self) -> None:
-        written = None
-        # The counts are only for operators, and the next change writes them again.
-        with suppress(TepuiError):
-            await asyncio.sleep(1)
-            while written != (written := self._progress_write()):
-                await self.tree.transaction(self.fence, written)
-                await asyncio.sleep(1)
+    def _cancel_command(self) -> str:
+        owner = ["--principal", self._principal] if self._principal else []
+        return shlex.join(["tepui", "schedulers", "cancel", self._attachment.name.name, *owner, "--all"])
 
-    def _progress_write(self) -> Operation:
-        return op.set(f"{self._opened.path}/status", self.counts.SerializeToString())
 
-    def _load(self, records: list[TaskRecord]) -> None:
-        """Replaces what is known of the records, since other replicas may have changed them."""
-        known = self._tasks
-        self._tasks = {
-            id: one for id, one in known.items() if (one.has_caller or one.is_cancelled) and not one.refusal
-        }
-        for one in self._tasks.values():
-            one.record = TaskRecord()
-        for record in records:
-            task = self._tasks.get(record.spec.id)
-            if task:
-                task.refusal = spec_conflict(record.spec, task.spec)
-                task.notify()
-            if not task or task.refusal:
-                task = self._tasks[record.spec.id] = Task(record.spec)
-            task.record = record
+def _milliseconds(option: str, seconds: float | None) -> int:
+    if not (seconds is None or (isinstance(seconds, int | float) and 0.001 <= seconds < 9e9)):
+        raise ValueError(f"{option} must be from 0.001 to 9e9 seconds, not {seconds!r}")
+    return round((seconds or 0) * 1000)

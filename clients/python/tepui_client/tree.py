@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import asyncio
 import math
-from collections.abc import AsyncGenerator, Callable
-from contextlib import AbstractAsyncContextManager, aclosing
+from collections.abc import AsyncGenerator, Callable, Iterator
+from contextlib import AbstractAsyncContextManager, aclosing, contextmanager
 from typing import TYPE_CHECKING
 
 from . import op, watches
@@ -105,7 +105,10 @@ class Tree:
 
     async def delete_all(self, path: str) -> None:
         """Deletes the znode, if it exists, and all below it. A large subtree takes several transactions."""
-        call = DeleteAllCall(TransactRequest(transaction={"operations": [{"path": path, "delete_all": {}}]}))
+        await self._delete_all(Operation(path=path, delete_all={}))
+
+    async def _delete_all(self, *operations: Operation) -> None:
+        call = DeleteAllCall(TransactRequest(transaction={"operations": operations}))
         try:
             await self._stream.complete(call)
         except NotDoneError as error:
@@ -206,6 +209,36 @@ class Tree:
         served it for 6 s, and `on_current` when a master serves it again.
         """
         return watches.watch(self._stream, path, recursive, on_stale, on_current)
+
+
+class FencedTree(Tree):
+    """Begins each write with the checks that `fence` returns, and hides them in results and errors."""
+
+    def __init__(
+        self, fence: Callable[[], list[Operation]], session_timeout: float, connection: ConnectionOptions
+    ) -> None:
+        super().__init__(session_timeout=session_timeout, **connection)
+        self._fence = fence
+
+    async def transaction(self, *operations: Operation) -> TransactReply.Committed:
+        with self._fenced() as checks:
+            committed = await super().transaction(*checks, *operations)
+        del committed.results[: len(checks)]
+        return committed
+
+    async def _delete_all(self, *operations: Operation) -> None:
+        with self._fenced() as checks:
+            await super()._delete_all(*checks, *operations)
+
+    @contextmanager
+    def _fenced(self) -> Iterator[list[Operation]]:
+        checks = self._fence()
+        try:
+            yield checks
+        except TepuiError as error:
+            if error.operation is not None:
+                error.operation = error.operation - len(checks) if error.operation >= len(checks) else None
+            raise
 
 
 def _existing(path: str, reply: ReadZnodeReply) -> ReadZnodeReply:

@@ -92,14 +92,16 @@ class Transaction(_message.Message):
 class Operation(_message.Message):
     __slots__ = ("path", "check", "create", "set", "delete", "set_acl", "contend", "put", "delete_all", "contend_shared", "contend_semaphore", "register")
     class Check(_message.Message):
-        __slots__ = ("absent", "version", "czxid")
+        __slots__ = ("absent", "version", "czxid", "unrestored")
         ABSENT_FIELD_NUMBER: _ClassVar[int]
         VERSION_FIELD_NUMBER: _ClassVar[int]
         CZXID_FIELD_NUMBER: _ClassVar[int]
+        UNRESTORED_FIELD_NUMBER: _ClassVar[int]
         absent: bool
         version: int
         czxid: int
-        def __init__(self, absent: _Optional[bool] = ..., version: _Optional[int] = ..., czxid: _Optional[int] = ...) -> None: ...
+        unrestored: bool
+        def __init__(self, absent: _Optional[bool] = ..., version: _Optional[int] = ..., czxid: _Optional[int] = ..., unrestored: _Optional[bool] = ...) -> None: ...
     class Create(_message.Message):
         __slots__ = ("data", "acl", "ephemeral", "sequential", "container", "ttl_ms", "parents")
         DATA_FIELD_NUMBER: _ClassVar[int]

@@ -13,9 +13,12 @@ import { python } from '../../frameworks/install.js';
 import { PYTHON_CLIENT, oldestPython, toolsPython } from './python-tools.js';
 
 const EXAMPLES = blocksOf('clients/python/README.md').filter(({ language }) => language === 'python');
+const [SCHEDULER = '', FILES = '', EXECUTOR = '', FIXTURE = '', LOCK = '', FRAMEWORK = ''] = EXAMPLES.map(
+  ({ text }) => text,
+);
 
 describe('the Python package, installed outside the checkout', function () {
-  this.timeout(300_000);
+  this.timeout(600_000);
   let directory: ReturnType<typeof tempDirectory>;
   let cluster: DevCluster;
   /** The variables of a client with the policy `framework`. */
@@ -55,13 +58,33 @@ describe('the Python package, installed outside the checkout', function () {
 
   it("runs its README's scheduler on a secure cluster, and repeats nothing in a second run", async () => {
     for (let i = 0; i < 2; i++)
-      assert.equal(await runScript(EXAMPLES[0]!.text), 'a TASK_FINISHED\nb TASK_FINISHED\nc TASK_FINISHED');
+      assert.equal(await runScript(SCHEDULER), 'a TASK_FINISHED\nb TASK_FINISHED\nc TASK_FINISHED');
     assert.equal((await cluster.tasks()).length, 3);
   });
 
   it("runs its README's lock and framework", async () => {
-    assert.equal(await runScript(EXAMPLES[1]!.text, cluster.env), 'green\nblue');
-    assert.equal(await runScript(EXAMPLES[2]!.text), 'TASK_FINISHED');
+    assert.equal(await runScript(LOCK, cluster.env), 'green\nblue');
+    assert.equal(await runScript(FRAMEWORK), 'TASK_FINISHED');
+  });
+
+  it("runs its README's task with files", async () => {
+    writeFileSync(at('words.txt'), 'b\na\n');
+    assert.equal(await runScript(FILES), '2');
+    assert.equal(readFileSync(at('sorted.txt'), 'utf8'), 'a\nb\n');
+  });
+
+  it("names the extra that Executor needs, and with it runs its README's functions", async () => {
+    await assert.rejects(runScript(EXECUTOR), /Executor needs cloudpickle.*extra `executor`/);
+    await pip('install', '--no-compile', `${at(`wheels/${readdirSync(at('wheels'))[0]}`)}[executor]`);
+    assert.equal(await runScript(EXECUTOR, cluster.env), '[4, 25, 168]');
+  });
+
+  it('gives pytest a cluster with faults, whatever the variables name', async () => {
+    await pip('install', '--no-compile', 'pytest==9.2.0');
+    writeFileSync(at('test_readme.py'), FIXTURE);
+    cpSync(path.join(PYTHON_CLIENT, 'tests/pytest_fixture.py'), at('test_fixture.py'));
+    const env = { ...userEnv, TEPUI_PROGRAM: path.resolve('bin/tepui') };
+    assert.match(await run(at('venv/bin/pytest'), ['test_readme.py', 'test_fixture.py'], env), /3 passed/);
   });
 
   it("gives the README's examples types that pass mypy --strict", async () => {
@@ -93,7 +116,7 @@ print(mesos.TaskID.FromString(theirs.SerializeToString()).value, mesos.Offer.Ope
       }
   });
 
-  it('stores the same task ids, specs and results as the TypeScript Scheduler', async () => {
+  it('joins the tasks of the TypeScript Scheduler, and gets the same results', async () => {
     const ids = ['plain-1', 'a b/c', '-dash', 'é😀', 'line\n', 'x'.repeat(201), 'é'.repeat(500)];
     const stored = async (name: string): Promise<string> => {
       const scheduler = await Scheduler.start({ ...cluster.connection, name });
@@ -115,13 +138,12 @@ async def main():
 asyncio.run(main())`;
     const expected = await stored('from-typescript');
     assert.equal(await runScript(script('from-typescript'), cluster.env), expected);
-    assert.equal(await runScript(script('from-python'), cluster.env), expected);
-    assert.equal(await stored('from-python'), expected);
+    assert.equal(await runScript(script('from-python'), cluster.env), await stored('from-python'));
   });
 
   it('runs from one file that bundles a program with the client and its libraries', async () => {
     await pip('install', '--no-compile', '--target', 'bundle', at(`wheels/${readdirSync(at('wheels'))[0]}`));
-    writeFileSync(at('bundle/__main__.py'), EXAMPLES[1]!.text);
+    writeFileSync(at('bundle/__main__.py'), LOCK);
     await run(at('venv/bin/python'), ['-m', 'zipapp', 'bundle']);
     rmSync(at('bundle'), { recursive: true });
     assert.equal(await run(at('venv/bin/python'), ['-I', '-S', 'bundle.pyz'], cluster.env), 'green\nblue');
@@ -135,7 +157,7 @@ asyncio.run(main())`;
       await run('git', ['-C', 'repository', ...args]);
     await pip('uninstall', '--yes', 'tepui-client');
     await pip('install', `git+file://${at('repository')}#subdirectory=clients/python`);
-    assert.equal(await runScript(EXAMPLES[2]!.text), 'TASK_FINISHED');
+    assert.equal(await runScript(FRAMEWORK), 'TASK_FINISHED');
   });
 
   it('passes its own tests on Python 3.10, with its oldest libraries', async () => {

@@ -21,6 +21,8 @@ export function toolsPython(): string {
     'grpcio==1.86.1',
     'h2==4.4.1',
     'protobuf==7.37.1',
+    'cloudpickle==3.1.2',
+    'pytest==9.2.0',
     'mypy==2.5.0',
     'types-protobuf==7.37.0.20261227',
   ]);
@@ -29,7 +31,7 @@ export function toolsPython(): string {
 /** The oldest Python and libraries that pyproject.toml allows. */
 export function oldestPython(): string {
   const base = path.join(condaPackage('python=3.10'), 'python3');
-  return environment('python-3.10', base, ['h2==4.2.0', 'protobuf==5.29.4']);
+  return environment('python-3.10', base, ['h2==4.2.0', 'protobuf==5.29.4', 'cloudpickle==3.0.0']);
 }
 
 export function pythonProgram(interpreter: string): ProgramCommand {

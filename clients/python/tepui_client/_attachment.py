@@ -1,0 +1,279 @@
+"""The stream to one scheduler in the masters. docs/reference/client-protocol.md has its rules."""
+
+import asyncio
+import heapq
+import itertools
+import math
+from collections import deque
+from collections.abc import Awaitable, Callable, Sequence
+from contextlib import closing
+from dataclasses import dataclass, field
+from time import monotonic
+
+from . import _terminal
+from ._grpc import Stream
+from ._masters import Master, Masters
+from ._waiting import Background, End, backoff, log, race
+from .errors import InvalidTaskError, TepuiError, refusal_error, with_certainty
+from .proto.common import Refusal
+from .proto.schedulers import (
+    AttachReply,
+    AttachRequest,
+    ScheduledTaskInfo,
+    SchedulerName,
+    SchedulerStep,
+    SchedulerSummary,
+    StepAnswer,
+)
+from .proto.znodes import Operation
+from .results import TaskResult
+
+WithResult = Callable[[TaskResult], Sequence[Operation] | Awaitable[Sequence[Operation]]]
+
+_SILENCE_SECONDS = 5
+_REQUEST_STEPS, _REQUEST_BYTES = 500, 2 << 20
+_REMEMBERED_IDS = 200_000
+
+
+async def program_turn() -> None:
+    """Lets the program react. Each task, `wait_for` or `gather` around a call takes two turns of the loop."""
+    for _ in range(16):
+        await asyncio.sleep(0)
+
+
+@dataclass(eq=False)
+class Watch:
+    """One call that waits for a task's result."""
+
+    result: "asyncio.Future[ScheduledTaskInfo]"
+    with_result: WithResult | None
+
+
+@dataclass(eq=False)
+class _Step:
+    message: SchedulerStep
+    answer: "asyncio.Future[StepAnswer] | None" = None
+    watches: list[Watch] = field(default_factory=list)
+    is_answered: bool = False
+
+
+class Attachment:
+    """Sends steps in order through any failover, and hands out results in the order of their commits."""
+
+    def __init__(
+        self,
+        masters: Masters,
+        opening: AttachRequest.Open,
+        on_progress: Callable[[], object],
+        on_uncommitted: Callable[[ScheduledTaskInfo, list[Watch]], object],
+    ) -> None:
+        self.ended = End()
+        self.background = Background(self.ended)
+        #: As of the latest reply.
+        self.summary = SchedulerSummary()
+        #: The step that begins each stream while this replica holds the lock, and the fence that it yields.
+        self.activation: SchedulerStep | None = None
+        self.fence: Operation | None = None
+        #: The results that calls still wait for.
+        self.awaited: set[asyncio.Future[ScheduledTaskInfo]] = set()
+        self._masters, self._opening = masters, opening
+        self._on_progress, self._on_uncommitted = on_progress, on_uncommitted
+        self._steps: deque[_Step] = deque()
+        self._watches: dict[str, list[Watch]] = {}
+        self._results: list[tuple[int, int, _Step, ScheduledTaskInfo, list[Watch]]] = []
+        self._arrivals = itertools.count()
+        #: An unanswered watch may bring an earlier result. These are the latest watch, the latest one for an
+        #: id that was asked for before, and the latest one that all received results wait for.
+        self._last_ask = self._last_repeat = self._barrier = _Step(SchedulerStep(), is_answered=True)
+        self._asked_ids: set[int] = set()
+        self._index = self._in_flight = 0
+        self._replied, self._may_send = asyncio.Event(), asyncio.Event()
+        self.ended.future.add_done_callback(lambda end: self._fail_all(end.result()))
+
+    @property
+    def name(self) -> SchedulerName:
+        """After the first reply, it never means a later scheduler with the same name."""
+        return self._opening.scheduler
+
+    async def start(self) -> None:
+        self.background.start(self._keep_attached())
+        self.background.start(self._hand_out_results())
+        await self.next_reply()
+
+    async def next_reply(self) -> None:
+        await race(self._replied.wait(), self.ended)
+
+    async def ask(self, step: SchedulerStep) -> StepAnswer:
+        answer: asyncio.Future[StepAnswer] = asyncio.get_running_loop().create_future()
+        self._queue(_Step(step, answer))
+        return await answer
+
+    async def watch(self, step: SchedulerStep, with_result: WithResult | None = None) -> ScheduledTaskInfo:
+        watch = Watch(asyncio.get_running_loop().create_future(), with_result)
+        self._queue(ask := _Step(step, watches=[watch]))
+        self._last_ask = ask
+        if (id := step.watch or step.submit.spec.id) and self._note_asked(id):
+            self._last_repeat = ask
+        self.awaited.add(watch.result)
+        try:
+            return await watch.result
+        finally:
+            self.awaited.discard(watch.result)
+
+    def fail_watches(self, id: str, error: TepuiError) -> None:
+        # After a reconnect, the watches are in the queue again.
+        queued = (watch for step in self._steps if step.message.watch == id for watch in step.watches)
+        for watch in (*self._watches.pop(id, ()), *queued):
+            if not watch.result.done():
+                watch.result.set_exception(error)
+
+    def _note_asked(self, id: str) -> bool:
+        """Returns whether the id may have been asked for before."""
+        is_known = len(self._asked_ids) == _REMEMBERED_IDS or hash(id) in self._asked_ids
+        if not is_known:
+            self._asked_ids.add(hash(id))
+        return is_known
+
+    def _queue(self, step: _Step) -> None:
+        self.ended.check()
+        self._steps.append(step)
+        self._may_send.set()
+
+    async def _keep_attached(self) -> None:
+        failures, report_at = 0, monotonic() + 2
+        while True:
+            last_summary = self.summary
+            try:
+                async with self._masters.use() as master:
+                    await self._attach(master)
+            except TepuiError as error:
+                if error.retry == Refusal.NEVER:
+                    raise
+                if self.summary is not last_summary:
+                    failures, report_at = 0, monotonic() + 2
+                elif monotonic() > report_at:
+                    report_at = math.inf
+                    log.warning("%s: no master serves this scheduler yet: %s", self.name.name, error)
+            await asyncio.sleep(backoff(failures := failures + 1, 0.25))
+
+    async def _attach(self, master: Master) -> None:
+        replies: asyncio.Queue[AttachReply] = asyncio.Queue()
+        with closing(master.stream("Schedulers/Attach", AttachReply, replies.put_nowait)) as stream:
+            stream.send(AttachRequest(open=self._opening, seen_index=self._index))
+            reply = await race(replies.get(), stream.ended, timeout=_SILENCE_SECONDS)
+            self._resume()
+            sending = self.background.start(self._send_steps(stream))
+            try:
+                while True:
+                    self._receive(reply)
+                    reply = await race(replies.get(), stream.ended, timeout=_SILENCE_SECONDS)
+            finally:
+                sending.cancel()
+
+    def _resume(self) -> None:
+        steps = [_Step(self.activation)] if self.activation else []
+        steps += [_Step(SchedulerStep(watch=id), watches=watches) for id, watches in self._watches.items()]
+        self._steps = deque(steps + [step for step in self._steps if step.answer or step.watches])
+        self._watches, self._in_flight = {}, 0
+        self._barrier = self._last_ask = next(
+            (one for one in reversed(self._steps) if one.watches), self._last_ask
+        )
+
+    async def _send_steps(self, stream: Stream) -> None:
+        while True:
+            await self._may_send.wait()
+            await program_turn()
+            self._may_send.clear()
+            if self._steps and not self._in_flight:
+                request, size, has_forget = AttachRequest(seen_index=self._index), 0, False
+                for step in itertools.islice(self._steps, _REQUEST_STEPS):
+                    size, is_forget = size + step.message.ByteSize(), step.message.HasField("forget")
+                    if request.steps and (size > _REQUEST_BYTES or (has_forget and not is_forget)):
+                        break
+                    request.steps.append(step.message)
+                    has_forget = is_forget
+                self._in_flight = len(request.steps)
+                stream.send(request)
+
+    def _receive(self, reply: AttachReply) -> None:
+        self._index, self.summary = max(self._index, reply.index), reply.scheduler
+        # A message keeps the memory of every value that it has had.
+        if not self.name.id:
+            self.name.id, self.name.principal = reply.scheduler.id, reply.scheduler.principal
+        for task in reply.tasks:
+            self._receive_task(task, self._watches.pop(task.id, []))
+        for answer in reply.answers:
+            self._receive_answer(self._steps.popleft(), answer)
+        if not self._opening.since_index and (self.fence or not self._opening.replica_id):
+            self._opening.since_index = reply.index
+        for notice in reply.notices:
+            log.warning("%s: %s", self.name.name, notice.message)
+        self._on_progress()
+        self._may_send.set()
+        self._replied.set()
+        self._replied.clear()
+
+    def _receive_answer(self, step: _Step, answer: StepAnswer) -> None:
+        step.is_answered, self._in_flight = True, self._in_flight - 1
+        if answer.HasField("refusal"):
+            error = refusal_error(answer.refusal)
+            if error.code == "INVALID_ARGUMENT":
+                error = InvalidTaskError(error.code, error.message)
+            error.operation = answer.failed_operation if answer.HasField("failed_operation") else None
+            for future in (step.answer, *(watch.result for watch in step.watches)):
+                if future and not future.done():
+                    future.set_exception(error)
+            return
+        if answer.HasField("fence"):
+            self.fence = answer.fence
+        if step.answer and not step.answer.done():
+            step.answer.set_result(answer)
+        if answer.HasField("task"):
+            self._receive_task(answer.task, step.watches)
+        elif step.watches:
+            self._watches.setdefault(answer.id or step.message.watch, []).extend(step.watches)
+
+    def _receive_task(self, task: ScheduledTaskInfo, watches: list[Watch]) -> None:
+        if task.phase == ScheduledTaskInfo.UNCOMMITTED:
+            self._watches.setdefault(task.id, []).extend(watches)
+            self._on_uncommitted(task, self._watches[task.id])
+        elif not task.order:
+            _deliver(task, watches)
+        elif watches:
+            self._note_asked(task.id)
+            heapq.heappush(self._results, (task.order, next(self._arrivals), self._last_ask, task, watches))
+
+    async def _hand_out_results(self) -> None:
+        # The program has got every result up to this order, so only a repeated watch can bring one of them.
+        gapless = 0
+        while True:
+            if not (self._results and self._may_hand_out(gapless)):
+                await self._replied.wait()
+                continue
+            order, *_, task, watches = heapq.heappop(self._results)
+            gapless += order == gapless + 1
+            last_ask = self._last_ask
+            # The program is likely to print now.
+            with _terminal.hidden():
+                _deliver(task, watches)
+                await program_turn()
+            if self._last_ask is not last_ask:
+                self._barrier = self._last_ask
+
+    def _may_hand_out(self, gapless: int) -> bool:
+        order, _, barrier, *_ = self._results[0]
+        if order <= gapless + 1 and self._last_repeat.is_answered:
+            return True
+        return barrier.is_answered and self._barrier.is_answered
+
+    def _fail_all(self, error: TepuiError) -> None:
+        # A step may have taken effect, and a task goes on without this client.
+        for future in (*self.awaited, *(step.answer for step in self._steps)):
+            if future and not future.done():
+                future.set_exception(with_certainty(error, unknown=True))
+
+
+def _deliver(task: ScheduledTaskInfo, watches: list[Watch]) -> None:
+    for watch in watches:
+        if not watch.result.done():
+            watch.result.set_result(task)

@@ -1,0 +1,190 @@
+"""Turns a call into what `_worker.py` reads, and the worker's answer into a value or an exception."""
+
+from __future__ import annotations
+
+import dis
+import hashlib
+import io
+import pickle
+import re
+import threading
+import uuid
+from collections import Counter
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from contextlib import suppress
+from dataclasses import dataclass
+from functools import lru_cache
+from types import CodeType, FunctionType, ModuleType
+from typing import Any, BinaryIO
+from weakref import WeakValueDictionary
+
+import cloudpickle  # type: ignore[import-untyped]
+
+from ._fingerprint import fingerprint
+from ._modules import OwnModules, worker_archive
+
+#: A larger argument or buffer is a file of its own, which calls share. Pickle's frames are smaller.
+_SHARED_BYTES = 256 << 10
+_MAX_SHARED = 32
+
+
+@dataclass(eq=False)
+class Blob:
+    """The content of one input. All calls that have equal bytes share one object."""
+
+    data: bytes
+    sha256: str
+
+
+@dataclass
+class Call:
+    id: str
+    #: The pickled list of the pieces, where a string names one of `inputs`.
+    pieces: bytes
+    inputs: dict[str, Blob]
+    #: The classes that were sent as copies, by the names under which they come back.
+    classes: dict[str, type]
+
+
+class RemoteTraceback(Exception):
+    """The `__cause__` of an exception that a call has raised on an agent."""
+
+
+class _Pieces:
+    """The file that a call is pickled into. Pickle writes each large buffer with a call of its own."""
+
+    def __init__(self, share: Callable[[Any], Blob]) -> None:
+        self.pieces: list[bytes | Blob] = []
+        self._share, self._small, self._shared = share, bytearray(), 0
+
+    def write(self, data: Any) -> None:
+        view = data.raw() if isinstance(data, pickle.PickleBuffer) else memoryview(data)
+        if len(view) >= _SHARED_BYTES:
+            self.cut()
+            self._add(view)
+        else:
+            self._small += view
+
+    def cut(self) -> None:
+        self._add(self._small)
+        self._small = bytearray()
+
+    def _add(self, data: bytearray | memoryview) -> None:
+        is_shared = len(data) >= _SHARED_BYTES and self._shared < _MAX_SHARED
+        self._shared += is_shared
+        self.pieces.append(self._share(data) if is_shared else bytes(data))
+
+
+class _CallPickler(cloudpickle.Pickler):  # type: ignore[misc]
+    """Notes the modules that the pickle needs, and the classes that it copies."""
+
+    def __init__(self, file: _Pieces) -> None:
+        super().__init__(file, protocol=5)
+        self.modules: set[str] = set()
+        self.classes: list[type] = []
+
+    def reducer_override(self, value: Any) -> Any:
+        reduced = super().reducer_override(value)
+        if isinstance(value, ModuleType):
+            self.modules.add(value.__name__)
+        elif isinstance(value, FunctionType) and reduced is not NotImplemented:
+            self.modules.update(_imported_by(value.__code__, value.__globals__.get("__package__") or ""))
+        elif isinstance(value, type) and reduced is not NotImplemented and len(reduced) > 2:
+            self.classes.append(value)
+        elif isinstance(value, type) or callable(value):
+            self.modules.add(str(getattr(value, "__module__", "")))
+        return reduced
+
+
+@lru_cache(maxsize=1024)
+def _imported_by(code: CodeType, package: str) -> list[str]:
+    def names(code: CodeType) -> Iterator[str]:
+        instructions = [one for one in dis.get_instructions(code) if one.opname != "EXTENDED_ARG"]
+        for at, instruction in enumerate(instructions):
+            if instruction.opname == "IMPORT_NAME":
+                is_relative = instructions[at - 2].argval
+                yield package if is_relative else instruction.argval
+        for constant in code.co_consts:
+            yield from names(constant) if isinstance(constant, CodeType) else ()
+
+    return list(names(code))
+
+
+class Packer:
+    """Packs calls in the thread that submits them, so that a later change of an argument has no effect.
+
+    With an `identity`, which stands for the executor's options, a call has the same id in every run.
+    """
+
+    def __init__(self, modules: Sequence[str], identity: object | None) -> None:
+        self._lock = threading.RLock()
+        self._blobs: WeakValueDictionary[str, Blob] = WeakValueDictionary()
+        self._worker = self._share(worker_archive())
+        self._own, self._always = OwnModules(), modules
+        self._archives: dict[frozenset[str], Blob] = {}
+        self._identity = identity
+        self._occurrences: Counter[str] = Counter()
+        if missing := [name for name in modules if name.partition(".")[0] not in self._own.needed_by([name])]:
+            raise ValueError(f"modules must name your own Python modules, which {missing[0]!r} is not")
+
+    def pack(self, function: object, arguments: Sequence[object], keywords: Mapping[str, object]) -> Call:
+        pickler = _CallPickler(file := _Pieces(self._share))
+        # One pickler keeps an object that two arguments have in common as one object.
+        for value in ((len(arguments), list(keywords)), function, *arguments, *keywords.values()):
+            pickler.dump(value)
+            file.cut()
+        named = [(f"{one.__module__}.{one.__qualname__}", one) for one in pickler.classes]
+        counts = Counter(name for name, _ in named)
+        pickler.dump(classes := {name: one for name, one in named if counts[name] == 1})
+        file.cut()
+        modules = self._modules_archive(pickler.modules)
+        inputs = {f"{one.sha256}.part": one for one in file.pieces if isinstance(one, Blob)}
+        pieces = [f"{one.sha256}.part" if isinstance(one, Blob) else one for one in file.pieces]
+        name = re.sub(r"[^\w.]", "", str(getattr(function, "__name__", "")), flags=re.ASCII)[:60] or "call"
+        id = f"{name}-{self._id_suffix((function, arguments, keywords, modules.sha256))}"
+        return Call(
+            id, pickle.dumps(pieces), {**inputs, "worker.zip": self._worker, "modules.zip": modules}, classes
+        )
+
+    def _id_suffix(self, call: object) -> str:
+        if self._identity is None:
+            return uuid.uuid4().hex[:16]
+        digest = fingerprint((self._identity, call))[:32]
+        with self._lock:
+            self._occurrences[digest] += 1
+            return f"{digest}-{self._occurrences[digest]}"
+
+    def _modules_archive(self, names: set[str]) -> Blob:
+        with self._lock:
+            if (own := self._own.needed_by([*names, *self._always])) not in self._archives:
+                self._archives[own] = self._share(self._own.archive(own))
+            return self._archives[own]
+
+    def _share(self, data: Any) -> Blob:
+        sha256 = hashlib.sha256(data).hexdigest()
+        with self._lock:
+            return self._blobs.get(sha256) or self._blobs.setdefault(sha256, Blob(bytes(data), sha256))
+
+
+class _ResultUnpickler(pickle.Unpickler):
+    def __init__(self, file: BinaryIO, classes: Mapping[str, type]) -> None:
+        super().__init__(file)
+        self._classes = classes
+
+    def persistent_load(self, name: str) -> type:
+        return self._classes[name]
+
+
+def load_outcome(file: BinaryIO, call: Call, place: str) -> tuple[Any, BaseException | None]:
+    """Returns what the call has returned, or else what it has raised."""
+    has_returned, outcome = _ResultUnpickler(file, call.classes).load()
+    if has_returned:
+        return outcome, None
+    pickled, summary, text = outcome
+    error: BaseException = RuntimeError(
+        f"the call has raised an exception that cannot be loaded here: {summary}"
+    )
+    with suppress(Exception):
+        error = _ResultUnpickler(io.BytesIO(pickled), call.classes).load()
+    error.__cause__ = RemoteTraceback(f"{place}:\n{text.rstrip()}")
+    return None, error

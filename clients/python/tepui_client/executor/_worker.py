@@ -1,0 +1,148 @@
+"""Runs one call in a task's sandbox. It is the `__main__.py` of an archive that also has cloudpickle.
+
+It must import nothing else outside the standard library, since the agent lacks this package.
+"""
+
+import base64
+import importlib.util
+import io
+import os
+import pickle
+import sys
+import traceback
+import types
+import zipfile
+from pathlib import Path
+from typing import Any
+
+import cloudpickle  # type: ignore[import-untyped]
+
+_VALUE_BYTES = 64 << 10
+
+
+class _Concatenation(io.RawIOBase):
+    """Reads the pieces of a call's pickles as one file. A piece is bytes, or the name of an input."""
+
+    def __init__(self, pieces: list[bytes | str]) -> None:
+        self._files = [io.BytesIO(one) if isinstance(one, bytes) else open(one, "rb") for one in pieces]
+
+    def readable(self) -> bool:
+        return True
+
+    def readinto(self, buffer: Any) -> int:
+        while self._files:
+            if count := self._files[0].readinto(buffer):
+                return count
+            self._files.pop(0).close()
+        return 0
+
+
+class _ResultPickler(cloudpickle.Pickler):  # type: ignore[misc]
+    """Sends the caller's classes back by name. A copy would be another class in a restarted program."""
+
+    def __init__(self, file: Any, classes: dict[str, type]) -> None:
+        super().__init__(file, protocol=5)
+        self._names = {id(one): name for name, one in classes.items()}
+
+    def persistent_id(self, value: object) -> str | None:
+        return self._names.get(id(value))
+
+
+def _stand_in(name: str) -> type:
+    def refuse(*_: object, **__: object) -> None:
+        raise ModuleNotFoundError(f"{name} needs the package tepui-client, which this agent lacks")
+
+    if name.startswith("__"):
+        raise AttributeError(name)
+    return type(name, (Exception,), {"__init__": refuse})
+
+
+def _prepare_imports() -> None:
+    with zipfile.ZipFile("modules.zip") as modules:
+        modules.extractall("modules")
+    sys.path.insert(0, os.path.abspath("modules"))
+    # The module that defines a function often imports the Executor too.
+    if not importlib.util.find_spec("tepui_client"):
+        client = sys.modules["tepui_client"] = types.ModuleType("tepui_client")
+        vars(client)["__getattr__"] = _stand_in
+
+
+def _describe(error: BaseException, classes: dict[str, type]) -> tuple[bytes | None, str, str]:
+    """Returns the exception's pickle, its last line and its traceback. The caller needs no more than text."""
+    if isinstance(error, ModuleNotFoundError):
+        remedy = "install it there, or give the Executor an `image` or another `python`"
+        error.msg = f"{error.msg} in {sys.executable} on the agent; {remedy}"
+        error.args = (error.msg,)
+    frames = error.__traceback__ and error.__traceback__.tb_next
+    text = "".join(traceback.format_exception(type(error), error, frames))
+    print(text, end="", file=sys.stderr)
+    summary = f"{type(error).__qualname__}: {error}"
+    for rebuilt in (error, _ByState(error)):
+        try:
+            _ResultPickler(file := io.BytesIO(), classes).dump(rebuilt)
+            # An exception whose constructor takes other arguments than `args` fails only when it is loaded.
+            unpickler = _ResultUnpickler(io.BytesIO(file.getvalue()), classes)
+            if str(unpickler.load()) == str(error) or rebuilt is not error:
+                return file.getvalue(), summary, text
+        except Exception:
+            continue
+    return None, summary, text
+
+
+class _ResultUnpickler(pickle.Unpickler):
+    def __init__(self, file: Any, classes: dict[str, type]) -> None:
+        super().__init__(file)
+        self._classes = classes
+
+    def persistent_load(self, name: str) -> type:
+        return self._classes[name]
+
+
+class _ByState:
+    """Pickles an exception without its constructor, and without the attributes that cannot be pickled."""
+
+    def __init__(self, error: BaseException) -> None:
+        self._error = error
+
+    def __reduce__(self) -> tuple[Any, ...]:
+        error = self._error
+        arguments = [one if _can_pickle(one) else repr(one) for one in error.args]
+        state = {name: value for name, value in vars(error).items() if _can_pickle(value)}
+        base = next(one for one in type(error).__mro__ if one.__module__ == "builtins")
+        return base.__new__, (type(error), *arguments), {**state, "args": tuple(arguments)}
+
+
+def _can_pickle(value: object) -> bool:
+    try:
+        cloudpickle.dumps(value)
+    except Exception:
+        return False
+    return True
+
+
+def main() -> None:
+    # The function may change the working directory and the variables.
+    output, value = Path("result.pickle").absolute(), Path(os.environ["TEPUI_RESULT"]).absolute()
+    inline = os.environ.pop("TEPUI_CALL", "")
+    pieces = pickle.loads(base64.b64decode(inline) if inline else Path("call.pickle").read_bytes())
+    _prepare_imports()
+    classes: dict[str, type] = {}
+    try:
+        unpickler = pickle.Unpickler(io.BufferedReader(_Concatenation(pieces)))
+        count, keywords = unpickler.load()
+        function, *arguments = [unpickler.load() for _ in range(1 + count + len(keywords))]
+        classes = unpickler.load()
+        del unpickler
+        result = function(*arguments[:count], **dict(zip(keywords, arguments[count:], strict=True)))
+        with output.open("wb") as file:
+            _ResultPickler(file, classes).dump((True, result))
+    except BaseException as error:
+        output.write_bytes(pickle.dumps((False, _describe(error, classes))))
+    # A declared output must exist, so a small result leaves it empty.
+    if output.stat().st_size <= _VALUE_BYTES:
+        value.write_bytes(output.read_bytes())
+        output.write_bytes(b"")
+
+
+if __name__ == "__main__":
+    main()
