@@ -94,8 +94,11 @@ export function schedulerCases(rig: ConformanceRig): void {
     await a.lists('running', ['task']);
     await a.program.kill();
     gates.open('task');
+    const finishing = await rig.scheduler('r1', 'start', 'open');
+    assert.deepEqual(await finishing.ask('finish', {}), refused('RESULT_PENDING'));
+    // A client may close its Scheduler when `finish` fails.
+    await finishing.program.kill();
     const b = await rig.scheduler('r2', 'start', 'open');
-    assert.deepEqual(await b.ask('finish', {}), refused('RESULT_PENDING'));
     assert.deepEqual(await b.ask('run', { spec }), refused('RESULT_PENDING'));
     // The commit is refused until the znode's parent exists.
     const run = b.send('run', { spec, withResult });
