@@ -1,0 +1,60 @@
+import assert from 'node:assert/strict';
+import type { StateMachine } from '../../../../lib/consensus/state/index.js';
+import { fileWrite } from '../../../../lib/platform/store/tasks/records.js';
+import { readableFile, writerTeam, type FileCaller } from '../../../../lib/platform/store/tasks/rights.js';
+import { FULL_ACCESS } from '../../../../lib/protocol/auth/index.js';
+import { emptyLaunch, mesosCodecs, withAuthorizedLaunch, withTaskLaunch } from '../../../../lib/protocol/wire/index.js';
+
+const [INPUT, OTHER] = ['a'.repeat(64), 'b'.repeat(64)];
+const UNKNOWN = { code: 'UNKNOWN_TASK' };
+
+/** The agents `id1` and `id2`, named a1 and a2, two files of the team, and one task on the first agent. */
+function stateWith({ state = 'TASK_RUNNING', scheduled = true } = {}): StateMachine {
+  const inputs = { in: { sha256: INPUT, size: 1, directory: false, executable: false } };
+  const info = withTaskLaunch(
+    { name: 't', task_id: { value: 't' }, agent_id: { value: 'id1' } },
+    { ...emptyLaunch(), work: { inputs, outputs: [], team: 'team:shop' } },
+  );
+  const spec = withAuthorizedLaunch(mesosCodecs.taskInfo.encode(info), {
+    user: '',
+    privileged: false,
+    grant: { root: false, privileged: false },
+    ...(scheduled && { scheduled }),
+  });
+  const file = { size: 1, teams: ['team:shop'], lease_until_ms: 0, collecting: false, data: Buffer.of(1) };
+  const record = fileWrite({ store: { get: () => null } } as unknown as StateMachine, INPUT, file);
+  return {
+    agents: { get: (id: string) => ({ attributes: [], hostname: id.replace('id', 'a') }) },
+    tasks: { get: () => ({ agentId: 'id1', state, spec }) },
+    store: { get: () => record },
+  } as unknown as StateMachine;
+}
+
+function agent(name: string, agent_id: string): FileCaller {
+  return {
+    access: FULL_ACCESS,
+    certificate: {} as FileCaller['certificate'],
+    nameAgent: () => name,
+    attempt: { agent_id, framework_id: 'f', task_id: 't' },
+  };
+}
+
+describe("an agent's rights to tasks' files", () => {
+  it("cover its task's inputs, and storing for that task's team", () => {
+    assert.equal(writerTeam(stateWith(), agent('a1', 'id1')), 'team:shop');
+    assert.equal(readableFile(stateWith(), agent('a1', 'id1'), INPUT).size, 1);
+    assert.throws(() => readableFile(stateWith(), agent('a1', 'id1'), OTHER), { code: 'FILE_MISSING' });
+  });
+
+  it("do not cover another agent's task, under either id", () => {
+    for (const id of ['id1', 'id2']) {
+      assert.throws(() => writerTeam(stateWith(), agent('a2', id)), UNKNOWN);
+      assert.throws(() => readableFile(stateWith(), agent('a2', id), INPUT), UNKNOWN);
+    }
+  });
+
+  it('do not cover a task that has ended, or that no scheduler launched', () => {
+    for (const state of [stateWith({ state: 'TASK_FINISHED' }), stateWith({ scheduled: false })])
+      assert.throws(() => writerTeam(state, agent('a1', 'id1')), UNKNOWN);
+  });
+});
