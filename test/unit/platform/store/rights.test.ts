@@ -3,7 +3,12 @@ import type { StateMachine } from '../../../../lib/consensus/state/index.js';
 import { fileWrite } from '../../../../lib/platform/store/tasks/records.js';
 import { readableFile, writerTeam, type FileCaller } from '../../../../lib/platform/store/tasks/rights.js';
 import { FULL_ACCESS } from '../../../../lib/protocol/auth/index.js';
-import { emptyLaunch, mesosCodecs, withAuthorizedLaunch, withTaskLaunch } from '../../../../lib/protocol/wire/index.js';
+import {
+  emptyLaunch,
+  mesosCodecs,
+  withAuthorizedLaunch,
+  withTaskLaunch,
+} from '../../../../lib/protocol/wire/index.js';
 
 const [INPUT, OTHER] = ['a'.repeat(64), 'b'.repeat(64)];
 const UNKNOWN = { code: 'UNKNOWN_TASK' };

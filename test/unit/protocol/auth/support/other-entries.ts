@@ -111,6 +111,7 @@ export const OTHER_ENTRIES: Readonly<Record<string, readonly string[]>> = {
     ...entries('Uploads', 'writeUpload deleteUpload'),
     'Backups removeBackups',
   ],
+  "tasks' files have no grant, and limits of their own": entries('Files', 'writeFile readFile'),
   'a framework stores no spec, and each of its launches is authorized': [
     ...commands({ frameworks: 'list show remove', schedulers: 'list show remove' }),
     ...entries('Scheduler', 'connect connectWithTransactions call'),
