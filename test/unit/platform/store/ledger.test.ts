@@ -116,7 +116,7 @@ describe("the records of tasks' files", () => {
     assert.equal(fileFault(state(), FULL_ACCESS, A), null);
     await passUntilMarked(A);
     assert.equal(fileFault(state(), FULL_ACCESS, A)?.code, 'FILE_MISSING');
-    await pass(60_000);
+    await pass(90_000);
     write(referenceWrites('late', [A], []));
     await pass(3 * GRACE_MS);
     assert.equal(phaseOf(A), 'kept');
