@@ -15,7 +15,7 @@ import { confinementTo, sanitizeTree, setRoot } from './untrusted-tree.js';
 const LIMITS = { atOnce: 2, waiting: 256, measureMs: 500, restFactor: 10 } as const;
 const MEGABYTE = 2 ** 20;
 
-export interface DownloadOptions {
+export interface RestoreDownloadOptions {
   readonly files: api.BackupFiles;
   readonly resticDir: string;
   readonly maxBytes: number;
@@ -29,7 +29,7 @@ export class RestoreDownload {
   state: 'receiving' | 'staged' | 'committed' = 'receiving';
   offset = 0;
   private readonly enclosure: string;
-  private readonly options: DownloadOptions;
+  private readonly options: RestoreDownloadOptions;
   private readonly stopped: AbortController = new AbortController();
   private work: Promise<void> | undefined;
   private failure: TepuiError | null = null;
@@ -38,7 +38,7 @@ export class RestoreDownload {
   private baseBytes: number | undefined;
   private warnings: string[] = [];
 
-  constructor(enclosure: string, options: DownloadOptions) {
+  constructor(enclosure: string, options: RestoreDownloadOptions) {
     this.enclosure = path.resolve(enclosure);
     this.staging = path.join(this.enclosure, 'files');
     this.options = options;

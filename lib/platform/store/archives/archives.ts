@@ -19,7 +19,7 @@ import {
   softwareWrite,
 } from '../../uploads/index.js';
 import { checkPart } from '../copies/arrivals.js';
-import type { Delivery } from '../copies/disk.js';
+import type { IncomingFile } from '../copies/disk.js';
 import { StoreMirror, type StoredKind } from '../copies/mirror.js';
 import type { StorePeers } from '../copies/peers.js';
 
@@ -144,7 +144,7 @@ export class ArchiveStore {
     return arrival.stored;
   }
 
-  private async record(delivery: Delivery, access: Access, event: 'received' | 'kept'): Promise<void> {
+  private async record(delivery: IncomingFile, access: Access, event: 'received' | 'kept'): Promise<void> {
     const { replica, clock } = this.context;
     const { sha256, size } = delivery;
     await updateRecords(replica, (stateMachine) => {
@@ -169,7 +169,7 @@ export class ArchiveStore {
     });
   }
 
-  private checkLimits(delivery: Delivery, access: Access): void {
+  private checkLimits(delivery: IncomingFile, access: Access): void {
     const { stateMachine } = this.context.replica;
     if (findSoftware(stateMachine, delivery.sha256)?.size === delivery.size) return;
     const { arrivals } = this.mirror;
@@ -183,7 +183,7 @@ export class ArchiveStore {
       ...arrivals.list().filter((one) => one !== own),
     ];
     const check = (
-      kept: readonly Delivery[],
+      kept: readonly IncomingFile[],
       key: keyof SoftwareConfig,
       most: number,
       whose: string,

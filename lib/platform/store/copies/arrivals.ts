@@ -1,7 +1,7 @@
 import { TepuiError, type Clock } from '../../../base/primitives/index.js';
 import type { FileContent } from '../../../protocol/files/index.js';
 import { SOFTWARE_CHECKSUM } from '../../../protocol/wire/index.js';
-import { partialName, type Delivery, type StoreDisk } from './disk.js';
+import { partialName, type IncomingFile, type StoreDisk } from './disk.js';
 
 /** An interrupted transfer can be continued for this long, and counts against the limits meanwhile. */
 export const ABANDONED_MS = 600_000;
@@ -24,7 +24,7 @@ export function checkPart({ sha256, size, offset, data }: FilePart, partBytes: n
 }
 
 /** One sender's transfer. As a `FileContent`, it gives only bytes that this sender has sent, and waits for them. */
-export class Arrival implements Delivery, FileContent {
+export class Arrival implements IncomingFile, FileContent {
   readonly sha256: string;
   readonly size: number;
   readonly sender: string | null;
@@ -36,7 +36,7 @@ export class Arrival implements Delivery, FileContent {
   private waiting: (() => void)[] = [];
   private hasEnded = false;
 
-  constructor({ sha256, size, sender }: Delivery, disk: StoreDisk) {
+  constructor({ sha256, size, sender }: IncomingFile, disk: StoreDisk) {
     this.sha256 = sha256;
     this.size = size;
     this.sender = sender;
@@ -93,7 +93,7 @@ export class Arrivals {
     this.clock = clock;
   }
 
-  find(delivery: Delivery): Arrival | undefined {
+  find(delivery: IncomingFile): Arrival | undefined {
     return this.open.get(partialName(delivery));
   }
 
@@ -107,7 +107,7 @@ export class Arrivals {
   }
 
   /** Begins the transfer if need be. A failure ends it. */
-  async append(delivery: Delivery, offset: number, data: Uint8Array): Promise<Arrival> {
+  async append(delivery: IncomingFile, offset: number, data: Uint8Array): Promise<Arrival> {
     const arrival = this.find(delivery) ?? new Arrival(delivery, this.disk);
     this.open.set(partialName(delivery), arrival);
     arrival.touchedMs = this.clock.monotonicMs();

@@ -18,7 +18,7 @@ const VERDICTS = { validMs: 600_000, most: 10_000 } as const;
 const WRITES = new Semaphore(2);
 
 /** A file on its way to this master. Each sender fills a partial file of its own. */
-export interface Delivery {
+export interface IncomingFile {
   readonly sha256: string;
   readonly size: number;
   /** Null for a copy that this master pulls. */
@@ -40,7 +40,7 @@ interface Verdict {
   readonly isIntact: Promise<boolean>;
 }
 
-export function partialName({ sha256, size, sender }: Delivery): string {
+export function partialName({ sha256, size, sender }: IncomingFile): string {
   return `${createHash('sha256')
     .update(JSON.stringify([sha256, size, sender]))
     .digest('hex')}.part`;
@@ -143,7 +143,7 @@ export class StoreDisk {
    * Adds a part if it begins at the end of the partial file, and resolves with that file's length. At the full size, the
    * file is in place. Calls for one delivery must not overlap.
    */
-  async append(delivery: Delivery, offset: number, data: Uint8Array): Promise<number> {
+  async append(delivery: IncomingFile, offset: number, data: Uint8Array): Promise<number> {
     const name = partialName(delivery);
     const before = (await this.stat(name))?.size ?? 0;
     const stored = offset === before ? before + data.length : before;

@@ -5,7 +5,7 @@ import { currentState } from '../../../consensus/replica/index.js';
 import type { Caller } from '../../../protocol/net/index.js';
 import { SOFTWARE_CHECKSUM, type PeerSoftwareMethods } from '../../../protocol/wire/index.js';
 import { ABANDONED_MS, Arrivals, type Arrival } from './arrivals.js';
-import { StoreDisk, type Delivery, type DiskOptions } from './disk.js';
+import { StoreDisk, type IncomingFile, type DiskOptions } from './disk.js';
 import type { StorePeers } from './peers.js';
 
 const CHANGE_MS = 20;
@@ -87,7 +87,7 @@ export class StoreMirror {
   }
 
   /** Adds a sender's part, as `Arrivals.append` does. Whatever the transfer leaves behind is deleted later. */
-  async append(delivery: Delivery, offset: number, data: Uint8Array): Promise<Arrival> {
+  async append(delivery: IncomingFile, offset: number, data: Uint8Array): Promise<Arrival> {
     this.compareIn(ABANDONED_MS);
     const arrival = await this.arrivals.append(delivery, offset, data);
     if (arrival.stored === arrival.size && this.lost.has(arrival.sha256))

@@ -3,7 +3,7 @@ import { TepuiError, formatSize, type TimerHandle } from '../../../base/primitiv
 import type { MasterContext } from '../../../cluster/master/index.js';
 import { commit, essentialWrite } from '../../../consensus/replica/index.js';
 import type { RecordWrite, StateEvent } from '../../../consensus/state/index.js';
-import type { Delivery } from '../copies/disk.js';
+import type { IncomingFile } from '../copies/disk.js';
 import { FILES_NAMESPACE, fileWrite, findFile, isReferenced, markerNamespace } from './records.js';
 
 export interface FilesConfig {
@@ -80,7 +80,7 @@ export class FileLedger {
    * Throws FILES_FULL unless the file fits beside the stored ones and those that are `arriving`. Before that, it gives up
    * the team's unreferenced files in spite of their leases.
    */
-  async reserve(delivery: Delivery, arriving: () => readonly Delivery[]): Promise<void> {
+  async reserve(delivery: IncomingFile, arriving: () => readonly IncomingFile[]): Promise<void> {
     await this.loaded;
     if (this.quotaFault(delivery, arriving()) === null) return;
     const { stateMachine } = this.context.replica;
@@ -94,11 +94,11 @@ export class FileLedger {
     if (fault !== null) throw fault;
   }
 
-  private quotaFault({ size, sender }: Delivery, arriving: readonly Delivery[]): TepuiError | null {
+  private quotaFault({ size, sender }: IncomingFile, arriving: readonly IncomingFile[]): TepuiError | null {
     const check = (
       key: 'maxMb' | 'maxMbPerTeam',
       stored: number,
-      others: readonly Delivery[],
+      others: readonly IncomingFile[],
       whose: string,
     ) => {
       const used = others.reduce((sum, one) => sum + chargedBytes(one.size), stored);

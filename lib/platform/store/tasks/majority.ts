@@ -4,7 +4,7 @@ import type { Replica } from '../../../consensus/replica/index.js';
 import { sendParts, type FileContent } from '../../../protocol/files/index.js';
 import { peerFilesService } from '../../../protocol/wire/index.js';
 import type { Arrival } from '../copies/arrivals.js';
-import type { Delivery } from '../copies/disk.js';
+import type { IncomingFile } from '../copies/disk.js';
 import type { StorePeers } from '../copies/peers.js';
 
 export class MajorityCopier {
@@ -28,7 +28,7 @@ export class MajorityCopier {
   }
 
   /** Resolves once a majority of the voters has the file, of which this master has a good copy. The other copies go on. */
-  copy(delivery: Delivery, content: FileContent): Promise<void> {
+  copy(delivery: IncomingFile, content: FileContent): Promise<void> {
     const voters: readonly string[] = this.replica.status().group?.voters ?? [];
     const having = voters.filter((id) => id === this.replica.memberId);
     const failures: unknown[] = [];
@@ -52,7 +52,7 @@ export class MajorityCopier {
     });
   }
 
-  private copyTo(id: string, { sha256, size, sender }: Delivery, content: FileContent): Promise<void> {
+  private copyTo(id: string, { sha256, size, sender }: IncomingFile, content: FileContent): Promise<void> {
     return sendParts(content, (offset, data) =>
       this.peers.call(id, peerFilesService.methods.write, { sha256, size, team: sender ?? '', offset, data }),
     );

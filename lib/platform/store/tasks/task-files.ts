@@ -13,7 +13,7 @@ import {
   type api,
 } from '../../../protocol/wire/index.js';
 import { ABANDONED_MS, checkPart, type FilePart } from '../copies/arrivals.js';
-import { partialName, wrongChecksum, type Delivery } from '../copies/disk.js';
+import { partialName, wrongChecksum, type IncomingFile } from '../copies/disk.js';
 import { StoreMirror, type StoredKind } from '../copies/mirror.js';
 import type { StorePeers } from '../copies/peers.js';
 import { FileLedger, type FilesConfig } from './ledger.js';
@@ -31,7 +31,7 @@ const MOST_ARRIVALS_PER_TEAM = 1000;
 /** A lease is written this much longer than promised, so that repeated uploads need no commit. */
 const LEASE_FACTOR = 1.1;
 
-interface TeamDelivery extends Delivery {
+interface TeamFile extends IncomingFile {
   readonly sender: string;
 }
 
@@ -144,7 +144,7 @@ export class TaskFileStore {
     return this.mirror.read(sha256, offset);
   }
 
-  private async write(delivery: TeamDelivery, part: FilePart, leaseMs: number): Promise<api.WriteFileReply> {
+  private async write(delivery: TeamFile, part: FilePart, leaseMs: number): Promise<api.WriteFileReply> {
     const { sha256, size } = delivery;
     const { arrivals } = this.mirror;
     checkPart(part, FILE_PART_BYTES);
@@ -176,7 +176,7 @@ export class TaskFileStore {
   }
 
   private async writeInline(
-    delivery: TeamDelivery,
+    delivery: TeamFile,
     data: Uint8Array,
     leaseMs: number,
   ): Promise<api.WriteFileReply> {
@@ -189,7 +189,7 @@ export class TaskFileStore {
   }
 
   /** Checks the limits of a new transfer, and resolves with whether the team holds the file already. */
-  private async admit(delivery: TeamDelivery): Promise<boolean> {
+  private async admit(delivery: TeamFile): Promise<boolean> {
     const { replica } = this.context;
     const { arrivals } = this.mirror;
     const { sha256, size, sender } = delivery;
@@ -213,7 +213,7 @@ export class TaskFileStore {
   }
 
   /** Resolves with whether this master has a good copy, which then stays until its record can exist. */
-  private async keepsCopy({ sha256, size }: Delivery): Promise<boolean> {
+  private async keepsCopy({ sha256, size }: IncomingFile): Promise<boolean> {
     const { disk } = this.mirror;
     return (
       (await disk.stat(sha256))?.size === size && (await this.mirror.verify(sha256)) && disk.touch(sha256)
@@ -221,7 +221,7 @@ export class TaskFileStore {
   }
 
   private async finish(
-    delivery: TeamDelivery,
+    delivery: TeamFile,
     content: FileContent,
     leaseMs: number,
   ): Promise<api.WriteFileReply> {
@@ -237,11 +237,7 @@ export class TaskFileStore {
     return { offset: delivery.size, complete };
   }
 
-  private async record(
-    { sha256, size, sender }: TeamDelivery,
-    leaseMs: number,
-    data: Uint8Array,
-  ): Promise<void> {
+  private async record({ sha256, size, sender }: TeamFile, leaseMs: number, data: Uint8Array): Promise<void> {
     const { replica, clock } = this.context;
     await updateRecords(replica, (state) => {
       const { teams = [], lease_until_ms: untilMs = 0, collecting = false } = findFile(state, sha256) ?? {};

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import type { StateMachine } from '../../../../lib/consensus/state/index.js';
+import { TASK_STATE, type StateMachine } from '../../../../lib/consensus/state/index.js';
 import { fileWrite } from '../../../../lib/platform/store/tasks/records.js';
 import { readableFile, writerTeam, type FileCaller } from '../../../../lib/platform/store/tasks/rights.js';
 import { FULL_ACCESS } from '../../../../lib/protocol/auth/index.js';
@@ -14,7 +14,7 @@ const [INPUT, OTHER] = ['a'.repeat(64), 'b'.repeat(64)];
 const UNKNOWN = { code: 'UNKNOWN_TASK' };
 
 /** The agents `id1` and `id2`, named a1 and a2, two files of the team, and one task on the first agent. */
-function stateWith({ state = 'TASK_RUNNING', scheduled = true } = {}): StateMachine {
+function stateWith({ hasEnded = false, scheduled = true } = {}): StateMachine {
   const inputs = { in: { sha256: INPUT, size: 1, directory: false, executable: false } };
   const info = withTaskLaunch(
     { name: 't', task_id: { value: 't' }, agent_id: { value: 'id1' } },
@@ -30,7 +30,9 @@ function stateWith({ state = 'TASK_RUNNING', scheduled = true } = {}): StateMach
   const record = fileWrite({ store: { get: () => null } } as unknown as StateMachine, INPUT, file);
   return {
     agents: { get: (id: string) => ({ attributes: [], hostname: id.replace('id', 'a') }) },
-    tasks: { get: () => ({ agentId: 'id1', state, spec }) },
+    tasks: {
+      get: () => ({ agentId: 'id1', state: hasEnded ? TASK_STATE.FINISHED : TASK_STATE.RUNNING, spec }),
+    },
     store: { get: () => record },
   } as unknown as StateMachine;
 }
@@ -59,7 +61,7 @@ describe("an agent's rights to tasks' files", () => {
   });
 
   it('do not cover a task that has ended, or that no scheduler launched', () => {
-    for (const state of [stateWith({ state: 'TASK_FINISHED' }), stateWith({ scheduled: false })])
+    for (const state of [stateWith({ hasEnded: true }), stateWith({ scheduled: false })])
       assert.throws(() => writerTeam(state, agent('a1', 'id1')), UNKNOWN);
   });
 });

@@ -40,7 +40,7 @@ export type ComposeService = Section<{
   cgroup_parent: string;
   /** Absent for the image's own. A string is split into words; no shell runs it. */
   command: readonly string[];
-  configs: readonly FileReference[];
+  configs: readonly GrantedFile[];
   container_name: string;
   cpu_count: number;
   cpu_percent: number;
@@ -112,7 +112,7 @@ export type ComposeService = Section<{
   restart: string;
   runtime: string;
   scale: number;
-  secrets: readonly FileReference[];
+  secrets: readonly GrantedFile[];
   security_opt: readonly string[];
   shm_size: Bytes;
   stdin_open: boolean;
@@ -154,7 +154,7 @@ export type Build = Section<{
   provenance: string;
   pull: boolean;
   sbom: string;
-  secrets: readonly FileReference[];
+  secrets: readonly GrantedFile[];
   shm_size: Bytes;
   /** Each is `default` or `ID=PATH`. */
   ssh: readonly string[];
@@ -206,7 +206,7 @@ export type ComposeMount = Section<{
 };
 
 /** A service's use of a secret or a config. */
-export type FileReference = Section<{
+export type GrantedFile = Section<{
   /** May be relative. A service's secret has `/run/secrets/SOURCE` by default; a config without one is at `/SOURCE`. */
   target: string;
   uid: string;

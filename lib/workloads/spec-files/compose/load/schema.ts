@@ -57,7 +57,7 @@ function references(reader: Reader, unset: Reader = (tree) => derived(tree, null
 }
 
 function fileReferences(directory: string): Reader {
-  const reference = section<P.FileReference>(
+  const reference = section<P.GrantedFile>(
     { source: text, target: text, uid: text, gid: text, mode: fileMode },
     'source',
   );
