@@ -1,7 +1,7 @@
 // Tags: slow
 // The README's example in Python and in Go. `SEEDS=1-5` runs it with each of these seeds.
 import assert from 'node:assert/strict';
-import { readFileSync } from 'node:fs';
+import { chmodSync, readFileSync } from 'node:fs';
 import path from 'node:path';
 import { lostTasksIn } from '../../../chaos/history/evidence.js';
 import type { HistoryEvent } from '../../../chaos/history/history.js';
@@ -32,7 +32,11 @@ for (const [language, prepare] of Object.entries(EXAMPLES))
   describe(`the example of 30 steps in ${language}`, function () {
     this.timeout(600_000);
     let directory: ReturnType<typeof tempDirectory>;
-    beforeEach(() => (directory = tempDirectory()));
+    beforeEach(() => {
+      directory = tempDirectory();
+      // The steps run as `nobody`, and write below this directory.
+      chmodSync(directory.path, 0o755);
+    });
     afterEach(function () {
       // A failed test's message names its run's logs.
       if (this.currentTest?.state === 'passed') directory.remove();
