@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import type { TaskId } from '../../../../lib/base/primitives/index.js';
 import type { WithRecords } from '../../../../lib/consensus/state/command.js';
-import { TASK_STATE } from '../../../../lib/consensus/state/index.js';
+import { HOSTED_CONNECTION, TASK_STATE } from '../../../../lib/consensus/state/index.js';
 import { accept, acceptTask } from './support/accepts.js';
-import { F1, bytes, running, taskOf, update } from './support/driver.js';
+import { F1, bytes, framework, running, taskOf, update } from './support/driver.js';
 
 const LAUNCH = accept([acceptTask('new')], { rules: 'whole' });
 const KILL = { kind: 'task-kill', frameworkId: F1, taskId: 't' as TaskId, graceMs: -1 } as const;
@@ -43,5 +43,13 @@ describe('The command with-records', () => {
       [early, late].map(({ stateMachine }) => stateMachine.store.get('q', 'k') !== null),
       [true, false],
     );
+  });
+});
+
+describe('A hosted framework', () => {
+  it("refuses a client's subscription that was proposed before the leader took the framework over", () => {
+    const driver = running();
+    driver.done({ ...framework(), commandVersion: 2, connection: HOSTED_CONNECTION, streamId: '', term: 1 });
+    assert.equal(driver.refused(framework(F1, 2)), 'INVALID_ARGUMENT');
   });
 });

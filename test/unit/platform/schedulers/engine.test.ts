@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import type { FrameworkId, TaskId } from '../../../../lib/base/primitives/index.js';
-import { TASK_STATE } from '../../../../lib/consensus/state/index.js';
+import { HISTORY_START, TASK_STATE } from '../../../../lib/consensus/state/index.js';
 import { HEAD_NAMESPACE, RECORD_GROUPS, idsIn } from '../../../../lib/platform/schedulers/records.js';
 import type { api } from '../../../../lib/protocol/wire/index.js';
 import { keepAlive, refusalCode, resources } from '../../cluster/master/world.js';
@@ -49,6 +49,32 @@ describe("the masters' queue of a scheduler", () => {
     assert.deepEqual([rig.phases('a', 'b'), rig.task('b')!.record.attempts], [['SUCCEEDED', 'RUNNING'], 1]);
     await rig.end('b');
     assert.deepEqual([rig.task('a')!.record.order, rig.task('b')!.record.order], [1, 2]);
+  });
+
+  it('gives two results different orders, also if the first commit is in doubt', async () => {
+    await rig.steps([submit('a', { cpus: 9 }), submit('b', { cpus: 9 })]);
+    await rig.pass(4_000);
+    const { revision } = rig.stateMachine;
+    rig.group.holding = true;
+    const calls = [rig.forward([{ cancel: 'a' }], revision)];
+    await rig.pass(50);
+    rig.group.giveUp();
+    calls.push(rig.forward([{ cancel: 'b' }], revision));
+    await rig.pass(500);
+    rig.group.release();
+    await Promise.all(calls);
+    await rig.pass(2_000);
+    assert.deepEqual([rig.task('a')!.record.order, rig.task('b')!.record.order], [1, 2]);
+  });
+
+  it('launches nothing after a restore until a program submits, and then under new attempt ids', async () => {
+    await rig.steps([submit('a', { cpus: 2 }), submit('b')]);
+    rig.commit({ kind: 'records-write', term: 0, writes: [HISTORY_START] });
+    await rig.end('a');
+    await rig.pass(4_000);
+    assert.deepEqual([rig.phases('b'), (await rig.summary()).state], [['WAITING'], 'paused']);
+    await rig.steps([submit('b')]);
+    assert.match(await rig.end('b'), /^b~\w+\.1$/);
   });
 
   it('gives a forgotten task a new attempt id, and refuses a request that was sent before it was forgotten', async () => {

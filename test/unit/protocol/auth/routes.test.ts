@@ -23,7 +23,7 @@ const PUBLIC_ROUTES = [
 ];
 /** They verify a join token or a signature themselves. */
 const PUBLIC_METHODS = ['/tepui.v1.Keys/Join', '/tepui.v1.Keys/GetJoinStatus', '/tepui.v1.Keys/RenewAgent'];
-const READS = /\.read$|^(operator|agent|tree)\.call$/;
+const READS = /\.read$|^(operator|agent|tree|scheduler)\.call$/;
 const SENSITIVE_READS = /^(file|support|sandbox|token|policy|audit|key|join-token)\./;
 
 const AGENT = { agent_id: { value: 'a' } };

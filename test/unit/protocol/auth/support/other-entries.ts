@@ -34,6 +34,8 @@ export const OTHER_ENTRIES: Readonly<Record<string, readonly string[]>> = {
     ...entries('Secrets', 'listSecrets compareSecret'),
     ...entries('Volumes', 'listImageVolumes startExport readExport'),
     ...entries('Restores', 'findDump readDump'),
+    'Schedulers listScheduledTasks',
+    'Relay readLogs',
     'Discovery getCertificate',
     'Discovery getPasswordDigests',
     'GET /redirect',
@@ -50,7 +52,7 @@ export const OTHER_ENTRIES: Readonly<Record<string, readonly string[]>> = {
       config: 'allow import check show',
       import: 'marathon chronos',
       driver: 'jar',
-      chaos: 'list run check',
+      chaos: 'list run check cluster',
     }),
   ],
   "they concern the cluster, and no team's object": [
@@ -113,7 +115,10 @@ export const OTHER_ENTRIES: Readonly<Record<string, readonly string[]>> = {
   ],
   "tasks' files have no grant, and limits of their own": entries('Files', 'writeFile readFile'),
   'a framework stores no spec, and each of its launches is authorized': [
-    ...commands({ frameworks: 'list show remove', schedulers: 'list show remove' }),
+    ...commands({
+      frameworks: 'list show remove',
+      schedulers: 'list show tasks logs download submit cancel forget remove',
+    }),
     ...entries('Scheduler', 'connect connectWithTransactions call'),
     ...entries('Schedulers', 'attach updateScheduler openScheduler removeScheduler'),
     'Operator teardownFramework',
