@@ -235,7 +235,7 @@ describe('Scheduler, on a secure cluster', function () {
       task('long', 'sleep 600', { retries: 3 }),
     ].map((spec) => failureOf(scheduler.run(spec)));
     await noticed(/"huge" waits: it fits on no agent: it needs 9000 cpus/);
-    await noticed(/"picky" waits: constraint rack/);
+    await noticed(/"picky" waits: .*constraint rack/);
     await started(1);
     await Promise.all(['huge', 'picky', 'long'].map((id) => scheduler.cancel(id)));
     assert.deepEqual(
@@ -262,7 +262,8 @@ describe('Scheduler, on a secure cluster', function () {
   });
 
   it('leaves no scheduler behind if its start is refused', async () => {
-    await assert.rejects(start({ user: 'root' }), { code: 'PERMISSION_DENIED' });
+    await assert.rejects(start({ roles: ['no role'] }), { code: 'INVALID_ARGUMENT' });
+    await assert.rejects(start(await connectionOf('vera', 'viewer')), { code: 'PERMISSION_DENIED' });
     assert.deepEqual((await cluster.operator.schedulers({ name })).items, []);
   });
 
