@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import { chmodSync, existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
+import { shellLine } from '../../lib/base/primitives/index.js';
 import {
   Scheduler,
   Tree,
@@ -263,7 +264,7 @@ describe('Scheduler, on a secure cluster', function () {
 
   it('leaves no scheduler behind if its start is refused', async () => {
     await assert.rejects(start({ roles: ['no role'] }), { code: 'INVALID_ARGUMENT' });
-    await assert.rejects(start(await connectionOf('vera', 'viewer')), { code: 'PERMISSION_DENIED' });
+    await assert.rejects(start(await connectionOf('reader', 'read-only')), { code: 'PERMISSION_DENIED' });
     assert.deepEqual((await cluster.operator.schedulers({ name })).items, []);
   });
 
@@ -310,6 +311,21 @@ describe('Scheduler, on a secure cluster', function () {
         new RegExp(`^${name}: 1 task goes on .*: tepui schedulers cancel ${name} --all$`, 'm'),
       );
     });
+
+  it('shows the counts in one line on a terminal, and erases it before the program prints', async () => {
+    const script = `import { Scheduler } from ${JSON.stringify(SDK)};
+      const scheduler = await Scheduler.start(${JSON.stringify(optionsOf())});
+      console.log((await scheduler.run(${JSON.stringify(task('a', gate()))})).state);
+      await scheduler.finish();`;
+    const command = shellLine([process.execPath, '--input-type=module', '-e', script]);
+    const terminal = new Program('script', ['-qec', command, '/dev/null']);
+    opened.push({ close: () => terminal.kill() });
+    const line = `${name}: 0 done, 1 running, 0 waiting, 0 failed`;
+    await terminal.until(() => terminal.stdout.includes(line), 'the line');
+    openGate();
+    const { stdout } = await terminal.whenEnded;
+    assert.equal(stdout.slice(stdout.lastIndexOf(line) + line.length), '\r\u001B[KTASK_FINISHED\r\n');
+  });
 
   it("returns a task's value, outputs and logs, and the end of a failure's standard error", async () => {
     const scheduler = await start();

@@ -1,3 +1,4 @@
+// Tags: slow, ci
 import assert from 'node:assert/strict';
 import { binPacking, spreading, type RunSpec, type SchedulerCounts } from '../../../../lib/client/index.js';
 import { schedulersService } from '../../../../lib/protocol/wire/index.js';
