@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import fc from 'fast-check';
-import type { Scheduler } from '../../../../lib/client/index.js';
+import { Scheduler } from '../../../../lib/client/index.js';
+import type { Dial, StreamTypes } from '../../../../lib/client/internal/index.js';
 import { ResultOrder } from '../../../../lib/client/scheduler/result-order.js';
 import { schedulersService } from '../../../../lib/protocol/wire/index.js';
 import { VirtualTime } from '../../../support/virtual-time.js';
@@ -69,16 +70,50 @@ describe("the order of a Scheduler's results", () => {
     });
 
   it('keeps the order of results that were committed while the stream was cut off', async () => {
-    const scheduler = await rig.replica({ sessionTimeoutMs: 600_000 });
+    const [scheduler, other] = [await rig.submitter(), await rig.submitter()];
     const got: string[] = [];
-    const all = Promise.all(['a', 'b', 'c'].map(async (id) => got.push(await runner(scheduler)(id))));
-    await rig.running(scheduler, 'c');
+    // The watches of so many tasks take two requests on the next stream.
+    const ids = Array.from({ length: 501 }, (_, i) => `t${i}`);
+    for (const id of ids) scheduler.run(task(id, { cpus: 100 })).catch(() => got.push(id));
+    await rig.pass(1_000);
     rig.replyDelaysMs.set(ATTACH, 600_000);
-    for (const id of ['c', 'a', 'b']) await rig.end(scheduler, id);
-    rig.replyDelaysMs.clear();
-    assert.deepEqual(got, []);
-    await rig.awaited(all);
-    assert.deepEqual(got, ['c', 'a', 'b']);
+    const ends = ['t500', 't0', 't7'];
+    for (const id of ends) void other.cancel(id);
+    await rig.pass(1_000);
+    rig.replyDelaysMs.set(ATTACH, 50);
+    assert.equal(got.length, 0);
+    await rig.group.time.until('the results arrive', () => got.length === ends.length);
+    assert.deepEqual(got, ends);
+  });
+
+  it('sends the calls of one turn in one request, which ends after a forget', async () => {
+    const { dial, world } = rig.clientPorts;
+    const requests: string[] = [];
+    const recording: Dial = (address) => {
+      const connection = dial(address);
+      const open = connection.open.bind(connection);
+      connection.open = (method, handlers) => {
+        const stream = open(method, handlers);
+        const write: typeof stream.write = (request) => {
+          const { steps } = request as StreamTypes['attach']['request'];
+          if (steps !== undefined) requests.push(steps.flatMap((step) => Object.keys(step)).join(' '));
+          return stream.write(request);
+        };
+        return { write, cancel: () => stream.cancel() };
+      };
+      return connection;
+    };
+    const client = await rig.awaited(
+      Scheduler.connect({ name: 's', addresses: ['m1:1'] }, { dial: recording, world }),
+    );
+    const calls = [
+      client.submit(task('a')),
+      client.forget('b'),
+      client.forget('c'),
+      client.submit(task('b')),
+    ];
+    await rig.awaited(Promise.all(calls));
+    assert.deepEqual(requests, ['submit forget forget', 'submit']);
   });
 
   it('never waits for a result that the program has not asked for', async () => {
