@@ -251,7 +251,7 @@ describe('a team with rootInImages on a secure cluster', () => {
     fs.mkdirSync(path.join(cluster.dir, 'program'));
     cluster.write('program/name', 'uploaded');
     const api = { principal: 'ann', policies: ['team'] };
-    const spec = { name: 'caller', upload: 'program', api, user: 'app', readOnlyRoot: true };
+    const spec = { name: 'caller', upload: 'program', api, imageUser: 'app', readOnlyRoot: true };
     await succeed(team, ...applying(spec));
     assert.equal(await inside('caller', 'echo more >> name; cat name'), 'uploadedmore');
     assert.equal(await inside('caller', 'cat $TEPUI_TLS_CA'), cluster.ca.cert.toString().trim());

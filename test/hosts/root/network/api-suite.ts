@@ -26,6 +26,9 @@ describe('a job with api in the cluster network', () => {
     };
     fs.writeFileSync(file, JSON.stringify(job));
     await site.tepuiOn(site.hosts[0], 'apply', '-f', file);
-    assert.equal((await site.tepuiOn(site.hosts[0], 'logs', 'caller')).match(/principal +watcher/g)?.length, 2);
+    assert.equal(
+      (await site.tepuiOn(site.hosts[0], 'logs', 'caller')).match(/principal +watcher/g)?.length,
+      2,
+    );
   });
 });
