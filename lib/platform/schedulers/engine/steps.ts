@@ -23,7 +23,7 @@ import { differingField, hasOtherLimits } from '../spec.js';
 import { unknownTask } from '../task-info.js';
 import { asMaster, creation, deletion, fencePath, holdsLock } from '../znodes.js';
 import type { CommitDraft, Decided } from './draft.js';
-import type { ForgottenIds } from './forgotten.js';
+import { StaleRequest, type ForgottenIds } from './forgotten.js';
 import { checkLaunchable } from './launch-info.js';
 import type { SchedulerPorts } from './ports.js';
 import type { QueueQuota } from './quota.js';
@@ -250,12 +250,15 @@ function planCancellation(context: PlanningContext, task: StoredTask): void {
 }
 
 function planForgetting(context: PlanningContext, task: StoredTask): void {
-  const { draft } = context;
+  const { draft, call } = context;
   if (task.phase === 'WAITING' || task.phase === 'RUNNING')
     throw new TepuiError(
       'NOT_EMPTY',
       `task ${JSON.stringify(task.id)} has not ended; cancel it, and wait for its result`,
     );
+  // Forgetting an unknown id leaves no trace, so only this keeps a late copy of that step from deleting a later result.
+  if (call.seen_index !== 0 && call.seen_index < task.version)
+    throw new StaleRequest('STALE_CONNECTION', 'the task has ended since this request was sent');
   write(context, null, () => {
     context.forgotten.add(draft, task.id);
     draft.delete(task);

@@ -92,6 +92,17 @@ describe("the masters' queue of a scheduler", () => {
     assert.notEqual(await rig.end('a'), first);
   });
 
+  it('refuses to forget a result that was stored after the request was sent', async () => {
+    await rig.steps([{ forget: 'a' }]);
+    const seenIndex = rig.stateMachine.revision;
+    await rig.steps([submit('a')]);
+    await rig.end('a');
+    assert.equal(await rig.forward([{ forget: 'a' }], seenIndex), 'STALE_CONNECTION');
+    assert.deepEqual(rig.phases('a'), ['SUCCEEDED']);
+    assert.equal(await rig.forward([{ forget: 'a' }], rig.stateMachine.revision), 'ok');
+    assert.equal(rig.task('a'), null);
+  });
+
   it('applies new limits to a waiting task, and refuses another identity', async () => {
     await rig.steps([submit('a', { cpus: 9, env: { A: '1', B: '2' } })]);
     await rig.pass(4_000);
