@@ -91,8 +91,9 @@ export function planStep(context: PlanningContext, prepared: api.SchedulerCallSt
   if (submit !== undefined)
     return planSubmission(context, task, { ...submit, derived: prepared.derived, transaction });
   if (step.commit !== undefined) {
+    // The retention counts from `ended_ms`, and must not have run out while the result was open.
     if (task?.phase === 'UNCOMMITTED')
-      write(context, transaction, () => draft.storeResult(task, task.record));
+      write(context, transaction, () => draft.storeResult(task, { ...task.record, ended_ms: draft.nowMs }));
   } else if (task === null) throw unknownTask(draft.head, id);
   else if (step.cancel !== undefined) planCancellation(context, task);
   else planForgetting(context, task);

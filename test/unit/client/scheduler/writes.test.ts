@@ -30,6 +30,21 @@ describe("a Scheduler's withLaunch and withResult", () => {
     );
   });
 
+  it('keeps a result for its whole retention, however long it has waited for its writes', async () => {
+    void scheduler.run(task('t'), order);
+    await rig.running(scheduler, 't');
+    await rig.awaited(scheduler.close());
+    const second = await rig.replica({ taskRetentionMs: 10_000 });
+    await rig.awaited(second.submit(task('other')));
+    await rig.end(second, 't');
+    await rig.end(second, 'other');
+    await rig.pass(8_000);
+    await rig.awaited(second.run(task('t'), order));
+    await rig.pass(4_000);
+    await assert.rejects(rig.awaited(second.result('other')), { code: 'RESULT_EXPIRED' });
+    assert.equal((await rig.awaited(second.result('t'))).state, 'TASK_FINISHED');
+  });
+
   it('keeps a result open for its writes when the next replica only calls finish', async () => {
     void scheduler.run(task('t'), order);
     await rig.running(scheduler, 't');
