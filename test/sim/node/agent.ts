@@ -22,11 +22,20 @@ import type { SimNode } from './node.js';
 import type { TenantRules } from './tenant-rules.js';
 import { DISK_MB } from './tenant.js';
 
+/** Sees what agents really do with tasks. */
+export interface TaskObserver {
+  readonly starts: (frameworkId: string, task: mesos.TaskInfo) => void;
+  /** Is called before the update leaves the agent. It may restart the agent, or cut it off. */
+  readonly updates: (agent: SimAgent, frameworkId: string, taskId: string, state: mesos.TaskState) => void;
+}
+
 export interface AgentPorts {
   readonly calls: Calls;
   readonly ledger: Ledger;
   /** Null in runs without tenants. */
   readonly tenants: TenantRules | null;
+  /** Returns null in runs without schedulers. */
+  readonly observer: () => TaskObserver | null;
   readonly note: (what: 'call' | 'answer', x: number, y: number, text: string) => void;
   readonly mark: (mark: Mark) => void;
   /** A rule was broken in a callback of this agent. */
@@ -81,6 +90,11 @@ export class SimAgent {
   start(): void {
     this.connect();
     this.beat();
+  }
+
+  /** Null until a master has registered it. */
+  get id(): AgentId | null {
+    return this.agentId;
   }
 
   /** Tasks that have not ended, or whose end no master has committed. */
@@ -230,6 +244,7 @@ export class SimAgent {
     const taskId = task.task_id.value as TaskId;
     const name = `${frameworkId} ${taskId}`;
     if (this.tasks.has(name)) return;
+    this.ports.observer()?.starts(frameworkId, task);
     this.ports.ledger.starts(this.agentId!, frameworkId, taskId);
     this.ports.tenants?.starts(this.agentId!, task, volumes);
     this.tasks.set(name, { frameworkId, taskId, updates: [], committed: 0, ended: false });
@@ -267,6 +282,7 @@ export class SimAgent {
       exit: null,
       launchRevision: 0,
     });
+    this.ports.observer()?.updates(this, frameworkId, taskId, state);
     if (updates.length === task.committed + 1) this.send(updates.at(-1)!);
   }
 

@@ -58,8 +58,8 @@ export class LastAct {
     this.options = options;
     this.random = random;
     this.phases = phases;
-    if (options.act === 'back to a snapshot' || options.znodes?.restores === true)
-      world.oracle.follower = this.state;
+    const restores = options.znodes?.restores === true || options.schedulers?.drill === 'restore';
+    if (options.act === 'back to a snapshot' || restores) world.oracle.follower = this.state;
   }
 
   async play(): Promise<void> {

@@ -17,9 +17,8 @@ import {
 import { WATCH_LIMITS } from '../../../lib/cluster/coordination/history/limits.js';
 import { znodeCallerOf } from '../../../lib/interfaces/api/index.js';
 import { SchedulersService } from '../../../lib/platform/schedulers/index.js';
-import { schedulerHandlers } from '../../../lib/interfaces/api/grpc/scheduler.js';
 import { serve } from '../../../lib/interfaces/api/services.js';
-import { schedulerService, schedulersService } from '../../../lib/protocol/wire/index.js';
+import { schedulersService } from '../../../lib/protocol/wire/index.js';
 import { DivergenceGuard } from '../../../lib/programs/node/divergence.js';
 import { RaftReplica } from '../../../lib/consensus/replica/index.js';
 import { DEFAULT_LIMITS, type DigestVerdict } from '../../../lib/consensus/state/index.js';
@@ -152,7 +151,6 @@ export class Life {
     services?.start();
     const znodes = services && new ZnodeListener(host, services, coordination);
     if (options.schedulers !== null) {
-      znodes!.add(serve(schedulerService, schedulerHandlers(master.scheduler)));
       const schedulers = new SchedulersService({
         ...context,
         master,

@@ -58,8 +58,6 @@ export class Model {
   private readonly nodes = new Map<string, Version[]>();
   /** Of clients of ZooKeeper's protocol. */
   coordination: SessionModel | null = null;
-  /** Sees each command that is run, before the events of its entry are reported. */
-  observer: ((revision: number, command: Command, result: CommandResult) => void) | null = null;
 
   /** What `sequence` of `session` did; undefined: nothing so far. */
   effect(session: string, sequence: number): Effect | undefined {
@@ -116,7 +114,6 @@ export class Model {
 
   private command(index: number, command: Command, result: CommandResult): void {
     this.revision++;
-    this.observer?.(this.revision, command, result);
     switch (command.kind) {
       case 'in-session':
         return this.inSession(index, command, result);

@@ -597,30 +597,118 @@ function schedulerMutant(rule: string, ...rest: Parameters<typeof mutant>): Muta
   return { ...mutant(...rest), level: 'schedulers', rule };
 }
 
+const ENGINE = 'platform/schedulers/engine';
+
 const SCHEDULERS: readonly Mutant[] = [
   schedulerMutant(
-    'scheduler-record',
-    'record-of-refused-launch',
-    'a refused call keeps the writes of its transaction',
-    ['consensus/state/transactions/apply', 'if (!result.ok) {', 'if (!first.ok) {'],
+    'scheduler-attempts',
+    'lost-task-starts-again',
+    'a lost attempt is retried without retries',
+    [
+      `${ENGINE}/attempts`,
+      'record.attempts <= record.spec.retries',
+      "(record.attempts <= record.spec.retries || outcome.state === 'TASK_LOST')",
+    ],
+  ),
+  schedulerMutant('scheduler-launch', 'launch-before-record', 'a launch and its record are two commands', [
+    `${ENGINE}/launcher`,
+    'draft.withCommand(command, () => {',
+    '((plan) => { draft.propose(command); plan(); })(() => {',
+  ]),
+  schedulerMutant(
+    'scheduler-result',
+    'cancel-replaces-result',
+    'a cancel gives an ended task a second result',
+    [
+      `${ENGINE}/steps`,
+      "if (task.phase === 'WAITING')\n",
+      "if (task.phase === 'WAITING' || task.phase === 'SUCCEEDED')\n",
+    ],
+  ),
+  schedulerMutant('scheduler-result', 'killed-task-succeeds', 'a killed attempt is stored as a success', [
+    `${ENGINE}/attempts`,
+    'state: taskStateName(view.state),',
+    "state: view.state === TASK_STATE.KILLED ? 'TASK_FINISHED' : taskStateName(view.state),",
+  ]),
+  schedulerMutant('scheduler-result', 'open-result-delivered', 'a program gets a result before its commit', [
+    'client/scheduler/results',
+    "task.phase === 'UNCOMMITTED'",
+    "task.phase === 'UNCOMMITTED' && watch.withResult !== undefined",
+  ]),
+  schedulerMutant(
+    'scheduler-order',
+    'results-as-they-arrive',
+    'stored results come in the order of the calls',
+    ['client/scheduler/results', 'task.order === 0', 'true'],
+  ),
+  schedulerMutant(
+    'scheduler-order',
+    'chain-overtaken',
+    'a result does not wait for the calls that the last one caused',
+    ['client/scheduler/result-order', 'Math.max(next.barrier, this.turnBarrier)', 'next.barrier'],
+  ),
+  schedulerMutant('scheduler-fence', 'tree-not-fenced', "a replica's plain writes carry no fence", [
+    'client/scheduler/client',
+    'fenceWrites(this.tree, fence);',
+    '',
+  ]),
+  schedulerMutant(
+    'scheduler-fence',
+    'fence-outlives-replica',
+    "a new replica keeps its predecessor's fence",
+    [`${ENGINE}/steps`, 'const isSame = head.replica_id === call.replica_id;', 'const isSame = true;'],
   ),
   schedulerMutant(
     'scheduler-fence',
-    'call-fence-open',
-    "apply does not check a call's fence",
-    ['consensus/state/transactions/with-transaction', 'fence !== null && !holds(state, fence)', 'false'],
-    ['consensus/state/transactions/with-transaction', 'fence !== null && waits(state, fence)', 'false'],
+    'deposed-replica-returns',
+    'a deposed replica goes on after another was active',
+    [`${ENGINE}/steps`, 'if (head.replica_id !== caller.replica_id) {', 'if (false) {'],
   ),
-  schedulerMutant('scheduler-fence', 'only-subscribe-fenced', 'the calls after SUBSCRIBE carry no fence', [
-    'cluster/master/scheduler/requests',
-    'stream.treeCaller, stream.fence, transaction)',
-    'stream.treeCaller, null, transaction)',
+  schedulerMutant('scheduler-writes', 'result-without-writes', 'a task that was cancelled skips withResult', [
+    `${ENGINE}/draft`,
+    'if (record.with_result)',
+    'if (record.with_result && !record.cancelled)',
   ]),
-  schedulerMutant('scheduler-result', 'ended-task-given-up', 'a KILL records an ended attempt as lost', [
-    'consensus/state/transactions/with-transaction',
-    "command.kind === 'task-kill'",
-    'false',
+  schedulerMutant(
+    'scheduler-writes',
+    'writes-apart-from-record',
+    "the program's writes and the record are two commands",
+    [`${ENGINE}/draft`, 'const planned = transaction();', 'const planned = transaction(); this.cut();'],
+  ),
+  schedulerMutant(
+    'scheduler-stale',
+    'late-submission-runs',
+    'a late copy of a submission runs a forgotten task',
+    [`${ENGINE}/forgotten`, 'seenIndex !== 0 &&', 'false &&'],
+  ),
+  schedulerMutant(
+    'scheduler-stale',
+    'late-forget-deletes',
+    'a late copy of a forget deletes a later result',
+    [`${ENGINE}/steps`, 'call.seen_index < task.version', 'false'],
+  ),
+  schedulerMutant('scheduler-limit', 'one-over-max-running', 'maxRunning allows one task more', [
+    `${ENGINE}/launcher`,
+    '.size + endedAttempts',
+    '.size + endedAttempts + 1',
   ]),
+  schedulerMutant('scheduler-lost', 'new-leader-waits-again', 'lostAfterMs starts again with each leader', [
+    `${ENGINE}/attempts`,
+    'view.stateMs + lostAfterMs',
+    '(running.sinceMs ??= draft.nowMs) + lostAfterMs',
+  ]),
+  schedulerMutant(
+    'scheduler-restore',
+    'restore-not-noticed',
+    'a program goes on after a restore',
+    ['platform/schedulers/api/open', 'sinceIndex !== 0 && wasRolledBackSince(sinceIndex, state)', 'false'],
+    [
+      'platform/schedulers/api/stream',
+      'source.since_index !== 0 && wasRolledBackSince(source.since_index, state)',
+      'false',
+    ],
+    [`${ENGINE}/steps`, 'caller.since_index !== 0 && wasRolledBackSince(caller.since_index, state)', 'false'],
+  ),
 ];
 
 function diskMutant(rule: string, name: string, about: string, find: string, replace: string): Mutant {

@@ -36,7 +36,7 @@ export interface NodeOptions {
   readonly act: Act | null;
   /** Null in runs without clients of the gRPC service Znodes. */
   readonly znodes: ZnodeOptions | null;
-  /** Null in runs without replicas of the SDK's `Scheduler`. */
+  /** Null in runs without programs that use the SDK's `Scheduler`. */
   readonly schedulers: SchedulerRunOptions | null;
 }
 

@@ -34,7 +34,7 @@ describe('a simulated run of whole nodes', () => {
       assert.ok((znodes[name] ?? 0) > 0, name);
   });
 
-  it('keeps the records of schedulers true through the faults of their replicas, and replays', async function () {
+  it('keeps the records of schedulers true through the faults of leaders and programs, and replays', async function () {
     this.timeout(180_000);
     const runs: NodeReport[] = [];
     for (const seed of [1, 2, 3, 3]) runs.push(await runNodeSeed({ seed, level: 'schedulers' }));
@@ -43,7 +43,8 @@ describe('a simulated run of whole nodes', () => {
     for (const name of [
       'takeovers with running tasks',
       'writes with a result',
-      'starts after finish',
+      'races replayed',
+      'leaders killed at a step',
     ] as const)
       assert.ok(
         runs.some(({ schedulers = {} }) => (schedulers[name] ?? 0) > 0),

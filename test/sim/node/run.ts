@@ -11,6 +11,7 @@ import { drawNodeOptions, type NodeOptions } from './options.js';
 import { reduced, type Reduction } from './reduction.js';
 import { PartialHealing, type Phases } from './partial-heal.js';
 import type { SchedulerCases } from './schedulers/counts.js';
+import { SchedulerDrills } from './schedulers/drills.js';
 import { withSchedulers } from './schedulers/options.js';
 import { hasUndeletedVolumes } from './tenant-rules.js';
 import { NodeTrace } from './trace.js';
@@ -145,7 +146,12 @@ class NodeRun {
     await this.ordered(changes);
     for (const one of [...world.clients, ...world.sessionClients, ...world.frameworks]) one.stop();
     if (world.znodes !== null) await world.znodes.finish(this.goesOn(changes));
-    if (world.schedulers !== null) await world.schedulers.finish(this.goesOn(changes));
+    const { schedulers } = this.options;
+    const drills = schedulers && new SchedulerDrills(world, schedulers, this.goesOn(changes));
+    if (drills !== null) {
+      await world.schedulers!.finish(this.goesOn(changes));
+      await drills.play();
+    }
     this.note('phase', 'settle');
     world.bounds.calm = true;
     await this.demand('L2', 'equal members', () => this.settled(), 20 * SECOND);
@@ -160,6 +166,7 @@ class NodeRun {
     );
     this.finish();
     if (this.options.znodes?.restores === true) await this.restoreUnderZnodeClients(changes);
+    if (schedulers?.drill === 'restore') await drills!.restore(() => this.lastAct.rollBack());
     await this.lastAct.play();
   }
 

@@ -71,10 +71,10 @@ export class World {
   readonly tenants: TenantRules | null;
   readonly oracle: Oracle = new Oracle(
     (events, stateMachine) => {
+      this.schedulers?.applied(events);
       this.ledger.applied(events, stateMachine);
       this.tenants?.applied(events, stateMachine);
       this.znodes?.applied(events, stateMachine);
-      this.schedulers?.applied(events);
     },
     (index, configuration) => this.council.committed(index, configuration),
   );
@@ -94,7 +94,7 @@ export class World {
   readonly sessionClients: readonly SessionClient[];
   /** Null in runs without clients of the gRPC service Znodes. */
   readonly znodes: ZnodeWorkload | null;
-  /** Null in runs without replicas of the SDK's `Scheduler`. */
+  /** Null in runs without programs that use the SDK's `Scheduler`. */
   readonly schedulers: SchedulerWorkload | null;
   readonly calls: Calls;
   readonly atlas: Atlas;
@@ -136,9 +136,9 @@ export class World {
     const masters = members + spares;
     const machines = masters + clients.count + agents + frameworks + 1;
     const firstZnodeHost = machines + options.sessions.clients;
-    const firstReplicaHost = firstZnodeHost + (options.znodes?.clients ?? 0);
+    const firstProgramHost = firstZnodeHost + (options.znodes?.clients ?? 0);
     this.wires = new SimWires(
-      firstReplicaHost + (options.schedulers?.replicas ?? 0),
+      firstProgramHost + (options.schedulers?.hosts ?? 0),
       options.wires,
       schedule,
       random.split(),
@@ -197,7 +197,7 @@ export class World {
       ? new ZnodeWorkload(this, options.znodes, firstZnodeHost, options.drift, random.split())
       : null;
     this.schedulers = options.schedulers
-      ? new SchedulerWorkload(this, options.schedulers, firstReplicaHost, options.drift, random.split())
+      ? new SchedulerWorkload(this, options, firstProgramHost, random.split())
       : null;
   }
 
@@ -282,6 +282,7 @@ export class World {
       fatal: (error) => this.died(node, life, error),
       member: (member, formed) => {
         node.opened = formed;
+        this.schedulers?.masterFaults.attach(node, life, member);
         member.listen({
           leadership: (view) => {
             this.event('view', node, view.term, view.kind.length, view.kind);
@@ -639,6 +640,7 @@ export class World {
       calls: this.calls,
       ledger: this.ledger,
       tenants: this.tenants,
+      observer: () => this.schedulers,
       note: (what, x, y, text) => this.trace.event(this.schedule.now, what, 64 + i, x, y, text),
       mark: (mark) => this.marks.see(mark),
       fail: (error) => this.fail(error),

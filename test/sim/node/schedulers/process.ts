@@ -17,8 +17,8 @@ export interface ProcessOptions {
   readonly step: () => void;
 }
 
-/** The process of one replica. If it is killed or frozen in the middle of a turn, the rest of the turn sends nothing. */
-export class ReplicaProcess {
+/** The process of one program. If it is killed or frozen in the middle of a turn, the rest of the turn sends nothing. */
+export class ProgramProcess {
   readonly host: Host;
   readonly addresses: readonly string[];
   readonly ports: ClientPorts;

@@ -1,39 +1,38 @@
 import { between, chance, pick, type SeededRandom } from '../../../../lib/base/primitives/index.js';
-import type { SchedulerRequest } from '../../../../lib/protocol/wire/index.js';
+import type { SchedulerOptions } from '../../../../lib/client/index.js';
+import type { api } from '../../../../lib/protocol/wire/index.js';
 import { exponentialUs } from '../../network.js';
 import { MS } from '../../schedule.js';
 import { HostClock } from '../host.js';
 import { bothWays } from '../partitions.js';
 import type { Ending, World } from '../world.js';
+import type { ProgramRun } from './call-log.js';
 import type { TaskGraph } from './graph.js';
 import type { SchedulerRunOptions } from './options.js';
-import { ReplicaProcess } from './process.js';
-import { GraphProgram, type ProgramPorts } from './program.js';
+import { ProgramProcess } from './process.js';
+import { GraphProgram, type ProgramPorts, type ProgramRole } from './program.js';
 
 const FAULTS = ['kill', 'kill', 'power', 'freeze', 'freeze', 'partition', 'partition', 'close'] as const;
-const LATE_KILL_MS = 1500;
 
 export interface SlotPorts extends ProgramPorts {
   readonly world: World;
   readonly hasFaults: () => boolean;
-  readonly returnLostAgents: () => void;
 }
 
-interface Replica {
-  readonly name: string;
-  readonly graph: TaskGraph;
-  readonly process: ReplicaProcess;
+interface RunningProgram {
+  readonly run: ProgramRun;
+  readonly process: ProgramProcess;
   readonly program: GraphProgram;
 }
 
-/** A host that runs one replica at a time, and that replica's faults. */
-export class ReplicaSlot {
+/** A host that runs one program at a time, and that program's faults. */
+export class ProgramSlot {
   readonly hostId: number;
   private readonly options: SchedulerRunOptions;
   private readonly random: SeededRandom;
   private readonly ports: SlotPorts;
   private readonly clock: HostClock;
-  private replica: Replica | null = null;
+  private running: RunningProgram | null = null;
   private lives = 0;
   private stepsToFault: number;
 
@@ -53,83 +52,91 @@ export class ReplicaSlot {
   }
 
   get isIdle(): boolean {
-    return this.replica === null;
+    return this.running === null;
   }
 
-  start(graph: TaskGraph): void {
+  get hasActiveReplica(): boolean {
+    const run = this.running?.run;
+    return (
+      run?.isReplica === true && this.ports.history.named(run.graph.name)?.head.replica_id === run.replicaId
+    );
+  }
+
+  start(graph: TaskGraph, role: ProgramRole): void {
     const { hostId, clock, random, ports } = this;
-    const name = `r${hostId}.${++this.lives}`;
-    const process = new ReplicaProcess(ports.world, {
+    const name = `p${hostId}.${++this.lives}`;
+    const run = ports.log.spawn(name, graph, role === 'replica' || role === 'finisher');
+    const process = new ProgramProcess(ports.world, {
       hostId,
       clock,
       random: random.split(),
-      sent: (request) => this.sent(replica, request as Partial<SchedulerRequest>),
-      step: () => this.step(replica),
+      sent: (request) => (run.replicaId ||= (request as Partial<api.AttachRequest>).open?.replica_id ?? ''),
+      step: () => this.step(running),
     });
-    const program = new GraphProgram(graph, process.host, random.split(), ports);
-    const replica: Replica = (this.replica = { name, graph, process, program });
-    const { sessionTimeoutMs, lostAfterMs } = this.options;
+    const program = new GraphProgram(run, process.host, random.split(), ports);
+    const running: RunningProgram = (this.running = { run, process, program });
+    const { lostAfterMs, maxRunning, taskRetentionMs } = graph.settings;
     const addresses = [...process.addresses];
     addresses.push(...addresses.splice(0, between(random, 0, addresses.length)));
-    const onNotice = ({ message }: { message: string }): void => this.note('answer', `${name}: ${message}`);
-    const options = { name: graph.name, replicaName: name, user: 'nobody', onNotice };
-    this.note('call', `${name} starts ${graph.name}`);
-    program.run({ ...options, addresses, sessionTimeoutMs, lostAfterMs }, process.ports).then(() => {
-      if (this.replica !== replica) return;
+    const options: SchedulerOptions = {
+      name: graph.name,
+      user: 'nobody',
+      addresses,
+      lostAfterMs,
+      sessionTimeoutMs: this.options.sessionTimeoutMs,
+      onNotice: ({ message }) => this.note('answer', `${name}: ${message}`),
+      ...(maxRunning > 0 && { maxRunning }),
+      ...(taskRetentionMs > 0 && { taskRetentionMs }),
+    };
+    this.note('call', `${name} starts ${graph.name} as a ${role}`);
+    program.main(role, options, process.ports).then(() => {
+      if (this.running !== running) return;
       this.note('answer', `${name} exits`);
       this.kill('kill');
     }, ports.fail);
   }
 
   kill(ending: Ending): void {
-    this.replica?.process.kill(ending);
-    this.replica = null;
+    if (this.running === null) return;
+    this.running.run.exitedAt = this.ports.history.revision;
+    this.running.process.kill(ending);
+    this.running = null;
   }
 
-  /** Plans faults that also strike a replica which sends nothing. */
+  /** Plans faults that also strike a program which sends nothing. */
   planFault(): void {
     this.ports.world.calls.schedule.after(exponentialUs(this.random, this.options.faultMs), () => {
       if (!this.ports.hasFaults()) return;
-      if (this.replica !== null) this.strike(this.replica);
+      if (this.running !== null) this.strike(this.running);
       this.planFault();
     });
   }
 
-  /** A KILL that waits in a frozen process may find that its attempt's agent has returned with a result. */
-  private sent({ name, graph, process }: Replica, request: Partial<SchedulerRequest>): void {
-    const { fences, hasFaults, returnLostAgents, world } = this.ports;
-    fences.sent(name, graph.name, request);
-    if (request.call?.type !== 'KILL' || !hasFaults() || !chance(this.random, 0.3)) return;
-    this.note('fault', `${name}: its KILL is late`);
-    process.freeze();
-    returnLostAgents();
-    world.calls.schedule.after(between(this.random, 0, LATE_KILL_MS) * MS, () => process.thaw());
-  }
-
-  private step(replica: Replica): void {
-    const { fences, hasFaults, count } = this.ports;
-    if (replica !== this.replica || replica.process.host.stopped || !hasFaults()) return;
-    if (fences.activeReplica(replica.graph.name) !== replica.name || --this.stepsToFault > 0) return;
+  private step(running: RunningProgram): void {
+    const { hasFaults, count } = this.ports;
+    const { run, process } = running;
+    if (running !== this.running || process.host.stopped || !hasFaults()) return;
+    if ((run.isReplica && !this.hasActiveReplica) || --this.stepsToFault > 0) return;
     this.stepsToFault = this.drawSteps();
-    count('faults at a step');
-    this.strike(replica);
+    count('faults at a step of a program');
+    this.strike(running);
   }
 
-  private strike({ name, process, program }: Replica): void {
+  private strike({ run: { name }, process, program }: RunningProgram): void {
     const { count } = this.ports;
     const fault = pick(this.random, FAULTS);
     this.note('fault', `${name}: ${fault}`);
     if (fault === 'close') {
-      if (program.close()) count('closed replicas');
+      if (program.close()) count('closed programs');
     } else if (fault === 'partition') {
-      count('partitioned replicas');
+      count('partitioned programs');
       this.partition();
     } else if (fault === 'freeze') {
-      count('frozen replicas');
+      count('frozen programs');
       process.freeze();
       this.healLater(() => process.thaw());
     } else {
-      count('killed replicas');
+      count('killed programs');
       this.kill(fault);
     }
   }
@@ -146,7 +153,7 @@ export class ReplicaSlot {
 
   private healLater(heal: () => void): void {
     this.ports.world.calls.schedule.after(between(this.random, 0, 2 * this.options.faultLastsMs) * MS, () => {
-      this.note('heal', 'the replica continues');
+      this.note('heal', 'the program continues');
       heal();
     });
   }

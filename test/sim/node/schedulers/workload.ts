@@ -2,196 +2,193 @@ import { between, chance, pick, type SeededRandom } from '../../../../lib/base/p
 import type { StateEvent } from '../../../../lib/consensus/state/index.js';
 import { schedulersPathOf } from '../../../../lib/protocol/auth/index.js';
 import { exponentialUs } from '../../network.js';
-import { MS, SECOND } from '../../schedule.js';
+import { SECOND } from '../../schedule.js';
+import type { TaskObserver } from '../agent.js';
+import type { NodeOptions } from '../options.js';
 import type { Phases } from '../partial-heal.js';
 import type { World } from '../world.js';
+import { AgentFaults } from './agent-faults.js';
+import { AnswerRules } from './answer-rules.js';
+import { CallLog } from './call-log.js';
 import type { CountCase, SchedulerCases } from './counts.js';
 import { FenceRules } from './fence-rules.js';
-import { drawGraph, type TaskGraph } from './graph.js';
+import { drawGraph, labelOf, type TaskGraph } from './graph.js';
 import { SchedulerHistory, type KnownScheduler } from './history.js';
-import { HOUR_MS, type SchedulerRunOptions } from './options.js';
-import { RecordRules } from './record-rules.js';
-import { ReplicaSlot } from './slot.js';
+import { MasterFaults } from './master-faults.js';
+import { ProgramSlot } from './slot.js';
+import { TaskRules } from './task-rules.js';
 
 /** In a healthy cluster, the open graphs end within this time, even on one small agent. */
-const WITHIN_US = 180 * SECOND;
-/** The mean time between two looks of a host's supervisor, which starts a replica if none runs. */
+export const WITHIN_US: number = 180 * SECOND;
+/** The mean time between two looks of a host's supervisor, which starts a program if none runs. */
 const SUPERVISOR_MS = 400;
+const LATE_REQUEST_CHANCE = 0.1;
 
-/** Replicas of the SDK's `Scheduler` that run one graph of tasks after another, with their faults and their checkers. */
-export class SchedulerWorkload {
+/** Programs that run one graph of tasks after another with the SDK's `Scheduler`, with their faults and their checkers. */
+export class SchedulerWorkload implements TaskObserver {
   readonly counts: SchedulerCases = {};
-  private readonly count: CountCase = (name) => void (this.counts[name] = (this.counts[name] ?? 0) + 1);
-  private readonly graphs = new Map<string, TaskGraph>();
-  private readonly history = new SchedulerHistory();
-  private readonly fences = new FenceRules(this.history, this.count);
-  private readonly records = new RecordRules(this.history, this.graphs, this.count);
+  readonly count: CountCase = (name) => void (this.counts[name] = (this.counts[name] ?? 0) + 1);
+  readonly history: SchedulerHistory;
+  readonly masterFaults: MasterFaults;
+  readonly agentFaults: AgentFaults;
+  /** The first one runs the programs that use `connect`. */
+  readonly slots: readonly ProgramSlot[];
+  /** Which graphs the supervisors start programs for. With `new`, they also begin graphs and repeat finished ones. */
+  supervises: 'new' | 'open' | 'none' = 'open';
   private readonly world: World;
-  private readonly options: SchedulerRunOptions;
   private readonly random: SeededRandom;
-  private readonly slots: readonly ReplicaSlot[];
-  /** The replica that subscribed last, by framework id. */
-  private readonly subscribers = new Map<string, string | undefined>();
+  private readonly graphs: TaskGraph[] = [];
+  private readonly fences: FenceRules;
+  private readonly tasks: TaskRules;
   private hasFaults = false;
-  private isSupervised = true;
+  /** The term in which the masters are steady, or null before the cluster has healed. */
+  private steadyTerm: number | null = null;
 
   constructor(
     world: World,
-    options: SchedulerRunOptions,
+    { schedulers, drift, faults }: NodeOptions,
     firstHostId: number,
-    drift: number,
     random: SeededRandom,
   ) {
+    const { count } = this;
+    const options = schedulers!;
+    const history = new SchedulerHistory(world.oracle.stateMachine);
+    const log = new CallLog(history);
     this.world = world;
-    this.options = options;
     this.random = random;
-    const { history, records, fences, count } = this;
-    const fail = (error: unknown): void => world.fail(error);
+    this.history = history;
+    this.fences = new FenceRules(history, log, count);
+    this.tasks = new TaskRules(history, log, count, faults.clockMs === 0);
+    this.masterFaults = new MasterFaults(world, options, random.split(), count);
+    this.agentFaults = new AgentFaults(world, options, random.split(), count);
     const ports = {
       world,
       history,
-      records,
-      fences,
+      log,
       count,
-      fail,
+      answers: new AnswerRules(history, count),
+      fail: (error: unknown): void => world.fail(error),
       hasFaults: () => this.hasFaults,
-      returnLostAgents: () => this.returnLostAgents(),
     };
-    this.slots = Array.from({ length: options.replicas }, (_, i) => {
+    this.slots = Array.from({ length: options.hosts }, (_, i) => {
       const rate = 1 + (drift * between(random, -100, 100)) / 100;
-      return new ReplicaSlot(firstHostId + i, options, rate, random.split(), ports);
+      return new ProgramSlot(firstHostId + i, options, rate, random.split(), ports);
     });
-    world.oracle.model.observer = (...command) => fences.command(...command);
   }
 
   applied(events: readonly StateEvent[]): void {
+    const { history, fences, tasks } = this;
+    const { stateMachine } = this.world.oracle;
+    this.followLeader();
+    if (events[0]?.kind === 'restored') {
+      history.restored(events[0].revision);
+      fences.restored(events[0].revision, stateMachine.tree);
+      return tasks.restored(stateMachine);
+    }
     for (const revision of new Set(events.map((event) => event.revision))) {
       const ofCommand = events.filter((event) => event.revision === revision);
-      this.fences.applied(revision, ofCommand);
-      this.records.applied(revision, ofCommand);
-      for (const event of ofCommand)
-        if (event.kind === 'framework-subscribed') this.subscribed(event.frameworkId);
+      const effects = history.follow(revision, ofCommand);
+      tasks.applied(effects);
+      fences.applied(effects);
+      for (const change of effects.tasks) this.masterFaults.taskChanged(change);
     }
   }
 
+  readonly starts: TaskObserver['starts'] = (frameworkId, task) =>
+    this.tasks.agentStarts(frameworkId, labelOf(task.command!.value!));
+
+  readonly updates: TaskObserver['updates'] = (agent, frameworkId, taskId, state) => {
+    if (state === 'TASK_FINISHED') this.tasks.agentSucceeds(frameworkId, taskId);
+    this.agentFaults.step(agent);
+  };
+
   start(): void {
-    this.hasFaults = true;
+    this.hasFaults = this.masterFaults.strikesLeader = true;
+    this.masterFaults.lateRequestChance = LATE_REQUEST_CHANCE;
+    this.supervises = 'new';
+    this.agentFaults.start();
     for (const slot of this.slots) {
       this.supervise(slot);
       slot.planFault();
     }
-    this.planAgentLoss();
   }
 
   /** Begins no further faults or graphs. */
   endFaults(): void {
     this.hasFaults = false;
+    this.supervises = 'open';
+    this.masterFaults.stop();
+    this.agentFaults.stop();
   }
 
   /** Demands of a healthy cluster that every graph ends, also while agents stay lost, and that no restart repeats it. */
   async finish(phases: Phases): Promise<void> {
-    const demand = (what: string, holds: () => boolean): Promise<void> =>
-      phases.demand('scheduler-ends', what, holds, WITHIN_US);
-    const isIdle = (): boolean => this.openGraph() === undefined && this.slots.every((slot) => slot.isIdle);
-    await demand('end of every graph', isIdle);
-    if (this.options.absenceMs > 0) {
-      await this.beAbsent(phases);
-      await demand('end of the graph after the absence', isIdle);
+    this.steadyTerm = 0;
+    await this.drain(phases, 'end of every graph');
+    for (const graph of this.graphs.filter(({ ending }) => ending === 'finish')) {
+      this.slots[1]!.start(graph, 'replica');
+      await this.drain(phases, `end of ${graph.name} after a restart`);
     }
-    for (const graph of this.graphs.values()) {
-      if (graph.ending !== 'finish') continue;
-      this.slots[0]!.start(graph);
-      await demand(`end of ${graph.name} after a restart`, isIdle);
-    }
-    await demand('end of every removal', () => this.areRemovalsDone());
     if (this.world.agents.some(({ isAway }) => isAway)) this.count('runs that end with a lost agent');
-    this.returnLostAgents();
+    this.agentFaults.returnLostAgents();
   }
 
-  private returnLostAgents(): void {
-    for (const agent of this.world.agents) agent.comeBack();
+  /** Demands that all programs exit, with every scheduler finished or wholly removed. */
+  drain(phases: Phases, what: string): Promise<void> {
+    const isOver = (): boolean =>
+      this.openGraph() === undefined && this.slots.every((slot) => slot.isIdle) && this.areRemovalsDone();
+    this.supervises = 'open';
+    return phases.demand('scheduler-ends', what, isOver, WITHIN_US);
   }
 
-  private async beAbsent({ note, demand, runUntil, schedule }: Phases): Promise<void> {
-    const { absenceMs } = this.options;
-    const { name } = this.addGraph();
-    await demand(
-      'scheduler-ends',
-      'launch',
-      () => (this.history.named(name)?.records.size ?? 0) > 0,
-      WITHIN_US,
-    );
-    note('phase', `no replica for ${absenceMs} ms`);
-    this.isSupervised = false;
-    for (const slot of this.slots) slot.kill('kill');
-    await runUntil(schedule.now + absenceMs * MS);
-    this.isSupervised = true;
-    this.count('absences of all replicas');
-    if (absenceMs >= HOUR_MS) this.count('absences of an hour');
+  addGraph(adapt: (drawn: TaskGraph) => TaskGraph = (drawn) => drawn): TaskGraph {
+    const graph = adapt(drawGraph(`g${this.graphs.length}`, this.random));
+    this.graphs.push(graph);
+    return graph;
+  }
+
+  /** The log's time jumps to a new leader's wall clock, if that is ahead. */
+  private followLeader(): void {
+    const leader = this.world.leader();
+    if (this.steadyTerm === null || this.steadyTerm === leader?.term) return;
+    this.steadyTerm = leader?.term ?? 0;
+    this.tasks.steadySinceMs = Math.max(this.history.clockMs, leader?.clock.wallMs() ?? Infinity);
   }
 
   /** A campaign may leave empty znodes under the name of a removed scheduler, until the leader collects them. */
   private areRemovalsDone(): boolean {
     const stays = ({ head }: KnownScheduler): boolean => !head.removing && head.retention_ms === 0;
-    const { all } = this.history;
-    const heads = this.world.oracle.stateMachine.tree.children(schedulersPathOf('')) ?? [];
-    return all.every((one) => one.isGone || stays(one)) && heads.length === all.filter(stays).length;
+    const present = this.history.all.filter(({ isGone }) => !isGone);
+    const znodes = this.world.oracle.stateMachine.tree.children(schedulersPathOf('')) ?? [];
+    return present.every(stays) && znodes.length === present.length;
   }
 
-  private supervise(slot: ReplicaSlot): void {
+  private supervise(slot: ProgramSlot): void {
     this.world.calls.schedule.after(exponentialUs(this.random, SUPERVISOR_MS), () => {
-      const graph = slot.isIdle && this.isSupervised ? this.nextGraph() : undefined;
-      if (graph !== undefined) slot.start(graph);
+      if (slot.isIdle && this.supervises !== 'none') this.startProgram(slot);
       this.supervise(slot);
     });
   }
 
-  private nextGraph(): TaskGraph | undefined {
-    if (!this.hasFaults) return this.openGraph();
-    if (this.graphs.size > 0 && chance(this.random, 0.1)) return pick(this.random, [...this.graphs.values()]);
-    return this.openGraph() ?? this.addGraph();
+  private startProgram(slot: ProgramSlot): void {
+    const { random, graphs } = this;
+    const isReplica = slot !== this.slots[0];
+    const open = this.openGraph();
+    if (this.supervises === 'open') {
+      if (isReplica && open !== undefined) slot.start(open, 'replica');
+      return;
+    }
+    const repeats = graphs.length > 0 && chance(random, 0.1);
+    const graph = repeats ? pick(random, graphs) : (open ?? this.addGraph());
+    if (isReplica) slot.start(graph, chance(random, 0.1) ? 'finisher' : 'replica');
+    // Programs that submit all the time would keep a graph from finishing.
+    else if (chance(random, 0.3)) slot.start(graph, pick(random, ['reader', 'reader', 'forgetter'] as const));
   }
 
   private openGraph(): TaskGraph | undefined {
-    return [...this.graphs.values()].find(({ name }) => {
+    return this.graphs.find(({ name }) => {
       const head = this.history.named(name)?.head;
-      return head === undefined || !(head.finished || head.removing);
-    });
-  }
-
-  private addGraph(): TaskGraph {
-    const graph = drawGraph(`g${this.graphs.size}`, this.random);
-    this.graphs.set(graph.name, graph);
-    return graph;
-  }
-
-  private subscribed(frameworkId: string): void {
-    const { name, records } = this.history.ofFramework(frameworkId);
-    const replica = this.fences.activeReplica(name);
-    const hasRunning = [...records.values()].some(({ phase }) => phase === 'RUNNING');
-    if (hasRunning && this.subscribers.get(frameworkId) !== replica)
-      this.count('takeovers with running tasks');
-    this.subscribers.set(frameworkId, replica);
-  }
-
-  private planAgentLoss(): void {
-    const { world, random, options } = this;
-    const { schedule } = world.calls;
-    schedule.after(exponentialUs(random, options.agentLossMs), () => {
-      if (!this.hasFaults) return;
-      this.planAgentLoss();
-      const left = world.agents.filter(({ isAway }) => !isAway);
-      if (left.length < 2) return;
-      const agent = pick(random, left);
-      const isForGood = chance(random, 0.3);
-      world.event('fault', null, agent.hostId, Number(isForGood), 'the agent is lost');
-      this.count('agents lost');
-      agent.goAway();
-      if (isForGood) return;
-      schedule.after(between(random, 0, 2 * (options.agentTimeoutMs + options.lostAfterMs)) * MS, () => {
-        world.event('heal', null, agent.hostId, 0, 'the agent returns');
-        agent.comeBack();
-      });
+      return head === undefined || !(head.finished_ms > 0 || head.removing);
     });
   }
 }
