@@ -143,7 +143,11 @@ type ReadLogsRequest struct {
 	// The task's id in the scheduler.
 	Id string `protobuf:"bytes,2,opt,name=id,proto3" json:"id,omitempty"`
 	// The most bytes of each stream. At most 1 MiB, which is the default.
-	LimitBytes    uint32 `protobuf:"varint,3,opt,name=limit_bytes,json=limitBytes,proto3" json:"limit_bytes,omitempty"`
+	LimitBytes uint32 `protobuf:"varint,3,opt,name=limit_bytes,json=limitBytes,proto3" json:"limit_bytes,omitempty"`
+	// In place of `scheduler` and `id`: the Mesos task id of the attempt. If several schedulers have such an attempt, add
+	// its framework's id or its scheduler's name as `framework`.
+	TaskId        string `protobuf:"bytes,4,opt,name=task_id,json=taskId,proto3" json:"task_id,omitempty"`
+	Framework     string `protobuf:"bytes,5,opt,name=framework,proto3" json:"framework,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -197,6 +201,20 @@ func (x *ReadLogsRequest) GetLimitBytes() uint32 {
 		return x.LimitBytes
 	}
 	return 0
+}
+
+func (x *ReadLogsRequest) GetTaskId() string {
+	if x != nil {
+		return x.TaskId
+	}
+	return ""
+}
+
+func (x *ReadLogsRequest) GetFramework() string {
+	if x != nil {
+		return x.Framework
+	}
+	return ""
 }
 
 type ReadLogsReply struct {
@@ -297,7 +315,8 @@ func (x *ReadLogsReply) GetAgentId() string {
 type AgentRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The agent to call. If `task` is set, the master finds the agent itself. To read the sandbox of a task that the
-	// masters no longer know, set both this field and `task.terminal`.
+	// masters no longer know, set both this field and `task.terminal`. The latest attempt of a scheduler's task needs
+	// neither, since the masters find it in the scheduler's records.
 	AgentId string `protobuf:"bytes,1,opt,name=agent_id,json=agentId,proto3" json:"agent_id,omitempty"`
 	// Sends the call to this task's agent. File paths are then relative to the task's sandbox, and a container id without
 	// a parent names a child of the task's container.
@@ -2350,12 +2369,14 @@ var File_tepui_v1_relay_proto protoreflect.FileDescriptor
 
 const file_tepui_v1_relay_proto_rawDesc = "" +
 	"\n" +
-	"\x14tepui/v1/relay.proto\x12\btepui.v1\x1a\x1amesos/v1/agent/agent.proto\x1a\x19tepui/v1/schedulers.proto\"y\n" +
+	"\x14tepui/v1/relay.proto\x12\btepui.v1\x1a\x1amesos/v1/agent/agent.proto\x1a\x19tepui/v1/schedulers.proto\"\xb0\x01\n" +
 	"\x0fReadLogsRequest\x125\n" +
 	"\tscheduler\x18\x01 \x01(\v2\x17.tepui.v1.SchedulerNameR\tscheduler\x12\x0e\n" +
 	"\x02id\x18\x02 \x01(\tR\x02id\x12\x1f\n" +
 	"\vlimit_bytes\x18\x03 \x01(\rR\n" +
-	"limitBytes\"\xca\x01\n" +
+	"limitBytes\x12\x17\n" +
+	"\atask_id\x18\x04 \x01(\tR\x06taskId\x12\x1c\n" +
+	"\tframework\x18\x05 \x01(\tR\tframework\"\xca\x01\n" +
 	"\rReadLogsReply\x12\x16\n" +
 	"\x06stdout\x18\x01 \x01(\fR\x06stdout\x12\x16\n" +
 	"\x06stderr\x18\x02 \x01(\fR\x06stderr\x12\x1c\n" +
