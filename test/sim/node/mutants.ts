@@ -673,7 +673,11 @@ const SCHEDULERS: readonly Mutant[] = [
     'scheduler-writes',
     'writes-apart-from-record',
     "the program's writes and the record are two commands",
-    [`${ENGINE}/draft`, 'const planned = transaction();', 'const planned = transaction(); this.cut();'],
+    [
+      `${ENGINE}/draft`,
+      'const planned = transaction();',
+      'const planned = transaction(); this.endCommand();',
+    ],
   ),
   schedulerMutant(
     'scheduler-stale',

@@ -2,7 +2,7 @@ import { isDeepStrictEqual } from 'node:util';
 import { TepuiError } from '../../../../lib/base/primitives/index.js';
 import type { TaskResult } from '../../../../lib/client/index.js';
 import { check } from '../../violation.js';
-import type { ProgramCall, ProgramRun } from './call-log.js';
+import { ruleOfStale, type ProgramCall, type ProgramRun } from './call-log.js';
 import type { CountCase } from './counts.js';
 import { isForgotten } from './graph.js';
 import type { KnownTask, SchedulerHistory } from './history.js';
@@ -47,7 +47,7 @@ export class AnswerRules {
     call.answeredAt = call.settledAt = this.history.revision;
     check(
       beganAt < run.staleAt || kind === 'remove',
-      isRestored ? 'scheduler-restore' : 'scheduler-fence',
+      ruleOfStale(run, this.history),
       () => `${what} succeeds, although what the program has read is stale since ${run.staleAt}`,
     );
     const tasks = this.tasksDuring(call);
@@ -81,7 +81,7 @@ export class AnswerRules {
     const isRestored = run.spawnedAt < this.history.restoredAt;
     check(
       task!.resultAt < run.staleAt,
-      isRestored ? 'scheduler-restore' : 'scheduler-fence',
+      ruleOfStale(run, this.history),
       () =>
         `${run.name} gets the result of ${label} from ${task!.resultAt}, but was to end at ${run.staleAt}`,
     );

@@ -35,6 +35,11 @@ export interface ProgramCall {
   answeredAt: number;
 }
 
+/** Returns the rule that a stale program breaks if it goes on. */
+export function ruleOfStale({ staleAt }: ProgramRun, { restoredAt }: SchedulerHistory): string {
+  return staleAt === restoredAt ? 'scheduler-restore' : 'scheduler-fence';
+}
+
 /** The programs' calls of the SDK, so that each change in the log can be traced to one. */
 export class CallLog {
   readonly runs: ProgramRun[] = [];

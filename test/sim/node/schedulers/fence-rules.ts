@@ -2,7 +2,7 @@ import { isDeepStrictEqual } from 'node:util';
 import { utf8Decode } from '../../../../lib/base/primitives/index.js';
 import type { StateEvent, TreeView } from '../../../../lib/consensus/state/index.js';
 import { check } from '../../violation.js';
-import type { CallLog, ProgramCall, ProgramRun } from './call-log.js';
+import { ruleOfStale, type CallLog, type ProgramCall, type ProgramRun } from './call-log.js';
 import type { CountCase } from './counts.js';
 import { tasksIn, type CommandEffects, type HeadChange, type SchedulerHistory } from './history.js';
 import type { KnownScheduler, TaskChange } from './history.js';
@@ -83,7 +83,11 @@ export class FenceRules {
     const run = replicas.find((one) => one.replicaId === replicaId)!;
     const holder = [...this.contenders].find(([contender]) => contender.startsWith(`${path}/lock/`))?.[1];
     const expect = (holds: boolean, fault: string): void =>
-      check(holds, 'scheduler-fence', () => `${run.name} takes ${name} over at ${revision}, but ${fault}`);
+      check(
+        holds,
+        ruleOfStale(run, this.history),
+        () => `${run.name} takes ${name} over at ${revision}, but ${fault}`,
+      );
     expect(holder === run.name, `${holder ?? 'nobody'} has the lock`);
     expect(run.staleAt === Infinity, `what it has read is stale since ${run.staleAt}`);
     const former = formerId === '' ? undefined : replicas.find((one) => one.replicaId === formerId);
@@ -117,8 +121,8 @@ export class FenceRules {
     check(calls.length > 0, 'scheduler-stale', () => `${what}, but no program has an open call for that`);
     check(
       calls.some(({ run, isFenced }) => !isFenced || this.isCurrent(run)),
-      'scheduler-fence',
-      () => `${what}, but only for ${calls.map(({ run }) => run.name).join(', ')}, deposed before`,
+      ruleOfStale(calls.at(-1)!.run, this.history),
+      () => `${what}, but only for ${calls.map(({ run }) => run.name).join(', ')}, stale before`,
     );
   }
 
@@ -139,8 +143,8 @@ export class FenceRules {
     const run = this.log.runs.find(({ name }) => name === writer)!;
     check(
       this.isCurrent(run) && !run.scheduler!.isGone,
-      'scheduler-fence',
-      () => `${writer} commits "${text}" at ${revision}, but is deposed since ${run.staleAt}`,
+      ruleOfStale(run, this.history),
+      () => `${writer} commits "${text}" at ${revision}, but is stale since ${run.staleAt}`,
     );
     if (text !== PLAIN_TEXT) return [text!];
     this.count('plain writes');
