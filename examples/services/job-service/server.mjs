@@ -32,12 +32,10 @@ async function answer(request) {
   return [202, 'accepted'];
 }
 
-const server = createServer(async (request, response) => {
-  const [status, text] = await answer(request).catch((error) => [
-    STATUS_OF[error.code] ?? 503,
-    error.message,
-  ]);
-  response.writeHead(status, { 'content-type': 'text/plain' }).end(`${text}\n`);
+const server = createServer((request, response) => {
+  void answer(request)
+    .catch((error) => [STATUS_OF[error.code] ?? 503, error.message])
+    .then(([status, text]) => response.writeHead(status, { 'content-type': 'text/plain' }).end(`${text}\n`));
 });
 server.listen(process.env.PORT_HTTP, process.env.TEPUI_HOST_IP);
 

@@ -80,9 +80,11 @@ export function archiveContent(root: string, entries: readonly DirectoryEntry[])
         if (from >= to) continue;
         const { O_RDONLY, O_NOFOLLOW, O_NONBLOCK } = fs.constants;
         const handle = await fs.open(path.join(root, entry.name), O_RDONLY | O_NOFOLLOW | O_NONBLOCK);
-        await readExactly(handle, part.subarray(from - offset, to - offset), from - body).finally(() =>
-          handle.close(),
-        );
+        try {
+          await readExactly(handle, part.subarray(from - offset, to - offset), from - body);
+        } finally {
+          await handle.close();
+        }
       }
       return part;
     },

@@ -88,7 +88,11 @@ async function hasContent(directory: string, { sha256, size }: api.FileReference
 async function besides(target: string, work: (staging: string) => Promise<void>): Promise<void> {
   await fs.mkdir(path.dirname(target), { recursive: true });
   const staging = await fs.mkdtemp(path.join(path.dirname(target), '.tepui-download-'));
-  await work(staging).finally(() => fs.rm(staging, { recursive: true, force: true }));
+  try {
+    await work(staging);
+  } finally {
+    await fs.rm(staging, { recursive: true, force: true });
+  }
 }
 
 /** Throws after the last part unless the size and the checksum are those of the reference. */

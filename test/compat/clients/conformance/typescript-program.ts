@@ -18,12 +18,10 @@ const RESOURCES = { cpus: 0.1, memMb: 32 };
 const reply = (id: number, fields: object | void): void => console.log(JSON.stringify({ id, ...fields }));
 
 /** Runs the requests of standard input concurrently, until it ends. */
-async function serve<Request extends { id: number }>(
-  run: (request: Request) => Promise<object | void>,
-): Promise<void> {
+async function serve(run: (request: never) => Promise<object | void>): Promise<void> {
   for await (const line of createInterface({ input: process.stdin })) {
-    const request = JSON.parse(line) as Request;
-    run(request).then(
+    const request = JSON.parse(line) as { id: number };
+    run(request as never).then(
       (fields) => reply(request.id, fields),
       ({ code, certainty, message }: TepuiError) => {
         console.error(message);
