@@ -2,6 +2,7 @@
 import { createInterface } from 'node:readline';
 import { Readable } from 'node:stream';
 import { z } from 'zod';
+import { PLAIN_ISSUES } from '../lib/base/documents/index.js';
 import { TepuiError, UNITS } from '../lib/base/primitives/index.js';
 import { EXIT, errorJson, type CliIo } from '../lib/interfaces/cli/index.js';
 import type { ChaosFlags } from '../lib/programs/main/chaos-commands.js';
@@ -150,7 +151,7 @@ class HeldFaults {
 function parseRequest(line: string): KitRequest {
   let problem = 'it is not JSON';
   try {
-    const parsed = REQUEST.safeParse(JSON.parse(line));
+    const parsed = REQUEST.safeParse(JSON.parse(line), PLAIN_ISSUES);
     if (parsed.success) return parsed.data;
     const [issue] = parsed.error.issues;
     problem = [...issue!.path, issue!.message].join(': ');

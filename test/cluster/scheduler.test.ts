@@ -351,6 +351,20 @@ describe('Scheduler, on a secure cluster', function () {
     assert.deepEqual(await scheduler.logs('a'), { stdout: 'out\n', stderr: '', truncated: false });
   });
 
+  it('replays a race whose branches each upload a file first', async () => {
+    const first = await start();
+    writeFileSync(`${dir}/slow`, '');
+    writeFileSync(`${dir}/fast`, Buffer.alloc(20 << 20));
+    const branch = async (scheduler: Scheduler, id: string) =>
+      scheduler.run(task(id, 'true', { inputs: { file: await scheduler.upload(`${dir}/${id}`) } }));
+    for (const id of ['fast', 'slow']) await branch(first, id);
+    await first.close();
+    const second = await start();
+    const branches = [branch(second, 'slow'), branch(second, 'fast')];
+    assert.equal((await Promise.race(branches)).id, 'fast');
+    await Promise.all(branches);
+  });
+
   it('repeats only the affected steps of a program without ids after an edit', async () => {
     /** Returns the steps that have run. */
     async function runProgram(left: string, convert: string): Promise<string[]> {

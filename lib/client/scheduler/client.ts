@@ -3,6 +3,7 @@ import { TepuiError, randomHex } from '../../base/primitives/index.js';
 import type { Given, api } from '../../protocol/wire/index.js';
 import type { ClientPorts } from '../connection.js';
 import { Deferred } from '../deferred.js';
+import type { FileClient } from '../files/index.js';
 import { ownUser } from '../framework-options.js';
 import { Tree, fenceWrites } from '../tree/tree.js';
 import type { CheckOperation } from '../tree/types.js';
@@ -146,6 +147,12 @@ export class SchedulerClient {
     );
     this.calls.add(call);
     return call.promise;
+  }
+
+  /** Only a replica replays, so only its results wait for its transfers. */
+  transfer<T>(work: (files: FileClient) => Promise<T>): Promise<T> {
+    const transfer = this.requests.transfer(work);
+    return this.election === null ? transfer : this.results.order.holdDuring(transfer);
   }
 
   finish(retentionMs: number | undefined): Promise<void> {

@@ -7,6 +7,8 @@ const REMEMBERED_IDS = 1_000_000;
 interface Entry {
   readonly order: number;
   readonly deliver: () => void;
+  /** Whether the masters had the result before the program asked for it. */
+  readonly wasStored: boolean;
   /** The last step that had asked for a result when this one arrived. */
   barrier: number;
 }
@@ -28,6 +30,7 @@ export class ResultOrder {
   private turnBarrier = 0;
   private askBeforeTurn: number | null = null;
   private isTurnDue = false;
+  private transferCount = 0;
   /**
    * Set while the program has got all results from 1 to `count`, and no other. The next one then has no earlier rival,
    * except for a result that the program has asked for again, with the step `lastRepeat` or before.
@@ -60,8 +63,20 @@ export class ResultOrder {
     this.consecutive?.ids.delete(id);
   }
 
-  add(order: number, deliver: () => void): void {
-    this.arrived.push({ order, deliver, barrier: 0 });
+  /** Holds stored results back during a transfer, since the program may then ask for an earlier one. */
+  async holdDuring<T>(transfer: Promise<T>): Promise<T> {
+    this.transferCount++;
+    try {
+      return await transfer;
+    } finally {
+      this.transferCount--;
+      this.askBeforeTurn ??= this.lastAsk;
+      this.proceed();
+    }
+  }
+
+  add(order: number, deliver: () => void, wasStored: boolean = false): void {
+    this.arrived.push({ order, deliver, wasStored, barrier: 0 });
     this.proceed();
   }
 
@@ -88,6 +103,7 @@ export class ResultOrder {
     if (next === undefined) return;
     const { consecutive } = this;
     const isNext = consecutive !== null && next.order === consecutive.count + 1;
+    if (next.wasStored && !isNext && this.transferCount > 0) return;
     const barrier = Math.max(next.barrier, this.turnBarrier);
     if (!this.stream.hasAnswered(isNext ? Math.min(barrier, consecutive.lastRepeat) : barrier)) return;
     if (isNext) consecutive.count++;

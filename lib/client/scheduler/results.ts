@@ -90,14 +90,14 @@ export class AwaitedResults {
   }
 
   /** Handles a task that has ended or is unknown. */
-  ended(task: api.ScheduledTaskInfo): void {
+  ended(task: api.ScheduledTaskInfo, wasStored: boolean = false): void {
     const watch = this.watches.get(task.id);
     if (watch === undefined) return;
     if (task.phase === 'UNCOMMITTED') return this.uncommitted(watch, task);
     const calls = this.unwatch(task.id);
     const deliver = (): void => this.settle(calls, failureOf(task) ?? resultOf(task));
     if (task.order === 0) deliver();
-    else this.order.add(task.order, deliver);
+    else this.order.add(task.order, deliver, wasStored);
   }
 
   /** Rejects all calls. With `quietly`, the program need not handle the rejections. */
@@ -118,7 +118,7 @@ export class AwaitedResults {
     }
     watch.calls.push(call);
     watch.withResult ??= withResult;
-    if (task !== undefined) this.ended(task);
+    if (task !== undefined) this.ended(task, true);
   }
 
   private unwatch(id: string): readonly Call[] {

@@ -199,7 +199,7 @@ export class Scheduler {
    */
   async upload(path: string, options: UploadOptions = {}): Promise<FileReference> {
     checkOptions('upload', options, TRANSFER_OPTIONS);
-    return this.client.requests.transfer((files) => files.upload(path, options));
+    return this.client.transfer((files) => files.upload(path, options));
   }
 
   /**
@@ -208,7 +208,7 @@ export class Scheduler {
    */
   async download(reference: FileReference, path: string, options: DownloadOptions = {}): Promise<void> {
     checkOptions('download', options, { ...TRANSFER_OPTIONS, replace: FLAG });
-    await this.client.requests.transfer((files) => files.download(reference, path, options));
+    await this.client.transfer((files) => files.download(reference, path, options));
   }
 
   /**

@@ -83,10 +83,13 @@ export function hasOtherLimits(a: api.ScheduledTask, b: api.ScheduledTask): bool
   return !isDeepStrictEqual(limits(a), limits(b));
 }
 
-/** Stored results are found by this id, so its inputs must never change. A new field counts only where it is set. */
+/** Stored results are found by this digest, so its inputs must never change. A new field counts only where it is set. */
+export function identityDigest(salt: string, spec: api.ScheduledTask): string {
+  return hexDigest(JSON.stringify([salt, ...IDENTITY_FIELDS.map((field) => canonical(spec, field))]), 20);
+}
+
 export function derivedId(salt: string, spec: api.ScheduledTask, occurrence: number): string {
-  const identity = JSON.stringify([salt, ...IDENTITY_FIELDS.map((field) => canonical(spec, field))]);
-  return `task-${hexDigest(identity, 20)}${occurrence === 0 ? '' : `-${occurrence}`}`;
+  return `task-${identityDigest(salt, spec)}${occurrence === 0 ? '' : `-${occurrence}`}`;
 }
 
 export function requestOf(spec: api.ScheduledTask): PlacementRequest & { readonly group: string } {

@@ -318,8 +318,15 @@ export class Autopilot {
         const early = verdict.code === 'BAD_VERSION' && this.change.what !== null;
         return refuse(reply, early ? 'CHANGE_PENDING' : verdict.code, verdict.message);
       }
-      case 'nothing':
-        return this.done(reply);
+      case 'nothing': {
+        // A leader that was frozen may have been deposed, and then knows only an old configuration.
+        const configuration = this.host.committed();
+        return this.host.verify((confirmed) =>
+          confirmed
+            ? this.done(reply, 0, configuration)
+            : refuse(reply, 'TRANSFERRING', 'leadership was lost before the voters had answered'),
+        );
+      }
       case 'mark':
         return noteFirst(verdict.mark);
       case 'hand-over':

@@ -124,7 +124,8 @@ function adoptedTask(draft: CommitDraft, path: string): { phase: TaskPhase; reco
     origin: origin!,
     attempts,
     cancelled: old.cancelled,
-    with_result: old.has_result_writes,
+    // The writes of a result may have committed without this flag, and must not commit again.
+    with_result: old.has_result_writes || phase === 'DONE',
     task_id: old.task_id,
     framework_id: frameworkId,
     ...(agent && { agent }),

@@ -10,6 +10,7 @@ import {
   type NoteKey,
   type TaskPhase,
 } from '../records.js';
+import { identityDigest } from '../spec.js';
 import { asMaster, deletion, fencePath, firstToDelete } from '../znodes.js';
 import type { CommitDraft } from './draft.js';
 
@@ -59,7 +60,10 @@ export class ResultSweep {
       const { order = 0, ended_ms: endedMs = nowMs } = task?.record ?? {};
       if (task === null || endedMs + retentionMs > nowMs)
         this.earliestMs = Math.min(this.earliestMs, endedMs);
-      else draft.put(task, 'EXPIRED', withDefaults(taskCodec, { order, ended_ms: endedMs }));
+      else {
+        const identity = identityDigest(head.salt, task.record.spec);
+        draft.put(task, 'EXPIRED', withDefaults(taskCodec, { order, ended_ms: endedMs, identity }));
+      }
       if (!hasTime()) return;
     }
   }

@@ -19,7 +19,7 @@ import {
   withDefaults,
 } from '../records.js';
 import type { SchedulerHead, StoredTask, TaskRecord } from '../records.js';
-import { differingField, hasOtherLimits } from '../spec.js';
+import { differingField, hasOtherLimits, identityDigest } from '../spec.js';
 import { unknownTask } from '../task-info.js';
 import { asMaster, creation, deletion, fencePath, holdsLock } from '../znodes.js';
 import type { CommitDraft, Decided } from './draft.js';
@@ -174,7 +174,12 @@ function planSubmission(context: PlanningContext, task: StoredTask | null, submi
   const { draft, call, ports } = context;
   const { state, head } = draft;
   const spec = submission.spec!;
-  if (task?.phase === 'EXPIRED') return true;
+  if (task?.phase === 'EXPIRED') {
+    if (task.record.identity === identityDigest(head.salt, spec)) return true;
+    const message =
+      'it was already given for other work, whose result has expired; use a new id, or forget the task';
+    throw new TepuiError('INVALID_ARGUMENT', message);
+  }
   const field = task && differingField(task.record.spec, spec);
   if (field !== null) {
     const message = `it was already given with another value for ${field}; use a new id for other work, or forget the task`;
@@ -186,7 +191,7 @@ function planSubmission(context: PlanningContext, task: StoredTask | null, submi
     task.record.derived &&
     hasOtherLimits(task.record.spec, spec);
   if (task !== null && !runsAgain)
-    return !OPEN_PHASES.includes(task.phase) || planJoin(context, task, submission);
+    return (OPEN_PHASES.includes(task.phase) ? planJoin : planLateWrites)(context, task, submission);
   const resumes = head.finished_ms > 0 || isPaused(state, head);
   if (resumes && !draft.isEmpty) return false;
   const origin = { ...call.origin!, user: call.origin!.user || head.settings.user };
@@ -238,6 +243,16 @@ function planJoin(context: PlanningContext, task: StoredTask, submission: Submis
     if (resumes) draft.setHead(resumed(context));
     draft.put(task, phase, next);
   });
+  return true;
+}
+
+/** Opens a result again if it was stored before any replica brought its `withResult`, so that those writes commit too. */
+function planLateWrites(context: PlanningContext, task: StoredTask, submission: Submission): boolean {
+  const { draft } = context;
+  if (submission.with_result && !task.record.with_result && draft.head.finished_ms === 0)
+    write(context, null, () =>
+      draft.put(task, 'UNCOMMITTED', { ...task.record, with_result: true, order: 0 }),
+    );
   return true;
 }
 

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import fc from 'fast-check';
+import { Deferred } from '../../../../lib/client/deferred.js';
 import { Scheduler } from '../../../../lib/client/index.js';
 import type { Dial, StreamTypes } from '../../../../lib/client/internal/index.js';
 import { ResultOrder } from '../../../../lib/client/scheduler/result-order.js';
@@ -122,6 +123,20 @@ describe("the order of a Scheduler's results", () => {
     const result = scheduler.run(task('late'));
     for (const id of ['early', 'late']) await rig.end(scheduler, id);
     assert.equal((await rig.awaited(result)).id, 'late');
+  });
+
+  it('holds a stored result back during a transfer, after which the program asks for an earlier one', async () => {
+    const time = new VirtualTime();
+    const order = new ResultOrder(time, { hasAnswered: () => true });
+    const [upload, got] = [new Deferred<void>(), [] as number[]];
+    const held = order.holdDuring(upload.promise);
+    order.add(2, () => got.push(2), true);
+    time.advance(1);
+    upload.resolve();
+    await held;
+    order.add(1, () => got.push(1), true);
+    time.advance(1);
+    assert.deepEqual(got, [1, 2]);
   });
 
   it('hands out any results that arrive together from the lowest order up', () => {

@@ -20,6 +20,14 @@ describe("a Scheduler's withLaunch and withResult", () => {
 
   const stored = (): string => Buffer.from(rig.stateMachine.tree.get(path)!.data).toString();
 
+  it("commits withResult once for another program's task that has already ended", async () => {
+    const other = await rig.submitter();
+    await rig.awaited(other.submit(task('t'), { withLaunch: order.withLaunch! }));
+    await rig.end(other, 't');
+    for (let i = 0; i < 2; i++) await rig.awaited(scheduler.run(task('t'), order));
+    assert.deepEqual([stored(), rig.stateMachine.tree.exists(path)!.version], ['TASK_FINISHED', 1]);
+  });
+
   it('commits both for a task that is cancelled while it waits', async () => {
     const result = failureOf(scheduler.run(task('t', { cpus: 100 }), order));
     await rig.awaited(Promise.all([scheduler.cancel('t'), result, scheduler.finish()]));

@@ -115,6 +115,17 @@ describe("the masters' queue of a scheduler", () => {
     assert.deepEqual([smaller, rig.phases('a')], [{ id: 'a', joined: true }, ['RUNNING']]);
   });
 
+  it('refuses other work under the id of an expired result', async () => {
+    await rig.steps([submit('a')], { task_retention_ms: 1_000 });
+    await rig.end('a');
+    await rig.pass(20_000);
+    const [same, other] = await rig.steps([submit('a', { cpus: 2 }), submit('a', { shell: 'false' })]);
+    assert.deepEqual(
+      [rig.phases('a'), same!.refusal, other!.refusal!.code],
+      [['EXPIRED'], undefined, 'INVALID_ARGUMENT'],
+    );
+  });
+
   it('runs a failure again for new limits only if its id is derived', async () => {
     const [{ id }] = (await rig.steps([submit(''), submit('named')])) as [api.StepAnswer];
     await rig.end(id, 'FAILED');
