@@ -33,11 +33,4 @@ export const parserThread: TaskThread = new TaskThread(PROGRAM, LIMITS);
 /** For work that takes time in proportion to its size. A framework's call must not wait for somebody's template. */
 export const converterThread: TaskThread = new TaskThread(PROGRAM, LIMITS);
 
-/** For the checksums of large files. */
-export const checksumThread: TaskThread = new TaskThread(PROGRAM, {
-  ...LIMITS,
-  inputMs: 600_000,
-  requestMs: 600_000,
-  idleMs: 5_000,
-});
 export { endWith, type Text } from './long-text.js';

@@ -4,6 +4,5 @@ import { FORECAST_HOST_LOSS } from '../../platform/observe/what-if/index.js';
 import { serveTasks } from '../../base/offload/index.js';
 import { DIGEST_SPEC } from '../../platform/orchestrator/index.js';
 import { LIST_PACKAGES, PLAN_INSTALL } from '../../platform/packages/form/tasks/index.js';
-import { CHECKSUM_FILE } from '../../platform/store/checksum/index.js';
 
-serveTasks([CHECKSUM_FILE, DIGEST_SPEC, FORECAST_HOST_LOSS, LIST_PACKAGES, PLAN_INSTALL, ...API_TASKS]);
+serveTasks([DIGEST_SPEC, FORECAST_HOST_LOSS, LIST_PACKAGES, PLAN_INSTALL, ...API_TASKS]);

@@ -1,21 +1,21 @@
-import { createHash, subtle } from 'node:crypto';
+import { createHash, type Hash } from 'node:crypto';
 import type { Stats } from 'node:fs';
 import fs from 'node:fs/promises';
 import path from 'node:path';
-import { checksumThread } from '../../../base/offload/index.js';
 import { TepuiError, formatSize, type ErrorCode } from '../../../base/primitives/index.js';
 import { Semaphore, syncDirectory } from '../../../base/tools/index.js';
 import { SOFTWARE_CHECKSUM } from '../../../protocol/wire/index.js';
-import { CHECKSUM_FILE } from '../checksum/index.js';
 
 /** One sync of a whole file would delay those of the Raft log. */
 const SYNC_BYTES = 8 << 20;
-/** Up to this size, libuv's threads hash a file, so that it neither starts the checksum thread nor waits for it. */
-const SMALL_BYTES = 1 << 20;
+/** Hashing this much holds the event loop for about a millisecond. */
+const HASH_BYTES = 1 << 20;
 const MIN_FREE_INODES = 1000;
 const VERDICTS = { validMs: 600_000, most: 10_000 } as const;
 /** The Raft log's writes use libuv's four threads too, so the store's syncs must leave some free. */
 const WRITES = new Semaphore(2);
+/** One turn of the event loop hashes one part, however many files are being verified. */
+const HASH_READS = new Semaphore(1);
 
 /** A file on its way to this master. Each sender fills a partial file of its own. */
 export interface IncomingFile {
@@ -51,11 +51,22 @@ function nullIfMissing(error: NodeJS.ErrnoException): null {
   throw error;
 }
 
-async function fileChecksum(file: string, size: number): Promise<string> {
-  // The thread also tells a failing disk from other errors.
-  const bytes = size <= SMALL_BYTES ? await fs.readFile(file).catch(() => null) : null;
-  if (bytes !== null) return Buffer.from(await subtle.digest('SHA-256', bytes)).toString('hex');
-  return (await checksumThread.map({ principal: '', sizeBytes: 0 }, CHECKSUM_FILE, [file]))[0]!;
+/** Resolves with the empty string if the disk cannot read the file, which then counts as damaged. */
+async function fileChecksum(name: string, size: number): Promise<string> {
+  const [hash, buffer] = [createHash('sha256'), Buffer.allocUnsafe(Math.min(size + 1, HASH_BYTES))];
+  const file = await fs.open(name);
+  try {
+    for (;;) {
+      const { bytesRead } = await HASH_READS.run(() => file.read(buffer));
+      if (bytesRead === 0) return hash.digest('hex');
+      hash.update(buffer.subarray(0, bytesRead));
+    }
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code === 'EIO') return '';
+    throw error;
+  } finally {
+    await file.close();
+  }
 }
 
 export function wrongChecksum(actual: string, sha256: string): TepuiError {
@@ -69,6 +80,8 @@ export function wrongChecksum(actual: string, sha256: string): TepuiError {
 export class StoreDisk {
   private readonly options: DiskOptions;
   private readonly verdicts: Map<string, Verdict> = new Map();
+  /** By name, the hash of each partial file that this process has written from its start. */
+  private readonly hashes: Map<string, { readonly hash: Hash; bytes: number }> = new Map();
   /** By name, the last call of `exclusively`. */
   private readonly lastWork: Map<string, Promise<unknown>> = new Map();
 
@@ -91,6 +104,7 @@ export class StoreDisk {
 
   async remove(name: string): Promise<void> {
     this.verdicts.delete(name);
+    this.hashes.delete(name);
     await fs.rm(this.pathOf(name), { force: true });
   }
 
@@ -151,7 +165,10 @@ export class StoreDisk {
       if (before === 0) await this.makeDirectory();
       await this.checkSpace(delivery.size - before);
       const flush = stored >= delivery.size || stored % SYNC_BYTES < before % SYNC_BYTES;
-      if (stored > before) await WRITES.run(() => this.write(name, data, flush));
+      if (stored > before) {
+        await WRITES.run(() => this.write(name, data, flush));
+        this.hashPart(name, before, data);
+      }
       if (stored >= delivery.size) await this.complete(name, delivery.sha256);
       return stored;
     } catch (error) {
@@ -184,9 +201,22 @@ export class StoreDisk {
     }
   }
 
+  private hashPart(name: string, offset: number, data: Uint8Array): void {
+    if (offset === 0) this.hashes.set(name, { hash: createHash('sha256'), bytes: 0 });
+    const running = this.hashes.get(name);
+    if (running?.bytes !== offset) return;
+    running.hash.update(data);
+    running.bytes += data.length;
+  }
+
   private async complete(name: string, sha256: string): Promise<void> {
     const stats = await fs.stat(this.pathOf(name));
-    const actual = await fileChecksum(this.pathOf(name), stats.size);
+    const running = this.hashes.get(name);
+    this.hashes.delete(name);
+    const actual =
+      running?.bytes === stats.size
+        ? running.hash.digest('hex')
+        : await fileChecksum(this.pathOf(name), stats.size);
     if (actual !== sha256) throw wrongChecksum(actual, sha256);
     await this.exclusively(sha256, () => fs.rename(this.pathOf(name), this.pathOf(sha256)));
     this.remember(sha256, stats, Promise.resolve(true));
