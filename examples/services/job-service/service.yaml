@@ -4,7 +4,8 @@
 #   npx rolldown server.mjs --platform node --dir dist
 #   tepui apply -f service.yaml
 #
-# On a secure cluster, add `--var principal=NAME` with the name that `tepui whoami` shows.
+# On a secure cluster, add `--var principal=NAME` with the name that `tepui whoami` shows. If your team has only some roles,
+# set `role` and `api.policies` here, and `roles` in server.mjs.
 name: job-service
 upload: dist
 command: exec node server.js
@@ -12,8 +13,8 @@ api:
   principal: $(var.principal:-jobs)
   policies: [framework]
 env:
-  # Each job runs this command, with the body of its request in $INPUT.
-  JOB_COMMAND: echo "$INPUT" | wc -w > "$TEPUI_RESULT"
+  # Each job runs this command, which reads the body of the request, and prints the result.
+  JOB_COMMAND: wc -w
 instances: 2
 mem: 256
 ports: [http]

@@ -8,6 +8,7 @@ import { ownUser } from '../framework-options.js';
 import { Tree, fenceWrites } from '../tree/tree.js';
 import type { CheckOperation } from '../tree/types.js';
 import { ReplicaElection } from './election.js';
+import { withEndingError } from './ending-tree.js';
 import { settingsOf } from './options.js';
 import { SchedulerReporter } from './reporter.js';
 import { SchedulerUnaryCalls } from './requests.js';
@@ -27,7 +28,7 @@ export interface SchedulerClientMode {
 
 /** The life of one `Scheduler`: it attaches to the masters, follows the scheduler's state, and ends. */
 export class SchedulerClient {
-  readonly tree: Tree;
+  private readonly tree: Tree;
   readonly reporter: SchedulerReporter;
   readonly results: AwaitedResults;
   readonly requests: SchedulerUnaryCalls;
@@ -118,6 +119,10 @@ export class SchedulerClient {
   get name(): Given<api.SchedulerName> {
     const { name, principal } = this.options;
     return { name, principal: this.summary?.principal ?? principal, id: this.summary?.id };
+  }
+
+  programTree(): Tree {
+    return withEndingError(this.tree, () => this.failure);
   }
 
   get isFinished(): boolean {

@@ -72,7 +72,7 @@ export class Scheduler {
   private constructor(options: SchedulerOptions, given: ClientPorts | undefined, isReplica: boolean) {
     const ports = given ?? systemPorts(options);
     this.client = new SchedulerClient(options, ports, { isReplica, usesProcess: given === undefined });
-    this.tree = this.client.tree;
+    this.tree = this.client.programTree();
     this.random = ports.world.random;
   }
 

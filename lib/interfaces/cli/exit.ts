@@ -62,7 +62,8 @@ const REMEDIES: Partial<Record<ErrorCode, string>> = {
   UNKNOWN_FRAMEWORK: '`tepui frameworks` lists those that exist.',
   UNKNOWN_AGENT: '`tepui agents` lists those that exist.',
   AGENT_UNREACHABLE: '`tepui agents` shows its state. Try again when it is registered.',
-  UNKNOWN_TASK: '`tepui tasks` lists those that exist.',
+  UNKNOWN_TASK:
+    '`tepui tasks` lists those that exist, and `tepui schedulers tasks NAME` those of a scheduler.',
   OUTCOME_UNKNOWN: 'Look at `tepui tasks`, `frameworks`, `status` or `zk stat` before you repeat it.',
   DEADLINE: 'Look at `tepui tasks`, `frameworks`, `status` or `zk stat` before you repeat it.',
   UNREACHABLE:

@@ -84,7 +84,15 @@ export function taskInfo({ id, phase, record }: StoredTask, options: InfoOptions
   if (outcome?.exit_code !== undefined) info.exit_code = outcome.exit_code;
   if (products?.value !== undefined) info.value = products.value;
   if (phase === 'FAILED') info.error = failureOf(record, isStored ? STORED_FAILURE : '', stderr);
+  else if (!seesContent && hasProducts(options.products)) {
+    const message = `the value and outputs of task ${JSON.stringify(id)} need the action framework.call or sandbox.read`;
+    info.error = apiRefusal(new TepuiError('PERMISSION_DENIED', message));
+  }
   return info;
+}
+
+function hasProducts(products: api.TaskProducts | undefined): boolean {
+  return (products?.value ?? products?.value_file ?? Object.keys(products?.outputs ?? {})[0]) !== undefined;
 }
 
 function commandOf({ shell, arguments: argv, image }: api.ScheduledTask): string {

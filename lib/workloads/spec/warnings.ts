@@ -16,7 +16,8 @@ import { normalizeTimeZone, timeZoneDoubts } from './schedules/time-zones.js';
 /** What is doubtful in a normalized spec. For a stored one that includes what would be refused in a new one. */
 export function specWarnings(spec: Spec): Problem[] {
   return [
-    ...specRefusals(spec),
+    // A stored spec names no local directory, and `apply` is about to send that of a new one.
+    ...specRefusals(spec).filter(({ path }) => path[0] !== 'upload'),
     ...marathonWarnings(spec),
     ...scheduleWarnings(spec),
     ...commandWarnings(spec),

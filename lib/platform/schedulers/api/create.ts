@@ -32,7 +32,13 @@ export function freshHead(
 }
 
 export function checkSettingsAllowed(access: Access, head: SchedulerHead): void {
-  access.check('framework.call', { ...schedulerTarget(access, head), requested: true });
+  try {
+    access.check('framework.call', { ...schedulerTarget(access, head), requested: true });
+  } catch (error) {
+    if (!(error instanceof TepuiError) || head.settings.roles.join() !== '*') throw error;
+    const hint = 'if your policy allows only some roles, name one with the option roles, or with --role';
+    throw new TepuiError(error.code, `${error.message}; ${hint}`, { fields: error.fields, cause: error });
+  }
 }
 
 /** Returns the command that creates the caller's scheduler. It is refused if another call creates that scheduler first. */

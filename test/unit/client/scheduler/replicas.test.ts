@@ -70,6 +70,8 @@ describe("a Scheduler's replicas", () => {
       code: 'FENCED',
     });
     await assert.rejects(first.run(task('t')), { code: 'FENCED', certainty: 'unknown' });
+    await assert.rejects(first.tree.set(path, 'stale'), { code: 'FENCED', certainty: 'not-done' });
+    await assert.rejects(first.tree.get(path), { code: 'FENCED' });
     assert.equal(textAt(path), 'second');
   });
 

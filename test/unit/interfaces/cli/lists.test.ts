@@ -336,7 +336,8 @@ describe('tepui tasks kill, frameworks remove, members transfer', () => {
         code: 'UNKNOWN_TASK',
         message: 'no task t',
         outcomeUnknown: false,
-        remedy: '`tepui tasks` lists those that exist.',
+        remedy:
+          '`tepui tasks` lists those that exist, and `tepui schedulers tasks NAME` those of a scheduler.',
       },
     });
   });

@@ -134,6 +134,7 @@ describe('the schedulers of teams', function () {
       ['FAILED', 'SUCCEEDED'],
     );
     assert.deepEqual([answers[0]!.task!.value, answers[2]!.refusal!.code], [undefined, 'PERMISSION_DENIED']);
+    assert.equal(answers[0]!.task!.error!.code, 'PERMISSION_DENIED');
     assert.doesNotMatch(JSON.stringify([items, answers]), /secret/);
     await assert.rejects(reader.invoke(removeScheduler, scheduler), { code: 'PERMISSION_DENIED' });
   });
@@ -143,6 +144,10 @@ describe('the schedulers of teams', function () {
       code: 'PERMISSION_DENIED',
     });
     assert.deepEqual((await cluster.admin.invoke(listSchedulers, { name: 'refused' })).items, []);
+    await assert.rejects(
+      open('start', 'alice', 'refused', { roles: ['*'] }),
+      /name one with the option roles/,
+    );
     const alice = await open('start', 'alice', 'refused');
     for (const more of [{ user: 'root' }, { secrets: { A: 'bank/db' } }])
       await assert.rejects(alice.run({ id: 't', command: 'true', ...SIZE, ...more }), {
