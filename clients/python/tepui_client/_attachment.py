@@ -1,14 +1,16 @@
 """The stream to one scheduler in the masters. docs/reference/client-protocol.md has its rules."""
 
 import asyncio
+import functools
 import heapq
 import itertools
 import math
 from collections import deque
-from collections.abc import Awaitable, Callable, Sequence
+from collections.abc import Awaitable, Callable, Coroutine, Sequence
 from contextlib import closing
 from dataclasses import dataclass, field
 from time import monotonic
+from typing import Any, ParamSpec, TypeVar
 
 from . import _terminal
 from ._grpc import Stream
@@ -28,6 +30,8 @@ from .proto.schedulers import (
 from .proto.znodes import Operation
 from .results import TaskResult
 
+P = ParamSpec("P")
+T = TypeVar("T")
 WithResult = Callable[[TaskResult], Sequence[Operation] | Awaitable[Sequence[Operation]]]
 
 _SILENCE_SECONDS = 5
@@ -80,14 +84,16 @@ class Attachment:
         self._on_progress, self._on_uncommitted = on_progress, on_uncommitted
         self._steps: deque[_Step] = deque()
         self._watches: dict[str, list[Watch]] = {}
-        self._results: list[tuple[int, int, _Step, ScheduledTaskInfo, list[Watch]]] = []
+        #: Each has its order, its arrival, its barrier, and whether it was stored before it was asked for.
+        self._results: list[tuple[int, int, _Step, bool, ScheduledTaskInfo, list[Watch]]] = []
         self._arrivals = itertools.count()
         #: An unanswered watch may bring an earlier result. These are the latest watch, the latest one for an
         #: id that was asked for before, and the latest one that all received results wait for.
         self._last_ask = self._last_repeat = self._barrier = _Step(SchedulerStep(), is_answered=True)
         self._asked_ids: set[int] = set()
-        self._index = self._in_flight = 0
-        self._replied, self._may_send = asyncio.Event(), asyncio.Event()
+        self._index = self._in_flight = self._transfers = 0
+        self._has_transfer_ended = False
+        self._replied, self._may_send, self._changed = asyncio.Event(), asyncio.Event(), asyncio.Event()
         self.ended.future.add_done_callback(lambda end: self._fail_all(end.result()))
 
     @property
@@ -119,6 +125,23 @@ class Attachment:
             return await watch.result
         finally:
             self.awaited.discard(watch.result)
+
+    def as_transfer(
+        self, function: Callable[P, Coroutine[Any, Any, T]]
+    ) -> Callable[P, Coroutine[Any, Any, T]]:
+        """Makes stored results wait for an upload or a download, after which the program may ask for more."""
+
+        @functools.wraps(function)
+        async def transfer(*args: P.args, **kwargs: P.kwargs) -> T:
+            self._transfers += 1
+            try:
+                return await function(*args, **kwargs)
+            finally:
+                self._transfers -= 1
+                self._has_transfer_ended = True
+                self._changed.set()
+
+        return transfer
 
     def fail_watches(self, id: str, error: TepuiError) -> None:
         # After a reconnect, the watches are in the queue again.
@@ -201,7 +224,7 @@ class Attachment:
         if not self.name.id:
             self.name.id, self.name.principal = reply.scheduler.id, reply.scheduler.principal
         for task in reply.tasks:
-            self._receive_task(task, self._watches.pop(task.id, []))
+            self._receive_task(task, self._watches.pop(task.id, []), was_stored=False)
         for answer in reply.answers:
             self._receive_answer(self._steps.popleft(), answer)
         if not self._opening.since_index and (self.fence or not self._opening.replica_id):
@@ -210,6 +233,7 @@ class Attachment:
             log.warning("%s: %s", self.name.name, notice.message)
         self._on_progress()
         self._may_send.set()
+        self._changed.set()
         self._replied.set()
         self._replied.clear()
 
@@ -229,11 +253,11 @@ class Attachment:
         if step.answer and not step.answer.done():
             step.answer.set_result(answer)
         if answer.HasField("task"):
-            self._receive_task(answer.task, step.watches)
+            self._receive_task(answer.task, step.watches, was_stored=True)
         elif step.watches:
             self._watches.setdefault(answer.id or step.message.watch, []).extend(step.watches)
 
-    def _receive_task(self, task: ScheduledTaskInfo, watches: list[Watch]) -> None:
+    def _receive_task(self, task: ScheduledTaskInfo, watches: list[Watch], *, was_stored: bool) -> None:
         if task.phase == ScheduledTaskInfo.UNCOMMITTED:
             self._watches.setdefault(task.id, []).extend(watches)
             self._on_uncommitted(task, self._watches[task.id])
@@ -241,14 +265,21 @@ class Attachment:
             _deliver(task, watches)
         elif watches:
             self._note_asked(task.id)
-            heapq.heappush(self._results, (task.order, next(self._arrivals), self._last_ask, task, watches))
+            result = task.order, next(self._arrivals), self._last_ask, was_stored, task, watches
+            heapq.heappush(self._results, result)
 
     async def _hand_out_results(self) -> None:
         # The program has got every result up to this order, so only a repeated watch can bring one of them.
         gapless = 0
         while True:
+            self._changed.clear()
+            if self._results and self._awaits_transfers(gapless) and not self._transfers:
+                self._has_transfer_ended = False
+                await program_turn()
+                self._barrier = self._last_ask
+                continue
             if not (self._results and self._may_hand_out(gapless)):
-                await self._replied.wait()
+                await self._changed.wait()
                 continue
             order, *_, task, watches = heapq.heappop(self._results)
             gapless += order == gapless + 1
@@ -260,11 +291,17 @@ class Attachment:
             if self._last_ask is not last_ask:
                 self._barrier = self._last_ask
 
+    def _awaits_transfers(self, gapless: int) -> bool:
+        """On a replay, a branch of the program that still transfers a file may ask for an earlier result."""
+        order, _, _, was_stored, *_ = self._results[0]
+        is_replayed = was_stored and order > gapless + 1 and bool(self._opening.replica_id)
+        return is_replayed and (self._transfers > 0 or self._has_transfer_ended)
+
     def _may_hand_out(self, gapless: int) -> bool:
         order, _, barrier, *_ = self._results[0]
         if order <= gapless + 1 and self._last_repeat.is_answered:
             return True
-        return barrier.is_answered and self._barrier.is_answered
+        return barrier.is_answered and self._barrier.is_answered and not self._awaits_transfers(gapless)
 
     def _fail_all(self, error: TepuiError) -> None:
         # A step may have taken effect, and a task goes on without this client.

@@ -108,7 +108,8 @@ class Scheduler:
         replica_name = replica_name or f"{socket.gethostname()}:{os.getpid()}"
         self._replica = Replica(self._attachment, self.tree, replica_name)
         self._files = FileClient(**connection)
-        self.upload, self.download = self._files.upload, self._files.download
+        self.upload = self._attachment.as_transfer(self._files.upload)
+        self.download = self._attachment.as_transfer(self._files.download)
         self._line = CountsLine(name)
         self._on_progress, self._reported = on_progress or self._line.show_counts, SchedulerProgress()
         self._occurrences: Counter[bytes] = Counter()

@@ -84,6 +84,18 @@ class OrderTest(SchedulerCase):
                 (self.directory / "open").touch()
                 await slow
 
+    async def test_a_race_whose_branches_upload_first_has_the_same_winner_on_a_replay(self):
+        async def branch(id, data, **task):
+            return await scheduler.run(id, inputs={"data": await scheduler.upload(data)}, **task)
+
+        for _ in range(2):
+            async with Scheduler(self.name) as scheduler:
+                slow = asyncio.create_task(branch("slow", b"small", **self.gated("open")))
+                fast = branch("fast", bytes(16 << 20), command="true", **SMALL)
+                self.assertEqual(await self.winner(slow, fast), ["fast"])
+                (self.directory / "open").touch()
+                await slow
+
     async def test_as_completed_follows_the_commits_however_deeply_the_calls_are_nested(self):
         async def nested(id, depth):
             if not depth:
