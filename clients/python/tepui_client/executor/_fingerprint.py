@@ -7,7 +7,8 @@ gives to classes, and in the file names and line numbers of code. Any other diff
 import hashlib
 import re
 import sys
-from types import CodeType, FunctionType
+from collections.abc import Callable
+from types import CodeType, FunctionType, ModuleType
 from typing import Any, TypeVar
 
 import cloudpickle  # type: ignore[import-untyped]
@@ -23,8 +24,8 @@ _INCIDENTAL = ("_cloudpickle_submodules", "__slotnames__", "__firstlineno__")
 class _Hasher(cloudpickle.Pickler):  # type: ignore[misc]
     """Writes a pickle that cannot be loaded into a hash."""
 
-    def __init__(self, depth: int) -> None:
-        self.digest, self._depth = hashlib.sha256(), depth
+    def __init__(self, depth: int, note: Callable[[Any], object]) -> None:
+        self.digest, self._depth, self._note = hashlib.sha256(), depth, note
         super().__init__(_Sink(self.digest), protocol=5)
 
     def persistent_id(self, value: Any) -> object:
@@ -34,12 +35,14 @@ class _Hasher(cloudpickle.Pickler):  # type: ignore[misc]
             # An element can refer back to its set, so sort keys look only two sets deep.
             if self._depth == 2:
                 return len(value)
-            return [kind, *sorted(value, key=lambda one: fingerprint(one, self._depth + 1))]
+            return [kind, *sorted(value, key=lambda one: fingerprint(one, self._depth + 1, self._note))]
         if kind is CodeType:
             return [kind.__name__, *(getattr(value, name) for name in _CODE_FIELDS)]
         return [repr(value)] if kind is TypeVar else None
 
     def reducer_override(self, value: Any) -> Any:
+        if callable(value) or isinstance(value, ModuleType):
+            self._note(value)
         reduced = super().reducer_override(value)
         if reduced is NotImplemented or len(reduced) < 3:
             return reduced
@@ -65,6 +68,7 @@ def _is_random_id(value: object) -> bool:
     return isinstance(value, str) and bool(re.fullmatch("[0-9a-f]{32}", value))
 
 
-def fingerprint(value: object, depth: int = 0) -> str:
-    (hasher := _Hasher(depth)).dump(value)
+def fingerprint(value: object, depth: int = 0, note: Callable[[Any], object] = id) -> str:
+    """Calls `note` with the functions, classes and modules in the value."""
+    (hasher := _Hasher(depth, note)).dump(value)
     return hasher.digest.hexdigest()

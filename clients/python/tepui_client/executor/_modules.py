@@ -10,11 +10,14 @@ import sys
 import sysconfig
 import zipfile
 from collections.abc import Iterable, Iterator, Mapping
+from dataclasses import dataclass
 from pathlib import Path
+from types import ModuleType
 
 import cloudpickle  # type: ignore[import-untyped]
 
 _NEVER_SENT = {"__main__", "tepui_client", "cloudpickle", *sys.stdlib_module_names}
+_WORKER_FILES = ("_worker.py", "_state.py", "_fingerprint.py")
 
 
 def zip_bytes(files: Mapping[str, bytes]) -> bytes:
@@ -29,11 +32,24 @@ def worker_archive() -> bytes:
     files = {
         f"cloudpickle/{file.name}": file.read_bytes() for file in Path(cloudpickle.__path__[0]).glob("*.py")
     }
-    return zip_bytes({**files, "__main__.py": Path(__file__).with_name("_worker.py").read_bytes()})
+    here = Path(__file__).parent
+    files |= {f"_tepui_worker/{name}": (here / name).read_bytes() for name in _WORKER_FILES}
+    main = b"from _tepui_worker._worker import main\nif __name__ == '__main__': main()\n"
+    return zip_bytes({**files, "_tepui_worker/__init__.py": b"", "__main__.py": main})
+
+
+@dataclass
+class _Package:
+    """A top-level module or package. It has no files unless it is the caller's own."""
+
+    files: dict[str, bytes]
+    imports: set[str]
+    #: The spec of each module that was loaded when the files were read. A reload makes a new spec.
+    specs: dict[str, object]
 
 
 class OwnModules:
-    """Reads each top-level module or package once, and follows the `import` statements of its files."""
+    """Reads top-level modules and packages, and follows the `import` statements of their files."""
 
     def __init__(self) -> None:
         paths = sysconfig.get_paths()
@@ -44,21 +60,71 @@ class OwnModules:
             site.getusersitepackages(),
         ]
         self._installed = [Path(one).resolve() for one in installed]
-        self._read: dict[str, tuple[dict[str, bytes], set[str]]] = {}
+        self._read: dict[str, _Package] = {}
+        self._loaded: dict[str, dict[str, ModuleType]] = {}
+
+    def refresh(self) -> bool:
+        """Reads what was imported or reloaded again, and returns whether a file has changed.
+
+        An edit of a file does not reach a running script. It does reach a notebook, whose `%autoreload` can
+        patch a module without a reload.
+        """
+        self._loaded = {}
+        for name, module in sys.modules.copy().items():
+            if (top := name.partition(".")[0]) not in _NEVER_SENT and issubclass(type(module), ModuleType):
+                self._loaded.setdefault(top, {})[name] = module
+        is_interactive, has_changed = hasattr(sys, "ps1"), False
+        for name, old in list(self._read.items()):
+            if not old.files and (old.specs or not (is_interactive or name in self._loaded)):
+                continue
+            specs = self._specs(name)
+            kept = {one for one, spec in specs.items() if old.specs.get(one, self) is spec}
+            if is_interactive or len(kept) < len(specs):
+                files = dict(self._sources(name))
+                if not is_interactive:
+                    files |= {path: data for path, data in old.files.items() if _module_name(path) in kept}
+                if files == old.files:
+                    old.specs = specs
+                else:
+                    self._store(name, files)
+                    has_changed = True
+        return has_changed
+
+    def has(self, module: str) -> bool:
+        return bool(self._package(str(module).partition(".")[0]).files)
+
+    def source(self, module: str) -> bytes:
+        files, path = self._package(module.partition(".")[0]).files, module.replace(".", "/")
+        return files.get(f"{path}.py") or files.get(f"{path}/__init__.py", b"")
+
+    def loaded(self, names: Iterable[str]) -> dict[str, ModuleType]:
+        """Returns those of the needed modules that the program has imported."""
+        return {name: one for top in self.needed_by(names) for name, one in self._loaded.get(top, {}).items()}
 
     def needed_by(self, names: Iterable[str]) -> frozenset[str]:
         seen: set[str] = set()
         unseen = {name.partition(".")[0] for name in names}
         while unseen:
             seen.add(name := unseen.pop())
-            if name not in self._read:
-                files = dict(self._sources(name))
-                self._read[name] = files, {one for source in files.values() for one in _imports(source)}
-            unseen |= self._read[name][1] - seen
-        return frozenset(name for name in seen if self._read[name][0])
+            unseen |= self._package(name).imports - seen
+        return frozenset(name for name in seen if self._read[name].files)
 
     def archive(self, names: frozenset[str]) -> bytes:
-        return zip_bytes({path: data for name in names for path, data in self._read[name][0].items()})
+        return zip_bytes({path: data for name in names for path, data in self._read[name].files.items()})
+
+    def _package(self, name: str) -> _Package:
+        if name not in self._read:
+            self._store(name, dict(self._sources(name)))
+        return self._read[name]
+
+    def _store(self, name: str, files: dict[str, bytes]) -> None:
+        imports = {one for source in files.values() for one in _imports(source)}
+        self._read[name] = _Package(files, imports, self._specs(name))
+
+    def _specs(self, name: str) -> dict[str, object]:
+        # An ordinary read of an attribute would load a lazy module.
+        modules = self._loaded.get(name, {}).items()
+        return {key: object.__getattribute__(one, "__dict__").get("__spec__") for key, one in modules}
 
     def _sources(self, name: str) -> Iterator[tuple[str, bytes]]:
         try:
@@ -75,6 +141,10 @@ class OwnModules:
     def _is_own(self, path: Path) -> bool:
         is_installed = any(path.resolve().is_relative_to(one) for one in self._installed)
         return path.exists() and not (is_installed or {"site-packages", "dist-packages"} & set(path.parts))
+
+
+def _module_name(path: str) -> str:
+    return path.removesuffix(".py").removesuffix("/__init__").replace("/", ".")
 
 
 def _package_sources(name: str, root: Path) -> list[tuple[str, bytes]]:

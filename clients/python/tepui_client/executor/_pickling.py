@@ -21,6 +21,7 @@ from weakref import WeakValueDictionary
 import cloudpickle  # type: ignore[import-untyped]
 
 from ._fingerprint import fingerprint
+from ._globals import Imports, Reach
 from ._modules import OwnModules, worker_archive
 
 #: A larger argument or buffer is a file of its own, which calls share. Pickle's frames are smaller.
@@ -82,9 +83,12 @@ class _CallPickler(cloudpickle.Pickler):  # type: ignore[misc]
         super().__init__(file, protocol=5)
         self.modules: set[str] = set()
         self.classes: list[type] = []
+        self.definitions: list[object] = []
 
     def reducer_override(self, value: Any) -> Any:
         reduced = super().reducer_override(value)
+        if callable(value) or isinstance(value, ModuleType):
+            self.definitions.append(value)
         if isinstance(value, ModuleType):
             self.modules.add(value.__name__)
         elif isinstance(value, FunctionType) and reduced is not NotImplemented:
@@ -121,6 +125,8 @@ class Packer:
         self._blobs: WeakValueDictionary[str, Blob] = WeakValueDictionary()
         self._worker = self._share(worker_archive())
         self._own, self._always = OwnModules(), modules
+        self._own.refresh()
+        self._imports = Imports(self._own, self._worker.data)
         self._archives: dict[frozenset[str], Blob] = {}
         self._identity = identity
         self._occurrences: Counter[str] = Counter()
@@ -133,15 +139,22 @@ class Packer:
         for value in ((len(arguments), list(keywords)), function, *arguments, *keywords.values()):
             pickler.dump(value)
             file.cut()
+        with self._lock:
+            if self._own.refresh():
+                self._archives.clear()
+            reach = Reach(self._own, [*pickler.modules, *self._always], pickler.definitions)
+            changes, state = self._imports.changes(reach, self._modules_archive(reach.modules).data)
+        pickler.dump(changes)
+        file.cut()
         named = [(f"{one.__module__}.{one.__qualname__}", one) for one in pickler.classes]
         counts = Counter(name for name, _ in named)
         pickler.dump(classes := {name: one for name, one in named if counts[name] == 1})
         file.cut()
-        modules = self._modules_archive(pickler.modules)
+        modules = self._modules_archive(pickler.modules | reach.modules)
         inputs = {f"{one.sha256}.part": one for one in file.pieces if isinstance(one, Blob)}
         pieces = [f"{one.sha256}.part" if isinstance(one, Blob) else one for one in file.pieces]
         name = re.sub(r"[^\w.]", "", str(getattr(function, "__name__", "")), flags=re.ASCII)[:60] or "call"
-        id = f"{name}-{self._id_suffix((function, arguments, keywords, modules.sha256))}"
+        id = f"{name}-{self._id_suffix((function, arguments, keywords, modules.sha256, state))}"
         return Call(
             id, pickle.dumps(pieces), {**inputs, "worker.zip": self._worker, "modules.zip": modules}, classes
         )

@@ -1,23 +1,32 @@
-"""Runs one call in a task's sandbox. It is the `__main__.py` of an archive that also has cloudpickle.
+"""Runs one call in a task's sandbox. Its archive also has cloudpickle, `_state.py` and `_fingerprint.py`.
 
 It must import nothing else outside the standard library, since the agent lacks this package.
 """
 
+import atexit
 import base64
+import gc
 import importlib.util
 import io
 import os
 import pickle
 import sys
+import threading
 import traceback
 import types
 import zipfile
+from collections.abc import Callable
+from contextlib import suppress
 from pathlib import Path
 from typing import Any
 
 import cloudpickle  # type: ignore[import-untyped]
 
+from ._state import apply, digest, read
+
 _VALUE_BYTES = 64 << 10
+#: How long the threads and processes that the function has left may go on.
+_EXIT_SECONDS = 5
 
 
 class _Concatenation(io.RawIOBase):
@@ -57,12 +66,12 @@ def _stand_in(name: str) -> type:
     return type(name, (Exception,), {"__init__": refuse})
 
 
-def _prepare_imports() -> None:
+def _prepare_imports(hides_client: bool = False) -> None:
     with zipfile.ZipFile("modules.zip") as modules:
         modules.extractall("modules")
     sys.path.insert(0, os.path.abspath("modules"))
     # The module that defines a function often imports the Executor too.
-    if not importlib.util.find_spec("tepui_client"):
+    if hides_client or not importlib.util.find_spec("tepui_client"):
         client = sys.modules["tepui_client"] = types.ModuleType("tepui_client")
         vars(client)["__getattr__"] = _stand_in
 
@@ -120,7 +129,53 @@ def _can_pickle(value: object) -> bool:
     return True
 
 
+def _write_digests() -> None:
+    """Runs on the caller's host. A module whose import submits calls must not submit them here."""
+    output, places = Path("digests.pickle").absolute(), pickle.loads(Path("places.pickle").read_bytes())
+    del sys.argv[1:]
+    _prepare_imports(hides_client=True)
+    for place in places:
+        importlib.import_module(place[0])
+    digests = {}
+    for place in places:
+        with suppress(AttributeError):
+            digests[place] = digest(read(place))
+    output.write_bytes(pickle.dumps(digests))
+    _exit_soon(0)
+
+
+def _exit_soon(seconds: float) -> None:
+    """Python would wait without a limit for the threads and processes that are no daemons."""
+
+    def end() -> None:
+        if multiprocessing := sys.modules.get("multiprocessing"):
+            for child in multiprocessing.active_children():
+                child.kill()
+        others = [one for one in threading.enumerate() if one is not threading.main_thread()]
+        if names := [one.name for one in others if not one.daemon]:
+            print(f"the function has returned, so these threads are ended: {names}", file=sys.stderr)
+            # An exit handler or a flush can wait for one of these threads.
+            _start_timer(_EXIT_SECONDS, lambda: os._exit(0))
+            atexit._run_exitfuncs()
+            for file in gc.get_objects():
+                with suppress(Exception):
+                    if issubclass(type(file), io.IOBase) and file.writable():
+                        file.flush()
+            os._exit(0)
+
+    _start_timer(seconds, end)
+
+
+def _start_timer(seconds: float, action: Callable[[], object]) -> None:
+    (timer := threading.Timer(seconds, action)).daemon = True
+    # Some releases of Python start no thread once the main thread has ended.
+    with suppress(RuntimeError):
+        timer.start()
+
+
 def main() -> None:
+    if sys.argv[1:] == ["--digest"]:
+        return _write_digests()
     # The function may change the working directory and the variables.
     output, value = Path("result.pickle").absolute(), Path(os.environ["TEPUI_RESULT"]).absolute()
     inline = os.environ.pop("TEPUI_CALL", "")
@@ -131,8 +186,9 @@ def main() -> None:
         unpickler = pickle.Unpickler(io.BufferedReader(_Concatenation(pieces)))
         count, keywords = unpickler.load()
         function, *arguments = [unpickler.load() for _ in range(1 + count + len(keywords))]
-        classes = unpickler.load()
+        changes, classes = unpickler.load(), unpickler.load()
         del unpickler
+        apply(changes)
         result = function(*arguments[:count], **dict(zip(keywords, arguments[count:], strict=True)))
         with output.open("wb") as file:
             _ResultPickler(file, classes).dump((True, result))
@@ -142,7 +198,4 @@ def main() -> None:
     if output.stat().st_size <= _VALUE_BYTES:
         value.write_bytes(output.read_bytes())
         output.write_bytes(b"")
-
-
-if __name__ == "__main__":
-    main()
+    _exit_soon(_EXIT_SECONDS)
