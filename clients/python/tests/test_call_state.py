@@ -136,6 +136,18 @@ class StateTest(unittest.TestCase):
         once = "import os\nassert os.environ.pop('ONCE', 0) or os.getenv('PLACE')\nLR = 1\nrate = lambda: LR"
         self.assertEqual(self.output(program, once=once), ["0.5"])
 
+    def test_a_cached_function_of_the_main_script_travels_and_counts_in_the_id(self):
+        program = """
+            import conf, functools
+            conf.LR = 1
+            @functools.lru_cache(maxsize=None)
+            def fib(n): return conf.LR * %d if n < 2 else fib(n - 1) + fib(n - 2)
+            print(call(fib, 80), call(lambda: fib)(3), call(lambda: fib.cache_parameters()["maxsize"]))
+            print(packer.pack(fib, (1,), {}).id)
+        """
+        (first, id), (_, again), (_, other) = (self.output(program % n) for n in (1, 1, 2))
+        self.assertEqual((first, id == again, id == other), ("37889062373143906 3 None", True, False))
+
     def test_an_edited_module_travels_once_it_is_reloaded(self):
         program = """
             import cell

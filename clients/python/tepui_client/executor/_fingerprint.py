@@ -4,6 +4,7 @@ Pickles differ in the order of sets, in which equal strings are one object, in t
 gives to classes, and in the file names and line numbers of code. Any other difference repeats the call.
 """
 
+import functools
 import hashlib
 import re
 import sys
@@ -21,7 +22,30 @@ _CODE_FIELDS = (
 _INCIDENTAL = ("_cloudpickle_submodules", "__slotnames__", "__firstlineno__")
 
 
-class _Hasher(cloudpickle.Pickler):  # type: ignore[misc]
+class _CacheDecorator:
+    """Is loaded as the decorator that `lru_cache` returns for these parameters."""
+
+    def __init__(self, maxsize: int | None, typed: bool) -> None:
+        self._parameters = maxsize, typed
+
+    def __call__(self, function: Any) -> Any:
+        return functools.lru_cache(*self._parameters)(function)
+
+    def __reduce__(self) -> tuple[Any, ...]:
+        return functools.lru_cache, self._parameters
+
+
+class Pickler(cloudpickle.Pickler):  # type: ignore[misc]
+    """Also copies a cached function that cannot be imported, which cloudpickle would send as its name."""
+
+    def reducer_override(self, value: Any) -> Any:
+        is_cached = type(value) is functools._lru_cache_wrapper
+        if is_cached and (value.__module__ == "__main__" or "<" in getattr(value, "__qualname__", "<")):
+            return _CacheDecorator(**value.cache_parameters()), (value.__wrapped__,)
+        return super().reducer_override(value)
+
+
+class _Hasher(Pickler):
     """Writes a pickle that cannot be loaded into a hash."""
 
     def __init__(self, depth: int, note: Callable[[Any], object]) -> None:

@@ -18,9 +18,7 @@ from types import CodeType, FunctionType, ModuleType
 from typing import Any, BinaryIO
 from weakref import WeakValueDictionary
 
-import cloudpickle  # type: ignore[import-untyped]
-
-from ._fingerprint import fingerprint
+from ._fingerprint import Pickler, fingerprint
 from ._globals import Imports, Reach
 from ._modules import OwnModules, worker_archive
 
@@ -76,7 +74,7 @@ class _Pieces:
         self.pieces.append(self._share(data) if is_shared else bytes(data))
 
 
-class _CallPickler(cloudpickle.Pickler):  # type: ignore[misc]
+class _CallPickler(Pickler):
     """Notes the modules that the pickle needs, and the classes that it copies."""
 
     def __init__(self, file: _Pieces) -> None:

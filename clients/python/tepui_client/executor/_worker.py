@@ -22,6 +22,7 @@ from typing import Any
 
 import cloudpickle  # type: ignore[import-untyped]
 
+from ._fingerprint import Pickler
 from ._state import apply, digest, read
 
 _VALUE_BYTES = 64 << 10
@@ -46,7 +47,7 @@ class _Concatenation(io.RawIOBase):
         return 0
 
 
-class _ResultPickler(cloudpickle.Pickler):  # type: ignore[misc]
+class _ResultPickler(Pickler):
     """Sends the caller's classes back by name. A copy would be another class in a restarted program."""
 
     def __init__(self, file: Any, classes: dict[str, type]) -> None:
