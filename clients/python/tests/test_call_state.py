@@ -106,6 +106,16 @@ class StateTest(unittest.TestCase):
         ):
             self.assertEqual(self.output(f"import conf\n{change}\nprint(call(lambda: {read}))"), [expected])
 
+    def test_a_global_from_the_callers_variable_travels_unless_the_executor_sets_that_variable(self):
+        program = """
+            os.environ["PLACE"] = "shell"
+            import conf
+            print(call(lambda: conf.PLACE))
+            packer = Packer([], None, ["PLACE"])
+            print(call(lambda: conf.PLACE))
+        """
+        self.assertEqual(self.output(program), ["shell", "agent"])
+
     def test_the_agent_keeps_its_own_locks_files_and_variables(self):
         program = """
             import conf
@@ -147,6 +157,18 @@ class StateTest(unittest.TestCase):
         """
         (first, id), (_, again), (_, other) = (self.output(program % n) for n in (1, 1, 2))
         self.assertEqual((first, id == again, id == other), ("37889062373143906 3 None", True, False))
+
+    def test_a_call_can_hand_the_main_scripts_functions_and_classes_to_a_forked_pool(self):
+        program = """
+            class Box: value = 3
+            def square(box): return box.value ** 2
+            def main():
+                import multiprocessing
+                with multiprocessing.get_context("fork").Pool(1) as pool:
+                    return pool.map(square, [Box()])
+            print(call(main))
+        """
+        self.assertEqual(self.output(program), ["[9]"])
 
     def test_an_edited_module_travels_once_it_is_reloaded(self):
         program = """

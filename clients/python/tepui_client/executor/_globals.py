@@ -10,7 +10,7 @@ import subprocess
 import sys
 import tempfile
 import time
-from collections.abc import Iterable, Iterator
+from collections.abc import Collection, Iterable, Iterator
 from contextlib import suppress
 from enum import Enum
 from functools import lru_cache
@@ -37,6 +37,9 @@ _ASSIGNMENTS = (
     r"\b(\w+)\.(?:seed|setstate|set_state|__dict__\.update)\(",
     r"(?m)^[ \t]*global +([\w, ]+)",
 )
+#: Finds the optional environment variables that a source reads.
+_VARIABLE = re.compile(r"""\b(?:environ\.get|getenv)\(\s*["'](\w+)""")
+_HOST_VARIABLE = re.compile(r"HOME|USER|LOGNAME|HOSTNAME|PWD|TMPDIR|LANG|\w*PATH|(CUDA|LC|TEPUI|XDG)_\w+")
 
 
 @lru_cache(maxsize=4096)
@@ -155,8 +158,8 @@ class Reach:
 class Imports:
     """Learns what an import gives by importing the modules in new processes, as an agent will."""
 
-    def __init__(self, own: OwnModules, worker: bytes) -> None:
-        self._own, self._worker = own, worker
+    def __init__(self, own: OwnModules, worker: bytes, variables: Collection[str]) -> None:
+        self._own, self._worker, self._variables = own, worker, variables
         self._results: dict[object, list[dict[Place, Digest]]] = {}
 
     def changes(self, reach: Reach, archive: bytes) -> tuple[dict[Place, Change], object]:
@@ -189,19 +192,23 @@ class Imports:
 
     def _imported(self, reach: Reach, archive: bytes) -> dict[Place, Digest | None]:
         """If a value differs from the first import, a second import shows whether the value is volatile."""
-        places = sorted(reach.values)
-        if not (results := self._results.setdefault((archive, *places), [])):
-            results.append(self._import(archive, places))
+        if not (results := self._results.setdefault((archive, frozenset(reach.values)), [])):
+            results.append(self._import(reach, archive))
         if len(results) == 1 and any(one != reach.values[place][1] for place, one in results[0].items()):
             # A start time often has whole seconds.
             time.sleep(1.01 - time.time() % 1)
-            results.append(self._import(archive, places) or results[0])
+            results.append(self._import(reach, archive) or results[0])
         return {place: common(one, results[-1].get(place)) for place, one in results[0].items()}
 
-    def _import(self, archive: bytes, places: list[Place]) -> dict[Place, Digest]:
+    def _import(self, reach: Reach, archive: bytes) -> dict[Place, Digest]:
         """After a failure it returns nothing, so that every value counts as changed."""
+        places = sorted(reach.values)
         files = {"worker.zip": self._worker, "modules.zip": archive, "places.pickle": pickle.dumps(places)}
         env = {**os.environ, "PYTHONPATH": os.pathsep.join(map(os.path.abspath, sys.path))}
+        # The agent lacks the caller's settings, so a global that comes from one must count as changed.
+        for name in _VARIABLE.findall("\n".join(self._program(reach))):
+            if not (name in self._variables or _HOST_VARIABLE.fullmatch(name)):
+                env.pop(name, None)
         quiet: dict[str, Any] = dict.fromkeys(("stdin", "stdout", "stderr"), subprocess.DEVNULL)
         with tempfile.TemporaryDirectory(ignore_cleanup_errors=True) as directory:
             for name, data in files.items():

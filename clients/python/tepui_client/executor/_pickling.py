@@ -10,7 +10,7 @@ import re
 import threading
 import uuid
 from collections import Counter
-from collections.abc import Callable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass
 from functools import lru_cache
@@ -116,15 +116,18 @@ class Packer:
     """Packs calls in the thread that submits them, so that a later change of an argument has no effect.
 
     With an `identity`, which stands for the executor's options, a call has the same id in every run.
+    `variables` names the environment variables that the executor sets for its calls.
     """
 
-    def __init__(self, modules: Sequence[str], identity: object | None) -> None:
+    def __init__(
+        self, modules: Sequence[str], identity: object | None, variables: Collection[str] = ()
+    ) -> None:
         self._lock = threading.RLock()
         self._blobs: WeakValueDictionary[str, Blob] = WeakValueDictionary()
         self._worker = self._share(worker_archive())
         self._own, self._always = OwnModules(), modules
         self._own.refresh()
-        self._imports = Imports(self._own, self._worker.data)
+        self._imports = Imports(self._own, self._worker.data, variables)
         self._archives: dict[frozenset[str], Blob] = {}
         self._identity = identity
         self._occurrences: Counter[str] = Counter()
@@ -147,6 +150,10 @@ class Packer:
         named = [(f"{one.__module__}.{one.__qualname__}", one) for one in pickler.classes]
         counts = Counter(name for name, _ in named)
         pickler.dump(classes := {name: one for name, one in named if counts[name] == 1})
+        copies = [one for one in pickler.definitions if isinstance(one, FunctionType | type)]
+        pickler.dump(
+            [one for one in copies if one.__module__ == "__main__" and one.__qualname__.isidentifier()]
+        )
         file.cut()
         modules = self._modules_archive(pickler.modules | reach.modules)
         inputs = {f"{one.sha256}.part": one for one in file.pieces if isinstance(one, Blob)}

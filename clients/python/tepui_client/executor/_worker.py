@@ -81,6 +81,7 @@ def _describe(error: BaseException, classes: dict[str, type]) -> tuple[bytes | N
     """Returns the exception's pickle, its last line and its traceback. The caller needs no more than text."""
     if isinstance(error, ModuleNotFoundError):
         remedy = "install it there, or give the Executor an `image` or another `python`"
+        remedy += "; a module of your own that no `import` statement names belongs in `modules`"
         error.msg = f"{error.msg} in {sys.executable} on the agent; {remedy}"
         error.args = (error.msg,)
     frames = error.__traceback__ and error.__traceback__.tb_next
@@ -188,6 +189,8 @@ def main() -> None:
         count, keywords = unpickler.load()
         function, *arguments = [unpickler.load() for _ in range(1 + count + len(keywords))]
         changes, classes = unpickler.load(), unpickler.load()
+        # The standard pickle, which `multiprocessing` uses, looks for the script's definitions here.
+        vars(sys.modules["__main__"]).update({one.__qualname__: one for one in unpickler.load()})
         del unpickler
         apply(changes)
         result = function(*arguments[:count], **dict(zip(keywords, arguments[count:], strict=True)))
