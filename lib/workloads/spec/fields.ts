@@ -76,7 +76,11 @@ export const dependency = z
 
 export const variableName = z
   .string()
-  .regex(/^[^\s=\p{Cc}]{1,256}$/u, 'must be the name of an environment variable, without = or spaces');
+  // oxlint-disable-next-line no-control-regex -- some validators of the JSON Schema do not know \p{Cc}
+  .regex(
+    /^[^\s=\x00-\x1f\x7f-\x9f]{1,256}$/u,
+    'must be the name of an environment variable, without = or spaces',
+  );
 
 export const labels = z.record(line, text);
 
