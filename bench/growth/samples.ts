@@ -13,7 +13,7 @@ export interface Sample {
   readonly key?: (place: Place) => string;
   /** Other keys that the spec then needs. */
   readonly beside?: object;
-  /** For a list in a list's item: the keys of that item, around the filled list. */
+  /** For a nested list: the keys of the spec, or of the outer list's item, around the filled list. */
   readonly around?: (filled: unknown, outer: Place) => object;
   /** A map next to this one that must have the same keys. */
   readonly twin?: string;
@@ -67,6 +67,7 @@ const SAMPLES: Readonly<Record<string, Sample>> = {
   ulimits: { key: (place) => ULIMITS[place.item] ?? word(place), value: () => 1 },
   sysctls: { key: (place) => `net.ipv4.${word(place)}` },
   secretPermissions: { value: () => '1:1:0400', twin: 'secretFiles' },
+  'api.policies': { around: (policies) => ({ api: { principal: 'p', policies } }) },
   'job:dnsSearch': { beside: { network: 'cluster' } },
   'job:dnsOptions': { beside: { network: 'cluster' } },
   sharedVolumes: {

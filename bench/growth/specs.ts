@@ -22,7 +22,8 @@ export function filledSpec(collection: Collection, count: number, spec: number):
   const plain = { ...PLAIN[kind], name: specName(spec), ...beside };
   const all = places(count, spec);
   const [outerPath = '', innerPath] = path.split('.*.');
-  if (innerPath === undefined) return { ...plain, ...placed(path, all) };
+  if (innerPath === undefined)
+    return { ...plain, ...(around?.(filled(all), { item: 0, spec }) ?? placed(path, all)) };
   const outer = sampleFor(outerPath);
   const length = shape.maxItems ?? count;
   const items = places(Math.ceil(count / length), spec).map((place, i) => {

@@ -1,4 +1,4 @@
-"""Runs 30 steps in order, however often the masters or this program die. A step is repeated only if it fails or is lost."""
+"""Runs 30 steps in order, however often the masters or this program die. Only a failed one repeats."""
 
 import asyncio
 import os
@@ -11,7 +11,9 @@ async def main() -> None:
     async with Scheduler("steps", user="nobody") as scheduler:
         for step in range(1, 31):
             command = f'echo {step} >> "$DIR/steps"; sleep 1'
-            result = await scheduler.run(f"step-{step}", command=command, env=env, cpus=0.1, mem_mb=32, retries=3)
+            result = await scheduler.run(
+                f"step-{step}", command=command, env=env, cpus=0.1, mem_mb=32, retries=3
+            )
             print(step, result.state)
         await scheduler.finish()
 

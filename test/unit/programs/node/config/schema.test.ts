@@ -38,6 +38,14 @@ describe("a master's configuration", () => {
       openListeners: [],
       localUsers: [],
       software: { maxMb: 8192, maxMbPerPrincipal: 2048, minFreeMb: 1024, keepUnusedMs: 7_200_000 },
+      files: {
+        maxFileMb: 4096,
+        maxMb: 65_536,
+        maxMbPerTeam: 16_384,
+        minFreeMb: 1024,
+        leaseMs: 86_400_000,
+        graceMs: 3_600_000,
+      },
       audit: { maxChanges: 10_000, maxRefusals: 1_000 },
       limits: {
         callsPerSecond: 1_000,
