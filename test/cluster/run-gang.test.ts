@@ -63,6 +63,46 @@ describe('tepui run with --gang and --upload', function () {
     assert.match(stderr, /skipped by default: \.env\n/);
   });
 
+  describe('a directory above 32 MiB', () => {
+    const data = randomBytes(40 * 2 ** 20);
+
+    before(() => {
+      fs.mkdirSync(at('large'));
+      fs.writeFileSync(at('large/data'), data);
+      fs.symlinkSync('data', at('large/link'));
+      fs.writeFileSync(at('large/.env'), 'KEY=1');
+      const failOnce = `mkdir ${at('failed-once')} && rm data && exit 1`;
+      const script = `#!/bin/sh\n${failOnce}\n[ ! -e .env ] && mv data copy && [ -L link ]`;
+      fs.writeFileSync(at('large/go'), script, { mode: 0o755 });
+    });
+
+    it('reaches each instance and each retry as a copy of its own', async () => {
+      const flags = ['--name', 'large', '--instances', '2', '--retries', '1', '--upload', at('large')];
+      const back = ['--download', 'copy', '--download-to', at('copies')];
+      const { code, stdout, stderr } = await tepui('run', ...flags, ...back, '--', './go');
+      assert.equal(code, 0, stdout + stderr);
+      assert.match(stdout, /TASK_FAILED/);
+      assert.match(stderr, /uploading 2 files of .* \(40.1 MiB\)\ntepui: skipped by default: \.env\n/);
+      for (const name of ['large-0', 'large-1'])
+        assert.ok(fs.readFileSync(at(`copies/${name}/copy`)).equals(data));
+    });
+
+    it('is refused for a gang, with the reason', async () => {
+      const { code, stderr } = await gang(`--upload ${at('large')}`, 'true').whenEnded;
+      assert.equal(code, 2);
+      assert.match(stderr, /the limit is 32 MiB.*without --gang takes larger directories/);
+    });
+
+    it("is refused above the store's limit, with its largest files", async () => {
+      fs.mkdirSync(at('huge'));
+      fs.writeFileSync(at('huge/model.pt'), '');
+      fs.truncateSync(at('huge/model.pt'), 2 ** 33);
+      const { code, stderr } = await tepui('run', '--upload', at('huge'), '--', 'true');
+      assert.notEqual(code, 0);
+      assert.match(stderr, /files\.maxFileMb\. The largest files are model\.pt \(8192 MiB\)/);
+    });
+  });
+
   it('brings files and directories back from each instance, without links, and fails for a missing one', async () => {
     const script =
       'mkdir -p out/deep; echo $TEPUI_TASK_ID > out/deep/id; ln -s /etc out/link; head -c 300000 /dev/zero > big; chmod +x big';

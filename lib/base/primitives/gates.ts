@@ -68,4 +68,6 @@ export const PROTOCOL_OF = {
   sandboxReaders: 6,
   /** A scheduler's task has inputs or outputs. */
   taskFiles: 6,
+  /** A task's upload is in the store of files. */
+  storedUploads: 6,
 } as const;

@@ -27,13 +27,13 @@ export class FileClient {
     this.requests = new MasterRequests(this.endpoints, ports.world, ATTEMPT_MS, { sharesProbes: true });
   }
 
-  /** `onSkipped` is called if something in a directory is left out. */
+  /** `onListed` is called before a directory's files are read. */
   upload(
     path: string,
-    options: UploadOptions & { readonly onSkipped?: (listing: DirectoryListing) => void } = {},
+    options: UploadOptions & { readonly onListed?: (listing: DirectoryListing) => void } = {},
   ): Promise<FileReference> {
     return this.transfer('uploading', path, options, (transfer) =>
-      sendPath(transfer, path, { ignoring: true, onSkipped: options.onSkipped }),
+      sendPath(transfer, path, { ignoring: true, onListed: options.onListed }),
     );
   }
 

@@ -1,2 +1,2 @@
 export { applyWithUploads, packUploads } from './apply.js';
-export { formatSize, packDirectory, type PackedUpload } from './pack.js';
+export { formatSize, packDirectory, shrinkingAdvice, tryPackDirectory, type PackedUpload } from './pack.js';

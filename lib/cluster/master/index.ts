@@ -35,3 +35,4 @@ export { CALL_METHODS, PUSH_TOPICS, bootOfStream } from './numbers.js';
 export { groupTasksOf } from './scheduler/task-groups.js';
 export { acceptTaskOf } from './scheduler/task-specs.js';
 export { voterAddresses } from './cluster/voter-addresses.js';
+export { FILES_NAMESPACE, findFile, isHeldBy, unknownFile } from './access/stored-files.js';

@@ -50,10 +50,7 @@ export async function sendContent(
 export async function sendPath(
   transfer: Transfer,
   given: string,
-  {
-    ignoring,
-    onSkipped,
-  }: { ignoring: boolean; onSkipped?: ((listing: DirectoryListing) => void) | undefined },
+  { ignoring, onListed }: { ignoring: boolean; onListed?: ((listing: DirectoryListing) => void) | undefined },
 ): Promise<api.FileReference> {
   try {
     // Without O_NONBLOCK, opening a pipe would wait for its writer.
@@ -70,7 +67,7 @@ export async function sendPath(
     }
     const root = await fs.realpath(given);
     const listing = await listDirectoryInTurns(root, { ignoring });
-    if (listing.skipped.size > 0) onSkipped?.(listing);
+    onListed?.(listing);
     const stored = await sendContent(transfer, archiveContent(root, listing.entries));
     return { ...stored, directory: true, executable: false };
   } catch (error) {

@@ -175,10 +175,13 @@ export { taskProducts } from './launch/codecs.js';
 export { readStatusDetails, withStatusDetails, withoutProducts } from './launch/status-details.js';
 export {
   emptyLaunch,
+  findStoredInputs,
   findTaskWork,
   ownerName,
   readTaskLaunch,
+  readStoredInputs,
   readTaskWork,
+  type StoredInputs,
   visibleLabels,
   withTaskLaunch,
   type Delegated,
@@ -223,7 +226,15 @@ export {
 } from './mesos/software-uri.js';
 export { REPOSITORY_PART_BYTES } from './services/repository-parts.js';
 export { storedFileOf, type StoredFile } from './mesos/stored-file.js';
-export { UPLOAD_DIRECTORY, UPLOAD_ID, UPLOAD_LIMITS, hasUpload, uploadUri } from './mesos/upload-uri.js';
+export {
+  UPLOAD_DIRECTORY,
+  UPLOAD_ID,
+  UPLOAD_LIMITS,
+  findStoredUpload,
+  hasUpload,
+  storedUploadUri,
+  uploadUri,
+} from './mesos/upload-uri.js';
 export type { NamesQuestion } from './services/agent-questions.js';
 export { CATALOGUE_CHANGE, NAME_RECORDS } from './services/names.js';
 export { SHARED_VOLUME_SUFFIX, isSharedVolumeId } from './mesos/shared-volume-id.js';

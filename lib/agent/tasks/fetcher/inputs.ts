@@ -1,16 +1,16 @@
-// The inputs of a scheduler's task, as items of the fetcher.
+// The inputs of a scheduler's task, or a stored upload, as items of the fetcher.
 import { createHash } from 'node:crypto';
 import fs from 'node:fs';
 import { promisify } from 'node:util';
 import { TepuiError } from '../../../base/primitives/index.js';
 import { announceBulkWork } from '../../../base/tools/index.js';
 import { verifiedParts, type Transfer } from '../../../protocol/files/index.js';
-import type { api } from '../../../protocol/wire/index.js';
+import type { StoredInputs, api } from '../../../protocol/wire/index.js';
 import { PLAIN_MODE, type Cache, type CacheDownload, type CachedFile } from './cache.js';
 import { fetchError, type Item } from './item.js';
 
 export interface TaskInputs {
-  readonly work: Pick<api.TaskLaunchWork, 'inputs' | 'team'>;
+  readonly work: StoredInputs;
   /** Reads from the masters' store in the name of the task. */
   readonly transfer: (signal: AbortSignal) => Transfer;
 }

@@ -1,5 +1,5 @@
 import { createHash } from 'node:crypto';
-import { mesosCodecs, readTaskLaunch, readTaskWork } from '../../../protocol/wire/index.js';
+import { mesosCodecs, readStoredInputs, readTaskLaunch } from '../../../protocol/wire/index.js';
 import type { AgentModel, ExecutorRecord } from '../checkpoint/model.js';
 import { demandOfTask, infoOf } from '../checkpoint/run-tasks.js';
 import { DemandSum } from '../../common/demand-sum.js';
@@ -84,7 +84,7 @@ export class ContainerRecords {
     const name = taskProcess(task);
     const { directory } = this.context;
     const info = infoOf(task);
-    const work = readTaskWork(task.authorized, info);
+    const stored = readStoredInputs(task.authorized, info);
     const hash = createHash('sha256').update(`${directory.root}\0${taskKey(name)}`);
     return {
       id: hash.digest('hex').slice(0, 32),
@@ -95,7 +95,7 @@ export class ContainerRecords {
       sandbox: sandboxOf(directory, task),
       ...(info === undefined ? {} : { task: info }),
       launch: readTaskLaunch(task.frameworkId, info),
-      ...(work && { work }),
+      ...(stored && { stored }),
       ...(task.restartPolicy && { restartable: true }),
       ...(task.isBalancer && { isBalancer: true }),
       ...(task.held && { held: true }),

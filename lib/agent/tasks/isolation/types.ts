@@ -1,6 +1,6 @@
 import type { ImageHealthcheck } from '../checks/image-check.js';
 import type { FrameworkId } from '../../../base/primitives/index.js';
-import type { api, mesos } from '../../../protocol/wire/index.js';
+import type { StoredInputs, api, mesos } from '../../../protocol/wire/index.js';
 import type { ProcessCommand, Limitation, SpawnOrder } from '../supervisor/port.js';
 import type { ResourceConsumer, DemandSum } from '../../common/demand-sum.js';
 import type { TaskRef } from '../../common/types.js';
@@ -22,8 +22,8 @@ export interface Container {
   readonly executor?: mesos.ExecutorInfo;
   /** What the orchestrator asks for. Empty for every other framework. */
   readonly launch: api.TaskLaunch;
-  /** Of a scheduler's task. */
-  readonly work?: api.TaskLaunchWork;
+  /** The inputs of a scheduler's task, or a stored upload. */
+  readonly stored?: StoredInputs;
   /** It outlives its process, which is started again in it, and lasts until its task ends. */
   readonly restartable?: true;
   /** It runs the cluster's load balancer, which has precedence over other tasks. */

@@ -48,12 +48,14 @@ const ID_LIMIT_BYTES = 1024;
 export function taskOrder(context: OrderContext, agentId: AgentId, task: TaskToRun): StartOrder | Unrunnable {
   const { command } = task;
   if ('problem' in command) return command;
+  // `InputIsolator` fetches a stored upload, which is the first URI.
+  const hasStoredUpload = task.authorized?.uploadTeam !== undefined;
   return (
     idProblem([task.frameworkId, task.taskId]) ??
     startOrder(context, agentId, {
       name: taskProcess(task),
       sandbox: sandboxOf(context.directory, task),
-      command,
+      command: hasStoredUpload ? { ...command, uris: command.uris?.slice(1) ?? [] } : command,
       subject: task,
       workingDir: task.workingDir,
       waits: task.held ?? task.work?.hasInputs,

@@ -5,7 +5,7 @@ import { taskOfProcess } from '../processes/names.js';
 import { fetchUnprivileged } from '../processes/unprivileged-fetch.js';
 import type { SpawnOrder } from '../supervisor/port.js';
 
-/** Puts the inputs of a scheduler's task into its sandbox. It follows the image's isolator, which settles their owner. */
+/** Puts the inputs of a scheduler's task, or a stored upload, into the sandbox. It follows the image's isolator, which settles their owner. */
 export class InputIsolator implements Isolator {
   private readonly fetcher: Fetcher;
   private readonly files: MasterFiles;
@@ -17,7 +17,7 @@ export class InputIsolator implements Isolator {
   }
 
   async prepare(container: Container, order: SpawnOrder, signal: AbortSignal): Promise<SpawnOrder> {
-    const { work, sandbox } = container;
+    const { stored: work, sandbox } = container;
     if (work === undefined || Object.keys(work.inputs).length === 0) return order;
     const { uid, gid, groups = [] } = order;
     const task = taskOfProcess(container.name);

@@ -1,11 +1,18 @@
 // Checks the images and stored files that a framework's task names.
 import type { Access, LaunchRights } from '../../../protocol/auth/index.js';
-import type { FrameworkId } from '../../../base/primitives/index.js';
-import type { StateMachine } from '../../../consensus/state/index.js';
-import { decodeTaskSpec, storedFileOf } from '../../../protocol/wire/index.js';
-import { fileRefusal, holdsFile } from '../access/holdings.js';
+import { TepuiError, type FrameworkId } from '../../../base/primitives/index.js';
+import { isBuiltInFramework, type StateMachine } from '../../../consensus/state/index.js';
+import {
+  decodeTaskSpec,
+  findStoredUpload,
+  storedFileOf,
+  type Delegated,
+  type mesos,
+} from '../../../protocol/wire/index.js';
+import { fileRefusal, holdsFile, teamOf } from '../access/holdings.js';
 import type { ProcessInfo } from '../access/launch-rights.js';
 import { imageRefusal, mayRunFrom, ownRepositoryOf, recordedRole } from '../access/repositories.js';
+import { findFile, isHeldBy } from '../access/stored-files.js';
 
 /** How many of the framework's tasks a check decodes at most. */
 const MOST_TASKS = 200;
@@ -46,6 +53,23 @@ export class ContentCheck {
       if (file !== undefined && !holdsFile(stateMachine, access, file) && !this.hasLaunched(uri))
         throw fileRefusal(file);
     }
+  }
+
+  /**
+   * Throws unless the caller holds the task's stored upload, and returns the caller's team. Returns undefined if the task
+   * gets no stored upload. Its agent then refuses a `directory://` URI.
+   */
+  checkStoredUpload(task: Delegated<mesos.TaskInfo>): string | undefined {
+    const upload = findStoredUpload(task.command);
+    // The orchestrator launches with its own rights, so a spec's `uris` would reach every team's files.
+    if (upload === null || isBuiltInFramework(this.frameworkId)) return undefined;
+    if (task.executor !== undefined || task.launch !== undefined) return undefined;
+    const file = findFile(this.stateMachine, upload.sha256);
+    if (file?.size === upload.size && isHeldBy(this.access, file)) return teamOf(this.access) ?? '';
+    throw new TepuiError(
+      'FILE_MISSING',
+      `your team has no directory ${upload.sha256.slice(0, 12)} of ${upload.size} bytes on the masters; upload it again`,
+    );
   }
 
   /** A framework can launch more of what it runs, even if that began before the image had a role or the file a team. */

@@ -191,7 +191,10 @@ export function authorizeLaunch(
   const { uidOwner } = launch;
   const complete =
     uidOwner === undefined ? launch : { ...launch, uid: launcher.uidOf(uidOwner, task.agentId) };
-  return recordLaunch(task, complete, inPod);
+  const uploadTeam = launcher.content.checkStoredUpload(info);
+  if (uploadTeam === undefined) return recordLaunch(task, complete, inPod);
+  const recorded = recordLaunch(task, { ...complete, uploadTeam }, inPod);
+  return { ...recorded, protocol: Math.max(recorded.protocol, PROTOCOL_OF.storedUploads) };
 }
 
 function recordLaunch(task: AcceptTask, launch: AuthorizedLaunch, inPod: boolean): AcceptTask {

@@ -49,7 +49,7 @@ export function addRun(program: Command, run: CommandRunner): void {
     .option('--image <reference>', "run in this container image; a command replaces the image's entrypoint")
     .option(
       '--upload <directory>',
-      'send this directory along, and start the command in it; at most 32 MiB compressed, without .git, .env and what .gitignore or .tepuiignore names',
+      'send this directory along, and start the command in it; at most 4 GiB by default, or with --gang 32 MiB compressed; without .git, .env and what .gitignore or .tepuiignore names',
     )
     .option(
       '--download <path>',
@@ -135,8 +135,8 @@ export function addRun(program: Command, run: CommandRunner): void {
       refuseGangFlags(flags);
       await context.findCluster('masters');
       if (flags.upload === undefined) return new InstanceRunner(context, spec, downloads).run();
-      const { withUpload } = await import('../upload/upload.js');
-      return withUpload(context, flags.upload, (upload) =>
+      const { withTaskUpload } = await import('../upload/upload.js');
+      return withTaskUpload(context, flags.upload, (upload) =>
         new InstanceRunner(context, { ...spec, upload }, downloads).run(),
       );
     }),
@@ -176,8 +176,8 @@ async function runGang(
   );
   await context.findCluster('masters');
   if (flags.upload === undefined) return runner.run();
-  const { withUpload } = await import('../upload/upload.js');
-  return withUpload(
+  const { withJobUpload } = await import('../upload/upload.js');
+  return withJobUpload(
     context,
     flags.upload,
     (upload) => runner.run(upload),

@@ -14,7 +14,7 @@ import {
 } from '../../../client/index.js';
 import type { ClientPorts } from '../../../client/internal/index.js';
 import { Deferred } from '../../../client/internal/index.js';
-import { uploadUri } from '../../../protocol/wire/index.js';
+import type { uploadUri } from '../../../protocol/wire/index.js';
 import type { Context } from '../context.js';
 import { EXIT, describeError, errorJson } from '../exit.js';
 import { count } from '../table.js';
@@ -42,8 +42,8 @@ export interface CommandRunSpec {
   /** Absent: that of this process. */
   readonly user?: string;
   readonly program: RunProgram;
-  /** The id of an upload. */
-  readonly upload?: string;
+  /** The URI of an upload. */
+  readonly upload?: ReturnType<typeof uploadUri>;
 }
 
 /** For so long the group keeps the tasks if this program dies, and waits for an unreachable agent. */
@@ -70,7 +70,7 @@ const HOPELESS: ReadonlySet<ErrorCode> = new Set<ErrorCode>([
   'FRAMEWORK_REMOVED',
   'UNKNOWN_FRAMEWORK',
   'UNAUTHENTICATED',
-  'PERMISSION_DENIED',
+  'FILE_MISSING',
 ]);
 
 /** Runs a number of instances of one command to their ends, as a framework of its own. */
@@ -225,7 +225,7 @@ export class InstanceRunner {
 
   private withUpload(task: TaskInfo): TaskInfo {
     const { upload } = this.spec;
-    return upload === undefined ? task : { ...task, command: { ...task.command, uris: [uploadUri(upload)] } };
+    return upload === undefined ? task : { ...task, command: { ...task.command, uris: [upload] } };
   }
 
   private launchFailed(taskIds: readonly string[], error: unknown): void {

@@ -6,9 +6,12 @@ import { printable } from '../table.js';
 const SKIPPED_SHOWN = 10;
 
 /** Says what is sent, and what is left out. */
-export function describeUpload({ directory, bytes, files, skipped, hasIgnored }: SpecUpload): string {
+export function describeUpload(
+  { directory, bytes, files, skipped, hasIgnored }: SpecUpload,
+  isCompressed = true,
+): string {
   const lines = [
-    `uploading ${files} ${files === 1 ? 'file' : 'files'} of ${directory} (${formatSize(bytes)} compressed)`,
+    `uploading ${files} ${files === 1 ? 'file' : 'files'} of ${directory} (${formatSize(bytes)}${isCompressed ? ' compressed' : ''})`,
   ];
   for (const [reason, names] of skipped) {
     const shallowFirst = names.toSorted((a, b) => depth(a) - depth(b));

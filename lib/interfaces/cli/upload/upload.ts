@@ -1,11 +1,12 @@
 import { randomBytes } from 'node:crypto';
 import { repeat, type TimerHandle } from '../../../base/primitives/index.js';
 import type { Operator } from '../../../client/index.js';
-import { packDirectory } from '../../../client/uploads/index.js';
-import { UPLOAD_LIMITS, uploadsService } from '../../../protocol/wire/index.js';
+import { packDirectory, tryPackDirectory, type PackedUpload } from '../../../client/uploads/index.js';
+import { UPLOAD_LIMITS, storedUploadUri, uploadUri, uploadsService } from '../../../protocol/wire/index.js';
 import type { Context } from '../context.js';
 import { EXIT } from '../exit.js';
 import { describeUpload } from './describe.js';
+import { withStoredUpload } from './stored.js';
 import { untilInterrupted, withOperator } from '../commands/with-operator.js';
 
 const { methods } = uploadsService;
@@ -14,16 +15,41 @@ const RENEW_MS = UPLOAD_LIMITS.leaseMs / 5;
 const TIMEOUT_MS = 30_000;
 
 /**
- * Sends a directory to the masters, keeps it there while `use` runs, and deletes it then unless `isStillNeeded`. If this
- * process is killed, the masters delete it once no job names it.
+ * Sends a directory for tasks, and calls `use` with the URI that names it. Only a directory that is too large for the
+ * replicated state goes to the store of files, which masters and agents of release 0.5.0 lack.
  */
-export function withUpload(
+export function withTaskUpload(
+  context: Context,
+  directory: string,
+  use: (uri: ReturnType<typeof uploadUri>) => Promise<number>,
+): Promise<number> {
+  const packed = tryPackDirectory(directory);
+  return 'excess' in packed
+    ? withStoredUpload(context, directory, (reference) => use(storedUploadUri(reference)))
+    : withPackedUpload(context, directory, packed, (id) => use(uploadUri(id)));
+}
+
+/** Sends a directory for a job. Its spec names the upload, so the upload must be in the replicated state. */
+export function withJobUpload(
   context: Context,
   directory: string,
   use: (id: string) => Promise<number>,
+  isStillNeeded: () => boolean,
+): Promise<number> {
+  return withPackedUpload(context, directory, packDirectory(directory), use, isStillNeeded);
+}
+
+/**
+ * Sends an archive to the masters, keeps it there while `use` runs, and deletes it then unless `isStillNeeded`. If this
+ * process is killed, the masters delete it once no job names it.
+ */
+function withPackedUpload(
+  context: Context,
+  directory: string,
+  packed: PackedUpload,
+  use: (id: string) => Promise<number>,
   isStillNeeded: () => boolean = () => false,
 ): Promise<number> {
-  const packed = packDirectory(directory);
   if (!context.json) context.io.err(describeUpload({ ...packed, directory, bytes: packed.archive.length }));
   const id = randomBytes(16).toString('hex');
   const size = packed.archive.length;

@@ -1,10 +1,10 @@
 import { eachInSlices, mapInSlices } from '../../../base/offload/index.js';
 import { TepuiError, formatSize, type TimerHandle } from '../../../base/primitives/index.js';
-import type { MasterContext } from '../../../cluster/master/index.js';
+import { FILES_NAMESPACE, findFile, type MasterContext } from '../../../cluster/master/index.js';
 import { commit, essentialWrite } from '../../../consensus/replica/index.js';
 import type { RecordWrite, StateEvent } from '../../../consensus/state/index.js';
 import type { IncomingFile } from '../copies/disk.js';
-import { FILES_NAMESPACE, fileWrite, findFile, isReferenced, markerNamespace } from './records.js';
+import { fileWrite, isReferenced, markerNamespace } from './records.js';
 
 export interface FilesConfig {
   readonly maxFileMb: number;

@@ -1,9 +1,9 @@
 // Each master records how many of the tasks' files it lacks. A list of holders for each file would triple the commits.
 import { TepuiError } from '../../../base/primitives/index.js';
+import { FILES_NAMESPACE } from '../../../cluster/master/index.js';
 import { updateRecords, type Replica } from '../../../consensus/replica/index.js';
 import { ANY_VERSION, type StateMachine } from '../../../consensus/state/index.js';
 import { connectedMasterIds, masterIds } from '../../uploads/index.js';
-import { FILES_NAMESPACE } from './records.js';
 
 /** The key is a master's id, and the value its count as decimal text. */
 const NAMESPACE = 'missing-files';

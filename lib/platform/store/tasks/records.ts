@@ -1,11 +1,10 @@
 // What the replicated state knows of tasks' files: one record for each file, and one marker for each reference to it.
 import { TepuiError } from '../../../base/primitives/index.js';
-import { teamOf } from '../../../cluster/master/index.js';
+import { FILES_NAMESPACE, findFile, isHeldBy, unknownFile } from '../../../cluster/master/index.js';
 import { ANY_VERSION, type RecordWrite, type StateMachine } from '../../../consensus/state/index.js';
-import { ADMIN_LAUNCH, type Access } from '../../../protocol/auth/index.js';
+import type { Access } from '../../../protocol/auth/index.js';
 import { ownCodec, type api } from '../../../protocol/wire/index.js';
 
-export const FILES_NAMESPACE = 'files';
 /** A file of at most this size is in its record, and costs no sync of its own. */
 export const INLINE_BYTES = 1024;
 const STORED = ownCodec<api.StoredTaskFile>('tepui.v1.StoredTaskFile');
@@ -13,11 +12,6 @@ const MARKER = new Uint8Array(0);
 
 type FileState = Pick<StateMachine, 'store'>;
 type NamedFile = Pick<api.FileReference, 'sha256' | 'size'>;
-
-export function findFile({ store }: FileState, sha256: string): api.StoredTaskFile | null {
-  const record = store.get(FILES_NAMESPACE, sha256);
-  return record && STORED.decode(record.value);
-}
 
 /** The write fails if the record changes before the commit. */
 export function fileWrite(
@@ -58,13 +52,6 @@ export function referenceWrites(
   }));
 }
 
-/** Returns whether one of the caller's teams holds the file. An admin holds every file. */
-export function isHeldBy(access: Access, { teams }: api.StoredTaskFile): boolean {
-  const own = teamOf(access);
-  if (own === undefined || teams.includes(own) || access.allows('task.launch', ADMIN_LAUNCH)) return true;
-  return access.teamsAllowing?.('upload.write').some((team) => teams.includes(team)) ?? false;
-}
-
 /** Returns why the caller may not give the file to a task, or null. */
 export function fileFault(state: FileState, access: Access, reference: NamedFile): TepuiError | null {
   return faultUnless(state, reference, (file) => isHeldBy(access, file));
@@ -87,13 +74,5 @@ function faultUnless(
   return new TepuiError(
     'INVALID_ARGUMENT',
     `the file ${sha256.slice(0, 12)} has ${file.size} bytes, but the reference says ${size}. Use the reference as \`upload\` or a result gave it`,
-  );
-}
-
-/** Another team's file gets the same error as one that nobody has sent. */
-export function unknownFile(sha256: string): TepuiError {
-  return new TepuiError(
-    'FILE_MISSING',
-    `your team has no file ${JSON.stringify(sha256.slice(0, 12))} on the masters: it never sent one, or the file was deleted because no task named it. Upload it again, or forget the task that produced it and run that task again`,
   );
 }

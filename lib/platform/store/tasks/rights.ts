@@ -1,10 +1,9 @@
 // Who may read and write tasks' files.
 import { TepuiError, type AgentId, type FrameworkId, type TaskId } from '../../../base/primitives/index.js';
-import { teamOf } from '../../../cluster/master/index.js';
+import { findFile, isHeldBy, teamOf, unknownFile } from '../../../cluster/master/index.js';
 import { agentName, isTerminal, type StateMachine } from '../../../consensus/state/index.js';
 import type { Caller } from '../../../protocol/net/index.js';
-import { findTaskWork, type api } from '../../../protocol/wire/index.js';
-import { findFile, isHeldBy, unknownFile } from './records.js';
+import { findStoredInputs, findTaskWork, type api } from '../../../protocol/wire/index.js';
 
 /** Returns the name of the agent that a certificate is for, or null if it names none. Throws for any other certificate. */
 export type AgentNamer = (certificate: NonNullable<Caller['certificate']>) => string | null;
@@ -16,7 +15,7 @@ export interface FileCaller extends Pick<Caller, 'access' | 'certificate'> {
 
 /** Returns the team that will hold what the caller sends. */
 export function writerTeam(state: StateMachine, caller: FileCaller): string {
-  if (caller.attempt !== undefined) return workOf(state, caller, caller.attempt).team;
+  if (caller.attempt !== undefined) return readOwnTask(state, caller, caller.attempt, findTaskWork).team;
   caller.access.check('upload.write');
   return teamOf(caller.access) ?? '';
 }
@@ -26,7 +25,7 @@ export function readableFile(state: StateMachine, caller: FileCaller, sha256: st
   const { access, attempt } = caller;
   const file = findFile(state, sha256);
   if (attempt !== undefined) {
-    const inputs = Object.values(workOf(state, caller, attempt).inputs);
+    const inputs = Object.values(readOwnTask(state, caller, attempt, findStoredInputs).inputs);
     if (file !== null && inputs.some((one) => one.sha256 === sha256)) return file;
   } else {
     if (!access.allows('upload.write')) access.check('sandbox.read');
@@ -36,20 +35,22 @@ export function readableFile(state: StateMachine, caller: FileCaller, sha256: st
   throw unknownFile(sha256);
 }
 
-function workOf(
+/** Returns what `find` reads from the spec of a task that the calling agent runs. */
+function readOwnTask<T>(
   { agents, tasks }: StateMachine,
   { access, certificate, nameAgent }: FileCaller,
   { agent_id, framework_id, task_id }: api.FileAttempt,
-): api.TaskLaunchWork {
+  find: (spec: Uint8Array) => T | null,
+): T {
   access.check('agent.register');
   const name = certificate && nameAgent(certificate);
   const agent = agents.get(agent_id as AgentId);
   const task = tasks.get(framework_id as FrameworkId, task_id as TaskId);
   const isOwn = agent !== null && (name === null || name === agentName(agent)) && task?.agentId === agent_id;
-  const work = isOwn && !isTerminal(task.state) ? findTaskWork(task.spec) : null;
-  if (work !== null) return work;
+  const found = isOwn && !isTerminal(task.state) ? find(task.spec) : null;
+  if (found !== null) return found;
   throw new TepuiError(
     'UNKNOWN_TASK',
-    "this agent runs no scheduler's task with that id, so it cannot use its files",
+    'this agent runs no task with that id that may use the store of files',
   );
 }

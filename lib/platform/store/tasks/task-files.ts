@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto';
 import path from 'node:path';
 import { LEVEL_OF, TepuiError, formatSize } from '../../../base/primitives/index.js';
-import type { MasterContext } from '../../../cluster/master/index.js';
+import { FILES_NAMESPACE, findFile, unknownFile, type MasterContext } from '../../../cluster/master/index.js';
 import { currentState, requireLevel, updateRecords } from '../../../consensus/replica/index.js';
 import type { StateMachine } from '../../../consensus/state/index.js';
 import { FILE_PART_BYTES, type FileContent } from '../../../protocol/files/index.js';
@@ -19,7 +19,7 @@ import type { StorePeers } from '../copies/peers.js';
 import { FileLedger, type FilesConfig } from './ledger.js';
 import { MajorityCopier } from './majority.js';
 import { recordMissingFiles } from './missing.js';
-import { FILES_NAMESPACE, INLINE_BYTES, fileWrite, findFile, unknownFile } from './records.js';
+import { INLINE_BYTES, fileWrite } from './records.js';
 import { readableFile, writerTeam, type AgentNamer } from './rights.js';
 
 const FILES_DIRECTORY = 'files';
@@ -35,7 +35,7 @@ interface TeamFile extends IncomingFile {
   readonly sender: string;
 }
 
-/** The inputs, outputs and values of schedulers' tasks. */
+/** The inputs, outputs and values of schedulers' tasks, and the large uploads of `tepui run`. */
 export class TaskFileStore {
   private readonly context: MasterContext;
   private readonly config: FilesConfig;

@@ -27,6 +27,8 @@ export interface AuthorizedLaunch {
   readonly uid?: number | undefined;
   /** Set if the masters launched the task for a scheduler. Only then does its `TaskLaunch.work` count. */
   readonly scheduled?: true;
+  /** The caller's team, if the masters have checked that the caller holds the task's stored upload. */
+  readonly uploadTeam?: string;
 }
 
 /** The trailer of a launch that only `rootInImages` allows. It names no user and grants nothing else. */
@@ -46,6 +48,7 @@ export function withAuthorizedLaunch(spec: Uint8Array, launch: AuthorizedLaunch)
     image_only: launch.imageOnly === true,
     ...(launch.uid !== undefined && { uid_owner: launch.uidOwner ?? '', uid: launch.uid }),
     ...(launch.scheduled && { scheduled: true }),
+    ...(launch.uploadTeam !== undefined && { upload_team: launch.uploadTeam }),
   };
   return withTrailer(spec, encodeAuthorization(message));
 }
@@ -61,6 +64,7 @@ export function findAuthorizedLaunch(spec: Uint8Array): AuthorizedLaunch | null 
     ...(message.image_only && { imageOnly: true }),
     ...(message.uid !== undefined && { uidOwner: message.uid_owner, uid: message.uid }),
     ...(message.scheduled === true && { scheduled: true }),
+    ...(message.upload_team !== undefined && { uploadTeam: message.upload_team }),
   };
 }
 

@@ -4,6 +4,7 @@ import type { LaunchGrant } from '../../auth/index.js';
 import { ORCHESTRATOR_ID } from '../../../base/primitives/index.js';
 import type * as api from '../generated/tepui.js';
 import type * as mesos from '../mesos/index.js';
+import { UPLOAD_DIRECTORY, findStoredUpload } from '../mesos/upload-uri.js';
 import { unknownFieldsOf, withUnknownFields } from '../message/protobuf.js';
 import { INSTRUCTION_LABELS, launchFromLabels } from '../compat/release-0-2.js';
 import { decodeTaskSpec, findAuthorizedLaunch, type AuthorizedLaunch } from './authorized-launch.js';
@@ -51,6 +52,25 @@ export function readTaskWork(
 export function findTaskWork(spec: Uint8Array): api.TaskLaunchWork | null {
   const authorized = findAuthorizedLaunch(spec);
   return authorized?.scheduled ? readTaskWork(authorized, decodeTaskSpec(spec)) : null;
+}
+
+/** The files that a task's agent may read from the masters' store, by their paths in the sandbox. */
+export type StoredInputs = Pick<api.TaskLaunchWork, 'inputs' | 'team'>;
+
+/** Reads the inputs of a scheduler's task, or a stored upload that the masters have checked. Otherwise returns null. */
+export function readStoredInputs(
+  authorized: AuthorizedLaunch | null | undefined,
+  info: mesos.TaskInfo | null | undefined,
+): StoredInputs | null {
+  const team = authorized?.uploadTeam;
+  if (team === undefined) return readTaskWork(authorized, info);
+  const upload = findStoredUpload(info?.command);
+  return upload && { inputs: { [UPLOAD_DIRECTORY]: upload }, team };
+}
+
+/** Like `readStoredInputs`, for the `spec` of a task in the masters' state. */
+export function findStoredInputs(spec: Uint8Array): StoredInputs | null {
+  return readStoredInputs(findAuthorizedLaunch(spec), decodeTaskSpec(spec));
 }
 
 /**

@@ -1,5 +1,7 @@
-// The limits of uploads, and the `upload://` URIs by which a task refers to an upload. See uploads.proto.
+// The limits of uploads, and the URIs by which a task refers to an upload: `upload://` for one in the replicated state
+// (uploads.proto), and `directory://` for one in the store of files (files.proto).
 import { MAX_UPLOAD_BYTES } from '../../../base/primitives/index.js';
+import type * as api from '../generated/tepui.js';
 import type * as mesos from './index.js';
 
 export const UPLOAD_LIMITS = {
@@ -12,11 +14,23 @@ export const UPLOAD_ID: RegExp = /^[\da-f]{32}$/;
 export const UPLOAD_DIRECTORY = 'upload';
 
 const SCHEME = 'upload://';
+const STORED_URI = /^directory:\/\/([\da-f]{64})\/(\d{1,15})$/;
 
 type Uri = NonNullable<mesos.CommandInfo['uris']>[number];
 
 export function uploadUri(id: string): Uri {
   return { value: SCHEME + id, output_file: `${UPLOAD_DIRECTORY}.tar.gz`, extract: true };
+}
+
+/** It must be the command's first URI. An agent of release 0.5.0 does not know the scheme, and fails the task. */
+export function storedUploadUri({ sha256, size }: Pick<api.FileReference, 'sha256' | 'size'>): Uri {
+  return { value: `directory://${sha256}/${size}` };
+}
+
+/** Returns the directory of the store of files that the command names. It does not say whether the task may read it. */
+export function findStoredUpload(command: mesos.CommandInfo | undefined): api.FileReference | null {
+  const match = STORED_URI.exec(command?.uris?.[0]?.value ?? '');
+  return match && { sha256: match[1]!, size: Number(match[2]), directory: true, executable: false };
 }
 
 /**
@@ -25,6 +39,7 @@ export function uploadUri(id: string): Uri {
  */
 export function hasUpload(command: mesos.CommandInfo | undefined): boolean {
   return (
+    findStoredUpload(command) !== null ||
     command?.uris?.some(
       ({ value, output_file: file }) => value.startsWith(SCHEME) && file !== 'bundle.tar.gz',
     ) === true

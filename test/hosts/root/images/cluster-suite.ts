@@ -91,17 +91,21 @@ describe('a cluster with an image in a local registry', () => {
     fs.mkdirSync(directory);
     fs.writeFileSync(path.join(directory, 'go'), '#!/bin/sh\necho "$PWD" >made && cat made', { mode: 0o755 });
     const image = registry.push('unprivileged', '--config.user=1234:1234', '--config.workingdir=/www');
-    const { code, stdout, stderr } = await tepui(
-      'run',
-      '--image',
-      image,
-      '--upload',
-      directory,
-      '--',
-      './go',
-    );
-    assert.equal(code, 0, stdout + stderr);
-    assert.match(stdout, /^\/mnt\/mesos\/sandbox\/upload$/m);
+    // The second directory is too large for the replicated state, and goes to the store of files.
+    for (const bytes of [1, 33 * 2 ** 20]) {
+      fs.writeFileSync(path.join(directory, 'data'), randomBytes(bytes));
+      const { code, stdout, stderr } = await tepui(
+        'run',
+        '--image',
+        image,
+        '--upload',
+        directory,
+        '--',
+        './go',
+      );
+      assert.equal(code, 0, stdout + stderr);
+      assert.match(stdout, /^\/mnt\/mesos\/sandbox\/upload$/m);
+    }
   });
 
   it('runs a service in the image, with a mapped port, a check, a rendered file and a volume', async () => {

@@ -1,10 +1,11 @@
 import assert from 'node:assert/strict';
 import { setImmediate } from 'node:timers/promises';
+import { findFile } from '../../../../lib/cluster/master/index.js';
 import { COMMAND_LEVEL, encodeCommand, type RecordWrite } from '../../../../lib/consensus/state/index.js';
 import { checkFilesOutlive, fileFault, referenceWrites } from '../../../../lib/platform/store/index.js';
 import { FileLedger } from '../../../../lib/platform/store/tasks/ledger.js';
 import { recordMissingFiles } from '../../../../lib/platform/store/tasks/missing.js';
-import { fileWrite, findFile } from '../../../../lib/platform/store/tasks/records.js';
+import { fileWrite } from '../../../../lib/platform/store/tasks/records.js';
 import { FULL_ACCESS } from '../../../../lib/protocol/auth/index.js';
 import { quiet } from '../../../support/quiet.js';
 import { FakeGroup } from '../../cluster/master/fake-group.js';

@@ -1,15 +1,20 @@
 // Tags: slow, ci
 import assert from 'node:assert/strict';
 import { createHash, randomBytes } from 'node:crypto';
-import type { Operator } from '../../../../lib/client/index.js';
+import fs from 'node:fs';
+import path from 'node:path';
+import type { FileReference, Operator } from '../../../../lib/client/index.js';
+import { FileClient } from '../../../../lib/client/internal/index.js';
 import type { Policy } from '../../../../lib/protocol/auth/index.js';
 import {
   registriesService,
   softwareService,
   softwareUri,
+  storedUploadUri,
   uploadsService,
   volumesService,
 } from '../../../../lib/protocol/wire/index.js';
+import { tempDirectory } from '../../../support/temp-directory.js';
 import { SecuredCluster } from './support/secured-cluster.js';
 import { TeamFramework } from './support/team.js';
 
@@ -117,6 +122,24 @@ describe("another team's archives, uploads and images", () => {
       ofBob.run('upload', {}, fetching(`upload://${id}#sha256=${'0'.repeat(64)}`)),
       DENIED,
     );
+  });
+
+  it("a stored directory's checksum gives its files only to the team that sent them", async () => {
+    const directory = tempDirectory();
+    fs.writeFileSync(path.join(directory.path, 'data'), randomBytes(5000));
+    const upload = async (name: string, team: string): Promise<FileReference> => {
+      const client = new FileClient(cluster.connection(await cluster.token(name, [team])));
+      return client.upload(directory.path).finally(() => client.close());
+    };
+    try {
+      const uris = [storedUploadUri(await upload('ann', 'a'))];
+      const task = { command: { value: 'test -s data && exec sleep 600', uris } };
+      await assert.rejects(ofBob.run('foreign-directory', {}, task), { code: 'FILE_MISSING' });
+      await upload('bob', 'b');
+      await ofBob.run('own-directory', {}, task);
+    } finally {
+      directory.remove();
+    }
   });
 
   it("the registry's password is for admins, and not for those who only push", async () => {

@@ -95,7 +95,8 @@ func (x *FileReference) GetExecutable() bool {
 	return false
 }
 
-// The running task for which an agent calls. The agent may read that task's inputs, and stores files for its team.
+// The running task for which an agent calls. The agent may read that task's inputs or its uploaded directory. For a
+// scheduler's task, it also stores files for the task's team.
 type FileAttempt struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	AgentId       string                 `protobuf:"bytes,1,opt,name=agent_id,json=agentId,proto3" json:"agent_id,omitempty"`
