@@ -66,7 +66,9 @@ class StateTest(unittest.TestCase):
         with tempfile.TemporaryDirectory() as directory:
             files = {"main": HEAD + textwrap.dedent(program), "conf": CONF, **modules}
             for name, text in files.items():
-                (path := Path(directory, f"{name}.py")).parent.mkdir(exist_ok=True)
+                (path := Path(directory, name if "." in name else f"{name}.py")).parent.mkdir(
+                    parents=True, exist_ok=True
+                )
                 path.write_text(text)
             command = [sys.executable, f"{directory}/main.py"]
             env = {name: value for name, value in os.environ.items() if name != "PLACE"}
@@ -169,6 +171,22 @@ class StateTest(unittest.TestCase):
             print(call(main))
         """
         self.assertEqual(self.output(program), ["[9]"])
+
+    def test_small_data_files_travel_unless_they_are_hidden_ignored_or_logs(self):
+        program = """
+            import pkg.steps, single
+            print(call(pkg.steps.files), call(single.read))
+            pathlib.Path("pkg/cfg.json").write_text("edited")
+            print(call(pkg.steps.files)[0])
+        """
+        steps = "import pathlib\ndef files(): return [one.read_text() for one in found()]\n"
+        steps += "def found(): return sorted(pathlib.Path(__file__).parent.rglob('*.[jle]*'))"
+        single = "from pathlib import Path\n"
+        single += "def read(): return Path(__file__).with_name('single.toml').read_text()"
+        files = {"pkg/steps": steps, "pkg/cfg.json": "cfg", "pkg/my-data/a.json": "a", "single.toml": "toml"}
+        files |= {"pkg/.env": "no", "pkg/run.log": "no", "pkg/key.json": "no", "pkg/.gitignore": "key.*"}
+        files |= {"pkg/large.json": "x" * (2 << 20)}
+        self.assertEqual(self.output(program, single=single, **files), ["['cfg', 'a'] toml", "edited"])
 
     def test_an_edited_module_travels_once_it_is_reloaded(self):
         program = """

@@ -16,6 +16,8 @@ from types import ModuleType
 
 import cloudpickle  # type: ignore[import-untyped]
 
+from ._data_files import module_data, package_data
+
 _NEVER_SENT = {"__main__", "tepui_client", "cloudpickle", *sys.stdlib_module_names}
 _WORKER_FILES = ("_worker.py", "_state.py", "_fingerprint.py")
 
@@ -46,6 +48,8 @@ class _Package:
     imports: set[str]
     #: The spec of each module that was loaded when the files were read. A reload makes a new spec.
     specs: dict[str, object]
+    #: The size and the time of change of each data file.
+    stamps: dict[Path, object]
 
 
 class OwnModules:
@@ -64,9 +68,9 @@ class OwnModules:
         self._loaded: dict[str, dict[str, ModuleType]] = {}
 
     def refresh(self) -> bool:
-        """Reads what was imported or reloaded again, and returns whether a file has changed.
+        """Reads what was imported or reloaded again, and changed data. Returns whether a file differs.
 
-        An edit of a file does not reach a running script. It does reach a notebook, whose `%autoreload` can
+        An edit of a module does not reach a running script. It does reach a notebook, whose `%autoreload` can
         patch a module without a reload.
         """
         self._loaded = {}
@@ -79,14 +83,14 @@ class OwnModules:
                 continue
             specs = self._specs(name)
             kept = {one for one, spec in specs.items() if old.specs.get(one, self) is spec}
-            if is_interactive or len(kept) < len(specs):
-                files = dict(self._sources(name))
+            if is_interactive or len(kept) < len(specs) or old.stamps != _stamps(old.stamps):
+                files, stamps = self._files(name)
                 if not is_interactive:
                     files |= {path: data for path, data in old.files.items() if _module_name(path) in kept}
                 if files == old.files:
-                    old.specs = specs
+                    old.specs, old.stamps = specs, stamps
                 else:
-                    self._store(name, files)
+                    self._store(name, files, stamps)
                     has_changed = True
         return has_changed
 
@@ -114,49 +118,60 @@ class OwnModules:
 
     def _package(self, name: str) -> _Package:
         if name not in self._read:
-            self._store(name, dict(self._sources(name)))
+            self._store(name, *self._files(name))
         return self._read[name]
 
-    def _store(self, name: str, files: dict[str, bytes]) -> None:
-        imports = {one for source in files.values() for one in _imports(source)}
-        self._read[name] = _Package(files, imports, self._specs(name))
+    def _store(self, name: str, files: dict[str, bytes], stamps: dict[Path, object]) -> None:
+        imports = {one for path, data in files.items() if path.endswith(".py") for one in _imports(data)}
+        self._read[name] = _Package(files, imports, self._specs(name), stamps)
 
     def _specs(self, name: str) -> dict[str, object]:
         # An ordinary read of an attribute would load a lazy module.
         modules = self._loaded.get(name, {}).items()
         return {key: object.__getattribute__(one, "__dict__").get("__spec__") for key, one in modules}
 
-    def _sources(self, name: str) -> Iterator[tuple[str, bytes]]:
+    def _files(self, name: str) -> tuple[dict[str, bytes], dict[Path, object]]:
+        paths = dict(self._paths(name))
+        stamps = _stamps(one for one in paths.values() if one.suffix != ".py")
+        return {path: one.read_bytes() for path, one in paths.items()}, stamps
+
+    def _paths(self, name: str) -> Iterator[tuple[str, Path]]:
         try:
             spec = None if name in _NEVER_SENT else importlib.util.find_spec(name)
         except (ImportError, ValueError):
             return
         if spec and spec.submodule_search_locations is not None:
             for directory in map(Path, spec.submodule_search_locations):
-                if self._is_own(directory):
-                    yield from _package_sources(name, directory)
+                if self._is_own(directory) and (sources := _package_sources(directory)):
+                    files = sources | package_data(directory)
+                    yield from ((f"{name}/{path}", file) for path, file in files.items())
         elif spec and spec.origin and spec.origin.endswith(".py") and self._is_own(Path(spec.origin)):
-            yield f"{name}.py", Path(spec.origin).read_bytes()
+            yield f"{name}.py", Path(spec.origin)
+            yield from module_data(Path(spec.origin)).items()
 
     def _is_own(self, path: Path) -> bool:
         is_installed = any(path.resolve().is_relative_to(one) for one in self._installed)
         return path.exists() and not (is_installed or {"site-packages", "dist-packages"} & set(path.parts))
 
 
+def _stamps(files: Iterable[Path]) -> dict[Path, object]:
+    return {one: ((status := one.stat()).st_size, status.st_mtime_ns) for one in files if one.exists()}
+
+
 def _module_name(path: str) -> str:
-    return path.removesuffix(".py").removesuffix("/__init__").replace("/", ".")
+    return path[:-3].removesuffix("/__init__").replace("/", ".") if path.endswith(".py") else ""
 
 
-def _package_sources(name: str, root: Path) -> list[tuple[str, bytes]]:
-    sources = []
+def _package_sources(root: Path) -> dict[str, Path]:
+    sources = {}
     for directory, children, files in os.walk(root):
         children[:] = [one for one in children if one.isidentifier() and one != "site-packages"]
         # A package with compiled modules, such as a library that is installed for editing, cannot travel.
         if any(one.endswith(importlib.machinery.EXTENSION_SUFFIXES[0]) for one in files):
-            return []
+            return {}
         for file in (Path(directory, one) for one in files if one.endswith(".py")):
             if file.is_file():
-                sources.append((f"{name}/{file.relative_to(root).as_posix()}", file.read_bytes()))
+                sources[file.relative_to(root).as_posix()] = file
     return sources
 
 
