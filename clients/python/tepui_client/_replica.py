@@ -56,12 +56,20 @@ class Replica:
             await attachment.next_reply()
 
     async def _win(self) -> Grant:
-        summary, text = self._attachment.summary, "%s: this replica is a standby until it wins the election"
-        notice = asyncio.get_running_loop().call_later(1, log.warning, text, summary.name)
+        summary, notice = self._attachment.summary, self._attachment.background.start(self._report_standby())
         try:
             return await self._tree.acquire(f"{summary.path}/lock", self._name, election=True)
         finally:
             notice.cancel()
+
+    async def _report_standby(self) -> None:
+        """Slow masters also delay an election, so it looks for another replica's contender."""
+        contenders: list[str] = []
+        while len(contenders) < 2:
+            await asyncio.sleep(1)
+            with suppress(TepuiError):
+                contenders = await self._tree.children(f"{self._attachment.summary.path}/lock")
+        log.warning("%s: this replica is a standby until it wins the election", self._attachment.name.name)
 
     async def _lead(self, grant: Grant) -> None:
         step = SchedulerStep(activate={"contender": grant.path, "token": grant.token})

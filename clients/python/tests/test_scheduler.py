@@ -338,6 +338,16 @@ class SchedulerTest(SchedulerCase):
         await self.failure(scheduler.result("a"))
         self.assertTrue(clean.exists())
 
+    async def test_only_a_replica_behind_another_says_that_it_is_a_standby(self):
+        with self.assertNoLogs("tepui_client", "WARNING"):
+            first = await self.start()
+        with self.assertLogs("tepui_client", "WARNING") as logs:
+            second = asyncio.create_task(self.start())
+            await until(lambda: logs.output)
+        self.assertIn("standby", logs.output[0])
+        await first.close()
+        await second
+
     async def test_a_task_that_is_refused_spares_the_others_of_its_request(self):
         scheduler = await self.start()
         results = await asyncio.gather(
