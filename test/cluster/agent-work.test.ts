@@ -150,6 +150,18 @@ describe("a scheduler's task", () => {
       assert.equal(rig.master.files.reads.length, 3);
     });
 
+    it('of which the large ones leave the sandbox after a success, unless they are outputs', async () => {
+      const large = rig.master.files.add(randomBytes(1 << 20));
+      const tree = await addDirectory(rig, { file: 'x'.repeat(1 << 20) });
+      const inputs = { é: large, 'a/b': large, tree, out: large, small: rig.master.files.add('x') };
+      const left = (): string[] =>
+        Object.keys(inputs).filter((name) => fs.existsSync(rig.sandbox(`t${count}`, name)));
+      await run('true', { inputs, outputs: ['out'] });
+      assert.deepEqual(left(), ['out', 'small']);
+      await run('false', { inputs });
+      assert.deepEqual(left(), Object.keys(inputs));
+    });
+
     it("from the masters if only another team has them in the cache, and never as a package's software", async () => {
       const inputs = { data: rig.master.files.add('of the shop') };
       await run('true', { inputs });

@@ -134,7 +134,11 @@ export interface TaskToRun extends TaskRef {
   /** Of a service's task. Without it, the command runs at most once. */
   readonly restartPolicy?: RestartPolicy;
   /** Set for a scheduler's task, whose `info` has a `TaskLaunch.Work`. */
-  readonly work?: { readonly hasInputs: boolean; readonly outputs: readonly string[] };
+  readonly work?: {
+    readonly hasInputs: boolean;
+    readonly outputs: readonly string[];
+    readonly largeInputs: readonly string[];
+  };
   /** See `SpawnOrder`. */
   readonly workingDir?: string;
   /** Of a gang's task: see `gangs/barrier.ts`. */

@@ -29,6 +29,7 @@ import {
   type Unrunnable,
 } from '../common/types.js';
 import { withBalancerMark } from './lb-package.js';
+import { largeInputs } from './work/inputs.js';
 
 type WireLaunch = Extract<WireMasterMessage, { kind: 'launch' }> & Pick<TaskToRun, 'authorized'>;
 
@@ -79,7 +80,13 @@ function commandTaskOf(message: WireLaunch): TaskToRun {
     ...(checked ? { checked } : {}),
     ...(restartPolicy && { restartPolicy }),
     ...(workingDir !== undefined && { workingDir }),
-    ...(work && { work: { hasInputs: Object.keys(work.inputs).length > 0, outputs: work.outputs } }),
+    ...(work && {
+      work: {
+        hasInputs: Object.keys(work.inputs).length > 0,
+        outputs: work.outputs,
+        largeInputs: largeInputs(work),
+      },
+    }),
     ...(launch.barrier && { held: true }),
   });
 }

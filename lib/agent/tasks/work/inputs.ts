@@ -1,9 +1,13 @@
+import type { api } from '../../../protocol/wire/index.js';
+import { removeEntries, removeFile } from '../../common/confined/index.js';
 import type { MasterFiles } from '../../common/master-files.js';
 import type { Fetcher } from '../fetcher/index.js';
 import type { Container, Isolator } from '../isolation/types.js';
 import { taskOfProcess } from '../processes/names.js';
 import { fetchUnprivileged } from '../processes/unprivileged-fetch.js';
 import type { SpawnOrder } from '../supervisor/port.js';
+
+const LARGE_BYTES = 1 << 20;
 
 /** Puts the inputs of a scheduler's task, or a stored upload, into the sandbox. It follows the image's isolator, which settles their owner. */
 export class InputIsolator implements Isolator {
@@ -39,4 +43,22 @@ export class InputIsolator implements Isolator {
   isProgressing(container: Container): boolean {
     return this.fetching.has(container);
   }
+}
+
+/**
+ * Returns the inputs to delete after a success, since a thousand ended sandboxes would each keep a copy. Those that
+ * overlap an output stay, because the next agent process may have to store the outputs again.
+ */
+export function largeInputs({ inputs, outputs }: api.TaskLaunchWork): string[] {
+  const overlaps = (a: string, b: string): boolean => `${a}/`.startsWith(`${b}/`) || b.startsWith(`${a}/`);
+  return Object.entries(inputs)
+    .filter(([name, { size, directory }]) => size >= LARGE_BYTES && !(directory && name.includes('/')))
+    .map(([name]) => name)
+    .filter((name) => !outputs.some((output) => overlaps(name, output)));
+}
+
+export async function removeInputs(sandbox: string, names: readonly string[]): Promise<void> {
+  if (names.length === 0) return;
+  await removeEntries(sandbox, (one) => !names.includes(Buffer.from(one, 'latin1').toString()));
+  for (const name of names) if (name.includes('/')) removeFile(sandbox, name);
 }

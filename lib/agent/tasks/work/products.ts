@@ -8,6 +8,7 @@ import type { MasterFiles } from '../../common/master-files.js';
 import { RESULT_FILE, sandboxOf, type AgentDirectory } from '../../common/names.js';
 import type { AgentTaskStatus, TaskToRun } from '../../common/types.js';
 import { readStderrEnd } from '../logs/output.js';
+import { removeInputs } from './inputs.js';
 import type { OutputSender } from './outputs.js';
 
 /** Records are in every master's memory, so what is longer goes to the store of files. */
@@ -103,6 +104,8 @@ export class ProductCollector {
       paths,
       this.options.files.transferFor(task, signal),
     );
+    // What cannot be deleted now goes with the sandbox.
+    await removeInputs(sandbox, task.work?.largeInputs ?? []).catch(() => undefined);
     if (value === undefined) return { outputs };
     if (value.length <= INLINE_BYTES) return { outputs, value };
     try {
