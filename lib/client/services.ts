@@ -4,6 +4,7 @@ import { decodeSpec } from '../workloads/spec/compat/index.js';
 import { orchestratorService, type api, type Given, type Unary } from '../protocol/wire/index.js';
 import { explainLaterKeys, specsToApply, type ReadVersion } from './apply-request.js';
 import { camel, type Camel } from './camel.js';
+import { applyWithUploads } from './uploads/index.js';
 
 function specOf(json: string): Spec | null {
   return json === '' ? null : decodeSpec(json);
@@ -167,8 +168,6 @@ export class Services {
   async apply(specs: readonly (ServiceInput | JobInput)[], options: ApplyOptions = {}): Promise<ApplyResult> {
     if (options.uploadFrom === undefined || specs.every(({ upload }) => upload === undefined))
       return this.submit(specs, options);
-    // Few callers need the code that packs archives.
-    const { applyWithUploads } = await import('./uploads/index.js');
     return applyWithUploads(this.invoke, specs, options, (sent, dryRun) =>
       this.submit(sent, { ...options, dryRun }),
     );

@@ -8,8 +8,8 @@ import {
   orchestratorService,
   uploadsService,
 } from '../../protocol/wire/index.js';
-import { decodeSpec } from '../../workloads/spec/compat/index.js';
-import { localUpload, type JobInput, type ServiceInput } from '../../workloads/spec/index.js';
+import { decodeSpec, localUpload } from '../../workloads/spec/compat/index.js';
+import type { JobInput, ServiceInput } from '../../workloads/spec/index.js';
 import type { ApplyOptions, ApplyResult, Invoke } from '../services.js';
 import { packDirectory, type PackedUpload } from './pack.js';
 

@@ -101,4 +101,4 @@ export { ALIAS } from './names.js';
 export { MOST_PORTS, type PortSpec } from './ports.js';
 export { withHiddenValues } from './hidden-values.js';
 export { unkeptVolumes } from './unkept-volumes.js';
-export { localUpload } from './upload.js';
+export { localUpload } from './compat/index.js';

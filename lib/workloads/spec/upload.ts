@@ -1,5 +1,6 @@
 /** The key `upload`. People write a local directory, and the client replaces it with the id of what it has sent. */
 import type { Problem } from '../../base/documents/index.js';
+import { localUpload } from './compat/index.js';
 import { line } from './fields.js';
 
 export const upload = line
@@ -7,11 +8,6 @@ export const upload = line
   .describe(
     "A local directory, relative to the spec's file. `tepui apply` sends it, and stores the id of that upload here. Each task gets its own copy as `upload` in the sandbox, which is the default of `workingDir`.",
   );
-
-/** Returns the local directory that the spec names. Undefined if it has no `upload`, or the id of one. */
-export function localUpload({ upload }: { readonly upload?: string | undefined }): string | undefined {
-  return typeof upload !== 'string' || /^[\da-f]{32}$/.test(upload) ? undefined : upload;
-}
 
 export function uploadRefusals(spec: { readonly upload?: string | undefined }): Problem[] {
   if (localUpload(spec) === undefined) return [];

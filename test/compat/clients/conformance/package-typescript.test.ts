@@ -66,7 +66,8 @@ describe('the package tepui-client, installed outside the checkout', function ()
     assert.deepEqual(
       own.filter(
         (file) =>
-          !/lib\/(base|client|protocol\/(net|wire)|workloads\/spec)\//.test(file) || /server/.test(file),
+          !/lib\/(base|client|protocol\/(files|net|wire)|workloads\/spec)\//.test(file) ||
+          /server/.test(file),
       ),
       [],
     );
