@@ -74,13 +74,11 @@ export const dependency = z
     'must be the name of a service, such as shop/db, or job: and the name of a job, such as job:migrate',
   );
 
-export const variableName = z
-  .string()
+export const variableName = z.string().regex(
   // oxlint-disable-next-line no-control-regex -- some validators of the JSON Schema do not know \p{Cc}
-  .regex(
-    /^[^\s=\x00-\x1f\x7f-\x9f]{1,256}$/u,
-    'must be the name of an environment variable, without = or spaces',
-  );
+  /^[^\s=\x00-\x1f\x7f-\x9f]{1,256}$/u,
+  'must be the name of an environment variable, without = or spaces',
+);
 
 export const labels = z.record(line, text);
 

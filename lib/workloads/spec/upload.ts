@@ -1,6 +1,6 @@
 /** The key `upload`. People write a local directory, and the client replaces it with the id of what it has sent. */
 import type { Problem } from '../../base/documents/index.js';
-import { localUpload } from './compat/index.js';
+import { localUpload } from './compat/local-upload.js';
 import { line } from './fields.js';
 
 export const upload = line
