@@ -71,10 +71,10 @@ export async function* measureWaiting(masters: Masters, { rounds }: Settings): A
   }
 }
 
-/** Kills the leader, so it must be the last part. */
+/** Kills the leader, so it must be the last part. It reuses the results of the part growth. */
 export async function* measureLeader(masters: Masters, { stored }: Settings): AsyncGenerator<string> {
-  await storeResults(addressesOf(masters), 'led', stored);
-  const scheduler = await connect(masters, 'led');
+  await storeResults(addressesOf(masters), 'full', stored);
+  const scheduler = await connect(masters, 'full');
   const { leader } = await masters.status();
   const startMs = performance.now();
   masters.all.find(({ id }) => id === leader)!.process.kill('SIGKILL');
