@@ -15,7 +15,7 @@ export interface PlannedRemoval {
   readonly command: PlainCommand;
 }
 
-/** Returns null if the scheduler is gone or going. */
+/** Returns null if the scheduler no longer exists, or if its removal has already begun. */
 export function planRemoval(
   state: StateMachine,
   access: Access,

@@ -204,7 +204,7 @@ export class RunningAttempts {
     replica.proposeWhile(inThisTerm(replica), encodeCommand(command), (outcome) => {
       const isDecided =
         outcome.kind === 'applied' && (outcome.result.ok || outcome.result.code !== 'DIVERGED');
-      // The scheduler's next tick looks at it.
+      // The command may have had no effect, so the queue's next step reads this task again.
       if (!isDecided) this.changed.add(taskId);
     });
   }
