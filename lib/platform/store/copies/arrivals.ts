@@ -33,7 +33,7 @@ export class Arrival implements IncomingFile, FileContent {
   touchedMs = 0;
   private readonly disk: StoreDisk;
   private lastWrite: Promise<unknown> = Promise.resolve();
-  private waiting: (() => void)[] = [];
+  private waiting: ((added: Uint8Array | null) => void)[] = [];
   private hasEnded = false;
 
   constructor({ sha256, size, sender }: IncomingFile, disk: StoreDisk) {
@@ -46,16 +46,21 @@ export class Arrival implements IncomingFile, FileContent {
   append(offset: number, data: Uint8Array): Promise<void> {
     const written = this.lastWrite.then(async () => {
       if (this.hasEnded && this.stored < this.size) throw interrupted();
-      if (this.stored < this.size) this.stored = await this.disk.append(this, offset, data);
-      this.wake();
+      const before = this.stored;
+      if (before < this.size) this.stored = await this.disk.append(this, offset, data);
+      this.wake(offset === before && this.stored === before + data.length ? data : null);
     });
     this.lastWrite = written.catch(() => this.end());
     return written;
   }
 
   async read(offset: number): Promise<Uint8Array> {
-    while (this.stored <= offset && this.stored < this.size && !this.hasEnded)
-      await new Promise<void>((resolve) => this.waiting.push(resolve));
+    while (this.stored <= offset && this.stored < this.size && !this.hasEnded) {
+      const isNext = this.stored === offset;
+      const added = await new Promise<Uint8Array | null>((resolve) => this.waiting.push(resolve));
+      // A reader that keeps up with the sender needs no disk.
+      if (isNext && added !== null && added.length > 0) return added;
+    }
     const isPartial = this.stored < this.size;
     const part =
       isPartial && !this.hasEnded ? await this.disk.read(partialName(this), offset, this.stored) : null;
@@ -69,11 +74,11 @@ export class Arrival implements IncomingFile, FileContent {
 
   end(): void {
     this.hasEnded = true;
-    this.wake();
+    this.wake(null);
   }
 
-  private wake(): void {
-    for (const resolve of this.waiting.splice(0)) resolve();
+  private wake(added: Uint8Array | null): void {
+    for (const resolve of this.waiting.splice(0)) resolve(added);
   }
 }
 

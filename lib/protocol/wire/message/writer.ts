@@ -28,8 +28,11 @@ export class ProtobufWriter {
     return this.at;
   }
 
-  /** Returns a copy of the written bytes, and releases the writer for reuse. */
+  /** Returns the written bytes, which then belong to the caller, and releases the writer for reuse. */
   finish(): Buffer {
+    // A large buffer is not reused, so it needs no copy unless that saves memory.
+    if (this.at > KEPT_BYTES && this.buffer.length - this.at <= FIRST_BYTES)
+      return this.buffer.subarray(0, this.at);
     const bytes = Buffer.allocUnsafe(this.at);
     this.buffer.copy(bytes, 0, 0, this.at);
     this.at = 0;
@@ -150,7 +153,7 @@ export class ProtobufWriter {
   }
 
   private grow(bytes: number): void {
-    const larger = Buffer.allocUnsafeSlow(2 * (this.at + bytes));
+    const larger = Buffer.allocUnsafeSlow(Math.max(2 * this.buffer.length, this.at + bytes + FIRST_BYTES));
     this.buffer.copy(larger, 0, 0, this.at);
     this.buffer = larger;
   }

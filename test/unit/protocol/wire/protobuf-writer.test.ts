@@ -59,6 +59,12 @@ describe('Protobuf', () => {
     );
   });
 
+  it('leaves a large message as it is when the next ones are written', () => {
+    const messages = [1, 2, 3].map((fill) => ({ data: Buffer.alloc(2 ** 20, fill) }));
+    const written = messages.map((message) => encodeProtobuf(layout, message));
+    assert.ok(written.every((bytes, i) => bytes.equals(byLibrary(messages[i]!))));
+  });
+
   it('gives nested messages the right length wherever a length takes one more byte', () => {
     for (const edge of [2 ** 7, 2 ** 12, 2 ** 14, 2 ** 21]) {
       for (let size = edge - 16; size <= edge; size++) {
