@@ -160,6 +160,14 @@ describe("a scheduler's task", () => {
       assert.deepEqual(left(), ['out', 'small']);
       await run('false', { inputs });
       assert.deepEqual(left(), Object.keys(inputs));
+      await run('true', {
+        inputs: { './out': large, './tree/': tree, 'a/': tree },
+        outputs: ['out', './a/'],
+      });
+      assert.deepEqual(
+        ['out', 'tree', 'a'].filter((name) => fs.existsSync(rig.sandbox(`t${count}`, name))),
+        ['out', 'a'],
+      );
     });
 
     it("from the masters if only another team has them in the cache, and never as a package's software", async () => {

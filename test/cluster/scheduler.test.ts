@@ -351,6 +351,23 @@ describe('Scheduler, on a secure cluster', function () {
     assert.deepEqual(await scheduler.logs('a'), { stdout: 'out\n', stderr: '', truncated: false });
   });
 
+  it('takes paths like ./a and dir/, and returns the outputs under those names', async () => {
+    const scheduler = await start();
+    mkdirSync(`${dir}/given`);
+    writeFileSync(`${dir}/given/text`, 'words');
+    const [file, directory] = [
+      await scheduler.upload(`${dir}/given/text`),
+      await scheduler.upload(`${dir}/given`),
+    ];
+    const { outputs } = await scheduler.run(
+      task('a', 'cp one a; cp -r two dir', {
+        inputs: { './one': file, './two/': directory },
+        outputs: ['./a', 'dir/'],
+      }),
+    );
+    assert.deepEqual(outputs, { './a': file, 'dir/': directory });
+  });
+
   it('replays a race whose branches each upload a file first', async () => {
     const first = await start();
     writeFileSync(`${dir}/slow`, '');

@@ -10,6 +10,7 @@ import {
 } from '../../client/placement/index.js';
 import { compileCost } from '../../cluster/master/hosted/index.js';
 import { userFault } from '../../protocol/auth/index.js';
+import { plainPath } from '../../protocol/files/index.js';
 import { scheduledTaskCodec, type api } from '../../protocol/wire/index.js';
 import { hexDigest } from './records.js';
 
@@ -156,22 +157,26 @@ function checkFiles({ inputs, outputs }: api.ScheduledTask): void {
     throw new TepuiError('TOO_LARGE', message);
   }
   for (const path of [...paths, ...outputs]) {
-    const parts = path.split('/');
+    const parts = plainPath(path).split('/');
     if (
       Buffer.byteLength(path) > PATH_BYTES ||
       path.includes('\0') ||
       parts.some((part) => /^\.{0,2}$/.test(part))
     )
       invalid(
-        `${JSON.stringify(path.slice(0, PATH_BYTES))} is no path in the sandbox; write one like data/out.csv, of at most ${PATH_BYTES} bytes, with no . or .. and no slash at either end`,
+        `${JSON.stringify(path.slice(0, PATH_BYTES))} is no path in the sandbox; write a relative one like data/out.csv, of at most ${PATH_BYTES} bytes, with no .. and no empty part`,
       );
   }
-  if (new Set(outputs).size < outputs.length) invalid('it names an output twice');
+  if (new Set(outputs.map(plainPath)).size < outputs.length) invalid('it names an output twice');
+  const places = new Set(paths.map(plainPath));
+  if (places.size < paths.length) invalid('it names an input twice');
   for (const path of paths) {
-    const parts = path.split('/');
+    const parts = plainPath(path).split('/');
     if (OWN_FILES.includes(parts[0]!))
       invalid(`the input ${path} would replace a file of the sandbox; use another name`);
-    const outer = parts.findIndex((_, i) => i > 0 && Object.hasOwn(inputs, parts.slice(0, i).join('/')));
+    if (path.endsWith('/') && !inputs[path]!.directory)
+      invalid(`the input ${path} is a file, but its path ends with a slash; add the file's name`);
+    const outer = parts.findIndex((_, i) => i > 0 && places.has(parts.slice(0, i).join('/')));
     if (outer > 0)
       invalid(
         `the input ${path} lies within the input ${parts.slice(0, outer).join('/')}; put them side by side`,

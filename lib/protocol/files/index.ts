@@ -11,4 +11,5 @@ export {
 } from './listing.js';
 export { receiveFile, receivePath, verifiedParts } from './receive.js';
 export { sendContent, sendParts, sendPath } from './send.js';
+export { plainPath } from './task-path.js';
 export { FILE_CALL_MS, FILE_PART_BYTES, type FileCall, type Transfer } from './transfer.js';

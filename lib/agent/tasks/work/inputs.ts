@@ -1,3 +1,4 @@
+import { plainPath } from '../../../protocol/files/index.js';
 import type { api } from '../../../protocol/wire/index.js';
 import { removeEntries, removeFile } from '../../common/confined/index.js';
 import type { MasterFiles } from '../../common/master-files.js';
@@ -52,9 +53,10 @@ export class InputIsolator implements Isolator {
 export function largeInputs({ inputs, outputs }: api.TaskLaunchWork): string[] {
   const overlaps = (a: string, b: string): boolean => `${a}/`.startsWith(`${b}/`) || b.startsWith(`${a}/`);
   return Object.entries(inputs)
+    .map(([name, file]) => [plainPath(name), file] as const)
     .filter(([name, { size, directory }]) => size >= LARGE_BYTES && !(directory && name.includes('/')))
     .map(([name]) => name)
-    .filter((name) => !outputs.some((output) => overlaps(name, output)));
+    .filter((name) => !outputs.some((output) => overlaps(name, plainPath(output))));
 }
 
 export async function removeInputs(sandbox: string, names: readonly string[]): Promise<void> {

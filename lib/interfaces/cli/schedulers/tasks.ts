@@ -137,7 +137,8 @@ async function download(
   const items = [...new Set(chosen.length === 0 ? all : chosen)].map((output) => {
     if (!all.includes(output))
       throw lacking(task, `output ${JSON.stringify(output)}, only ${all.join(', ')}`);
-    const file = path.join(to, output);
+    // The dot drops a final slash, with which `lstat` would overlook a file.
+    const file = path.join(to, output, '.');
     // A teammate may have chosen the path, so nothing is overwritten unasked.
     if (!replace && lstatSync(file, { throwIfNoEntry: false }) !== undefined)
       throw new TepuiError('USAGE', printable(`${file} exists; add --replace, or choose another --to`));

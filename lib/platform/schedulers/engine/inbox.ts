@@ -34,7 +34,8 @@ export function errorOfOutcome(outcome: ProposalOutcome): TepuiError | null {
 
 export function refusedStep(step: api.SchedulerStep, error: TepuiError): api.StepAnswer {
   const id = taskIdOf(step);
-  const message = step.submit ? `task ${JSON.stringify(id.slice(0, 200))}: ${error.message}` : error.message;
+  const task = id === '' ? 'a task without an id' : `task ${JSON.stringify(id.slice(0, 200))}`;
+  const message = step.submit ? `${task}: ${error.message}` : error.message;
   return { id, refusal: apiRefusal(new TepuiError(error.code, message, { notDone: true })) };
 }
 
