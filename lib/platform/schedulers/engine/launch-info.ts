@@ -122,7 +122,7 @@ function taskSpecOf(attempt: PlannedAttempt): TaskSpec | ImageTaskSpec {
     volumes,
     command: shell || (argv.length > 0 ? argv : undefined),
     image: image || undefined,
-    user: spec.user || (image === '' ? defaultUser(attempt) : undefined),
+    user: spec.user || (image === '' ? defaultUser(attempt) : userInImage(attempt)),
     containerPorts: containerPorts.length > 0 ? containerPorts : undefined,
   } as TaskSpec | ImageTaskSpec;
 }
@@ -130,6 +130,12 @@ function taskSpecOf(attempt: PlannedAttempt): TaskSpec | ImageTaskSpec {
 function defaultUser({ record: { origin }, access, roles }: AuthorizedTask): string {
   const { user, process_user: own } = origin;
   return user || (own !== '' && access.allows('task.launch', { role: roles, user: own }) ? own : NOBODY);
+}
+
+/** Undefined stands for the image's own user, which counts as root. */
+function userInImage({ access, roles }: AuthorizedTask): string | undefined {
+  const target = { role: roles, user: '', privileged: false, imageOnly: true, inImage: true };
+  return access.allows('task.launch', target) ? undefined : NOBODY;
 }
 
 /** Throws unless the submitter may use each input of the task. */
