@@ -2,7 +2,12 @@ import assert from 'node:assert/strict';
 import { setImmediate } from 'node:timers/promises';
 import { findFile } from '../../../../lib/cluster/master/index.js';
 import { COMMAND_LEVEL, encodeCommand, type RecordWrite } from '../../../../lib/consensus/state/index.js';
-import { checkFilesOutlive, fileFault, referenceWrites } from '../../../../lib/platform/store/index.js';
+import {
+  checkFilesOutlive,
+  fileFault,
+  referenceWrites,
+  teamFileFault,
+} from '../../../../lib/platform/store/index.js';
 import { FileLedger } from '../../../../lib/platform/store/tasks/ledger.js';
 import { recordMissingFiles } from '../../../../lib/platform/store/tasks/missing.js';
 import { fileWrite } from '../../../../lib/platform/store/tasks/records.js';
@@ -138,6 +143,23 @@ describe("the records of tasks' files", () => {
       fileFault(state(), memberOf('team:a'), { ...A, size: 1 })!.message,
       /the reference says 1\./,
     );
+  });
+
+  it("count as a task's output only if the task's team holds them", () => {
+    store(A);
+    assert.equal(teamFileFault(state(), 'team:a', A), null);
+    for (const team of ['team:b', '']) assert.equal(teamFileFault(state(), team, A)?.code, 'FILE_MISSING');
+  });
+
+  it('share the quotas with the files that are still arriving', async () => {
+    store(A);
+    const beside = (...senders: string[]): Promise<void> =>
+      settled(
+        ledgers[2]!.reserve({ ...B, sender: 'team:a' }, () => senders.map((sender) => ({ ...C, sender }))),
+      );
+    await beside('team:b');
+    await assert.rejects(beside('team:a'), /raise files.maxMbPerTeam/);
+    await assert.rejects(beside('team:b', 'team:c'), /raise files.maxMb /);
   });
 
   it('fill a quota, which then takes back the files whose tasks are gone, but no fresh upload', async () => {
