@@ -1,9 +1,13 @@
+import path from 'node:path';
 import type { MasterContext } from '../../cluster/master/index.js';
 import type { api } from '../../protocol/wire/index.js';
-import { ArchiveStore, type SoftwareConfig } from './archives/archives.js';
+import { ArchiveStore, SOFTWARE_DIRECTORY, type SoftwareConfig } from './archives/archives.js';
 import { StorePeers, type PeerDialing } from './copies/peers.js';
 import type { FilesConfig } from './tasks/ledger.js';
-import { TaskFileStore } from './tasks/task-files.js';
+import { FILES_DIRECTORY, TaskFileStore } from './tasks/task-files.js';
+
+/** In a master's data directory, and in a backup of the cluster. Each exists only once it has a file. */
+export const STORE_DIRECTORIES: readonly string[] = [SOFTWARE_DIRECTORY, FILES_DIRECTORY];
 
 interface FileStoreConfig {
   readonly dataDir: string;
@@ -27,6 +31,12 @@ export class FileStore {
   start(archivesInUse: () => ReadonlySet<string>): () => void {
     const stops = [this.archives.start(archivesInUse), this.tasks.start(), () => this.peers.close()];
     return () => stops.forEach((stop) => stop());
+  }
+
+  /** For a backup: makes `STORE_DIRECTORIES` in `directory`, with hard links to the files. */
+  async linkInto(directory: string): Promise<void> {
+    await this.archives.mirror.linkInto(path.join(directory, SOFTWARE_DIRECTORY));
+    await this.tasks.mirror.linkInto(path.join(directory, FILES_DIRECTORY));
   }
 
   /** Reads a task's value, from another master if need be. It checks no right. Rejects with FILE_MISSING or TOO_LARGE. */

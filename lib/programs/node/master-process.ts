@@ -259,7 +259,7 @@ export class MasterProcess {
           config,
           source: backups,
           ring: this.keys.ring,
-          software: files.archives,
+          store: files,
         }),
     });
     const schedulers = new SchedulersService({

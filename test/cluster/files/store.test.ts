@@ -185,7 +185,10 @@ describe("the masters' store of tasks' files", function () {
     const reference = await upload(data);
     await everywhere(reference.sha256);
     for (const id of MASTERS) fs.rmSync(copyOn(id, reference.sha256));
-    await assert.rejects(downloadedChecksum(reference), /backups do not contain.*Upload the file again/);
+    await assert.rejects(
+      downloadedChecksum(reference),
+      /Snapshot files do not contain.*Upload the file again/,
+    );
     await cluster.waitFor('the finding', async () =>
       (await doctor()).includes('No master has all the files'),
     );

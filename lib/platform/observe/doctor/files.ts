@@ -16,7 +16,7 @@ export function fileFindings(replica: Replica): Finding[] {
       summary: `${isLost ? 'No' : 'Not every'} master has all the files of schedulers' tasks`,
       evidence: lacking.map(([id, count]) => `${id} lacks ${count}`),
       remedy: isLost
-        ? "Snapshots and backups do not contain tasks' files. Upload them again, and forget the tasks that produced them, so that those run again."
+        ? "Snapshot files do not contain tasks' files. Upload them again, and forget the tasks that produced them, so that those run again."
         : 'Wait for the copies, which need `files.minFreeMb` of free disk on each master.',
       command: '',
     },

@@ -23,7 +23,6 @@ import type { IncomingFile } from '../copies/disk.js';
 import { StoreMirror, type StoredKind } from '../copies/mirror.js';
 import type { StorePeers } from '../copies/peers.js';
 
-/** In a master's data directory, and in a backup of the cluster. */
 export const SOFTWARE_DIRECTORY = 'software';
 const MOST_ARCHIVES = { all: 1000, ofPrincipal: 100 } as const;
 const COMPARISON_MS = 3_600_000;
@@ -89,14 +88,6 @@ export class ArchiveStore {
         return { stored: await this.write(request, access, () => mayUse(access, request.sha256)) };
       },
     };
-  }
-
-  /** For a backup. The state is worth saving without an archive that this master cannot get, which the doctor reports. */
-  async linkInto(directory: string): Promise<void> {
-    const records = listSoftware(this.context.replica.stateMachine);
-    for (const { sha256 } of records) await this.mirror.verify(sha256);
-    await this.mirror.review();
-    for (const { sha256 } of records) await this.mirror.disk.linkInto(directory, sha256);
   }
 
   private async status(sha256: string): Promise<api.SoftwareStatus> {

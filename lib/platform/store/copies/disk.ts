@@ -181,7 +181,12 @@ export class StoreDisk {
   async linkInto(directory: string, sha256: string): Promise<void> {
     const [from, to] = [this.pathOf(sha256), path.join(directory, sha256)];
     await fs.mkdir(directory, { recursive: true, mode: 0o700 });
-    await fs.link(from, to).catch(() => fs.copyFile(from, to).catch(nullIfMissing));
+    await fs.link(from, to).catch(async () => {
+      const stats = await this.stat(sha256);
+      if (stats === null) return;
+      await this.checkSpace(stats.size, directory);
+      await fs.copyFile(from, to).catch(nullIfMissing);
+    });
   }
 
   private async makeDirectory(): Promise<void> {
@@ -223,8 +228,8 @@ export class StoreDisk {
     await WRITES.run(() => syncDirectory(this.options.directory));
   }
 
-  private async checkSpace(neededBytes: number): Promise<void> {
-    const { directory, minFreeMb, minFreeKey, fullCode } = this.options;
+  private async checkSpace(neededBytes: number, directory: string = this.options.directory): Promise<void> {
+    const { minFreeMb, minFreeKey, fullCode } = this.options;
     const { bavail, bsize, files, ffree } = await fs.statfs(directory);
     const remedy = 'Free some space in its data directory';
     if (files > 0 && ffree < MIN_FREE_INODES)

@@ -52,6 +52,8 @@ export class StoreMirror {
   private lastReview: Promise<void> = Promise.resolve();
   private isReviewQueued = false;
   private failures = 0;
+  /** When `linkInto` last began, by the wall clock. */
+  private linkedMs = 0;
 
   constructor(context: MasterContext, kind: StoredKind, peers: StorePeers) {
     this.context = context;
@@ -123,6 +125,28 @@ export class StoreMirror {
     // Two masters that both lack a file must not keep prompting each other.
     if (this.kind.sizeOf(sha256) !== null && !this.lost.has(sha256)) this.lookAt(sha256, RETRY.firstMs);
     return false;
+  }
+
+  /** For a backup. The state is worth saving without a file that this master cannot get, which the doctor reports. */
+  async linkInto(directory: string): Promise<void> {
+    const { replica, clock, timers } = this.context;
+    const startMs = clock.wallMs();
+    const keys = [...replica.stateMachine.store.keysOf(this.kind.namespace)];
+    const lacking = new Set<string>();
+    for (const sha256 of keys) {
+      // The look at the disk comes first, so that a long run of inline files yields to the event loop.
+      const stats = await this.disk.stat(sha256);
+      if (this.kind.sizeOf(sha256) === null) continue;
+      // restic reads only the files that have changed since the last backup.
+      const isGood = (stats !== null && stats.mtimeMs < this.linkedMs) || (await this.verify(sha256));
+      if (isGood) await this.disk.linkInto(directory, sha256);
+      else lacking.add(sha256);
+    }
+    while ([...lacking].some((sha256) => this.isArriving(sha256)))
+      await new Promise<void>((resolve) => timers.after(RETRY.firstMs, resolve));
+    await this.review();
+    for (const sha256 of lacking) await this.disk.linkInto(directory, sha256);
+    this.linkedMs = startMs;
   }
 
   /** Reviews run one at a time, and never reject. */
@@ -237,11 +261,7 @@ export class StoreMirror {
   private async copy(sha256: string): Promise<void> {
     const size = this.kind.sizeOf(sha256);
     if (size === null || (await this.disk.stat(sha256)) !== null) return;
-    const sinceMs = this.context.clock.monotonicMs() - ARRIVING_MS;
-    if (
-      this.arrivals.list().some((one) => one.sha256 === sha256 && one.stored > 0 && one.touchedMs > sinceMs)
-    )
-      throw new Error(`${sha256} is still arriving`);
+    if (this.isArriving(sha256)) throw new Error(`${sha256} is still arriving`);
     const delivery = { sha256, size, sender: null };
     let stored = await this.disk.append(delivery, 0, new Uint8Array(0));
     while (stored < size && this.isRunning) {
@@ -253,6 +273,13 @@ export class StoreMirror {
       }
       stored = await this.disk.append(delivery, stored, part);
     }
+  }
+
+  private isArriving(sha256: string): boolean {
+    const sinceMs = this.context.clock.monotonicMs() - ARRIVING_MS;
+    return this.arrivals
+      .list()
+      .some((one) => one.sha256 === sha256 && one.stored > 0 && one.touchedMs > sinceMs);
   }
 
   private async readOwn(sha256: string, offset: number): Promise<Uint8Array | null> {

@@ -22,7 +22,7 @@ import { recordMissingFiles } from './missing.js';
 import { INLINE_BYTES, fileWrite } from './records.js';
 import { readableFile, writerTeam, type AgentNamer } from './rights.js';
 
-const FILES_DIRECTORY = 'files';
+export const FILES_DIRECTORY = 'files';
 const SMALL_BYTES = 64 << 10;
 const COMPARISON_MS = 3_600_000;
 /** A call returns after this long, although the file is not yet verified or copied. The sender then asks again. */
@@ -37,10 +37,10 @@ interface TeamFile extends IncomingFile {
 
 /** The inputs, outputs and values of schedulers' tasks, and the large uploads of `tepui run`. */
 export class TaskFileStore {
+  readonly mirror: StoreMirror;
   private readonly context: MasterContext;
   private readonly config: FilesConfig;
   private readonly peers: StorePeers;
-  private readonly mirror: StoreMirror;
   private readonly ledger: FileLedger;
   private readonly copier: MajorityCopier;
   /** By the name of the partial file, the copies to a majority that are under way. */
@@ -260,6 +260,6 @@ export class TaskFileStore {
 function lostFile(sha256: string): TepuiError {
   return new TepuiError(
     'FILE_MISSING',
-    `no master that answers has the bytes of the file ${sha256.slice(0, 12)}. Snapshots and backups do not contain tasks' files. Upload the file again, or forget the task that produced it and run that task again`,
+    `no master that answers has the bytes of the file ${sha256.slice(0, 12)}. Snapshot files do not contain tasks' files. Upload the file again, or forget the task that produced it and run that task again. Then forget the tasks that have failed for lack of it`,
   );
 }

@@ -3,32 +3,31 @@ import path from 'node:path';
 import { formatKeySet, replaceFile, type KeySet } from '../../../cluster/pki/index.js';
 import type { BackupSource } from '../../../consensus/replica/index.js';
 import type { MasterConfig } from '../config/schema.js';
-import { SOFTWARE_DIRECTORY, type FileStore } from '../../../platform/store/index.js';
+import type { FileStore } from '../../../platform/store/index.js';
 import { saveVerified } from './directory.js';
 import { portableSettings } from './portable-settings.js';
 import { verifyInChild } from './verify.js';
 
+/** Beside them are the store's `STORE_DIRECTORIES`. */
 export const CLUSTER_FILES = {
   /** As from `tepui snapshot save`. */
   state: 'state.snapshot',
   /** As from `tepui keys export`. */
   keys: 'keys.json',
   settings: 'settings.json',
-  /** As in a master's data directory. Absent without packages' archives. */
-  software: SOFTWARE_DIRECTORY as string,
 } as const;
 
 export interface ClusterFilesSource {
   readonly config: MasterConfig;
   readonly source: Pick<BackupSource, 'begin'>;
-  readonly software: Pick<FileStore['archives'], 'linkInto'>;
+  readonly store: Pick<FileStore, 'linkInto'>;
   readonly ring: { readonly keys: KeySet };
 }
 
 /** Fills `dir`, which must be empty and private: the keys are not encrypted there. The caller deletes it. */
 export async function writeClusterFiles(
   dir: string,
-  { config, source, ring, software }: ClusterFilesSource,
+  { config, source, ring, store }: ClusterFilesSource,
 ): Promise<void> {
   const earlierKeys = ring.keys;
   const backup = await source.begin({ linearizable: true });
@@ -44,5 +43,5 @@ export async function writeClusterFiles(
   replaceFile(path.join(dir, CLUSTER_FILES.keys), formatKeySet(keys));
   const settings = JSON.stringify(portableSettings(config), null, 2);
   replaceFile(path.join(dir, CLUSTER_FILES.settings), `${settings}\n`);
-  await software.linkInto(path.join(dir, CLUSTER_FILES.software));
+  await store.linkInto(dir);
 }

@@ -4,6 +4,7 @@ import path from 'node:path';
 import { TepuiError } from '../../../base/primitives/index.js';
 import { CLUSTER_FILES, type PortableSettings } from '../../node/index.js';
 import { drillDoubts } from '../../../platform/orchestrator/index.js';
+import { STORE_DIRECTORIES } from '../../../platform/store/index.js';
 import { parseKeySet, type KeySet } from '../../../cluster/pki/index.js';
 import {
   RecoveryArchive,
@@ -31,8 +32,8 @@ export interface ClusterBackup extends PortableSettings {
   readonly timeMs: number;
   readonly snapshotFile: string;
   readonly keys: KeySet;
-  /** The packages' archives may not fit into the scratch directory. */
-  readonly restoreSoftware: (dataDir: string) => Promise<void>;
+  /** The packages' archives and the tasks' files may not fit into the scratch directory. */
+  readonly restoreStore: (dataDir: string) => Promise<void>;
 }
 
 /** Throws BACKUP_FAILED. */
@@ -68,7 +69,7 @@ export async function downloadCluster({
       'restore',
       '--no-lock',
       `--target=${target}`,
-      `--${filter}=/${CLUSTER_FILES.software}`,
+      ...STORE_DIRECTORIES.map((name) => `--${filter}=/${name}`),
       '--',
       backup.id,
     ]);
@@ -79,7 +80,7 @@ export async function downloadCluster({
     timeMs: backup.timeMs,
     snapshotFile: path.join(dir, CLUSTER_FILES.state),
     keys: parseKeySet(textOf(CLUSTER_FILES.keys), "the backup's keys"),
-    async restoreSoftware(dataDir) {
+    async restoreStore(dataDir) {
       mkdirSync(dataDir, { recursive: true, mode: 0o700 });
       await restore(dataDir, 'include');
     },

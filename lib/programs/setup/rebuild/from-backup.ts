@@ -7,7 +7,6 @@ import { checkCredentials, readStorageFlags, type CliIo } from '../../../interfa
 import { SYSTEM } from '../../../client/internal/index.js';
 import { chooseNetwork, hostNetworks } from '../../dev/index.js';
 import { networkSettings } from '../../../platform/network/index.js';
-import { listSoftware } from '../../../platform/uploads/index.js';
 import type { MasterConfig } from '../../node/config/index.js';
 import { keysDirOf } from '../../node/index.js';
 import { planRebuild, savedRoles, savedWorld } from '../../../platform/backups/rebuild/index.js';
@@ -75,7 +74,7 @@ async function inherit(
     settings,
     omitted,
     snapshotFile,
-    restoreSoftware,
+    restoreStore,
     timeMs: backupMs,
   } = await downloadCluster(download);
   const archive = await loadArchive(snapshotFile);
@@ -112,7 +111,7 @@ async function inherit(
       const { restoreAsNewCluster } = await import('../../offline/restore.js');
       const target = { memberId: config.id as MemberId, directory: config.dataDir };
       const changes = { commands: plan.commands, writes: [...plan.writes, ...packages.writes] };
-      if (listSoftware(stateMachine).length > 0) await restoreSoftware(config.dataDir);
+      await restoreStore(config.dataDir);
       await restoreAsNewCluster(snapshotFile, archive, target, {
         ...changes,
         wallMs: nowMs,

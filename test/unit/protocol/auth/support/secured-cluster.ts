@@ -95,10 +95,10 @@ export class SecuredCluster extends LoopbackCluster {
     if (process.hasEnded) throw new Error(process.stderr);
   }
 
-  async startAgent(env: Record<string, string> = {}, more: object = {}): Promise<void> {
+  async startAgent(env: Record<string, string> = {}, more: object = {}, id = 'a1'): Promise<void> {
     await this.relaunch(
       'agent',
-      'a1',
+      id,
       {
         masters: this.grpc,
         resources: { cpus: 8, mem: 4096, disk: 4096, ports: (await freePorts(30)).map(String) },
@@ -106,7 +106,11 @@ export class SecuredCluster extends LoopbackCluster {
       },
       env,
     );
-    await eventually(async () => (await this.admin.agents()).items.length > 0, TIMEOUT_MS, 'the agent');
+    await eventually(
+      async () => (await this.admin.agents()).items.some(({ name }) => name === id),
+      TIMEOUT_MS,
+      'the agent',
+    );
   }
 
   override stop(): Promise<void> {
