@@ -18,6 +18,8 @@ export type DecodedMessage =
   | { readonly kind: 'unsubscribed' }
   /** A `Scheduler`'s replica asks to become the active one, with the token of its contender for this lock. */
   | { readonly kind: 'activation'; readonly lock: string; readonly token: number }
+  /** A `Scheduler` asks for a task's result without submitting the task, as it does after a reconnect. */
+  | { readonly kind: 'watch'; readonly task: string }
   /** The replica has finished the scheduler with this lock. */
   | { readonly kind: 'finished'; readonly lock: string }
   /** A `Scheduler` has had a task accepted, or has got a result, which `notice` describes. A replay repeats the `key`. */

@@ -79,6 +79,7 @@ class StepsDecoder implements StreamDecoder {
       this.lock = path.posix.dirname(step.activate.contender);
       this.emit({ kind: 'activation', lock: this.lock, token: step.activate.token });
     }
+    if (step.watch !== undefined) this.emit({ kind: 'watch', task: step.watch });
     if (call === null) return;
     // Without an id, a submission cannot be told from the next one.
     const isNamed = call.kind !== 'submit' || call.task !== '';

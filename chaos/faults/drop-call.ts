@@ -12,6 +12,9 @@ const WAIT_MS = { launch: 6000, write: 3000 };
  * commits, or its reply. All later bytes in that direction are dropped too. Healing resets the connections. Before that
  * it ends the gRPC sessions, because the SDK would otherwise resend the call, and report an unknown outcome only if the
  * fault outlasted its timeout of 30 s.
+ *
+ * A `Scheduler` that has submitted all its tasks sends nothing more. The fault resets its connections, and catches the
+ * request with which it asks for its results again.
  */
 export class DropCall implements Fault {
   readonly victims: readonly string[];
@@ -20,11 +23,11 @@ export class DropCall implements Fault {
   private readonly isOfProgram: IsOfProgram;
   private readonly proxies: readonly LinkProxy[];
   private revisionBefore = 0;
-  /** A `Scheduler` that has submitted all its tasks sends nothing more, and only its results can be dropped. */
-  private catchesResults = false;
+  private catchesWatches = false;
   /** Null until a call is caught. `request` describes that call. */
   private dropping: {
     readonly request: string;
+    readonly isRead: boolean;
     readonly sessions: ReplicaSessions;
     readonly undo: readonly Undo[];
   } | null = null;
@@ -44,17 +47,22 @@ export class DropCall implements Fault {
 
   async inject(): Promise<void> {
     if (await requireProxiedFramework(this.cluster, this.isOfProgram)) await this.dropAt('launch');
-    this.catchesResults = this.part === 'reply';
-    if (this.dropping === null) await this.dropAt('write');
+    if (this.dropping !== null) return;
+    const subscriptions = this.cluster.replicaProxies.subscriptionsOf(this.victims);
+    this.catchesWatches = subscriptions.some(({ hasSchedulerWork }) => hasSchedulerWork);
+    await this.dropAt('write', () => {
+      if (this.catchesWatches) for (const proxy of this.proxies) proxy.reset();
+    });
   }
 
   async heal(): Promise<string> {
     if (this.dropping === null) return `${NO_EFFECT}: the program launched and wrote nothing`;
-    const { request, sessions, undo } = this.dropping;
+    const { request, isRead, sessions, undo } = this.dropping;
     try {
       const revisions = (await this.revision()) - this.revisionBefore;
       await sessions.endGrpc();
       if (this.part === 'request') return `${request} was dropped before it reached a master`;
+      if (isRead) return `the reply to ${request} was dropped`;
       return revisions > 0
         ? `the reply to ${request} was dropped, and the masters committed ${revisions} revisions meanwhile`
         : `${NO_EFFECT}: replies were dropped, but nothing was committed meanwhile`;
@@ -72,8 +80,8 @@ export class DropCall implements Fault {
     this.revisionBefore = await this.revision();
     const stop = cluster.replicaProxies.onTraffic(({ replica }, event) => {
       if (!this.victims.includes(replica)) return;
-      if (event.kind === 'work' && event.notice !== undefined && this.catchesResults)
-        this.drop(`the wait of ${replica} for a result`);
+      if (event.kind === 'watch' && this.catchesWatches)
+        this.drop(`the request for the result of ${event.task}`, true);
       if (event.kind !== 'call') return;
       if (event.call.kind === 'launch') this.drop(`the launch of ${event.call.tasks[0]}`);
       else if (event.call.kind === 'submit') this.drop(`the submission of ${event.call.task || 'a task'}`);
@@ -86,9 +94,10 @@ export class DropCall implements Fault {
     for (const undo of [stop, ...screens]) undo();
   }
 
-  private drop(request: string): void {
+  private drop(request: string, isRead = false): void {
     this.dropping ??= {
       request,
+      isRead,
       sessions: new ReplicaSessions(this.cluster, this.victims),
       undo: this.proxies.map((proxy) =>
         this.part === 'request' ? proxy.dropRequests() : proxy.dropReplies(),

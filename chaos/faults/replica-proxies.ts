@@ -28,6 +28,8 @@ export interface ReplicaConnection extends ReplicaLink {
   readonly znodeSessionKeys: ReadonlySet<string>;
   /** Whether a framework is subscribed on it, or a `Scheduler` that is no standby is attached on it. */
   readonly isSubscribed: boolean;
+  /** Whether a `Scheduler` has submitted a task or asked for a result on it. */
+  readonly hasSchedulerWork: boolean;
 }
 
 /** After `undecodable`, a connection's only further event is `closed`. */
@@ -146,12 +148,14 @@ export class ReplicaProxies {
       sessions: new Set<string>(),
       znodeSessionKeys: new Set<string>(),
       isSubscribed: false,
+      hasSchedulerWork: false,
     };
     const emit = (event: ReplicaTraffic): void => {
       if (event.kind === 'session') connection.sessions.add(event.session);
       if (event.kind === 'znode-session') connection.znodeSessionKeys.add(event.key);
       if (event.kind === 'notice' && ['subscribed', 'error'].includes(event.notice.kind))
         connection.isSubscribed = event.notice.kind === 'subscribed';
+      if (event.kind === 'work' || event.kind === 'watch') connection.hasSchedulerWork = true;
       if (event.kind === 'unsubscribed') connection.isSubscribed = false;
       for (const listener of this.listeners) listener(connection, event);
     };

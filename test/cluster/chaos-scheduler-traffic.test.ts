@@ -49,6 +49,15 @@ describe('the chaos harness with a Scheduler program', function () {
     assert.equal(program!.deposedExits, 1);
   });
 
+  it('drops a request and a reply of a program that only waits for a result', async () => {
+    const report = await run('waiting', ['kill-leader', 'drop-request', 'drop-reply']);
+    const { verdict, violations, failures, notShown, program } = report;
+    assert.deepEqual([verdict, ...violations, ...failures, ...notShown], ['passed']);
+    const timeline = program!.timeline.map(({ text }) => text).join('\n');
+    assert.match(timeline, /the request for the result of task-0 was dropped before it reached a master/);
+    assert.match(timeline, /the reply to the request for the result of task-0 was dropped/);
+  });
+
   it('sees no progress in a program that hangs while the masters launch its tasks', async () => {
     const { violations } = await run('stuck', ['kill-leader'], '--settle-seconds', '6');
     assert.equal(violations.length, 1, JSON.stringify(violations));

@@ -1,7 +1,7 @@
 // Tags: slow
 // `SEEDS=1-5` runs the graphs with each of these seeds.
 import assert from 'node:assert/strict';
-import { readFileSync } from 'node:fs';
+import { readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { lostTasksIn } from '../../chaos/history/evidence.js';
@@ -88,11 +88,29 @@ describe('Scheduler, in two replicas under the scenario my-framework', function 
       console.log(`seed ${seed}: ${lost.size} attempts were lost, and ${retried} tasks ran again`);
     });
 
+  const commandOf = (guide: string): string =>
+    blocksOf(`docs/guides/${guide}`)
+      .find(({ where }) => where === 'chaos')!
+      .text.trim();
+  const start = (command: string): Program =>
+    new Program('bash', ['-ec', `${command} --json`], { env: { TMPDIR: directory.path } });
+
   for (const guide of ['write-a-framework.md', 'run-a-pipeline.md'])
-    it(`passes the chaos test of the guide ${guide}`, async () => {
-      const { text } = blocksOf(`docs/guides/${guide}`).find(({ where }) => where === 'chaos')!;
-      await assertPasses(
-        new Program('bash', ['-ec', `${text.trim()} --json`], { env: { TMPDIR: directory.path } }),
-      );
-    });
+    it(`passes the chaos test of the guide ${guide}`, () => assertPasses(start(commandOf(guide))));
+
+  it("finds the search's best model through a lost agent and two wiped masters", async () => {
+    const events = path.join(directory.path, 'events.yaml');
+    const faults = ['kill-framework', 'wipe-leader', 'lose-agent', 'wipe-one', 'kill-framework'];
+    writeFileSync(events, JSON.stringify({ faults: faults.map((fault) => ({ fault, durationMs: 1000 })) }));
+    const workload = `node examples/search/search.mjs ${directory.path}/model.json 10`;
+    const flags = ['--events', events, '--workload', workload, '--settle-seconds', '180'];
+    flags.push('--check', `test -e ${directory.path}/model.json`);
+    await assertPasses(start(`bin/tepui chaos run my-framework ${shellLine(flags)}`));
+
+    const search = path.resolve('examples/search');
+    const train = `python3 ${search}/prepare.py; TEPUI_RESULT=value python3 ${search}/train.py 9 0.1`;
+    const found = read('model.json');
+    assert.equal(await new Program('bash', ['-ec', train], { cwd: directory.path }).exited, 0);
+    assert.equal(found, read('model.json'));
+  });
 });

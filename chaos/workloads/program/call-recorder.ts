@@ -71,6 +71,7 @@ export class CallRecorder {
       case 'session':
       case 'znode-session':
       case 'unsubscribed':
+      case 'watch':
         return;
       case 'activation':
         return this.activations.add(replica, event.lock, event.token);

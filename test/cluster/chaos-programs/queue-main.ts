@@ -1,4 +1,5 @@
-// A workload for the chaos harness. `steady` runs one task after another until the faults are over, and `stuck` fills the queue and hangs.
+// A workload for the chaos harness. `steady` runs one task after another until the faults are over, `waiting`
+// waits for one task that ends with the faults, and `stuck` fills the queue and hangs.
 import { existsSync } from 'node:fs';
 import { Scheduler, connectionFromEnv } from '../../../lib/client/index.js';
 
@@ -19,7 +20,11 @@ const options = {
 const scheduler = await Scheduler.start(options);
 if (process.argv[2] === 'stuck')
   await Promise.all(Array.from({ length: 500 }, (_, i) => scheduler.submit(task(i))));
-else {
+else if (process.argv[2] === 'waiting') {
+  const command = `until [ -e ${process.env['TEPUI_CHAOS_STOP']!} ]; do sleep 0.2; done`;
+  await scheduler.run({ ...task(0), command });
+  await scheduler.finish();
+} else {
   for (let i = 0; !existsSync(process.env['TEPUI_CHAOS_STOP']!); i++) await scheduler.run(task(i));
   await scheduler.finish();
 }

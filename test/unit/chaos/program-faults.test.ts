@@ -186,6 +186,7 @@ describe("the latest actions of a user's program", () => {
         sessions: new Set<string>(),
         znodeSessionKeys: new Set<string>(),
         isSubscribed: false,
+        hasSchedulerWork: false,
       } as const;
       report!(connection, { kind: 'opened' });
       report!(connection, { kind: 'call', id: '1', call: { kind: 'write', text: 'create /a', ...more } });
