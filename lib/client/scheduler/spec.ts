@@ -108,15 +108,15 @@ function checkEntries(spec: Readonly<Record<string, unknown>>): void {
     for (const [key, value] of Object.entries(entries as object)) {
       if (rule.accepts(value)) continue;
       const position = field === 'command' ? key : JSON.stringify(key);
-      throw wrongArgument(`${field}[${position}] of run`, rule.expected, value);
+      throw wrongArgument(`${field}[${position}] of a task`, rule.expected, value);
     }
   }
 }
 
-/** Checks the argument of `run`, and returns a copy in its wire form. Throws INVALID_ARGUMENT or TOO_LARGE. */
+/** Checks a task's spec, and returns a copy in its wire form. Throws INVALID_ARGUMENT or TOO_LARGE. */
 export function wireSpecOf(given: RunSpec): api.ScheduledTask {
   if (isRecord(given)) checkEntries(given);
-  checkOptions('run', given, FIELDS);
+  checkOptions('a task', given, FIELDS);
   for (const key of ['cpus', 'memMb', ...(given.image === undefined ? ['command' as const] : [])] as const)
     if (given[key] === undefined)
       throw wrongArgument(`the ${key} of a task`, FIELDS[key]!.expected, undefined);
@@ -151,7 +151,7 @@ export function identityKeyOf(spec: api.ScheduledTask): string {
   const identity = [
     [spec.shell, spec.arguments, spec.image, spec.user, spec.role, spec.ports, spec.container_ports],
     [spec.env, spec.secrets, spec.inputs].map(entries),
-    [spec.volumes.toSorted(), spec.outputs.toSorted()],
+    [spec.volumes, spec.outputs.toSorted()],
   ];
   return createHash('sha256').update(JSON.stringify(identity)).digest('base64').slice(0, 22);
 }

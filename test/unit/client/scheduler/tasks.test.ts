@@ -158,14 +158,14 @@ describe("a Scheduler's tasks", () => {
   it('are refused for a value of the wrong type, and the error names it', async () => {
     const scheduler = await rig.replica();
     for (const [more, message] of [
-      [{ env: { A: '', B: undefined } }, /env\["B"\] of run must be a string, but is undefined/],
-      [{ scalars: { disk: '1' } }, /scalars\["disk"\] of run must be a number/],
-      [{ command: ['sleep', 5] }, /command\[1\] of run must be a string, but is the number 5/],
+      [{ env: { A: '', B: undefined } }, /env\["B"\] of a task must be a string, but is undefined/],
+      [{ scalars: { disk: '1' } }, /scalars\["disk"\] of a task must be a number/],
+      [{ command: ['sleep', 5] }, /command\[1\] of a task must be a string, but is the number 5/],
       [
         { inputs: { src: Promise.resolve() } },
         /inputs\["src"\].*await upload.*but is an instance of Promise/,
       ],
-      [{ outputs: 'model' }, /outputs of run must be a list/],
+      [{ outputs: 'model' }, /outputs of a task must be a list/],
       [{ cpus: undefined }, /the cpus of a task must be/],
       [{ memMb: undefined }, /the memMb of a task must be/],
       [{ timeout: 5 }, /has no option "timeout"/],
