@@ -37,7 +37,11 @@ func startReporter(options SchedulerOptions) *reporter {
 	}
 	if options.OnProgress == nil {
 		r.options.OnProgress = func(c Counts) {
-			showStatus(fmt.Sprintf("%s: %d done, %d running, %d waiting, %d failed", options.Name, c.Succeeded, c.Running, c.Waiting, c.Failed))
+			open := fmt.Sprintf("%d running, %d waiting", c.Running, c.Waiting)
+			if c.Uncommitted > 0 {
+				open += fmt.Sprintf(", %d uncommitted", c.Uncommitted)
+			}
+			showStatus(fmt.Sprintf("%s: %d done, %s, %d failed", options.Name, c.Succeeded, open, c.Failed))
 		}
 	}
 	go r.run()

@@ -198,10 +198,10 @@ func (s *Scheduler) Finish(ctx context.Context, retention time.Duration) error {
 	finish := &pb.SchedulerStep_Finish{RetentionMs: uint64(retention.Milliseconds())}
 	for noticeAt := time.Now().Add(2 * time.Second); ; {
 		s.mu.Lock()
-		progress, isIdle, asked := s.summary.Load().Progress, len(s.steps)+len(s.withResults) == 0, len(s.watches)
+		counts, isIdle, asked := s.Counts(), len(s.steps)+len(s.withResults) == 0, len(s.watches)
 		replied := s.replied
 		s.mu.Unlock()
-		open := int(progress.GetWaiting() + progress.GetRunning() - progress.GetUncommitted())
+		open := counts.Waiting + counts.Running
 		if isIdle && open == 0 {
 			_, err := s.do(ctx, &pb.SchedulerStep{Kind: &pb.SchedulerStep_Finish_{Finish: finish}}, nil)
 			if err == nil {
@@ -273,7 +273,8 @@ func (s *Scheduler) FrameworkID() string { return s.summary.Load().FrameworkId }
 // Counts returns the latest numbers of tasks.
 func (s *Scheduler) Counts() Counts {
 	p := s.summary.Load().GetProgress()
-	return Counts{int(p.GetWaiting()), int(p.GetRunning()), int(p.GetSucceeded()), int(p.GetFailed())}
+	running := p.GetRunning() - p.GetUncommitted() // The masters count an uncommitted task as running too.
+	return Counts{int(p.GetWaiting()), int(running), int(p.GetUncommitted()), int(p.GetSucceeded()), int(p.GetFailed())}
 }
 
 // Fence returns the check with which the Scheduler's Tree begins its writes, for transactions through another client.

@@ -113,7 +113,7 @@ const (
 )
 
 // Counts has the numbers of a scheduler's tasks, whichever program has submitted them.
-type Counts struct{ Waiting, Running, Succeeded, Failed int }
+type Counts struct{ Waiting, Running, Uncommitted, Succeeded, Failed int }
 
 // Notice is something that a Scheduler deals with by itself, but that explains a delay.
 type Notice struct {

@@ -176,9 +176,8 @@ async def scheduler_reply(client: Scheduler, request: dict[str, Any]) -> dict[st
         case "put":
             await client.tree.put(request["path"], request["data"])
         case "counts":
-            return {
-                name: getattr(client.counts, name) for name in ("waiting", "running", "succeeded", "failed")
-            }
+            names = "waiting", "running", "uncommitted", "succeeded", "failed"
+            return {name: getattr(client.counts, name) for name in names}
         case "upload":
             return {"file": asdict(await client.upload(request["path"]))}
         case "download":

@@ -10,7 +10,7 @@ from collections.abc import Awaitable, Callable, Coroutine, Sequence
 from contextlib import closing
 from dataclasses import dataclass, field
 from time import monotonic
-from typing import Any, ParamSpec, TypeVar
+from typing import Any, NamedTuple, ParamSpec, TypeVar
 
 from . import _terminal
 from ._grpc import Stream
@@ -61,6 +61,19 @@ class _Step:
     is_answered: bool = False
 
 
+class _Result(NamedTuple):
+    """A result that waits for its turn. The first two fields order the heap."""
+
+    order: int
+    arrival: int
+    #: The latest watch at the result's arrival, which may bring an earlier result.
+    barrier: _Step
+    #: Whether the task had ended before the program asked for it.
+    was_stored: bool
+    task: ScheduledTaskInfo
+    watches: list[Watch]
+
+
 class Attachment:
     """Sends steps in order through any failover, and hands out results in the order of their commits."""
 
@@ -84,8 +97,7 @@ class Attachment:
         self._on_progress, self._on_uncommitted = on_progress, on_uncommitted
         self._steps: deque[_Step] = deque()
         self._watches: dict[str, list[Watch]] = {}
-        #: Each has its order, its arrival, its barrier, and whether it was stored before it was asked for.
-        self._results: list[tuple[int, int, _Step, bool, ScheduledTaskInfo, list[Watch]]] = []
+        self._results: list[_Result] = []
         self._arrivals = itertools.count()
         #: An unanswered watch may bring an earlier result. These are the latest watch, the latest one for an
         #: id that was asked for before, and the latest one that all received results wait for.
@@ -220,6 +232,8 @@ class Attachment:
 
     def _receive(self, reply: AttachReply) -> None:
         self._index, self.summary = max(self._index, reply.index), reply.scheduler
+        # The masters count an uncommitted task as running too.
+        self.summary.progress.running -= self.summary.progress.uncommitted
         # A message keeps the memory of every value that it has had.
         if not self.name.id:
             self.name.id, self.name.principal = reply.scheduler.id, reply.scheduler.principal
@@ -265,7 +279,7 @@ class Attachment:
             _deliver(task, watches)
         elif watches:
             self._note_asked(task.id)
-            result = task.order, next(self._arrivals), self._last_ask, was_stored, task, watches
+            result = _Result(task.order, next(self._arrivals), self._last_ask, was_stored, task, watches)
             heapq.heappush(self._results, result)
 
     async def _hand_out_results(self) -> None:
@@ -281,27 +295,27 @@ class Attachment:
             if not (self._results and self._may_hand_out(gapless)):
                 await self._changed.wait()
                 continue
-            order, *_, task, watches = heapq.heappop(self._results)
-            gapless += order == gapless + 1
+            result = heapq.heappop(self._results)
+            gapless += result.order == gapless + 1
             last_ask = self._last_ask
             # The program is likely to print now.
             with _terminal.hidden():
-                _deliver(task, watches)
+                _deliver(result.task, result.watches)
                 await program_turn()
             if self._last_ask is not last_ask:
                 self._barrier = self._last_ask
 
     def _awaits_transfers(self, gapless: int) -> bool:
         """On a replay, a branch of the program that still transfers a file may ask for an earlier result."""
-        order, _, _, was_stored, *_ = self._results[0]
-        is_replayed = was_stored and order > gapless + 1 and bool(self._opening.replica_id)
+        first = self._results[0]
+        is_replayed = first.was_stored and first.order > gapless + 1 and bool(self._opening.replica_id)
         return is_replayed and (self._transfers > 0 or self._has_transfer_ended)
 
     def _may_hand_out(self, gapless: int) -> bool:
-        order, _, barrier, *_ = self._results[0]
-        if order <= gapless + 1 and self._last_repeat.is_answered:
+        first = self._results[0]
+        if first.order <= gapless + 1 and self._last_repeat.is_answered:
             return True
-        return barrier.is_answered and self._barrier.is_answered and not self._awaits_transfers(gapless)
+        return first.barrier.is_answered and self._barrier.is_answered and not self._awaits_transfers(gapless)
 
     def _fail_all(self, error: TepuiError) -> None:
         # A step may have taken effect, and a task goes on without this client.

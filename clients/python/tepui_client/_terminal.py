@@ -82,7 +82,7 @@ class CountsLine(Line):
         self._name = name
 
     def show_counts(self, counts: SchedulerProgress) -> None:
-        done, failed = counts.succeeded, counts.failed
-        self.show(
-            f"{self._name}: {done} done, {counts.running} running, {counts.waiting} waiting, {failed} failed"
-        )
+        unfinished = f"{counts.running} running, {counts.waiting} waiting"
+        if counts.uncommitted:
+            unfinished += f", {counts.uncommitted} uncommitted"
+        self.show(f"{self._name}: {counts.succeeded} done, {unfinished}, {counts.failed} failed")

@@ -174,7 +174,7 @@ class Scheduler:
 
     @property
     def counts(self) -> SchedulerProgress:
-        """How many tasks are `waiting`, `running`, `succeeded` and `failed`."""
+        """How many tasks are `waiting`, `running`, `uncommitted`, `succeeded` and `failed`."""
         return self._attachment.summary.progress
 
     async def run(
@@ -195,9 +195,7 @@ class Scheduler:
         """
         if not (with_result is None or callable(with_result)):
             raise TypeError("with_result must be a function that returns a list of operations")
-        step = self._submission(
-            task_spec(id, command=command, cpus=cpus, mem_mb=mem_mb, **options), with_launch
-        )
+        step = self._submission(id, with_launch, command=command, cpus=cpus, mem_mb=mem_mb, **options)
         if id and (with_result := self._with_results.get(id, with_result)):
             self._with_results[id] = with_result
         step.submit.watch, step.submit.with_result = True, bool(with_result)
@@ -220,9 +218,7 @@ class Scheduler:
         **options: Unpack[TaskOptions],
     ) -> str:
         """Returns the task's id once the task is stored. It then runs with or without this program."""
-        step = self._submission(
-            task_spec(id, command=command, cpus=cpus, mem_mb=mem_mb, **options), with_launch
-        )
+        step = self._submission(id, with_launch, command=command, cpus=cpus, mem_mb=mem_mb, **options)
         return (await self._attachment.ask(step)).id
 
     async def result(self, id: str) -> TaskResult:
@@ -276,7 +272,7 @@ class Scheduler:
                 await race(asyncio.wait(attachment.awaited), attachment.ended)
                 warn_at = monotonic() + 2
                 continue
-            if not (others := self.counts.waiting + self.counts.running - self.counts.uncommitted):
+            if not (others := self.counts.waiting + self.counts.running):
                 try:
                     await attachment.ask(step)
                     return await self._detach()
@@ -341,8 +337,9 @@ class Scheduler:
         if not self._detaching or self._detaching.cancelled():
             await self._detach_at_end()
 
-    def _submission(self, spec: schedulers.ScheduledTask, with_launch: Sequence[Operation]) -> SchedulerStep:
+    def _submission(self, id: str | None, with_launch: Sequence[Operation], **task: Any) -> SchedulerStep:
         self._check_started()
+        spec = task_spec(id, **task)
         step = SchedulerStep(submit={"spec": spec, "with_launch": own_operations("with_launch", with_launch)})
         if not spec.id and not self._opening.replica_id:
             step.submit.spec.id = str(uuid.uuid4())

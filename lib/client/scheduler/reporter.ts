@@ -1,3 +1,4 @@
+import { isDeepStrictEqual } from 'node:util';
 import { shellWord, type TepuiError, type TimerHandle, type Timers } from '../../base/primitives/index.js';
 import type { SchedulerConnectOptions, SchedulerCounts, SchedulerNotice } from './types.js';
 
@@ -25,7 +26,7 @@ export interface SchedulerReporterPorts {
 
 /** Reports notices and progress to the program's callbacks, or else to standard error. */
 export class SchedulerReporter {
-  counts: SchedulerCounts = { waiting: 0, running: 0, succeeded: 0, failed: 0 };
+  counts: SchedulerCounts = { waiting: 0, running: 0, uncommitted: 0, succeeded: 0, failed: 0 };
   private readonly options: SchedulerConnectOptions;
   private readonly ports: SchedulerReporterPorts;
   /** The latest notice about the client's own state, so that none is repeated. */
@@ -59,16 +60,12 @@ export class SchedulerReporter {
     if (this.state !== null) this.enter({ kind: 'active', message });
   }
 
-  progress({ waiting, running, succeeded, failed }: SchedulerCounts): void {
-    const former = this.counts;
-    const isSame =
-      waiting === former.waiting &&
-      running === former.running &&
-      succeeded === former.succeeded &&
-      failed === former.failed;
+  /** The masters' `running` includes the uncommitted tasks. */
+  progress({ waiting, running, uncommitted, succeeded, failed }: SchedulerCounts): void {
+    const counts = { waiting, running: running - uncommitted, uncommitted, succeeded, failed };
     const { onProgress } = this.options;
-    if (!isSame) {
-      const counts = (this.counts = { waiting, running, succeeded, failed });
+    if (!isDeepStrictEqual(counts, this.counts)) {
+      this.counts = counts;
       if (onProgress !== undefined) queueMicrotask(() => onProgress(counts));
     }
     if (!this.ports.usesProcess) return;
@@ -129,8 +126,9 @@ export class SchedulerReporter {
   private drawLine(): void {
     this.redraw = null;
     if (this.ports.openTasks() === 0) return this.eraseLine();
-    const { waiting, running, succeeded, failed } = this.counts;
-    const line = `${this.options.name}: ${succeeded} done, ${running} running, ${waiting} waiting, ${failed} failed`;
+    const { waiting, running, uncommitted, succeeded, failed } = this.counts;
+    const open = `${running} running, ${waiting} waiting${uncommitted > 0 ? `, ${uncommitted} uncommitted` : ''}`;
+    const line = `${this.options.name}: ${succeeded} done, ${open}, ${failed} failed`;
     // A line that wraps could not be erased.
     process.stderr.write(ERASE_LINE + line.slice(1 - (process.stderr.columns || 80)));
     this.isLineShown = true;

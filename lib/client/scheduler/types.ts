@@ -209,6 +209,8 @@ export interface FinishOptions {
 export interface SchedulerCounts {
   readonly waiting: number;
   readonly running: number;
+  /** The tasks that have ended, and whose results wait for a replica's `withResult`. */
+  readonly uncommitted: number;
   readonly succeeded: number;
   readonly failed: number;
 }

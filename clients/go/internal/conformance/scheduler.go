@@ -70,7 +70,7 @@ func (server *schedulerServer) run(ctx context.Context, r request) (fields, erro
 		return fields{}, err
 	case "counts":
 		c := s.Counts()
-		return fields{"waiting": c.Waiting, "running": c.Running, "succeeded": c.Succeeded, "failed": c.Failed}, nil
+		return fields{"waiting": c.Waiting, "running": c.Running, "uncommitted": c.Uncommitted, "succeeded": c.Succeeded, "failed": c.Failed}, nil
 	case "upload":
 		file, err := s.Upload(ctx, r.Path)
 		return fields{"file": fileFields(file)}, err

@@ -17,7 +17,7 @@ describe("a Scheduler's tasks", () => {
     await rig.awaited(first.close());
     await rig.pass(3_000);
     const second = await rig.submitter();
-    assert.deepEqual(second.counts, { waiting: 1, running: 1, succeeded: 0, failed: 0 });
+    assert.deepEqual(second.counts, { waiting: 1, running: 1, uncommitted: 0, succeeded: 0, failed: 0 });
     await rig.end(second, 'a');
     assert.equal((await rig.awaited(second.result('a'))).state, 'TASK_FINISHED');
     await assert.rejects(rig.awaited(second.result('c')), { code: 'UNKNOWN_TASK' });

@@ -100,6 +100,8 @@ export function schedulerCases(rig: ConformanceRig): void {
     await finishing.program.kill();
     const b = await rig.scheduler('r2', 'start', 'open');
     assert.deepEqual(await b.ask('run', { spec }), refused('RESULT_PENDING'));
+    const counts = { waiting: 0, running: 0, uncommitted: 1, succeeded: 0, failed: 0 };
+    assert.deepEqual(await b.ask('counts', {}), counts);
     // The commit is refused until the znode's parent exists.
     const run = b.send('run', { spec, withResult });
     await b.lists('uncommitted', ['task']);
@@ -144,7 +146,13 @@ export function schedulerCases(rig: ConformanceRig): void {
     ]);
     assert.equal((await b.ask('result', { task }))['state'], 'TASK_FINISHED');
     assert.notEqual((await b.ask('run', { spec }))['task'], task);
-    assert.deepEqual(await b.ask('counts', {}), { waiting: 0, running: 0, succeeded: 2, failed: 0 });
+    assert.deepEqual(await b.ask('counts', {}), {
+      waiting: 0,
+      running: 0,
+      uncommitted: 0,
+      succeeded: 2,
+      failed: 0,
+    });
 
     assert.deepEqual(await b.ask('forget', { task }), {});
     assert.equal((await replica.ask('result', { task }))['error'], 'UNKNOWN_TASK');
