@@ -27,23 +27,27 @@ def call(function, *arguments):
     if error:
         raise error
     return value
+
+def failure(function):
+    try:
+        call(function)
+    except (TypeError, ValueError) as error:
+        return error
 """
 
 CONF = """
-import logging, os, random, threading, time
+import dataclasses, logging, os, random, threading, time
+from os import environ
 
-LR = 0.1
+LR, SEED = 0.1, 0
 SMALL, LARGE = {"size": 1}, {"size": 2}
 ACTIVE = SMALL
-START, SECOND = time.time(), int(time.time())
-SEED, RANDOM, WEIGHTS = random.random(), random.Random(), bytearray(os.urandom(8))
-PLACE = os.environ.get("PLACE", "caller")
-LOG, LOCK, FILE, MISSING = logging.getLogger("conf"), threading.Lock(), open(__file__), object()
-progress, connection = [], None
+LOG, LOCK, MISSING = logging.getLogger("conf"), threading.Lock(), object()
+progress = []
 
 class Settings:
     depth = 1
-    def __init__(self): self.width, self.lock, self.created = 1, threading.Lock(), time.time()
+    def __init__(self): self.width, self.lock = 1, threading.Lock()
 
 settings = Settings()
 
@@ -52,12 +56,72 @@ def activation(): return "plain"
 def sizes(): return SMALL["size"], ACTIVE["size"]
 def shape(given=settings): return given.width, settings.width, Settings.depth
 
-def ordinary(value=MISSING):
-    global connection
-    connection = connection or threading.Lock()
-    with LOCK, settings.lock, connection:
-        LOG.debug("%s %s %s %s", time.time() - START, SECOND, SEED, RANDOM.random())
-        return PLACE, FILE.closed, value is MISSING, LR
+def ordinary(value=MISSING, other=dataclasses.MISSING):
+    with LOCK, settings.lock:
+        LOG.debug("a message")
+        return environ["PLACE"], value is MISSING, other is dataclasses.MISSING, LR
+"""
+
+KINDS = """
+import abc, collections, contextlib, dataclasses, enum, functools, os, time, typing, uuid
+
+def make_counter():
+    count = 0
+    def add():
+        nonlocal count
+        count += 1
+    return add, lambda: count
+
+def scaled(function):
+    factor = [1]
+    @functools.wraps(function)
+    def wrapper(): return factor[0] * function()
+    wrapper.factor = factor
+    return wrapper
+
+add, count = make_counter()
+RUN, FAST, SLOW, TABLE, OLD = uuid.uuid4(), object(), object(), list(range(1000)), 1
+MODE, NESTED = SLOW, {"a": {"b": {"c": {"d": {"e": {1}}}}}}
+Pair = collections.namedtuple("Pair", "a b")
+
+@scaled
+def two(): return 2
+def tagged(): return tagged.tag
+tagged.tag = "old"
+def scalar(x=1, *, y=1): return x, y
+def remember(item=None, seen=[]): return seen.append(item) or len(seen)
+@functools.cache
+def cached(): return TABLE[0]
+@contextlib.contextmanager
+def managed(table=TABLE): yield table[1]
+@functools.singledispatch
+def kind(value): return "any"
+
+class Base(abc.ABC):
+    size, _hidden, registry = 1, [1], {}
+    @property
+    def double(self): return 2 * self.size
+    @functools.cached_property
+    def hidden(self): return self._hidden[0]
+    @staticmethod
+    def static(x=1): return x
+    @classmethod
+    def names(cls): return sorted(cls.registry)
+    def __len__(self): return 1
+
+@dataclasses.dataclass
+class Child(Base):
+    size = 5
+    items: list = dataclasses.field(default_factory=list)
+    def __len__(self): return super().__len__() + 1
+
+class Slots:
+    __slots__ = ("a",)
+class Row(typing.NamedTuple):
+    a: int = 1
+class Colour(enum.Enum):
+    RED = 1
+    def __init__(self, _): self.shade = "light"
 """
 
 
@@ -100,37 +164,104 @@ class StateTest(unittest.TestCase):
             ["True (0.5, (1, 2), 7, 'patched', (3, 3, 4), 5, 6)", "0.7 0.7 0.7", "patched"],
         )
 
-    def test_a_change_of_a_value_that_each_import_makes_anew_travels(self):
-        for change, read, expected in (
-            ("conf.WEIGHTS[:] = b'fit'", "conf.WEIGHTS.decode()", "fit"),
-            ("conf.RANDOM.seed(1)", "conf.RANDOM.randrange(10**6)", "140891"),
-            ("for pair in [('SEED', 7)]: setattr(conf, *pair)", "conf.SEED", "7"),
-        ):
-            self.assertEqual(self.output(f"import conf\n{change}\nprint(call(lambda: {read}))"), [expected])
+    def test_each_kind_of_change_gives_the_call_what_it_gives_the_program(self):
+        program = """
+            import kinds as k
+            for change, read in (
+                ("k.add()", lambda: (k.add(), k.count())),
+                ("k.two.factor[0] = 3", lambda: k.two()),
+                ("k.tagged.tag = 'new'", k.tagged),
+                ("k.scalar.__defaults__ = (2,); k.scalar.__kwdefaults__['y'] = 3", k.scalar),
+                ("k.remember()", k.remember),
+                ("k.MODE = k.FAST", lambda: (k.MODE is k.FAST, k.RUN)),
+                ("k.TABLE[:2] = 7, 8", lambda: (k.cached(), (one := k.managed()).__enter__(), bool(one))),
+                ("k.NESTED['a']['b']['c']['d']['e'].add(2)", lambda: k.NESTED),
+                ("k.kind.register(int, lambda _: 'int')", lambda: k.kind(1)),
+                ("del k.OLD, k.Child.size; k.Base.size = 4", lambda: (hasattr(k, "OLD"), k.Child().double)),
+                ("k.Base._hidden[0] = k.Base.registry['a'] = 2", lambda: (k.Child().hidden, k.Child.names())),
+                ("k.Base.static.__defaults__ = (2,)", k.Child.static),
+                ("k.Base.__len__ = lambda _: 7", lambda: (len(k.Child()), k.Child())),
+                ("k.Colour.RED.shade = 'dark'", lambda: (k.Colour(1).shade, k.Colour.RED)),
+                ("k.Slots.b = 2", lambda: (k.Slots().b, k.Row()._replace(a=2), k.Pair(1, 2))),
+                ("k.two.__wrapped__.__code__ = (lambda: 9).__code__", k.two),
+            ):
+                exec(change)
+                remote, local = call(read), read()
+                print("same" if remote == local else (change, remote, local))
+        """
+        self.assertEqual(self.output(program, kinds=KINDS), ["same"] * 16)
 
-    def test_a_global_from_the_callers_variable_travels_unless_the_executor_sets_that_variable(self):
+    def test_a_change_is_seen_through_a_late_import_and_through_a_library(self):
+        program = """
+            import conf
+            conf.LR = 0.5
+            def late():
+                import late
+                return late.RATE
+            print(call(late), call(lambda: "{0.LR}".format(conf)), call("{0.LR}".format, conf))
+        """
+        self.assertEqual(self.output(program, late="from conf import LR as RATE"), ["0.5 0.5 0.5"])
+
+    def test_the_agent_imports_only_the_modules_that_the_call_reaches(self):
+        files = {"pkg/steps": "X = 1\ndef f(): return X", "pkg/plots": "import os\nX = os.environ['DISPLAY']"}
+        program = "os.environ['DISPLAY'] = ''\nimport pkg.plots, pkg.steps\nprint(call(pkg.steps.f))"
+        self.assertEqual(self.output(program, **files), ["1"])
+
+    def test_a_global_that_cannot_be_sent_fails_only_the_calls_that_use_it(self):
+        program = """
+            import db
+            db.connection = db.sqlite3.connect("other")
+            print(call(lambda: db.Pool().connection), failure(db.swallow), failure(db.draw), sep="\\n")
+        """
+        db = """
+            import random, sqlite3
+            connection, generator = sqlite3.connect(":memory:"), random.Random()
+            class Pool: connection = "unrelated"
+            def draw(): return generator.random()
+            def swallow():
+                try: return connection.execute("select 1").fetchone()
+                except Exception: return None
+        """
+        unused, swallowed, drawn = self.output(program, db=textwrap.dedent(db))
+        self.assertEqual(unused, "unrelated")
+        self.assertRegex(swallowed, "uses db.connection, which cannot be sent.*functools.cache")
+        self.assertRegex(drawn, "a random generator in db.generator")
+
+    def test_calls_never_draw_the_same_random_numbers_from_a_global(self):
+        program = """
+            from random import Random, random
+            nested = {"one": Random()}
+            print(call(lambda: random()) != call(lambda: random()), failure(lambda: nested["one"].random()))
+            print(call(lambda: len(nested)), call(Random.random, Random(1)) == Random(1).random())
+        """
+        drawn, allowed = self.output(program)
+        self.assertRegex(drawn, "^True the call has used a random generator in nested")
+        self.assertEqual(allowed, "1 True")
+
+    def test_a_global_from_a_variable_travels_and_the_executor_may_not_set_that_variable(self):
         program = """
             os.environ["PLACE"] = "shell"
-            import conf
-            print(call(lambda: conf.PLACE))
+            import conf, place
+            print(call(lambda: place.PLACE))
             packer = Packer([], None, ["PLACE"])
-            print(call(lambda: conf.PLACE))
+            print(call(conf.ordinary)[0], failure(lambda: place.PLACE))
         """
-        self.assertEqual(self.output(program), ["shell", "agent"])
+        sent, refused = self.output(program, place="import os\nPLACE = os.getenv('PLACE')")
+        self.assertEqual(sent, "shell")
+        self.assertRegex(refused, "^agent the Executor sets PLACE, but place has read it")
 
-    def test_the_agent_keeps_its_own_locks_files_and_variables(self):
+    def test_a_call_has_free_locks_and_the_agents_libraries(self):
         program = """
             import conf
-            conf.ordinary()
             conf.settings.width = conf.LR = 2
-            print(call(conf.ordinary))
+            with conf.LOCK:
+                print(call(conf.ordinary))
         """
-        self.assertEqual(self.output(program), ["('agent', False, True, 2)"])
+        self.assertEqual(self.output(program), ["('agent', True, True, 2)"])
 
     def test_only_a_change_that_the_call_can_read_gives_a_new_id(self):
         program = """
             import conf
-            conf.ordinary()
             conf.progress.append(time.time())
             conf.settings.width, conf.LR = %s
             print(packer.pack(conf.ordinary, (), {}).id)
@@ -138,15 +269,14 @@ class StateTest(unittest.TestCase):
         ids = [self.output(program % values)[0] for values in ("2, 2", "2, 2", "3, 2", "2, 3")]
         self.assertEqual([ids.index(one) for one in ids], [0, 0, 2, 3])
 
-    def test_a_module_that_only_the_caller_can_import_again_has_all_its_values_sent(self):
+    def test_a_changed_closure_or_class_gives_a_new_id(self):
         program = """
-            os.environ["ONCE"] = "1"
-            import once
-            once.LR = 0.5
-            print(call(once.rate))
+            import kinds as k
+            %s
+            print(packer.pack(lambda: (k.count(), k.Child().double, k.kind(1), k.cached()), (), {}).id)
         """
-        once = "import os\nassert os.environ.pop('ONCE', 0) or os.getenv('PLACE')\nLR = 1\nrate = lambda: LR"
-        self.assertEqual(self.output(program, once=once), ["0.5"])
+        ids = [self.output(program % one, kinds=KINDS)[0] for one in ("", "", "k.add()", "k.Base.size = 2")]
+        self.assertEqual([ids.index(one) for one in ids], [0, 0, 2, 3])
 
     def test_a_cached_function_of_the_main_script_travels_and_counts_in_the_id(self):
         program = """
@@ -178,6 +308,8 @@ class StateTest(unittest.TestCase):
             print(call(pkg.steps.files), call(single.read))
             pathlib.Path("pkg/cfg.json").write_text("edited")
             print(call(pkg.steps.files)[0])
+            pathlib.Path("pkg/my-data/b.json").write_text("new")
+            print(call(pkg.steps.files)[-1])
         """
         steps = "import pathlib\ndef files(): return [one.read_text() for one in found()]\n"
         steps += "def found(): return sorted(pathlib.Path(__file__).parent.rglob('*.[jle]*'))"
@@ -185,8 +317,42 @@ class StateTest(unittest.TestCase):
         single += "def read(): return Path(__file__).with_name('single.toml').read_text()"
         files = {"pkg/steps": steps, "pkg/cfg.json": "cfg", "pkg/my-data/a.json": "a", "single.toml": "toml"}
         files |= {"pkg/.env": "no", "pkg/run.log": "no", "pkg/key.json": "no", "pkg/.gitignore": "key.*"}
-        files |= {"pkg/large.json": "x" * (2 << 20)}
-        self.assertEqual(self.output(program, single=single, **files), ["['cfg', 'a'] toml", "edited"])
+        self.assertEqual(self.output(program, single=single, **files), ["['cfg', 'a'] toml", "edited", "new"])
+
+    def test_paths_beside_a_module_lead_to_the_files_that_have_travelled(self):
+        program = """
+            import single
+            single.OUTPUT = single.HERE / "elsewhere"
+            texts, paths = call(single.read)
+            print(texts, [str(one).startswith(os.getcwd()) for one in paths])
+        """
+        single = """
+            import os, pathlib
+            OUTPUT = HERE = pathlib.Path(__file__).parent
+            PATHS = {"table": os.path.join(os.path.dirname(__file__), "data/table.txt")}
+            def read(default=HERE / "a.csv"):
+                paths = [*HERE.glob("*.csv"), default, pathlib.Path(PATHS["table"])]
+                return sorted(one.read_text() for one in paths), [*paths, OUTPUT]
+        """
+        files = {"single": textwrap.dedent(single), "a.csv": "a", "b.csv": "b", "data/table.txt": "t"}
+        self.assertEqual(self.output(program, **files), [f"['a', 'a', 'b', 't'] {[False] * 4 + [True]}"])
+
+    def test_too_much_data_fails_the_call_until_it_is_ignored(self):
+        program = """
+            import pkg.steps, single
+            for path in ("pkg/large.bin", "large.bin"):
+                with open(path, "wb") as file:
+                    file.truncate(33 << 20)
+            print(failure(pkg.steps.f), failure(single.f), sep="\\n")
+            pathlib.Path(".tepuiignore").write_text("large.bin")
+            pathlib.Path("pkg/.tepuiignore").write_text("large.bin")
+            print(call(pkg.steps.f), call(single.f))
+        """
+        source = "import pathlib\ndef f(): return pathlib.Path(__file__).with_name('large.bin').exists()"
+        *errors, ignored = self.output(program, single=source, **{"pkg/steps": source})
+        for error in errors:
+            self.assertRegex(error, "exceed 32 MiB.*large.bin.*tepuiignore")
+        self.assertEqual((len(errors), ignored), (2, "False False"))
 
     def test_an_edited_module_travels_once_it_is_reloaded(self):
         program = """

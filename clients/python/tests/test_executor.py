@@ -126,7 +126,7 @@ class ExecutorTest(unittest.TestCase):
         self.assertEqual((str(errors[0]), errors[0].code, errors[1].filename), ("7: no", 7, "/none"))
         self.assertRegex(str(errors[0].__cause__), r'test_executor.py", line \d+, in refuse')
         self.assertRegex(str(errors[3]), "on the agent.*image")
-        self.assertIsInstance(executor.submit(id, threading.Lock()).exception(), TypeError)
+        self.assertIsInstance(executor.submit(id, (one for one in calls)).exception(), TypeError)
 
     def test_retries_cover_exceptions_and_crashes_together(self):
         def flaky(path):

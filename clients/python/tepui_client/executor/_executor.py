@@ -94,10 +94,11 @@ class Executor(concurrent.futures.Executor):
             sorted(spec["env"].items()),
             sorted(spec["secrets"].items()),
         )
+        variables = [key for key, value in spec["env"].items() if os.environ.get(key) != value]
         # Numeric libraries would otherwise start a thread for each of the host's cores.
         spec["env"].setdefault("OMP_NUM_THREADS", str(max(1, math.ceil(cpus))))
         self._packer = Packer(
-            as_list("modules", modules), identity if name else None, [*spec["env"], *spec["secrets"]]
+            as_list("modules", modules), identity if name else None, [*variables, *spec["secrets"]]
         )
         self._name, self._spec = name, spec
         self._options: dict[str, Any] = {"user": user, "roles": as_list("roles", roles), **connection}

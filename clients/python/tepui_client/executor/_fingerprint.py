@@ -4,15 +4,14 @@ Pickles differ in the order of sets, in which equal strings are one object, in t
 gives to classes, and in the file names and line numbers of code. Any other difference repeats the call.
 """
 
-import functools
 import hashlib
 import re
 import sys
-from collections.abc import Callable
-from types import CodeType, FunctionType, ModuleType
+from types import CodeType, FunctionType
 from typing import Any, TypeVar
 
-import cloudpickle  # type: ignore[import-untyped]
+from ._copying import CopyingPickler
+from ._modules import OwnModules
 
 _CODE_FIELDS = (
     "co_code co_consts co_names co_varnames co_freevars co_cellvars co_argcount co_posonlyargcount "
@@ -22,35 +21,12 @@ _CODE_FIELDS = (
 _INCIDENTAL = ("_cloudpickle_submodules", "__slotnames__", "__firstlineno__")
 
 
-class _CacheDecorator:
-    """Is loaded as the decorator that `lru_cache` returns for these parameters."""
-
-    def __init__(self, maxsize: int | None, typed: bool) -> None:
-        self._parameters = maxsize, typed
-
-    def __call__(self, function: Any) -> Any:
-        return functools.lru_cache(*self._parameters)(function)
-
-    def __reduce__(self) -> tuple[Any, ...]:
-        return functools.lru_cache, self._parameters
-
-
-class Pickler(cloudpickle.Pickler):  # type: ignore[misc]
-    """Also copies a cached function that cannot be imported, which cloudpickle would send as its name."""
-
-    def reducer_override(self, value: Any) -> Any:
-        is_cached = type(value) is functools._lru_cache_wrapper
-        if is_cached and (value.__module__ == "__main__" or "<" in getattr(value, "__qualname__", "<")):
-            return _CacheDecorator(**value.cache_parameters()), (value.__wrapped__,)
-        return super().reducer_override(value)
-
-
-class _Hasher(Pickler):
+class _Hasher(CopyingPickler):
     """Writes a pickle that cannot be loaded into a hash."""
 
-    def __init__(self, depth: int, note: Callable[[Any], object]) -> None:
-        self.digest, self._depth, self._note = hashlib.sha256(), depth, note
-        super().__init__(_Sink(self.digest), protocol=5)
+    def __init__(self, own: OwnModules, depth: int) -> None:
+        self.digest, self._depth = hashlib.sha256(), depth
+        super().__init__(_Sink(self.digest), own)
 
     def persistent_id(self, value: Any) -> object:
         if (kind := type(value)) is str:
@@ -59,16 +35,15 @@ class _Hasher(Pickler):
             # An element can refer back to its set, so sort keys look only two sets deep.
             if self._depth == 2:
                 return len(value)
-            return [kind, *sorted(value, key=lambda one: fingerprint(one, self._depth + 1, self._note))]
+            return [kind, *sorted(value, key=lambda one: fingerprint(one, self._own, self._depth + 1))]
         if kind is CodeType:
             return [kind.__name__, *(getattr(value, name) for name in _CODE_FIELDS)]
         return [repr(value)] if kind is TypeVar else None
 
     def reducer_override(self, value: Any) -> Any:
-        if callable(value) or isinstance(value, ModuleType):
-            self._note(value)
         reduced = super().reducer_override(value)
-        if reduced is NotImplemented or len(reduced) < 3:
+        is_definition = isinstance(value, FunctionType | type)
+        if reduced is NotImplemented or len(reduced) < 3 or reduced[0] is FunctionType or not is_definition:
             return reduced
         create, arguments, states, *rest = reduced
         if isinstance(value, FunctionType):
@@ -92,7 +67,6 @@ def _is_random_id(value: object) -> bool:
     return isinstance(value, str) and bool(re.fullmatch("[0-9a-f]{32}", value))
 
 
-def fingerprint(value: object, depth: int = 0, note: Callable[[Any], object] = id) -> str:
-    """Calls `note` with the functions, classes and modules in the value."""
-    (hasher := _Hasher(depth, note)).dump(value)
+def fingerprint(value: object, own: OwnModules, depth: int = 0) -> str:
+    (hasher := _Hasher(own, depth)).dump(value)
     return hasher.digest.hexdigest()

@@ -1,222 +1,232 @@
-"""Finds the values in the caller's own modules that a call can read and that the program has changed."""
+"""Collects what a call can read of the caller's own modules: globals, and the attributes of classes.
+
+The agent imports those modules, and then replaces each such value with a copy of the caller's. So nothing has
+to find out what the program has changed.
+"""
 
 from __future__ import annotations
 
-import linecache
-import os
-import pickle
-import re
-import subprocess
+import dis
+import functools
 import sys
-import tempfile
-import time
-from collections.abc import Collection, Iterable, Iterator
+from collections.abc import Iterable, Iterator
 from contextlib import suppress
+from dataclasses import dataclass, field
 from enum import Enum
-from functools import lru_cache
-from pathlib import Path
-from types import CodeType, FunctionType, ModuleType
+from itertools import pairwise
+from types import CodeType, FunctionType, ModuleType, SimpleNamespace
 from typing import Any
 
-from .._waiting import log
+from ._copying import CopyingPickler, is_generator
 from ._modules import OwnModules
-from ._state import VOLATILE, Change, Comparison, Digest, Place, common, digest
+from ._state import State
 
-_IMPORT_SECONDS = 120
 #: Code with one of these names can read a global without naming it.
-_REFLECTION = frozenset(
-    ("getattr", "vars", "globals", "eval", "exec", "getmembers", "attrgetter", "__dict__")
-)
-#: Each pattern finds the name of a value that the source changes, or of a module whose globals it sets.
-_ASSIGNMENTS = (
-    r"(?<!\bself)\.(\w+)(?=(?:, *[\w.]+)* *[-+*/|]?=(?!=))",
-    r"""\[["'](\w+)["']\] *[-+*/|]?=(?!=)""",
-    r"""\bsetattr\([\w.]+, *["'](\w+)""",
-    r"""\bsetattr\([\w.]*?(\w+),(?! *["'])""",
-    r"\bvars\([\w.]*?(\w+)\)\.update\(",
-    r"\b(\w+)\.(?:seed|setstate|set_state|__dict__\.update)\(",
-    r"(?m)^[ \t]*global +([\w, ]+)",
-)
-#: Finds the optional environment variables that a source reads.
-_VARIABLE = re.compile(r"""\b(?:environ\.get|getenv)\(\s*["'](\w+)""")
-_HOST_VARIABLE = re.compile(r"HOME|USER|LOGNAME|HOSTNAME|PWD|TMPDIR|LANG|\w*PATH|(CUDA|LC|TEPUI|XDG)_\w+")
+_REFLECTION = frozenset("getattr vars globals eval exec getmembers attrgetter __dict__".split())
+#: Code with all names of one of these sets can get any module.
+_DYNAMIC_IMPORTS = ({"import_module"}, {"__import__"}, {"sys", "modules"})
+_SCALARS = (type(None), bool, int, float, str, bytes)
+_METHODS = (FunctionType, staticmethod, classmethod, property)
+_NOWHERE = SimpleNamespace(write=id)
 
 
-@lru_cache(maxsize=4096)
-def _names(code: CodeType) -> frozenset[str]:
-    return frozenset(code.co_names).union(*(_names(one) for one in code.co_consts if type(one) is CodeType))
+@dataclass
+class _Words:
+    """What code mentions. The bytecode does not say to which module or class a name belongs."""
+
+    #: Its names and its strings.
+    names: set[str] = field(default_factory=set)
+    #: The names whose values it uses in another way than to read an attribute.
+    whole: set[str] = field(default_factory=set)
+    loaded_globals: set[str] = field(default_factory=set)
+    #: The parts of the modules' names in its `import` statements.
+    imports: set[str] = field(default_factory=set)
+
+    def add(self, other: _Words) -> None:
+        self.names |= other.names
+        self.whole |= other.whole
+        self.loaded_globals |= other.loaded_globals
+        self.imports |= other.imports
 
 
-@lru_cache(maxsize=4096)
-def _assigned_names(source: str) -> frozenset[str]:
-    found = (one for pattern in _ASSIGNMENTS for one in re.findall(pattern, source))
-    return frozenset(re.findall(r"\w+", " ".join(found)))
+@functools.lru_cache(maxsize=4096)
+def _words(code: CodeType) -> _Words:
+    texts = (*code.co_names, *(one for one in code.co_consts if type(one) is str))
+    words = _Words({word for text in texts for word in text.split(".") if word.isidentifier()})
+    for one, after in pairwise(one for one in dis.get_instructions(code) if one.opname != "EXTENDED_ARG"):
+        is_load = one.opname.startswith("LOAD_") and one.opname != "LOAD_CONST" and type(one.argval) is str
+        if is_load and after.opname not in ("LOAD_ATTR", "LOAD_METHOD", "STORE_ATTR"):
+            words.whole.add(one.argval)
+        if one.opname == "LOAD_GLOBAL":
+            words.loaded_globals.add(one.argval)
+        elif one.opname == "IMPORT_NAME":
+            words.imports.update(one.argval.split("."))
+    for inner in code.co_consts:
+        if type(inner) is CodeType:
+            words.add(_words(inner))
+    return words
 
 
 class Reach:
-    """Collects the values that a call's code names, and follows the functions and classes among them."""
+    """Follows the names in a call's code to values, and the functions and classes in those to more code."""
 
     def __init__(self, own: OwnModules, modules: Iterable[str], definitions: Iterable[object]) -> None:
-        self.values: dict[Place, tuple[Any, Digest]] = {}
         #: The modules that the values need, such as that of a function which the program has registered.
         self.modules = set(modules)
         self._own, self._unread = own, list(definitions)
         self._seen: dict[int, object] = {}
-        self._names: set[str] = set()
-        self._visited: set[Place] = set()
-        #: The modules that the code has as objects, so that it can read any of their globals.
+        self._words = _Words()
+        #: The modules that the code has as objects, and those of which it may read any global.
         self._exposed: set[str] = set()
+        self._open: set[str] = set()
+        #: The modules, classes and members of enums whose attributes are sent, by their names.
+        self._owners: dict[str, Any] = {}
+        self._visited: set[tuple[str, str]] = set()
+        self._values: dict[tuple[str, str], Any] = {}
+        self._problems: dict[tuple[str, str], str] = {}
+        self._generators: list[tuple[str, Any]] = []
+        self._trial = CopyingPickler(_NOWHERE, own, self._unread.append)
+
+    def open(self, module: ModuleType) -> None:
+        self._open.add(module.__name__)
+
+    def state(self) -> State:
         while True:
             while self._unread:
                 self._read(self._unread.pop())
-            for name, module in own.loaded(self.modules).items():
-                self._read_module(name, module)
-            if not self._unread:
-                return
+            loaded = self._own.loaded(self.modules)
+            self._owners |= {name: one for name, one in loaded.items() if self._is_reached(name)}
+            for name, owner in list(self._owners.items()):
+                self._read_owner(name, owner)
+            self._unread += self._own.unloaded_code(self.modules, self._words.names)
+            if all(id(one) in self._seen for one in self._unread):
+                break
+        owners = self._owners
+        return State(
+            values=[(owners[owner], key, value) for (owner, key), value in sorted(self._values.items())],
+            problems=[(owners[owner], key, text) for (owner, key), text in sorted(self._problems.items())],
+            present=[(one, self._words.names.intersection(vars(one))) for _, one in sorted(owners.items())],
+            names=self._words.names,
+            generators=self._generators,
+            roots=self._own.roots(self.modules),
+        )
 
-    def _read_module(self, name: str, module: ModuleType) -> None:
-        is_open = name in self._exposed and not self._names.isdisjoint(_REFLECTION)
-        for key, value in list(vars(module).items()):
-            if (
-                (key in self._names or is_open)
-                and not key.startswith("__")
-                and (name, key) not in self._visited
-            ):
-                self._visited.add((name, key))
-                if self._is_definition(name, key, value):
-                    self._unread.append(value)
-                else:
-                    self._add((name, key), value)
+    def _is_reached(self, module: str) -> bool:
+        """The agent imports each such module, and may lack the libraries of a package's other modules."""
+        return self._is_exposed(module) or any(f"{one}.".startswith(f"{module}.") for one in self.modules)
 
-    def _is_definition(self, module: str, key: str, value: Any) -> bool:
-        """Whether `def`, `class` or `import` has bound the name. Most calls use only those."""
-        if issubclass(type(value), ModuleType):
-            last = value.__name__.rpartition(".")[2]
-            return last == key or f"{last} as {key}".encode() in self._own.source(module)
-        is_named = issubclass(type(value), FunctionType | type) and value.__qualname__ == key
-        is_named = is_named and value.__module__ != "__main__"
-        return is_named and (value.__module__ == module or not self._own.has(value.__module__))
-
-    def _add(self, place: Place, value: Any) -> None:
-        self.values[place] = value, digest(value, self._unread.append)
+    def _is_exposed(self, module: str) -> bool:
+        """Whether the code may have the module as an object."""
+        words = self._words
+        is_imported = module.rpartition(".")[2] in words.imports
+        return is_imported or module in self._exposed or any(one <= words.names for one in _DYNAMIC_IMPORTS)
 
     def _read(self, value: Any) -> None:
         if id(value) in self._seen:
             return
-        self._seen[id(value)] = value
-        if issubclass(type(value), ModuleType):
+        self._seen[id(value)], kind = value, type(value)
+        if kind is CodeType:
+            self._words.add(_words(value))
+        elif issubclass(kind, ModuleType):
             self.modules.add(value.__name__)
-            return self._exposed.add(value.__name__)
-        with suppress(Exception):
-            # A decorator such as `functools.cache` hides the function.
-            self._unread.append(vars(value)["__wrapped__"])
-        is_function = type(value) is FunctionType
-        if not (is_function or issubclass(type(value), type)):
-            return
-        module = str(value.__globals__.get("__name__") if is_function else value.__module__)
-        if not (module == "__main__" or self._own.has(module)):
-            return
-        self.modules.add(module)
-        place = (module, *value.__qualname__.split("."))
-        found = sys.modules.get(module)
-        for name in place[1:]:
-            found = getattr(found, name, None)
-        # What cannot be imported by its name is pickled with its state.
-        is_imported = found is value and module != "__main__"
-        (self._read_function if is_function else self._read_class)(value, place if is_imported else None)
+            self._exposed.add(value.__name__)
+        elif kind is FunctionType and self._is_of_program(home := str(value.__globals__.get("__name__"))):
+            self._read_function(value, home)
+        elif issubclass(kind, type) and self._is_of_program(value.__module__):
+            self._read_class(value)
+        else:
+            # A library's decorator can hide a function, and pickle itself by its name.
+            with suppress(Exception):
+                self._unread.append(vars(value)["__wrapped__"])
 
-    def _read_function(self, function: FunctionType, place: Place | None) -> None:
-        self._names |= (names := _names(function.__code__))
-        if "globals" in names or "eval" in names:
-            self._exposed.add(function.__globals__["__name__"])
-        # An `import` inside the function yields a module too.
-        self._exposed |= names
-        for cell in (place and function.__closure__) or ():
-            with suppress(ValueError):
-                digest(cell.cell_contents, self._unread.append)
-        keywords = function.__kwdefaults__ or {}
-        for name, defaults in (
-            ("__defaults__", function.__defaults__),
-            ("__kwdefaults__", keywords.values()),
-        ):
-            if place and any(type(one) not in (type(None), bool, int, float, str) for one in defaults or ()):
-                self._add((*place, name), getattr(function, name))
+    def _is_of_program(self, module: str) -> bool:
+        return module == "__main__" or self._own.has(module)
 
-    def _read_class(self, kind: type, place: Place | None) -> None:
-        self._unread += kind.__bases__
-        for name, value in list(vars(kind).items()):
-            is_patched = type(value) is FunctionType and value.__module__ == "__main__"
-            if place and is_patched:
-                self._add((*place, name), value)
-            elif hasattr(type(value), "__get__") or issubclass(type(value), type):
-                parts = (getattr(value, one, None) for one in ("__func__", "fget", "fset", "func"))
-                self._unread += (value, *parts)
-            elif place and not (name.startswith(("__", "_abc_")) or issubclass(kind, Enum)):
-                self._add((*place, name), value)
+    def _read_function(self, function: FunctionType, home: str) -> None:
+        self.modules.add(home)
+        self._unread.append(function.__code__)
+        # The standard pickle, which `multiprocessing` uses, needs to find the copy under its name.
+        self._words.names.add(function.__name__)
+        words = _words(function.__code__)
+        if words.names & {"globals", "eval", "exec"}:
+            self._open.add(home)
+        for name in words.loaded_globals.intersection(function.__globals__):
+            if issubclass(type(value := function.__globals__[name]), ModuleType) and name in words.whole:
+                self.open(value)
+            elif home == "__main__":
+                self._try_pickle(name, value)
 
+    def _read_class(self, kind: type) -> None:
+        self.modules.add(kind.__module__)
+        self._unread += (type(kind), *kind.__bases__)
+        name = f"{kind.__module__}:{kind.__qualname__}"
+        with suppress(KeyError, AttributeError):
+            found: Any = functools.reduce(getattr, kind.__qualname__.split("."), sys.modules[kind.__module__])
+            # cloudpickle copies a class that cannot be imported.
+            if found is kind and kind.__module__ != "__main__":
+                self._owners[name] = kind
+                if issubclass(kind, Enum):
+                    self._owners |= {f"{name}.{key}": one for key, one in kind.__members__.items()}
 
-class Imports:
-    """Learns what an import gives by importing the modules in new processes, as an agent will."""
+    def _read_owner(self, name: str, owner: Any) -> None:
+        is_module = issubclass(type(owner), ModuleType)
+        for key, value in self._globals(name, owner) if is_module else self._attributes(owner):
+            if (name, key) not in self._visited:
+                self._visited.add((name, key))
+                self._add((name, key), value)
+        if issubclass(type(owner), type) and "__subclasses__" in self._words.names:
+            self._unread += type.__subclasses__(owner)
 
-    def __init__(self, own: OwnModules, worker: bytes, variables: Collection[str]) -> None:
-        self._own, self._worker, self._variables = own, worker, variables
-        self._results: dict[object, list[dict[Place, Digest]]] = {}
+    def _globals(self, name: str, module: ModuleType) -> Iterator[tuple[str, Any]]:
+        words = self._words
+        is_passed_on = name.rpartition(".")[2] in words.whole
+        is_open = name in self._open or (
+            self._is_exposed(name) and (is_passed_on or words.names & _REFLECTION)
+        )
+        for key, value in list(vars(module).items()):
+            is_read = key in words.names or key == "__getattr__" or is_open
+            is_of_import = key.startswith("__") and key not in ("__getattr__", "__version__")
+            if is_read and not is_of_import and not self._own.libraries.has_global(key, value):
+                yield key, value
 
-    def changes(self, reach: Reach, archive: bytes) -> tuple[dict[Place, Change], object]:
-        """Returns the changes, and their part in the call's identity."""
-        if not reach.values:
-            return {}, []
-        imported, assigned = self._imported(reach, archive), set[str]()
+    def _attributes(self, owner: Any) -> Iterator[tuple[str, Any]]:
+        """Yields all that a library may use too, but not what Python or a base class manages."""
+        members = getattr(owner, "_member_map_", ()) if issubclass(type(owner), type) else ()
+        for key, value in list(vars(owner).items()):
+            kind, function = type(value), value
+            for part in ("__func__", "fget", "func", "__wrapped__"):
+                if kind in _METHODS or kind.__module__ == "functools":
+                    function = getattr(function, part, function)
+            if type(function) is FunctionType and self._is_of_program(function.__module__):
+                yield key, value
+            elif key in members or (key.startswith("_") and key.endswith("_")):
+                continue
+            elif (
+                hasattr(kind, "__get__") and kind not in _METHODS and not self._is_of_program(kind.__module__)
+            ):
+                # A library's descriptor, such as a slot or a column, stays. It may call a function.
+                self._unread += (getattr(value, part, None) for part in ("fget", "func", "__wrapped__"))
+            elif not key.startswith("_") or key in self._words.names or kind in _SCALARS:
+                yield key, value
 
-        def is_assigned(name: str) -> bool:
-            if not assigned:
-                assigned.update("_", *map(_assigned_names, self._program(reach)))
-            return name in assigned
+    def _add(self, place: tuple[str, str], value: Any) -> None:
+        """The call may never read a value that cannot be sent, so only its use fails."""
+        name = ".".join(place).replace(":", ".")
+        if error := self._try_pickle(name, value):
+            remedy = "create it in a function that the call runs, which `functools.cache` may decorate"
+            self._problems[place] = f"the call uses {name}, which cannot be sent: {error}; {remedy}"
+        else:
+            self._values[place] = value
 
-        comparison, changes, identity = Comparison(is_assigned), {}, []
-        for place, (value, present) in sorted(reach.values.items()):
-            if imported.get(place) == VOLATILE and is_assigned(place[0].rpartition(".")[2]):
-                del imported[place]
-            change, description = comparison.change(place[-1], value, present, imported.get(place))
-            if change is not None:
-                changes[place] = change
-                identity.append((place, description))
-        return changes, identity
-
-    def _program(self, reach: Reach) -> Iterator[str]:
-        """Yields the source of the call's modules, of the main program, and of a notebook's cells."""
-        yield from (self._own.source(one).decode(errors="replace") for one in self._own.loaded(reach.modules))
-        main = vars(sys.modules["__main__"])
-        yield "".join(linecache.getlines(main.get("__file__") or ""))
-        yield from main.get("_ih", ())
-
-    def _imported(self, reach: Reach, archive: bytes) -> dict[Place, Digest | None]:
-        """If a value differs from the first import, a second import shows whether the value is volatile."""
-        if not (results := self._results.setdefault((archive, frozenset(reach.values)), [])):
-            results.append(self._import(reach, archive))
-        if len(results) == 1 and any(one != reach.values[place][1] for place, one in results[0].items()):
-            # A start time often has whole seconds.
-            time.sleep(1.01 - time.time() % 1)
-            results.append(self._import(reach, archive) or results[0])
-        return {place: common(one, results[-1].get(place)) for place, one in results[0].items()}
-
-    def _import(self, reach: Reach, archive: bytes) -> dict[Place, Digest]:
-        """After a failure it returns nothing, so that every value counts as changed."""
-        places = sorted(reach.values)
-        files = {"worker.zip": self._worker, "modules.zip": archive, "places.pickle": pickle.dumps(places)}
-        env = {**os.environ, "PYTHONPATH": os.pathsep.join(map(os.path.abspath, sys.path))}
-        # The agent lacks the caller's settings, so a global that comes from one must count as changed.
-        for name in _VARIABLE.findall("\n".join(self._program(reach))):
-            if not (name in self._variables or _HOST_VARIABLE.fullmatch(name)):
-                env.pop(name, None)
-        quiet: dict[str, Any] = dict.fromkeys(("stdin", "stdout", "stderr"), subprocess.DEVNULL)
-        with tempfile.TemporaryDirectory(ignore_cleanup_errors=True) as directory:
-            for name, data in files.items():
-                Path(directory, name).write_bytes(data)
-            command = [sys.executable, os.path.join(directory, "worker.zip"), "--digest"]
-            try:
-                subprocess.run(command, cwd=directory, env=env, timeout=_IMPORT_SECONDS, **quiet)
-                return dict(pickle.loads(Path(directory, "digests.pickle").read_bytes()))
-            except (OSError, subprocess.TimeoutExpired) as error:
-                log.info("a new process cannot import %s: %r", sorted({one[0] for one in places}), error)
-                return {}
+    def _try_pickle(self, name: str, value: Any) -> Exception | None:
+        """Also finds the definitions and the random generators in the value."""
+        start = len(self._unread)
+        try:
+            self._trial.dump(value)
+        except Exception as error:
+            # The pickler remembers the failed objects as written.
+            self._trial = CopyingPickler(_NOWHERE, self._own, self._unread.append)
+            del self._unread[start:]
+            return error
+        self._generators += [(name, one) for one in self._unread[start:] if is_generator(type(one))]
+        return None

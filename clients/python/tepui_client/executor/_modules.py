@@ -3,23 +3,27 @@
 import ast
 import importlib.machinery
 import importlib.util
+import inspect
 import io
 import os
 import site
 import sys
 import sysconfig
 import zipfile
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Collection, Iterable, Iterator, Mapping
+from contextlib import suppress
 from dataclasses import dataclass
+from functools import lru_cache
 from pathlib import Path
-from types import ModuleType
+from types import CodeType, ModuleType
 
 import cloudpickle  # type: ignore[import-untyped]
 
 from ._data_files import module_data, package_data
+from ._libraries import Libraries
 
 _NEVER_SENT = {"__main__", "tepui_client", "cloudpickle", *sys.stdlib_module_names}
-_WORKER_FILES = ("_worker.py", "_state.py", "_fingerprint.py")
+_WORKER_FILES = ("_worker.py", "_state.py", "_caches.py")
 
 
 def zip_bytes(files: Mapping[str, bytes]) -> bytes:
@@ -48,7 +52,7 @@ class _Package:
     imports: set[str]
     #: The spec of each module that was loaded when the files were read. A reload makes a new spec.
     specs: dict[str, object]
-    #: The size and the time of change of each data file.
+    #: The size and the time of change of each data file and directory.
     stamps: dict[Path, object]
 
 
@@ -66,6 +70,7 @@ class OwnModules:
         self._installed = [Path(one).resolve() for one in installed]
         self._read: dict[str, _Package] = {}
         self._loaded: dict[str, dict[str, ModuleType]] = {}
+        self.libraries = Libraries()
 
     def refresh(self) -> bool:
         """Reads what was imported or reloaded again, and changed data. Returns whether a file differs.
@@ -73,8 +78,9 @@ class OwnModules:
         An edit of a module does not reach a running script. It does reach a notebook, whose `%autoreload` can
         patch a module without a reload.
         """
-        self._loaded = {}
-        for name, module in sys.modules.copy().items():
+        self._loaded, modules = {}, sys.modules.copy()
+        self.libraries.refresh(modules, self._is_own)
+        for name, module in modules.items():
             if (top := name.partition(".")[0]) not in _NEVER_SENT and issubclass(type(module), ModuleType):
                 self._loaded.setdefault(top, {})[name] = module
         is_interactive, has_changed = hasattr(sys, "ps1"), False
@@ -97,9 +103,29 @@ class OwnModules:
     def has(self, module: str) -> bool:
         return bool(self._package(str(module).partition(".")[0]).files)
 
-    def source(self, module: str) -> bytes:
-        files, path = self._package(module.partition(".")[0]).files, module.replace(".", "/")
-        return files.get(f"{path}.py") or files.get(f"{path}/__init__.py", b"")
+    def unloaded_code(self, names: Iterable[str], words: Collection[str]) -> list[CodeType]:
+        """Returns the code of the modules that one of the words names, and that only the call will import."""
+        sources = self._sources(names)
+        named = (one for one in sources if one not in sys.modules and one.rpartition(".")[2] in words)
+        return [_compiled(sources[one]) for one in named]
+
+    def check_variables(self, names: Iterable[str], variables: Collection[str]) -> None:
+        """The caller's globals replace the agent's, so what an import has read from a variable is lost."""
+        for name, source in self._sources(names).items() if variables else ():
+            read = _import_words(_compiled(source)) if name in sys.modules else set()
+            if read & {"environ", "getenv"} and (clash := [one for one in variables if one in read]):
+                problem = f"the Executor sets {clash[0]}, but {name} has read it during its import"
+                raise ValueError(f"{problem}, and calls get this program's globals; read it in a function")
+
+    def roots(self, names: Iterable[str]) -> list[str]:
+        """Returns the directories from which the needed modules were imported."""
+        tops = (
+            vars(sys.modules[one])
+            for one in self.needed_by(names)
+            if one in self._loaded and one in sys.modules
+        )
+        paths = [Path(one) for top in tops for one in top.get("__path__") or [top.get("__file__") or "."]]
+        return sorted({str(one.parent) for path in paths for one in (path, path.resolve())})
 
     def loaded(self, names: Iterable[str]) -> dict[str, ModuleType]:
         """Returns those of the needed modules that the program has imported."""
@@ -115,6 +141,10 @@ class OwnModules:
 
     def archive(self, names: frozenset[str]) -> bytes:
         return zip_bytes({path: data for name in names for path, data in self._read[name].files.items()})
+
+    def _sources(self, names: Iterable[str]) -> dict[str, bytes]:
+        files = (one for name in self.needed_by(names) for one in self._read[name].files.items())
+        return {_module_name(path): data for path, data in files if path.endswith(".py")}
 
     def _package(self, name: str) -> _Package:
         if name not in self._read:
@@ -133,7 +163,7 @@ class OwnModules:
     def _files(self, name: str) -> tuple[dict[str, bytes], dict[Path, object]]:
         paths = dict(self._paths(name))
         stamps = _stamps(one for one in paths.values() if one.suffix != ".py")
-        return {path: one.read_bytes() for path, one in paths.items()}, stamps
+        return {path: one.read_bytes() for path, one in paths.items() if one.is_file()}, stamps
 
     def _paths(self, name: str) -> Iterator[tuple[str, Path]]:
         try:
@@ -143,11 +173,13 @@ class OwnModules:
         if spec and spec.submodule_search_locations is not None:
             for directory in map(Path, spec.submodule_search_locations):
                 if self._is_own(directory) and (sources := _package_sources(directory)):
-                    files = sources | package_data(directory)
+                    root = directory.resolve()
+                    files = sources | {one.relative_to(root).as_posix(): one for one in package_data(root)}
                     yield from ((f"{name}/{path}", file) for path, file in files.items())
         elif spec and spec.origin and spec.origin.endswith(".py") and self._is_own(Path(spec.origin)):
             yield f"{name}.py", Path(spec.origin)
-            yield from module_data(Path(spec.origin)).items()
+            file = Path(spec.origin).resolve()
+            yield from ((one.relative_to(file.parent).as_posix(), one) for one in module_data(file))
 
     def _is_own(self, path: Path) -> bool:
         is_installed = any(path.resolve().is_relative_to(one) for one in self._installed)
@@ -173,6 +205,21 @@ def _package_sources(root: Path) -> dict[str, Path]:
             if file.is_file():
                 sources[file.relative_to(root).as_posix()] = file
     return sources
+
+
+@lru_cache(maxsize=1024)
+def _compiled(source: bytes) -> CodeType:
+    with suppress(SyntaxError, ValueError):
+        return compile(source, "", "exec")
+    return compile("", "", "exec")
+
+
+def _import_words(code: CodeType) -> set[object]:
+    """Returns the names and constants of what runs during an import: the module's and its classes' bodies."""
+    bodies = (
+        one for one in code.co_consts if type(one) is CodeType and not one.co_flags & inspect.CO_OPTIMIZED
+    )
+    return {*code.co_names, *code.co_consts}.union(*map(_import_words, bodies))
 
 
 def _imports(source: bytes) -> Iterator[str]:

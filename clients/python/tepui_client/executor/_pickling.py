@@ -18,8 +18,9 @@ from types import CodeType, FunctionType, ModuleType
 from typing import Any, BinaryIO
 from weakref import WeakValueDictionary
 
-from ._fingerprint import Pickler, fingerprint
-from ._globals import Imports, Reach
+from ._copying import CopyingPickler
+from ._fingerprint import fingerprint
+from ._globals import Reach
 from ._modules import OwnModules, worker_archive
 
 #: A larger argument or buffer is a file of its own, which calls share. Pickle's frames are smaller.
@@ -74,19 +75,17 @@ class _Pieces:
         self.pieces.append(self._share(data) if is_shared else bytes(data))
 
 
-class _CallPickler(Pickler):
+class _CallPickler(CopyingPickler):
     """Notes the modules that the pickle needs, and the classes that it copies."""
 
-    def __init__(self, file: _Pieces) -> None:
-        super().__init__(file, protocol=5)
+    def __init__(self, file: _Pieces, own: OwnModules) -> None:
         self.modules: set[str] = set()
         self.classes: list[type] = []
         self.definitions: list[object] = []
+        super().__init__(file, own, self.definitions.append)
 
     def reducer_override(self, value: Any) -> Any:
         reduced = super().reducer_override(value)
-        if callable(value) or isinstance(value, ModuleType):
-            self.definitions.append(value)
         if isinstance(value, ModuleType):
             self.modules.add(value.__name__)
         elif isinstance(value, FunctionType) and reduced is not NotImplemented:
@@ -116,7 +115,7 @@ class Packer:
     """Packs calls in the thread that submits them, so that a later change of an argument has no effect.
 
     With an `identity`, which stands for the executor's options, a call has the same id in every run.
-    `variables` names the environment variables that the executor sets for its calls.
+    `variables` names the environment variables that its calls get with other values than this process has.
     """
 
     def __init__(
@@ -127,7 +126,7 @@ class Packer:
         self._worker = self._share(worker_archive())
         self._own, self._always = OwnModules(), modules
         self._own.refresh()
-        self._imports = Imports(self._own, self._worker.data, variables)
+        self._variables = variables
         self._archives: dict[frozenset[str], Blob] = {}
         self._identity = identity
         self._occurrences: Counter[str] = Counter()
@@ -135,17 +134,22 @@ class Packer:
             raise ValueError(f"modules must name your own Python modules, which {missing[0]!r} is not")
 
     def pack(self, function: object, arguments: Sequence[object], keywords: Mapping[str, object]) -> Call:
-        pickler = _CallPickler(file := _Pieces(self._share))
+        with self._lock:
+            if self._own.refresh():
+                self._archives.clear()
+            return self._pack(function, arguments, keywords)
+
+    def _pack(self, function: object, arguments: Sequence[object], keywords: Mapping[str, object]) -> Call:
+        pickler = _CallPickler(file := _Pieces(self._share), self._own)
         # One pickler keeps an object that two arguments have in common as one object.
         for value in ((len(arguments), list(keywords)), function, *arguments, *keywords.values()):
             pickler.dump(value)
             file.cut()
-        with self._lock:
-            if self._own.refresh():
-                self._archives.clear()
-            reach = Reach(self._own, [*pickler.modules, *self._always], pickler.definitions)
-            changes, state = self._imports.changes(reach, self._modules_archive(reach.modules).data)
-        pickler.dump(changes)
+        reach = Reach(self._own, [*pickler.modules, *self._always], pickler.definitions)
+        for module in (one for one in (*arguments, *keywords.values()) if type(one) is ModuleType):
+            reach.open(module)
+        pickler.dump(state := reach.state())
+        self._own.check_variables(reach.modules, self._variables)
         file.cut()
         named = [(f"{one.__module__}.{one.__qualname__}", one) for one in pickler.classes]
         counts = Counter(name for name, _ in named)
@@ -159,7 +163,7 @@ class Packer:
         inputs = {f"{one.sha256}.part": one for one in file.pieces if isinstance(one, Blob)}
         pieces = [f"{one.sha256}.part" if isinstance(one, Blob) else one for one in file.pieces]
         name = re.sub(r"[^\w.]", "", str(getattr(function, "__name__", "")), flags=re.ASCII)[:60] or "call"
-        id = f"{name}-{self._id_suffix((function, arguments, keywords, modules.sha256, state))}"
+        id = f"{name}-{self._id_suffix((function, arguments, keywords, modules.sha256, state['values']))}"
         return Call(
             id, pickle.dumps(pieces), {**inputs, "worker.zip": self._worker, "modules.zip": modules}, classes
         )
@@ -167,21 +171,18 @@ class Packer:
     def _id_suffix(self, call: object) -> str:
         if self._identity is None:
             return uuid.uuid4().hex[:16]
-        digest = fingerprint((self._identity, call))[:32]
-        with self._lock:
-            self._occurrences[digest] += 1
-            return f"{digest}-{self._occurrences[digest]}"
+        digest = fingerprint((self._identity, call), self._own)[:32]
+        self._occurrences[digest] += 1
+        return f"{digest}-{self._occurrences[digest]}"
 
     def _modules_archive(self, names: set[str]) -> Blob:
-        with self._lock:
-            if (own := self._own.needed_by([*names, *self._always])) not in self._archives:
-                self._archives[own] = self._share(self._own.archive(own))
-            return self._archives[own]
+        if (own := self._own.needed_by([*names, *self._always])) not in self._archives:
+            self._archives[own] = self._share(self._own.archive(own))
+        return self._archives[own]
 
     def _share(self, data: Any) -> Blob:
         sha256 = hashlib.sha256(data).hexdigest()
-        with self._lock:
-            return self._blobs.get(sha256) or self._blobs.setdefault(sha256, Blob(bytes(data), sha256))
+        return self._blobs.get(sha256) or self._blobs.setdefault(sha256, Blob(bytes(data), sha256))
 
 
 class _ResultUnpickler(pickle.Unpickler):

@@ -1,157 +1,94 @@
-"""Compares a value in the caller's modules with what an import gives, and repeats the difference on an agent.
+"""Gives the modules on an agent the values that they have in the caller. It is in the worker's archive."""
 
-This file is also in the worker's archive, so it imports only the standard library and `_fingerprint.py`.
-"""
+import os
+import pickle
+from collections.abc import Collection, Iterator
+from contextlib import contextmanager
+from pathlib import PurePath
+from types import FunctionType, ModuleType
+from typing import Any, NoReturn, TypedDict
 
-from __future__ import annotations
-
-import copy
-import importlib
-import io
-from collections import OrderedDict, defaultdict
-from collections.abc import Callable, Mapping
-from types import SimpleNamespace
-from typing import Any
-
-from ._fingerprint import fingerprint
-
-#: A module's name, and the attributes that lead from the module to a value.
-Place = tuple[str, ...]
-#: A fingerprint, or a container's type with its entries' digests, or one of the two constants below.
-Digest = str | tuple[str, dict[Any, "Digest"]]
-UNPICKLABLE, VOLATILE = "unpicklable", "volatile"
-#: The types of the volatile values that the agent makes for itself. Others, such as a model that starts with
-#: random weights, may have been changed in place.
-_PER_PROCESS = frozenset("int float str bytes tuple date PurePath UUID Random RandomState Generator".split())
-#: A larger or deeper container is compared, and sent, as a whole.
-_MAX_ENTRIES, _MAX_DEPTH = 256, 4
-#: A dict of all entries of a container, where None keeps what the import gives. It has built-in types only,
-#: since the worker has this file under another name.
-Edit = dict[Any, "Change | None"]
-#: A list that holds the new value, or an edit.
-Change = list[Any] | Edit
+_OPERATORS = (
+    "getattribute setattr call bool eq hash lt gt repr str iter next len getitem setitem contains enter"
+)
+#: How deep in containers and objects a path beside a module is recognised.
+_PATH_DEPTH = 4
 
 
-def _entries(value: Any) -> Mapping[Any, Any] | None:
-    kind: Any = type(value)
-    if kind in (dict, defaultdict, OrderedDict, list, tuple):
-        if len(value) > _MAX_ENTRIES:
-            return None
-        entries = value if isinstance(value, dict) else dict(enumerate(value))
-        return entries if all(type(key) in (str, int) for key in entries) else None
-    # An object that has only its `__dict__` as its state.
-    hooks = (
-        "__reduce_ex__",
-        "__reduce__",
-        "__getstate__",
-        "__setstate__",
-        "__slots__",
-        "__copy__",
-        "__new__",
-    )
-    is_plain = all(getattr(kind, hook, None) is getattr(object, hook, None) for hook in hooks)
-    return vars(value) if kind is SimpleNamespace or (is_plain and kind.__dictoffset__) else None
+class State(TypedDict):
+    """Has built-in types only, since the worker has this file under another name."""
+
+    #: Each has a module or a class, the name of an attribute, and its value or why that cannot be sent.
+    values: list[tuple[Any, str, Any]]
+    problems: list[tuple[Any, str, str]]
+    #: The names that the call's code has, and which of them each module or class has in the caller.
+    names: set[str]
+    present: list[tuple[Any, set[str]]]
+    #: The random generators in the globals, each with its global's name.
+    generators: list[tuple[str, Any]]
+    #: The caller's directories that have the modules.
+    roots: list[str]
 
 
-def digest(value: Any, note: Callable[[Any], object] = id, depth: int = 0) -> Digest:
-    """Calls `note` with the functions, classes and modules in the value."""
-    note(kind := type(value))
-    if depth < _MAX_DEPTH and (entries := _entries(value)) is not None:
-        digests = {key: digest(one, note, depth + 1) for key, one in list(entries.items())}
-        return f"{kind.__module__}.{kind.__qualname__}", digests
-    # cloudpickle would read an open file, and send its content.
-    if issubclass(kind, io.IOBase) and kind not in (io.StringIO, io.BytesIO):
-        return UNPICKLABLE
-    try:
-        return fingerprint(value, note=note)
-    except Exception:
-        return UNPICKLABLE
+@contextmanager
+def applied(state: State, directory: str) -> Iterator[None]:
+    """Raises after the block if the call has used a missing value, or has drawn from a copied generator."""
+    uses: list[TypeError] = []
+    for owner, present in state["present"]:
+        for name in state["names"].intersection(vars(owner)) - present:
+            if not (name.startswith("__") or isinstance(vars(owner)[name], ModuleType)):
+                delattr(owner, name)
+    for owner, name, value in state["values"]:
+        setattr(owner, name, _relocated(value, vars(owner).get(name), state["roots"], directory))
+    for owner, name, problem in state["problems"]:
+        setattr(owner, name, _missing(problem, uses))
+    generators = [(name, one, _position(one)) for name, one in state["generators"]]
+    yield
+    if uses:
+        raise uses[0]
+    for name, generator, position in generators:
+        if _position(generator) != position:
+            problem = (
+                f"the call has used a random generator in {name}, whose copies all give the same numbers"
+            )
+            raise TypeError(f"{problem}; create it in the function, from a seed that is an argument")
 
 
-def common(first: Digest | None, second: Digest | None) -> Digest | None:
-    """Returns what two imports agree on. A start time or a temporary path becomes VOLATILE."""
-    if isinstance(first, tuple) and isinstance(second, tuple) and first[1].keys() == second[1].keys():
-        return first[0], {key: common(one, second[1][key]) or VOLATILE for key, one in first[1].items()}
-    return first if first == second else VOLATILE
+def _position(generator: Any) -> bytes:
+    return pickle.dumps(generator.__reduce__()[1:])
 
 
-class Comparison:
-    def __init__(self, is_assigned: Callable[[str], bool]) -> None:
-        self._is_assigned = is_assigned
-        #: A container that several modules have imported stays one object.
-        self._edits: dict[int, tuple[Edit, object]] = {}
+def _missing(problem: str, uses: list[TypeError]) -> object:
+    def refuse(*_: object, **__: object) -> NoReturn:
+        uses.append(TypeError(problem))
+        raise uses[-1]
 
-    def change(
-        self, name: object, value: Any, present: Digest, imported: Digest | None
-    ) -> tuple[Change | None, object]:
-        """Returns the change since the import, and a description of it that is equal in each process."""
-        is_per_process = imported == VOLATILE and any(
-            one.__name__ in _PER_PROCESS for one in type(value).__mro__
-        )
-        if is_per_process and not (isinstance(name, str) and self._is_assigned(name)):
-            return None, None
-        if present == imported and (isinstance(present, str) or list(present[1]) == list(imported[1])):
-            return None, None
-        if isinstance(present, tuple) and isinstance(imported, tuple) and present[0] == imported[0]:
-            return self._edit(value, present[1], imported[1])
-        return ([value], present) if _can_pickle(present) else (None, None)
-
-    def _edit(
-        self, value: Any, present: dict[Any, Digest], imported: dict[Any, Digest]
-    ) -> tuple[Edit | None, object]:
-        entries = _entries(value) or {}
-        changes = {
-            key: self.change(key, entries[key], one, imported.get(key))
-            for key, one in present.items()
-            if key in entries
-        }
-        if list(changes) == list(imported) and all(change is None for change, _ in changes.values()):
-            return None, None
-        edit = {key: change for key, (change, _) in changes.items()}
-        description = [(key, one) for key, (_, one) in changes.items()]
-        earlier = self._edits.setdefault(id(value), (edit, description))
-        return earlier if earlier[1] == description else (edit, description)
+    return type("MissingValue", (), {f"__{name}__": refuse for name in _OPERATORS.split()})()
 
 
-def _can_pickle(value: Digest) -> bool:
-    return value != UNPICKLABLE if isinstance(value, str) else all(map(_can_pickle, value[1].values()))
+def _relocated(sent: Any, imported: Any, roots: Collection[str], directory: str, depth: int = 0) -> Any:
+    """Keeps the import's path where both sides have derived the same one from `__file__`."""
 
+    def relocated(inner: Any, imported_inner: Any) -> Any:
+        return _relocated(inner, imported_inner, roots, directory, depth + 1)
 
-def _owner(place: Place) -> Any:
-    owner = importlib.import_module(place[0])
-    for name in place[1:-1]:
-        owner = getattr(owner, name)
-    return owner
-
-
-def read(place: Place) -> Any:
-    return getattr(_owner(place), place[-1])
-
-
-def apply(changes: Mapping[Place, Change]) -> None:
-    """Edits copies, since the caller may have bound a name to another container than the import does."""
-    copies: dict[int, Any] = {}
-
-    def changed(old: Any, change: Change | None) -> Any:
-        if not isinstance(change, dict):
-            return change[0] if change else old
-        if id(change) not in copies:
-            before = _entries(old) or {}
-            entries = {
-                key: changed(before.get(key), one)
-                for key, one in change.items()
-                if one is not None or key in before
-            }
-            if isinstance(old, list | tuple):
-                new = type(old)(entries.values())
-            else:
-                new = copy.copy(old)
-                (target := new if isinstance(new, dict) else vars(new)).clear()
-                target.update(entries)
-            copies[id(change)] = new
-        return copies[id(change)]
-
-    # Each import ends before the first change, as in the caller.
-    olds = [(owner := _owner(place), getattr(owner, place[-1], None)) for place in changes]
-    for (place, change), (owner, old) in zip(changes.items(), olds, strict=True):
-        setattr(owner, place[-1], changed(old, change))
+    kind = type(sent)
+    if kind is not type(imported) or sent is imported or depth > _PATH_DEPTH:
+        return sent
+    if issubclass(kind, str | PurePath):
+        paths = (os.path.normpath(str(imported).replace(directory, root)) for root in roots)
+        return imported if directory in str(imported) and os.path.normpath(str(sent)) in paths else sent
+    if kind in (list, tuple) and len(sent) == len(imported):
+        items = list(map(relocated, sent, imported))
+        if kind is list:
+            sent[:] = items
+        elif any(new is not old for new, old in zip(items, sent, strict=True)):
+            return tuple(items)
+    elif kind is dict:
+        sent.update({key: relocated(one, imported[key]) for key, one in sent.items() if key in imported})
+    elif kind is FunctionType:
+        sent.__defaults__ = relocated(sent.__defaults__, imported.__defaults__)
+        relocated(sent.__kwdefaults__, imported.__kwdefaults__)
+    elif kind.__dictoffset__ and not issubclass(kind, type | ModuleType):
+        relocated(vars(sent), vars(imported))
+    return sent

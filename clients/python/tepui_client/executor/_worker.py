@@ -1,4 +1,4 @@
-"""Runs one call in a task's sandbox. Its archive also has cloudpickle, `_state.py` and `_fingerprint.py`.
+"""Runs one call in a task's sandbox. Its archive also has cloudpickle, `_state.py` and `_caches.py`.
 
 It must import nothing else outside the standard library, since the agent lacks this package.
 """
@@ -22,8 +22,8 @@ from typing import Any
 
 import cloudpickle  # type: ignore[import-untyped]
 
-from ._fingerprint import Pickler
-from ._state import apply, digest, read
+from ._caches import Pickler
+from ._state import applied
 
 _VALUE_BYTES = 64 << 10
 #: How long the threads and processes that the function has left may go on.
@@ -67,12 +67,12 @@ def _stand_in(name: str) -> type:
     return type(name, (Exception,), {"__init__": refuse})
 
 
-def _prepare_imports(hides_client: bool = False) -> None:
+def _prepare_imports(directory: str) -> None:
     with zipfile.ZipFile("modules.zip") as modules:
-        modules.extractall("modules")
-    sys.path.insert(0, os.path.abspath("modules"))
+        modules.extractall(directory)
+    sys.path.insert(0, directory)
     # The module that defines a function often imports the Executor too.
-    if hides_client or not importlib.util.find_spec("tepui_client"):
+    if not importlib.util.find_spec("tepui_client"):
         client = sys.modules["tepui_client"] = types.ModuleType("tepui_client")
         vars(client)["__getattr__"] = _stand_in
 
@@ -131,22 +131,7 @@ def _can_pickle(value: object) -> bool:
     return True
 
 
-def _write_digests() -> None:
-    """Runs on the caller's host. A module whose import submits calls must not submit them here."""
-    output, places = Path("digests.pickle").absolute(), pickle.loads(Path("places.pickle").read_bytes())
-    del sys.argv[1:]
-    _prepare_imports(hides_client=True)
-    for place in places:
-        importlib.import_module(place[0])
-    digests = {}
-    for place in places:
-        with suppress(AttributeError):
-            digests[place] = digest(read(place))
-    output.write_bytes(pickle.dumps(digests))
-    _exit_soon(0)
-
-
-def _exit_soon(seconds: float) -> None:
+def _exit_soon() -> None:
     """Python would wait without a limit for the threads and processes that are no daemons."""
 
     def end() -> None:
@@ -157,7 +142,7 @@ def _exit_soon(seconds: float) -> None:
         if names := [one.name for one in others if not one.daemon]:
             print(f"the function has returned, so these threads are ended: {names}", file=sys.stderr)
             # An exit handler or a flush can wait for one of these threads.
-            _start_timer(_EXIT_SECONDS, lambda: os._exit(0))
+            _start_timer(lambda: os._exit(0))
             atexit._run_exitfuncs()
             for file in gc.get_objects():
                 with suppress(Exception):
@@ -165,35 +150,33 @@ def _exit_soon(seconds: float) -> None:
                         file.flush()
             os._exit(0)
 
-    _start_timer(seconds, end)
+    _start_timer(end)
 
 
-def _start_timer(seconds: float, action: Callable[[], object]) -> None:
-    (timer := threading.Timer(seconds, action)).daemon = True
+def _start_timer(action: Callable[[], object]) -> None:
+    (timer := threading.Timer(_EXIT_SECONDS, action)).daemon = True
     # Some releases of Python start no thread once the main thread has ended.
     with suppress(RuntimeError):
         timer.start()
 
 
 def main() -> None:
-    if sys.argv[1:] == ["--digest"]:
-        return _write_digests()
     # The function may change the working directory and the variables.
     output, value = Path("result.pickle").absolute(), Path(os.environ["TEPUI_RESULT"]).absolute()
     inline = os.environ.pop("TEPUI_CALL", "")
     pieces = pickle.loads(base64.b64decode(inline) if inline else Path("call.pickle").read_bytes())
-    _prepare_imports()
+    _prepare_imports(directory := os.path.abspath("modules"))
     classes: dict[str, type] = {}
     try:
         unpickler = pickle.Unpickler(io.BufferedReader(_Concatenation(pieces)))
         count, keywords = unpickler.load()
         function, *arguments = [unpickler.load() for _ in range(1 + count + len(keywords))]
-        changes, classes = unpickler.load(), unpickler.load()
+        state, classes = unpickler.load(), unpickler.load()
         # The standard pickle, which `multiprocessing` uses, looks for the script's definitions here.
         vars(sys.modules["__main__"]).update({one.__qualname__: one for one in unpickler.load()})
         del unpickler
-        apply(changes)
-        result = function(*arguments[:count], **dict(zip(keywords, arguments[count:], strict=True)))
+        with applied(state, directory):
+            result = function(*arguments[:count], **dict(zip(keywords, arguments[count:], strict=True)))
         with output.open("wb") as file:
             _ResultPickler(file, classes).dump((True, result))
     except BaseException as error:
@@ -202,4 +185,4 @@ def main() -> None:
     if output.stat().st_size <= _VALUE_BYTES:
         value.write_bytes(output.read_bytes())
         output.write_bytes(b"")
-    _exit_soon(_EXIT_SECONDS)
+    _exit_soon()

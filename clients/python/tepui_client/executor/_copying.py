@@ -1,0 +1,100 @@
+"""Pickles the program's own functions with their present state, where cloudpickle would send only a name."""
+
+from __future__ import annotations
+
+import random
+import sys
+import threading
+from collections.abc import Callable
+from contextlib import suppress
+from types import CellType, FunctionType, ModuleType
+from typing import Any
+from weakref import WeakKeyDictionary, WeakValueDictionary
+
+from ._caches import Pickler
+from ._modules import OwnModules
+
+_FUNCTION_STATE = (
+    "__defaults__",
+    "__kwdefaults__",
+    "__qualname__",
+    "__module__",
+    "__doc__",
+    "__annotations__",
+)
+_RANDOM_MODULES = ("random", "numpy.random")
+#: A call gets new objects of these types: free locks and, like any new thread, no thread-local values.
+_RENEWED: dict[type, Callable[[], object]] = {
+    type(threading.Lock()): threading.Lock,
+    type(threading.RLock()): threading.RLock,
+    threading.local: threading.local,
+    random.SystemRandom: random.SystemRandom,
+}
+
+
+class _Globals:
+    """Is loaded as the globals of a module."""
+
+    def __init__(self, module: ModuleType) -> None:
+        self._module = module
+
+    def __reduce__(self) -> tuple[Any, ...]:
+        return vars, (self._module,)
+
+
+def _home_module(function: FunctionType) -> ModuleType | None:
+    """Returns the module whose globals the function uses, if an agent can import it."""
+    module = sys.modules.get(name := str(function.__globals__.get("__name__")))
+    return module if module and name != "__main__" and vars(module) is function.__globals__ else None
+
+
+def is_generator(kind: type) -> bool:
+    """Whether the type is a random generator of the standard library or of NumPy."""
+    return kind is not random.SystemRandom and any(
+        one.__name__ in ("Random", "Generator", "RandomState") and one.__module__.startswith(_RANDOM_MODULES)
+        for one in kind.__mro__
+    )
+
+
+class CopyingPickler(Pickler):
+    """Calls `note` with each function, class, module and random generator that it meets."""
+
+    def __init__(self, file: Any, own: OwnModules, note: Callable[[Any], object] = id) -> None:
+        super().__init__(file, protocol=5)
+        self._own, self._note = own, note
+        self._cells: set[int] = set()
+
+    def reducer_override(self, value: Any) -> Any:
+        kind = type(value)
+        if callable(value) or issubclass(kind, ModuleType) or is_generator(kind):
+            self._note(value)
+        if kind is FunctionType:
+            return self._reduce_function(value)
+        if kind is CellType and id(value) in self._cells:
+            # A cell is an object of its own here, so functions that share one still do on the agent.
+            with suppress(ValueError):
+                return CellType, (), (None, {"cell_contents": value.cell_contents})
+            return CellType, ()
+        if kind in _RENEWED:
+            return _RENEWED[kind], ()
+        if kind in (WeakKeyDictionary, WeakValueDictionary):
+            return kind, (), None, None, iter(list(value.items()))
+        if place := self._own.libraries.singleton(value):
+            return getattr, place
+        return super().reducer_override(value)
+
+    def _is_copied(self, cached: Any) -> bool:
+        return super()._is_copied(cached) or self._own.has(cached.__module__)
+
+    def _reduce_function(self, function: FunctionType) -> Any:
+        home = _home_module(function)
+        if not (home and (self._own.has(home.__name__) or self._own.has(function.__module__))):
+            return super().reducer_override(function)
+        self._cells.update(map(id, function.__closure__ or ()))
+        state = {}
+        for name in _FUNCTION_STATE:
+            # Since Python 3.14, reading the annotations evaluates them.
+            with suppress(NameError):
+                state[name] = getattr(function, name)
+        arguments = function.__code__, _Globals(home), function.__name__, None, function.__closure__
+        return FunctionType, arguments, (vars(function), state)
