@@ -69,6 +69,15 @@ func TestResultsComeInTheOrderOfTheirCommitsAcrossRequestsAndPages(t *testing.T)
 	}
 }
 
+func TestCallsThatListTheSameOutputsInAnotherOrderAreTwoTasks(t *testing.T) {
+	s, _ := replica(t, SchedulerOptions{})
+	first, second := unplaceable(""), unplaceable("")
+	first.Outputs, second.Outputs = []string{"a", "b"}, []string{"b", "a"}
+	if id := must(s.Submit(t.Context(), first)); id == must(s.Submit(t.Context(), second)) {
+		t.Fatal(id)
+	}
+}
+
 func TestConflictingWithResultsEachCommitOnce(t *testing.T) {
 	s, _ := replica(t, SchedulerOptions{})
 	ctx, path := t.Context(), s.DataPath()+"/count"
