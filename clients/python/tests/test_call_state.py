@@ -67,9 +67,10 @@ import abc, collections, contextlib, dataclasses, enum, functools, os, time, typ
 
 def make_counter():
     count = 0
-    def add():
+    def add(times=1):
         nonlocal count
         count += 1
+        if times > 1: add(times - 1)
     return add, lambda: count
 
 def scaled(function):
@@ -168,7 +169,7 @@ class StateTest(unittest.TestCase):
         program = """
             import kinds as k
             for change, read in (
-                ("k.add()", lambda: (k.add(), k.count())),
+                ("k.add()", lambda: (k.add(2), k.count())),
                 ("k.two.factor[0] = 3", lambda: k.two()),
                 ("k.tagged.tag = 'new'", k.tagged),
                 ("k.scalar.__defaults__ = (2,); k.scalar.__kwdefaults__['y'] = 3", k.scalar),
@@ -201,6 +202,17 @@ class StateTest(unittest.TestCase):
             print(call(late), call(lambda: "{0.LR}".format(conf)), call("{0.LR}".format, conf))
         """
         self.assertEqual(self.output(program, late="from conf import LR as RATE"), ["0.5 0.5 0.5"])
+
+    def test_only_a_global_that_is_imported_from_a_library_stays_the_agents(self):
+        program = """
+            import json, shared
+            json.table = shared.table
+            shared.table["a"] = 2
+            packer = Packer([], None)
+            print(call(lambda: (shared.table, shared.ENV["PLACE"], shared.arguments is sys.argv)))
+        """
+        shared = "import os\nfrom sys import argv as arguments\ntable, ENV = {'a': 1}, os.environ"
+        self.assertEqual(self.output(program, shared=shared), ["({'a': 2}, 'agent', True)"])
 
     def test_the_agent_imports_only_the_modules_that_the_call_reaches(self):
         files = {"pkg/steps": "X = 1\ndef f(): return X", "pkg/plots": "import os\nX = os.environ['DISPLAY']"}

@@ -71,7 +71,7 @@ class CopyingPickler(Pickler):
         if kind is FunctionType:
             return self._reduce_function(value)
         if kind is CellType and id(value) in self._cells:
-            # A cell is an object of its own here, so functions that share one still do on the agent.
+            # The content follows the cell, since it may be the function that has this cell.
             with suppress(ValueError):
                 return CellType, (), (None, {"cell_contents": value.cell_contents})
             return CellType, ()

@@ -186,7 +186,7 @@ class Reach:
         for key, value in list(vars(module).items()):
             is_read = key in words.names or key == "__getattr__" or is_open
             is_of_import = key.startswith("__") and key not in ("__getattr__", "__version__")
-            if is_read and not is_of_import and not self._own.libraries.has_global(key, value):
+            if is_read and not is_of_import and not self._own.is_from_library(name, key, value):
                 yield key, value
 
     def _attributes(self, owner: Any) -> Iterator[tuple[str, Any]]:

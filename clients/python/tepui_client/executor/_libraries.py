@@ -27,9 +27,8 @@ class Libraries:
                     if not (issubclass(type(value), _SKIPPED) or key.startswith("__")):
                         self._places.setdefault(id(value), []).append((name, key, module))
 
-    def has_global(self, key: str, value: object) -> bool:
-        """Whether `from library import key` gives the value."""
-        return any(one == key for _, one, _ in self._present_places(value))
+    def has_global(self, value: object) -> bool:
+        return bool(self._present_places(value))
 
     def singleton(self, value: object) -> tuple[ModuleType, str] | None:
         """Finds a sentinel such as `dataclasses.MISSING`, or a bound method such as `random.random`.

@@ -117,6 +117,12 @@ class OwnModules:
                 problem = f"the Executor sets {clash[0]}, but {name} has read it during its import"
                 raise ValueError(f"{problem}, and calls get this program's globals; read it in a function")
 
+    def is_from_library(self, module: str, key: str, value: object) -> bool:
+        """Whether `from library import key` has bound the global. The environment always counts as that."""
+        if value is os.environ or not self.libraries.has_global(value):
+            return value is os.environ
+        return not {key, "*"}.isdisjoint(_from_imports(self._sources([module]).get(module, b"")))
+
     def roots(self, names: Iterable[str]) -> list[str]:
         """Returns the directories from which the needed modules were imported."""
         tops = (
@@ -222,12 +228,19 @@ def _import_words(code: CodeType) -> set[object]:
     return {*code.co_names, *code.co_consts}.union(*map(_import_words, bodies))
 
 
+def _nodes(source: bytes) -> Iterator[ast.AST]:
+    with suppress(SyntaxError, ValueError):
+        yield from ast.walk(ast.parse(source))
+
+
+@lru_cache(maxsize=1024)
+def _from_imports(source: bytes) -> set[str]:
+    statements = (node for node in _nodes(source) if isinstance(node, ast.ImportFrom))
+    return {alias.asname or alias.name for node in statements for alias in node.names}
+
+
 def _imports(source: bytes) -> Iterator[str]:
-    try:
-        tree = ast.parse(source)
-    except (SyntaxError, ValueError):
-        return
-    for node in ast.walk(tree):
+    for node in _nodes(source):
         if isinstance(node, ast.Import):
             yield from (alias.name.partition(".")[0] for alias in node.names)
         elif isinstance(node, ast.ImportFrom) and node.module and not node.level:
