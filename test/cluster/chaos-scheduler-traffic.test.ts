@@ -20,17 +20,7 @@ describe('the chaos harness with a Scheduler program', function () {
     const events = path.join(directory.path, 'events.yaml');
     writeFileSync(events, JSON.stringify({ faults: faults.map((fault) => ({ fault, durationMs: 1000 })) }));
     const workload = shellLine([process.execPath, PROGRAM, mode]);
-    const args = [
-      'chaos',
-      'run',
-      'my-framework',
-      '--events',
-      events,
-      '--workload',
-      workload,
-      '--expect-progress',
-      '--json',
-    ];
+    const args = ['chaos', 'run', 'my-framework', '--events', events, '--workload', workload, '--json'];
     const { stdout, stderr } = await new TepuiProcess([...args, ...flags], {
       env: { TMPDIR: directory.path },
     }).whenEnded;
@@ -39,7 +29,13 @@ describe('the chaos harness with a Scheduler program', function () {
   }
 
   it('freezes the active replica, starts it again after FENCED, and drops a submission and a reply', async () => {
-    const report = await run('steady', ['pause-framework', 'drop-request', 'drop-reply'], '--replicas', '2');
+    const report = await run(
+      'steady',
+      ['pause-framework', 'drop-request', 'drop-reply'],
+      '--expect-progress',
+      '--replicas',
+      '2',
+    );
     const { verdict, violations, failures, warnings, program } = report;
     assert.deepEqual([verdict, ...violations, ...failures, ...warnings], ['passed']);
     const timeline = program!.timeline.map(({ text }) => text).join('\n');
@@ -50,7 +46,7 @@ describe('the chaos harness with a Scheduler program', function () {
   });
 
   it('drops a request and a reply of a program that only waits for a result', async () => {
-    const report = await run('waiting', ['kill-leader', 'drop-request', 'drop-reply']);
+    const report = await run('waiting', ['kill-leader', 'drop-request', 'drop-reply'], '--check', 'true');
     const { verdict, violations, failures, notShown, program } = report;
     assert.deepEqual([verdict, ...violations, ...failures, ...notShown], ['passed']);
     const timeline = program!.timeline.map(({ text }) => text).join('\n');
@@ -59,7 +55,7 @@ describe('the chaos harness with a Scheduler program', function () {
   });
 
   it('sees no progress in a program that hangs while the masters launch its tasks', async () => {
-    const { violations } = await run('stuck', ['kill-leader'], '--settle-seconds', '6');
+    const { violations } = await run('stuck', ['kill-leader'], '--expect-progress', '--settle-seconds', '6');
     assert.equal(violations.length, 1, JSON.stringify(violations));
     assert.match(JSON.stringify(violations), /made no progress.*submitted no new task, got no new result/);
   });
