@@ -219,6 +219,13 @@ class StateTest(unittest.TestCase):
         program = "os.environ['DISPLAY'] = ''\nimport pkg.plots, pkg.steps\nprint(call(pkg.steps.f))"
         self.assertEqual(self.output(program, **files), ["1"])
 
+    def test_a_nested_function_needs_its_module_only_to_share_a_global_that_is_assigned_again(self):
+        local = "import os\nX = os.environ['DISPLAY']\ndef make():\n class A: pass\n return lambda: A and X"
+        shared = "X = 1\ndef grow(): global X; X += 1\ndef make(): return lambda: grow() or X"
+        program = "os.environ['DISPLAY'] = 'a'\nimport local, shared\n"
+        program += "print(call(local.make()), call(shared.make()))"
+        self.assertEqual(self.output(program, local=local, shared=shared), ["a 2"])
+
     def test_a_global_that_cannot_be_sent_fails_only_the_calls_that_use_it(self):
         program = """
             import db

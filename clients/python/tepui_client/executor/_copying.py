@@ -13,6 +13,7 @@ from weakref import WeakKeyDictionary, WeakValueDictionary
 
 from ._caches import Pickler
 from ._modules import OwnModules
+from ._words import words_of
 
 _FUNCTION_STATE = (
     "__defaults__",
@@ -42,10 +43,20 @@ class _Globals:
         return vars, (self._module,)
 
 
-def _home_module(function: FunctionType) -> ModuleType | None:
-    """Returns the module whose globals the function uses, if an agent can import it."""
+def home_module(function: FunctionType, own: OwnModules) -> ModuleType | None:
+    """Returns the module whose globals a copy of the program's function uses on the agent.
+
+    A lambda or a nested function takes copies of its globals along instead, unless the module assigns them
+    again. So the agent needs neither a test's module nor the libraries that it imports.
+    """
     module = sys.modules.get(name := str(function.__globals__.get("__name__")))
-    return module if module and name != "__main__" and vars(module) is function.__globals__ else None
+    if not (module and vars(module) is function.__globals__ and name != "__main__"):
+        return None
+    if "<" in function.__qualname__ and own.assigned_globals(name).isdisjoint(
+        words_of(function.__code__).names
+    ):
+        return None
+    return module if own.has(name) or own.has(function.__module__) else None
 
 
 def is_generator(kind: type) -> bool:
@@ -87,10 +98,13 @@ class CopyingPickler(Pickler):
         return super()._is_copied(cached) or self._own.has(cached.__module__)
 
     def _reduce_function(self, function: FunctionType) -> Any:
-        home = _home_module(function)
-        if not (home and (self._own.has(home.__name__) or self._own.has(function.__module__))):
-            return super().reducer_override(function)
         self._cells.update(map(id, function.__closure__ or ()))
+        if not (home := home_module(function, self._own)):
+            if (reduced := super().reducer_override(function)) is NotImplemented:
+                return reduced
+            # cloudpickle's last argument has new cells, so functions would no longer share a variable.
+            create, arguments, *rest = reduced
+            return create, (*arguments[:-1], function.__closure__), *rest
         state = {}
         for name in _FUNCTION_STATE:
             # Since Python 3.14, reading the annotations evaluates them.

@@ -6,20 +6,18 @@ to find out what the program has changed.
 
 from __future__ import annotations
 
-import dis
 import functools
 import sys
 from collections.abc import Iterable, Iterator
 from contextlib import suppress
-from dataclasses import dataclass, field
 from enum import Enum
-from itertools import pairwise
 from types import CodeType, FunctionType, ModuleType, SimpleNamespace
 from typing import Any
 
-from ._copying import CopyingPickler, is_generator
+from ._copying import CopyingPickler, home_module, is_generator
 from ._modules import OwnModules
 from ._state import State
+from ._words import Words, words_of
 
 #: Code with one of these names can read a global without naming it.
 _REFLECTION = frozenset("getattr vars globals eval exec getmembers attrgetter __dict__".split())
@@ -30,43 +28,6 @@ _METHODS = (FunctionType, staticmethod, classmethod, property)
 _NOWHERE = SimpleNamespace(write=id)
 
 
-@dataclass
-class _Words:
-    """What code mentions. The bytecode does not say to which module or class a name belongs."""
-
-    #: Its names and its strings.
-    names: set[str] = field(default_factory=set)
-    #: The names whose values it uses in another way than to read an attribute.
-    whole: set[str] = field(default_factory=set)
-    loaded_globals: set[str] = field(default_factory=set)
-    #: The parts of the modules' names in its `import` statements.
-    imports: set[str] = field(default_factory=set)
-
-    def add(self, other: _Words) -> None:
-        self.names |= other.names
-        self.whole |= other.whole
-        self.loaded_globals |= other.loaded_globals
-        self.imports |= other.imports
-
-
-@functools.lru_cache(maxsize=4096)
-def _words(code: CodeType) -> _Words:
-    texts = (*code.co_names, *(one for one in code.co_consts if type(one) is str))
-    words = _Words({word for text in texts for word in text.split(".") if word.isidentifier()})
-    for one, after in pairwise(one for one in dis.get_instructions(code) if one.opname != "EXTENDED_ARG"):
-        is_load = one.opname.startswith("LOAD_") and one.opname != "LOAD_CONST" and type(one.argval) is str
-        if is_load and after.opname not in ("LOAD_ATTR", "LOAD_METHOD", "STORE_ATTR"):
-            words.whole.add(one.argval)
-        if one.opname == "LOAD_GLOBAL":
-            words.loaded_globals.add(one.argval)
-        elif one.opname == "IMPORT_NAME":
-            words.imports.update(one.argval.split("."))
-    for inner in code.co_consts:
-        if type(inner) is CodeType:
-            words.add(_words(inner))
-    return words
-
-
 class Reach:
     """Follows the names in a call's code to values, and the functions and classes in those to more code."""
 
@@ -75,7 +36,7 @@ class Reach:
         self.modules = set(modules)
         self._own, self._unread = own, list(definitions)
         self._seen: dict[int, object] = {}
-        self._words = _Words()
+        self._words = Words()
         #: The modules that the code has as objects, and those of which it may read any global.
         self._exposed: set[str] = set()
         self._open: set[str] = set()
@@ -126,12 +87,12 @@ class Reach:
             return
         self._seen[id(value)], kind = value, type(value)
         if kind is CodeType:
-            self._words.add(_words(value))
+            self._words.add(words_of(value))
         elif issubclass(kind, ModuleType):
             self.modules.add(value.__name__)
             self._exposed.add(value.__name__)
-        elif kind is FunctionType and self._is_of_program(home := str(value.__globals__.get("__name__"))):
-            self._read_function(value, home)
+        elif kind is FunctionType and self._is_of_program(str(value.__globals__.get("__name__"))):
+            self._read_function(value)
         elif issubclass(kind, type) and self._is_of_program(value.__module__):
             self._read_class(value)
         else:
@@ -142,28 +103,29 @@ class Reach:
     def _is_of_program(self, module: str) -> bool:
         return module == "__main__" or self._own.has(module)
 
-    def _read_function(self, function: FunctionType, home: str) -> None:
-        self.modules.add(home)
+    def _read_function(self, function: FunctionType) -> None:
         self._unread.append(function.__code__)
         # The standard pickle, which `multiprocessing` uses, needs to find the copy under its name.
         self._words.names.add(function.__name__)
-        words = _words(function.__code__)
-        if words.names & {"globals", "eval", "exec"}:
-            self._open.add(home)
+        words = words_of(function.__code__)
+        if home := home_module(function, self._own):
+            self.modules.add(home.__name__)
+            if words.names & {"globals", "eval", "exec"}:
+                self.open(home)
         for name in words.loaded_globals.intersection(function.__globals__):
             if issubclass(type(value := function.__globals__[name]), ModuleType) and name in words.whole:
                 self.open(value)
-            elif home == "__main__":
+            elif not home:
                 self._try_pickle(name, value)
 
     def _read_class(self, kind: type) -> None:
-        self.modules.add(kind.__module__)
         self._unread += (type(kind), *kind.__bases__)
         name = f"{kind.__module__}:{kind.__qualname__}"
         with suppress(KeyError, AttributeError):
             found: Any = functools.reduce(getattr, kind.__qualname__.split("."), sys.modules[kind.__module__])
             # cloudpickle copies a class that cannot be imported.
             if found is kind and kind.__module__ != "__main__":
+                self.modules.add(kind.__module__)
                 self._owners[name] = kind
                 if issubclass(kind, Enum):
                     self._owners |= {f"{name}.{key}": one for key, one in kind.__members__.items()}

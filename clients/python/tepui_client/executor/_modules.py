@@ -121,7 +121,11 @@ class OwnModules:
         """Whether `from library import key` has bound the global. The environment always counts as that."""
         if value is os.environ or not self.libraries.has_global(value):
             return value is os.environ
-        return not {key, "*"}.isdisjoint(_from_imports(self._sources([module]).get(module, b"")))
+        return not {key, "*"}.isdisjoint(_from_imports(self._source(module)))
+
+    def assigned_globals(self, module: str) -> set[str]:
+        """Returns the names in the module's `global` statements."""
+        return _global_names(self._source(module))
 
     def roots(self, names: Iterable[str]) -> list[str]:
         """Returns the directories from which the needed modules were imported."""
@@ -147,6 +151,10 @@ class OwnModules:
 
     def archive(self, names: frozenset[str]) -> bytes:
         return zip_bytes({path: data for name in names for path, data in self._read[name].files.items()})
+
+    def _source(self, module: str) -> bytes:
+        files, path = self._package(module.partition(".")[0]).files, module.replace(".", "/")
+        return files.get(f"{path}.py") or files.get(f"{path}/__init__.py", b"")
 
     def _sources(self, names: Iterable[str]) -> dict[str, bytes]:
         files = (one for name in self.needed_by(names) for one in self._read[name].files.items())
@@ -237,6 +245,11 @@ def _nodes(source: bytes) -> Iterator[ast.AST]:
 def _from_imports(source: bytes) -> set[str]:
     statements = (node for node in _nodes(source) if isinstance(node, ast.ImportFrom))
     return {alias.asname or alias.name for node in statements for alias in node.names}
+
+
+@lru_cache(maxsize=1024)
+def _global_names(source: bytes) -> set[str]:
+    return {name for node in _nodes(source) if isinstance(node, ast.Global) for name in node.names}
 
 
 def _imports(source: bytes) -> Iterator[str]:
