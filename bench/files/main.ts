@@ -1,4 +1,5 @@
 // Moves one large file and many small ones through the masters' store, and the large one with curl for comparison.
+// It also gives one input to many tasks.
 import { execFile } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
@@ -10,17 +11,21 @@ import { pipeline } from 'node:stream/promises';
 import { promisify } from 'node:util';
 import { Command } from 'commander';
 import { FileClient } from '../../lib/client/files/index.js';
+import { Scheduler } from '../../lib/client/index.js';
 import { SecuredCluster } from '../../test/unit/protocol/auth/support/secured-cluster.js';
 import { between } from '../support/flags.js';
 import { report } from '../support/report.js';
 
 const MIB = 2 ** 20;
 const SAMPLE_MS = 50;
+const INPUT_BYTES = 100e6;
+const AGENTS = ['a1', 'a2'];
 
 interface Plan {
   readonly megabytes: number;
   readonly masters: number;
   readonly small: number;
+  readonly tasks: number;
   readonly json?: boolean;
 }
 
@@ -78,7 +83,41 @@ async function withCurl(source: string, copy: string): Promise<Row[]> {
   }
 }
 
-async function run({ megabytes, masters, small, json = false }: Plan): Promise<void> {
+/** The parts of files that the masters have served. */
+async function partsRead(cluster: SecuredCluster): Promise<number> {
+  let count = 0;
+  for (const at of cluster.http.keys()) {
+    const { text } = await cluster.request('/metrics', { at, token: cluster.bootstrap.token });
+    count += Number(/^tepui_call_duration_seconds_count\{.*ReadFile.*\} (\d+)/im.exec(text)?.[1] ?? 0);
+  }
+  return count;
+}
+
+/** Runs some tasks without an input, and then all with the same large one. */
+async function withSharedInput(
+  cluster: SecuredCluster,
+  tasks: number,
+): Promise<{ rows: Row[]; fetches: number }> {
+  for (const id of AGENTS) await cluster.startAgent({}, {}, id);
+  const scheduler = await Scheduler.start({ ...cluster.connection(cluster.bootstrap.token), name: 'bench' });
+  try {
+    const data = await scheduler.upload(cluster.write('input', randomBytes(INPUT_BYTES)));
+    const runAll = (count: number, what: string, spec: object): Promise<Row> => {
+      const one = () => scheduler.run({ cpus: 4, memMb: 256, command: 'true', ...spec });
+      return measure(`${count} tasks ${what}`, [], () => Promise.all(Array.from({ length: count }, one)));
+    };
+    const before = await partsRead(cluster);
+    const rows = [
+      await runAll(Math.ceil(tasks / 10), 'without an input', {}),
+      await runAll(tasks, 'with one input of 100 MB', { inputs: { data } }),
+    ];
+    return { rows, fetches: ((await partsRead(cluster)) - before) / Math.ceil(INPUT_BYTES / MIB) };
+  } finally {
+    await scheduler.close();
+  }
+}
+
+async function run({ megabytes, masters, small, tasks, json = false }: Plan): Promise<void> {
   const cluster = await SecuredCluster.create(masters);
   let client: FileClient | undefined;
   try {
@@ -101,6 +140,8 @@ async function run({ megabytes, masters, small, json = false }: Plan): Promise<v
         ),
       );
     }
+    const shared = tasks > 0 ? await withSharedInput(cluster, tasks) : { rows: [], fetches: 0 };
+    rows.push(...shared.rows);
     const elections = (await cluster.admin.status()).term - term;
     rows.push(...(await withCurl(source, copy)));
     const lines = rows.map(
@@ -108,8 +149,13 @@ async function run({ megabytes, masters, small, json = false }: Plan): Promise<v
         `${what}: ${seconds} s${addedMb.length > 0 ? `; the client and the masters added ${addedMb.join(', ')} MB, and took ${cpuSeconds.join(', ')} s of CPU time` : ''}`,
     );
     report(
-      [`${megabytes} MiB, ${masters} masters with TLS`, ...lines, `elections: ${elections}`],
-      { rows, elections },
+      [
+        `${megabytes} MiB, ${masters} masters with TLS`,
+        ...lines,
+        `fetches of that input by ${AGENTS.length} agents: ${shared.fetches}`,
+        `elections: ${elections}`,
+      ],
+      { rows, fetches: shared.fetches, elections },
       json,
     );
   } finally {
@@ -122,6 +168,7 @@ await new Command('npm run bench -- files')
   .option('--megabytes <n>', 'the size of the large file', between(1, 4096), 1024)
   .option('--masters <n>', 'the number of masters', between(1, 5), 3)
   .option('--small <n>', 'the number of small files of each size', between(0, 100_000), 1000)
+  .option('--tasks <n>', 'the number of tasks that share an input', between(0, 100_000), 1000)
   .option('--json', 'print one line of JSON')
   .action(run)
   .parseAsync();
