@@ -7,11 +7,11 @@ import { FIRST_CACHE_FD, type Job, type FetchPlacement, type FetchReport, type U
 import { download } from './download.js';
 import type { extract as Extract } from './extract.js';
 import { SandboxWriter, partsOf } from './sandbox-writer.js';
-import { chunksOf } from './chunks.js';
 
 /** The worker process: does one job for the agent, in the sandbox as its working directory, and exits. */
 
 const EXECUTABLE = 0o755;
+const COPY_BYTES = 4 << 20;
 /** A package has hundreds of megabytes, which must not slow the short tools that a move or a launch waits for. */
 const SOFTWARE_NICE = 10;
 
@@ -78,6 +78,13 @@ async function placeDirectory(
   await unpack(descriptorContent(fd, fs.fstatSync(fd).size), ['.', ...partsOf(item.output)].join('/'));
 }
 
+/** Each chunk is valid until the next. Every task copies its inputs, so this makes no garbage. */
+async function* borrowedChunks(fd: number): AsyncGenerator<Uint8Array> {
+  const content = descriptorContent(fd, fs.fstatSync(fd).size);
+  for (let offset = 0; offset < content.size; offset += COPY_BYTES)
+    yield await content.read(offset, COPY_BYTES);
+}
+
 async function place(
   { item, cached }: FetchPlacement,
   context: Parameters<typeof Extract>[2],
@@ -89,7 +96,7 @@ async function place(
   const { mode, chunks } =
     cached === null
       ? await download(item.source, limits)
-      : { mode: cached.mode, chunks: chunksOf(cached.fd) };
+      : { mode: cached.mode, chunks: borrowedChunks(cached.fd) };
   const fd = writer.createFile(item.output, mode);
   for await (const chunk of chunks) fs.writeFileSync(fd, chunk);
   if (item.executable) fs.fchmodSync(fd, EXECUTABLE);
