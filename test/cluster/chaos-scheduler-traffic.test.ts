@@ -47,8 +47,8 @@ describe('the chaos harness with a Scheduler program', function () {
 
   it('drops a request and a reply of a program that only waits for a result', async () => {
     const report = await run('waiting', ['kill-leader', 'drop-request', 'drop-reply'], '--check', 'true');
-    const { verdict, violations, failures, notShown, program } = report;
-    assert.deepEqual([verdict, ...violations, ...failures, ...notShown], ['passed']);
+    const { verdict, violations, failures, warnings, program } = report;
+    assert.deepEqual([verdict, ...violations, ...failures, ...warnings], ['passed']);
     const timeline = program!.timeline.map(({ text }) => text).join('\n');
     assert.match(timeline, /the request for the result of task-0 was dropped before it reached a master/);
     assert.match(timeline, /the reply to the request for the result of task-0 was dropped/);

@@ -102,9 +102,9 @@ describe('Scheduler, in two replicas under the scenario my-framework', function 
     const events = path.join(directory.path, 'events.yaml');
     const faults = ['kill-framework', 'wipe-leader', 'lose-agent', 'wipe-one', 'kill-framework'];
     writeFileSync(events, JSON.stringify({ faults: faults.map((fault) => ({ fault, durationMs: 1000 })) }));
-    const workload = `node examples/search/search.mjs ${directory.path}/model.json 10`;
+    const workload = `node examples/search/search.mjs ${directory.path}/model.json 25`;
     const flags = ['--events', events, '--workload', workload, '--settle-seconds', '180'];
-    flags.push('--check', `test -e ${directory.path}/model.json`);
+    flags.push('--expect-progress', '--check', `test -e ${directory.path}/model.json`);
     await assertPasses(start(`bin/tepui chaos run my-framework ${shellLine(flags)}`));
 
     const search = path.resolve('examples/search');
