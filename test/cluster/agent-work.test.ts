@@ -9,6 +9,8 @@ import { ADMIN, addDirectory, launchWork, resultOf, runWork } from '../support/a
 import { eventually } from '../support/eventually.js';
 
 const WAIT_MS = 60_000;
+/** A command that makes a file of 1 TiB without using the disk. */
+const MAKE_SPARSE = `node -e 'fs.ftruncateSync(fs.openSync(process.argv[1], "w"), 2 ** 40)'`;
 const NEVER = (): Promise<undefined> => new Promise(() => {});
 
 describe("a scheduler's task", () => {
@@ -45,9 +47,9 @@ describe("a scheduler's task", () => {
 
     it('in the store up to 64 KiB', async () => {
       for (const bytes of [1025, 65_536]) {
-        const { value, value_file: file } = await run(`yes | head -c ${bytes} > $TEPUI_RESULT`);
+        const { value, value_file: file } = await run(`head -c ${bytes} /dev/zero | tr '\\0' y > $TEPUI_RESULT`);
         assert.equal(value, undefined);
-        assert.equal(rig.master.files.textOf(file), 'y\n'.repeat(bytes).slice(0, bytes));
+        assert.equal(rig.master.files.textOf(file), 'y'.repeat(bytes));
       }
     });
 
@@ -142,11 +144,14 @@ describe("a scheduler's task", () => {
     });
 
     it('from one download, of which each task has its own copy', async () => {
-      const inputs = { data: rig.master.files.add(randomBytes(3 << 20)) };
-      const line = 'sha256sum < data | head -c 64 > $TEPUI_RESULT; echo changed > data';
+      const bytes = randomBytes(3 << 20);
+      const original = path.join(rig.directory, 'original');
+      fs.writeFileSync(original, bytes);
+      const inputs = { data: rig.master.files.add(bytes) };
+      const line = `cmp data ${original} && printf same > $TEPUI_RESULT; echo changed > data`;
       const results = await Promise.all(Array.from({ length: 12 }, () => run(line, { inputs })));
       for (const { value } of [...results, await run(line, { inputs })])
-        assert.equal(String(value), inputs.data.sha256);
+        assert.equal(String(value), 'same');
       assert.equal(rig.master.files.reads.length, 3);
     });
 
@@ -256,8 +261,8 @@ describe("a scheduler's task", () => {
       ['ln -s /etc d', 'd/passwd', /"d\/passwd" needs the directory "d", which is a symbolic link/],
       ['mkfifo out', 'out', /its output "out" is a pipe/],
       ['mkdir d; ln -s /etc/passwd d/link', 'd', /its output "d" cannot be stored: "link" would be left out/],
-      ['truncate -s 1T out', 'out', /"out" cannot be stored: it is larger than 8192 MB/],
-      ['mkdir d; truncate -s 1T d/out', 'd', /"d" cannot be stored: it is larger than 8192 MB/],
+      [`${MAKE_SPARSE} out`, 'out', /"out" cannot be stored: it is larger than 8192 MB/],
+      [`mkdir d; ${MAKE_SPARSE} d/out`, 'd', /"d" cannot be stored: it is larger than 8192 MB/],
     ] as const)
       it(`and fails with ${output} after \`${line}\``, async () => {
         const { state, message, stderr } = await run(`${line}; echo hint >&2`, { outputs: [output] });

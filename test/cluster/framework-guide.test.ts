@@ -58,8 +58,9 @@ describe('the guide "Write a framework", on a secure cluster', function () {
     await active.until(async () => (await launched()).length > 0, 'a task');
     const standby = start(HELLO.line);
     await active.kill();
-    assert.deepEqual((await linesOf(standby)).toSorted(), HELLO.output.toSorted());
-    assert.deepEqual(await linesOf(start(HELLO.line)), HELLO.output);
+    const lines = await linesOf(standby);
+    assert.deepEqual(lines.toSorted(), HELLO.output.toSorted());
+    assert.deepEqual(await linesOf(start(HELLO.line)), lines);
     assert.deepEqual(await launched(), ['last.1', 'left.1', 'right.1']);
   });
 

@@ -1,5 +1,6 @@
 // Tags: slow, ci
 import assert from 'node:assert/strict';
+import { spawnSync } from 'node:child_process';
 import { chmodSync, existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { shellLine } from '../../lib/base/primitives/index.js';
@@ -312,7 +313,8 @@ describe('Scheduler, on a secure cluster', function () {
       );
     });
 
-  it('shows the counts in one line on a terminal, and erases it before the program prints', async () => {
+  it('shows the counts as one line in a terminal, and erases it before the program prints', async function () {
+    if (process.platform !== 'linux' || spawnSync('script', ['--version']).status !== 0) this.skip();
     const script = `import { Scheduler } from ${JSON.stringify(SDK)};
       const scheduler = await Scheduler.start(${JSON.stringify(optionsOf())});
       console.log((await scheduler.run(${JSON.stringify(task('a', gate()))})).state);

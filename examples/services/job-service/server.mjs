@@ -24,7 +24,7 @@ async function answer(request) {
   const input = Buffer.concat(await request.toArray()).toString();
   await scheduler.submit({
     id,
-    command: `printenv INPUT | { ${process.env.JOB_COMMAND}; } > "$TEPUI_RESULT"`,
+    command: `printf %s "$INPUT" | { ${process.env.JOB_COMMAND}; } > "$TEPUI_RESULT"`,
     env: { INPUT: input },
     cpus: 0.1,
     memMb: 32,
