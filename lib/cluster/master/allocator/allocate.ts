@@ -13,6 +13,11 @@ export interface AllocationInput extends OfferRules {
    * The frameworks that leave their offers unanswered. They get only resources that no other framework can be offered.
    */
   readonly silent: ReadonlySet<FrameworkId>;
+  /**
+   * Returns a quick test of whether a client could use anything of these free resources. It spares the search the full
+   * rules for each of many schedulers whose tasks are too large.
+   */
+  readonly mayUse?: (free: Resources) => (client: AllocatorClient) => boolean;
 }
 
 /**
@@ -40,11 +45,12 @@ export function nextGrant(
     if (grants.length <= 1) return grants[0] ?? null;
   }
   const { silent } = input;
+  const mayUse = input.mayUse?.(agent.free) ?? (() => true);
   const among = (wanted: (client: AllocatorClient) => boolean, bookmarks?: Lap): AllocatorGrant | null =>
     new Search(
       input,
       agent,
-      (client) => (only === null || only.has(client)) && wanted(client),
+      (client) => (only === null || only.has(client)) && mayUse(client) && wanted(client),
       bookmarks,
     ).run();
   const answers = ({ frameworkId }: AllocatorClient): boolean =>

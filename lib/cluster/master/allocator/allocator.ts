@@ -35,6 +35,7 @@ export interface AllocatorHost {
   readonly inventory: () => AllocatorInventory;
   readonly nowMs: () => number;
   readonly refused: AllocationInput['refused'];
+  readonly mayUse: NonNullable<AllocationInput['mayUse']>;
   readonly setAside: NonNullable<AllocationInput['setAside']>;
   /**
    * Returns whether the agent must not be offered at the moment, because it is being held for the orchestrator's
@@ -203,6 +204,7 @@ export class Allocator implements LeaderLoop {
       ledger,
       minimum: this.limits.minimum,
       refused: this.host.refused,
+      mayUse: this.host.mayUse,
       setAside: this.host.setAside,
       unreservedDiskMb: this.context.unreservedDiskMb,
       silent: filters.silent(this.host.nowMs()),

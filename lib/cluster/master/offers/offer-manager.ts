@@ -1,4 +1,5 @@
 import { assert, type AgentId, type FrameworkId, type MemberId } from '../../../base/primitives/index.js';
+import { quantityOf, type Resources } from '../../../base/resources/index.js';
 import { Allocator, type AllocatorLimits } from '../allocator/allocator.js';
 import { explain, type Explanation, type ExplainTarget } from '../allocator/explain.js';
 import { DeclineFilters } from '../allocator/filters.js';
@@ -13,7 +14,7 @@ import { Deadlines } from '../time/deadlines.js';
 import { EXTENSION_MS, OfferBook } from './book.js';
 import { offerIdOf } from './offer-id.js';
 import { encodeOfferPush, encodeRescindPush, encodeVoidPush } from './push-codec.js';
-import type { Hoarder, HostedDemand, PendingOffer, OfferLimits } from './types.js';
+import type { DemandAmounts, Hoarder, HostedDemand, PendingOffer, OfferLimits } from './types.js';
 
 /**
  * A framework that leaves offers unanswered for this long counts as a hoarder, even if half of the offer timeout is
@@ -79,7 +80,11 @@ export class OfferManager implements LeaderLoop {
         requests.isRequester(frameworkId)
           ? !requests.wants(role, agentId)
           : this.filters.refused(frameworkId, role, agentId, offered) ||
-            this.demands.get(frameworkId)?.wants(offered) === false,
+            this.demands.get(frameworkId)?.wants(demandAmounts(offered)) === false,
+      mayUse: (free) => {
+        const amounts = demandAmounts(free);
+        return ({ frameworkId }) => this.demands.get(frameworkId)?.wants(amounts) !== false;
+      },
       setAside: (client, agentId) => requests.setAside(client, agentId),
       isHeld: (agentId) => requests.holdsAgent(agentId),
       grant: (grant) =>
@@ -385,6 +390,11 @@ export class OfferManager implements LeaderLoop {
       this.context.replica.push(member, PUSH_TOPICS.rescind, encodeRescindPush({ offers: list }));
     }
   }
+}
+
+function demandAmounts(resources: Resources): DemandAmounts {
+  const of = (name: string): number => quantityOf(resources, name);
+  return { cpus: of('cpus'), mem: of('mem'), disk: of('disk') };
 }
 
 function group(byMember: Map<MemberId, PendingOffer[]>, offer: PendingOffer): void {

@@ -1,5 +1,4 @@
 import type { FrameworkId, MemberId, OfferId } from '../../../base/primitives/index.js';
-import type { Resources } from '../../../base/resources/index.js';
 import type { AllocatorGrant } from '../allocator/types.js';
 
 /** An offer that the leader has made, and that has not been used, declined or rescinded yet. */
@@ -14,10 +13,13 @@ export interface PendingOffer extends AllocatorGrant {
   readonly member: MemberId;
 }
 
+/** The scalar resources of an agent or an offer, in thousandths. */
+export type DemandAmounts = Readonly<Record<'cpus' | 'mem' | 'disk', number>>;
+
 /** How a hosted framework that has tasks to launch takes part in allocation. */
 export interface HostedDemand {
   /** Returns whether a waiting task may fit into these resources. The allocator asks before each offer. */
-  wants(offered: Resources): boolean;
+  wants(offered: DemandAmounts): boolean;
   /** Called when the framework has a new offer. */
   offered(): void;
 }

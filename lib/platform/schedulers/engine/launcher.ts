@@ -6,11 +6,11 @@ import {
   type FrameworkId,
   type TimerHandle,
 } from '../../../base/primitives/index.js';
-import { quantityOf, type Resources } from '../../../base/resources/index.js';
 import type { Assignment } from '../../../client/placement/index.js';
 import {
   AgentTooOld,
   UidMissing,
+  type DemandAmounts,
   type HeldOffers,
   type HostedDemand,
 } from '../../../cluster/master/hosted/index.js';
@@ -80,9 +80,8 @@ export class Launcher implements HostedDemand {
     this.attempts = attempts;
   }
 
-  wants(offered: Resources): boolean {
-    const [cpus, mem, disk] = ['cpus', 'mem', 'disk'].map((name) => quantityOf(offered, name));
-    return this.waiting.mayFit((needs) => needs[0] <= cpus! && needs[1] <= mem! && needs[2] <= disk!);
+  wants({ cpus, mem, disk }: DemandAmounts): boolean {
+    return this.waiting.mayFit((needs) => needs[0] <= cpus && needs[1] <= mem && needs[2] <= disk);
   }
 
   offered(): void {

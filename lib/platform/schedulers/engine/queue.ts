@@ -26,6 +26,8 @@ import { removedError } from './steps.js';
 import { planWaits } from './waits.js';
 
 const TICK_MS = 1_000;
+/** How often the reasons for waits are worked out again while neither the scheduler nor an agent changes. */
+const SETTLED_WAITS_MS = 15_000;
 const SLICE_MS = 4;
 /** A new leader launches after this long even if it has not read all waiting tasks, and so may miss a higher priority. */
 const LOADING_MS = 300;
@@ -70,6 +72,7 @@ export class SchedulerQueue {
   private reconciled: SchedulerHead | null = null;
   private timer: { readonly handle: TimerHandle; readonly dueMs: number } | null = null;
   private tickMs = 0;
+  private waitsDueMs = 0;
   private agentEpoch: number;
   private attendedMs: number;
   private hasInverseOffers = true;
@@ -257,10 +260,12 @@ export class SchedulerQueue {
     if (nowMs >= this.tickMs) {
       this.tickMs = nowMs + TICK_MS;
       const epoch = this.context.agentEpoch();
-      this.launcher.unpark(epoch !== this.agentEpoch);
+      const haveAgentsChanged = epoch !== this.agentEpoch;
+      this.launcher.unpark(haveAgentsChanged);
       this.agentEpoch = epoch;
       this.attempts.acknowledgeRunning(state, head.framework_id);
-      planWaits(ports, draft, this.launcher);
+      if (haveAgentsChanged || nowMs >= this.waitsDueMs)
+        this.waitsDueMs = planWaits(ports, draft, this.launcher) ? nowMs + SETTLED_WAITS_MS : 0;
       if (contenderCount(state.tree, head.path) > 0) this.attendedMs = nowMs;
     }
     const { abandoned_after_ms: abandonedMs } = head.settings;
@@ -315,6 +320,7 @@ export class SchedulerQueue {
     const commands = draft.finish();
     let [left, isUnknown, hasFailed] = [commands.length, false, false];
     this.isCommitting = true;
+    this.waitsDueMs = 0;
     for (const { command, listeners } of commands) {
       this.propose(command, (outcome) => {
         for (const listener of listeners) listener(outcome);

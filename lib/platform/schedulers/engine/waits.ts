@@ -13,11 +13,13 @@ const WAITS_REPORTED = 5;
 const REASON_CHARACTERS = 500;
 const SLICE_MS = 2;
 
-export function planWaits(ports: SchedulerPorts, draft: CommitDraft, launcher: Launcher): void {
+/** Plans the note of the reasons. Returns whether the stored note is right and names all kinds that were examined. */
+export function planWaits(ports: SchedulerPorts, draft: CommitDraft, launcher: Launcher): boolean {
   const hasTime = timeLimit(ports, SLICE_MS);
   const [misfits, others]: [api.SchedulerProgressWait[], api.SchedulerProgressWait[]] = [[], []];
   const hold = describeHold(draft);
-  for (const kind of launcher.waiting.someKinds(KINDS_EXAMINED)) {
+  const kinds = launcher.waiting.someKinds(KINDS_EXAMINED);
+  for (const kind of kinds) {
     const task = draft.nowMs - kind.movedMs < STUCK_MS ? null : draft.read(kind.tasks.first!.id, ['WAITING']);
     if (task === null) continue;
     const misfit = isPaused(draft.state, draft.head) ? null : launcher.misfitOf(draft, task);
@@ -34,8 +36,9 @@ export function planWaits(ports: SchedulerPorts, draft: CommitDraft, launcher: L
   const waits = [...misfits, ...others].slice(0, WAITS_REPORTED);
   const before = readNote(draft.state, draft.head.id, 'waits')?.value;
   const value = waits.length === 0 ? null : progressCodec.encode(withDefaults(progressCodec, { waits }));
-  if (value === null ? before !== undefined : !before || !equalBytes(before, value))
-    draft.setNote('waits', value);
+  const hasChanged = value === null ? before !== undefined : !before || !equalBytes(before, value);
+  if (hasChanged) draft.setNote('waits', value);
+  return !hasChanged && misfits.length + others.length === kinds.length;
 }
 
 function describeHold(draft: CommitDraft): string | null {
