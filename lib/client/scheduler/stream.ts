@@ -183,13 +183,21 @@ export class SchedulerStream {
   }
 }
 
-/** Takes the steps of one request. Only further `forget`s may follow a `forget`. */
+/**
+ * Takes the steps of one request. A `cancel` or `forget` shares it only with steps that name other ids, because the
+ * request may be applied twice.
+ */
 function takeRequest(queue: Pick<BoundedQueue<Step>, 'peek' | 'shift'>): Step[] {
   const steps: Step[] = [];
-  let bytes = 0;
+  const ids = new Set<string>();
+  let [bytes, takesBack] = [0, false];
   for (let next = queue.peek(); next !== undefined && steps.length < REQUEST_STEPS; next = queue.peek()) {
-    const followsForget = steps.at(-1)?.wire.forget !== undefined && next.wire.forget === undefined;
-    if (followsForget || (bytes += next.bytes) > REQUEST_BYTES) break;
+    const { submit, watch, cancel, forget, commit } = next.wire;
+    const id = submit?.spec?.id ?? watch ?? cancel ?? forget ?? commit?.id ?? '';
+    takesBack ||= (cancel ?? forget) !== undefined;
+    const mayBeSameTask = ids.has(id) || ids.has('') || (id === '' && ids.size > 0);
+    if ((takesBack && mayBeSameTask) || (bytes += next.bytes) > REQUEST_BYTES) break;
+    ids.add(id);
     steps.push(queue.shift()!);
   }
   return steps;

@@ -31,9 +31,9 @@ export interface StoredTask {
 
 /**
  * The records that a scheduler has besides its head and its tasks. The version of `forgotten` is the revision at which a
- * task was last forgotten.
+ * task was last forgotten, and that of `missed` the one at which a client last tried to cancel an unknown id.
  */
-export type NoteKey = 'counters' | 'waits' | 'forgotten';
+export type NoteKey = 'counters' | 'waits' | 'forgotten' | 'missed';
 
 const LETTERS = {
   WAITING: 'w',

@@ -1,5 +1,5 @@
 import { TepuiError } from '../../../base/primitives/index.js';
-import { readNote } from '../records.js';
+import { readNote, type NoteKey } from '../records.js';
 import type { CommitDraft } from './draft.js';
 
 const REMEMBERED_IDS = 10_000;
@@ -17,9 +17,10 @@ export class ForgottenIds {
   /** No other id was forgotten after this revision. It is read from the state at first use. */
   private floor: number | null = null;
 
-  add(draft: CommitDraft, id: string): void {
+  /** `missed` is for an unknown id that a client has tried to cancel. Unlike `forgotten`, it leaves attempts' ids as they are. */
+  add(draft: CommitDraft, id: string, note: 'forgotten' | 'missed' = 'forgotten'): void {
     this.floor ??= lastForgotten(draft);
-    draft.setNote('forgotten', new Uint8Array(0));
+    draft.setNote(note, new Uint8Array(0));
     draft.whenDecided((outcome) => {
       this.revisions.delete(id);
       if (outcome.kind === 'applied') this.revisions.set(id, outcome.result.revision);
@@ -41,5 +42,6 @@ export class ForgottenIds {
 }
 
 function lastForgotten({ state, head }: CommitDraft): number {
-  return readNote(state, head.id, 'forgotten')?.version ?? 0;
+  const versionOf = (note: NoteKey): number => readNote(state, head.id, note)?.version ?? 0;
+  return Math.max(versionOf('forgotten'), versionOf('missed'));
 }

@@ -94,8 +94,11 @@ export function planStep(context: PlanningContext, prepared: api.SchedulerCallSt
     // The retention counts from `ended_ms`, and must not have run out while the result was open.
     if (task?.phase === 'UNCOMMITTED')
       write(context, transaction, () => draft.storeResult(task, { ...task.record, ended_ms: draft.nowMs }));
-  } else if (task === null) throw unknownTask(draft.head, id);
-  else if (step.cancel !== undefined) planCancellation(context, task);
+  } else if (task === null) {
+    // A late copy of this cancellation must not hit a later task.
+    if (call.seen_index !== 0) write(context, null, () => context.forgotten.add(draft, id, 'missed'));
+    throw unknownTask(draft.head, id);
+  } else if (step.cancel !== undefined) planCancellation(context, task);
   else planForgetting(context, task);
   return true;
 }

@@ -87,7 +87,7 @@ describe("the order of a Scheduler's results", () => {
     assert.deepEqual(got, ends);
   });
 
-  it('sends the calls of one turn in one request, which ends after a forget', async () => {
+  it('sends the calls of one turn in one request, but a cancel or forget apart from other calls for its task', async () => {
     const { dial, world } = rig.clientPorts;
     const requests: string[] = [];
     const recording: Dial = (address) => {
@@ -111,10 +111,13 @@ describe("the order of a Scheduler's results", () => {
       client.submit(task('a')),
       client.forget('b'),
       client.forget('c'),
-      client.submit(task('b')),
+      client.submit(task('d')),
+      client.submit(task('b', { cpus: 999 })),
+      client.cancel('b'),
+      client.forget('b'),
     ];
     await rig.awaited(Promise.all(calls));
-    assert.deepEqual(requests, ['submit forget forget', 'submit']);
+    assert.deepEqual(requests, ['submit forget forget submit', 'submit', 'cancel', 'forget']);
   });
 
   it('never waits for a result that the program has not asked for', async () => {

@@ -103,6 +103,26 @@ describe("the masters' queue of a scheduler", () => {
     assert.equal(rig.task('a'), null);
   });
 
+  it('lets no late copy of a cancellation of an unknown id cancel a later task', async () => {
+    await rig.steps([submit('other')]);
+    const seenIndex = rig.stateMachine.revision;
+    await rig.forward([{ cancel: 'a' }], seenIndex);
+    await rig.steps([submit('a')]);
+    assert.equal(await rig.forward([{ cancel: 'a' }], seenIndex), 'STALE_CONNECTION');
+    await changeLeader(2);
+    assert.equal(await rig.forward([{ cancel: 'a' }], seenIndex), 'STALE_CONNECTION');
+    assert.equal(await rig.end('a'), 'a.1');
+  });
+
+  it('says at once that a task would fit on a new agent, although its reason had long been the same', async () => {
+    await rig.steps([submit('a', { cpus: 2 }), submit('b', { cpus: 4 })], { max_running: 1 });
+    await rig.pass(6_000);
+    assert.match((await reasons()).join(), /^it fits on no agent/);
+    addAgent('a2', 4);
+    await rig.pass(1_500);
+    assert.deepEqual(await reasons(), ['the scheduler runs at most 1 tasks at a time']);
+  });
+
   it('applies new limits to a waiting task, and refuses another identity', async () => {
     await rig.steps([submit('a', { cpus: 9, env: { A: '1', B: '2' } })]);
     await rig.pass(4_000);
