@@ -59,6 +59,9 @@ func (s *Scheduler) Upload(ctx context.Context, path string, options ...Transfer
 			if err != nil {
 				return err
 			}
+			if packed.HasIgnored && !packed.HasFiles {
+				return errors.New("ignore rules leave out all of its files; to send an ignored file, write !NAME in .tepuiignore")
+			}
 			if skipped := packed.Skipped; len(skipped) > 0 {
 				s.reporter.notify(Notice{Kind: "skipped", Message: fmt.Sprintf("the upload of %q leaves out %d special files, unusual "+
 					"names, or links that are broken or lead out, such as %q", path, len(skipped), skipped[0])})
@@ -94,10 +97,17 @@ func (s *Scheduler) Download(ctx context.Context, file *File, path string, optio
 		if err != nil {
 			return err
 		}
-		children, _ := os.ReadDir(path)
-		if len(children) > 0 && file.Directory && t.isCopy(path, file) {
+		existing, err := os.Stat(path)
+		if err == nil && existing.IsDir() != file.Directory {
+			return errors.New("a file cannot replace a directory, nor a directory a file; give the path that the download itself should have")
+		}
+		switch children, _ := os.ReadDir(path); {
+		case len(children) == 0:
+		case t.isCopy(path, file):
 			return nil
-		} else if len(children) > 0 && !t.replace {
+		case holdsWorkingDirectory(path):
+			return errors.New("that would delete the working directory; give the path that the download itself should have")
+		case !t.replace:
 			return errors.New("it is a directory with other content; delete it, or pass tepui.Replace()")
 		}
 		if err := os.MkdirAll(filepath.Dir(path), 0o777); err != nil {
@@ -112,7 +122,7 @@ func (s *Scheduler) Download(ctx context.Context, file *File, path string, optio
 		if err := t.receive(file, fresh); err != nil {
 			return err
 		}
-		if info, err := os.Lstat(path); err == nil && (info.IsDir() || file.Directory) {
+		if existing != nil && file.Directory {
 			if err := os.Rename(path, former); err != nil { // Only a file can replace a file in one step.
 				return err
 			}
@@ -122,6 +132,14 @@ func (s *Scheduler) Download(ctx context.Context, file *File, path string, optio
 		}
 		return err
 	})
+}
+
+func holdsWorkingDirectory(directory string) bool {
+	here, _ := os.Getwd()
+	here, _ = filepath.EvalSymlinks(here)
+	directory, _ = filepath.EvalSymlinks(directory)
+	relative, err := filepath.Rel(directory, here)
+	return err == nil && filepath.IsLocal(relative)
 }
 
 // Logs has the last MiB of a task's Stdout and Stderr, and says whether they are Truncated.

@@ -185,22 +185,40 @@ func TestBadTasksFailAloneAsNotDone(t *testing.T) {
 	}
 }
 
-func TestDownloadVerifiesTheFileAndReplacesADirectoryOnlyIfAsked(t *testing.T) {
+func TestDownloadVerifiesTheFile(t *testing.T) {
 	s, _ := replica(t, SchedulerOptions{})
 	ctx, source, parent := t.Context(), filepath.Join(t.TempDir(), "file"), t.TempDir()
 	target := filepath.Join(parent, "target")
-	must(0, os.MkdirAll(filepath.Join(target, "old"), 0o755))
 	for _, size := range []int{2 * filePartBytes, 0} {
 		must(0, os.WriteFile(source, make([]byte, size), 0o644))
 		file := must(s.Upload(ctx, source))
-		expect(t, s.Download(ctx, &File{Sha256: file.Sha256, Size: filePartBytes}, target, Replace()), errWrongContent)
-		if size > 0 {
-			expect(t, s.Download(ctx, file, target), ErrInvalidArgument)
-		}
+		expect(t, s.Download(ctx, &File{Sha256: file.Sha256, Size: filePartBytes}, target), errWrongContent)
 		reported := int64(-1)
-		must(0, s.Download(ctx, file, target, Replace(), OnTransfer(func(done, _ int64) { reported = done })))
+		must(0, s.Download(ctx, file, target, OnTransfer(func(done, _ int64) { reported = done })))
 		if len(must(os.ReadFile(target))) != size || reported != int64(size) || len(must(os.ReadDir(parent))) != 1 {
 			t.Fatalf("%d of %d bytes were reported, and the directory has %v", reported, size, must(os.ReadDir(parent)))
 		}
 	}
+}
+
+func TestDownloadReplacesADirectoryOnlyIfAskedAndNeverTheWorkingDirectory(t *testing.T) {
+	s, _ := replica(t, SchedulerOptions{})
+	ctx, source, project := t.Context(), t.TempDir(), t.TempDir()
+	must(0, os.WriteFile(filepath.Join(source, "a"), nil, 0o644))
+	directory, file := must(s.Upload(ctx, source)), must(s.Upload(ctx, filepath.Join(source, "a")))
+	must(0, os.MkdirAll(filepath.Join(project, "src", "out", "old"), 0o755))
+	t.Chdir(filepath.Join(project, "src"))
+	for _, err := range []error{
+		s.Download(ctx, directory, "out"), s.Download(ctx, file, "out", Replace()),
+		s.Download(ctx, directory, ".", Replace()), s.Download(ctx, directory, "..", Replace()),
+	} {
+		expect(t, err, ErrInvalidArgument)
+	}
+	must(os.Stat("out/old"))
+	must(0, s.Download(ctx, directory, "out", Replace()))
+	if children := must(os.ReadDir("out")); len(children) != 1 || children[0].Name() != "a" {
+		t.Fatal(children)
+	}
+	must(0, os.WriteFile(filepath.Join(source, ".gitignore"), []byte("*"), 0o644))
+	expect(t, errorOf(s.Upload(ctx, source)), ErrInvalidArgument)
 }

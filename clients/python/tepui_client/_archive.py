@@ -38,6 +38,7 @@ class Archive:
         self._root = root.resolve()
         #: The paths that an archive cannot hold, such as sockets and links that lead out.
         self.unfit: list[str] = []
+        self._has_ignored = False
         self._entries: list[tarfile.TarInfo] = []
         self._starts = [0]
         for entry in self._walk(self._root, IgnoreRules.above(self._root) if ignoring else None):
@@ -48,6 +49,9 @@ class Archive:
                 )
             self._entries.append(entry)
             self._starts.append(self._starts[-1] + len(_header(entry)) + entry.size + -entry.size % 512)
+        if self._has_ignored and all(entry.isdir() for entry in self._entries):
+            remedy = "to send an ignored file, write !NAME in .tepuiignore"
+            raise NotDoneError("INVALID_ARGUMENT", f"ignore rules leave out all files of {root}; {remedy}")
         self.size = self._starts[-1] + 1024
 
     def _walk(self, directory: Path, rules: IgnoreRules | None) -> Iterator[tarfile.TarInfo]:
@@ -55,6 +59,7 @@ class Archive:
         for name in sorted(os.listdir(directory), key=os.fsencode):
             status = (path := directory / name).lstat()
             if rules and rules.ignores(path, stat.S_ISDIR(status.st_mode)):
+                self._has_ignored |= name != ".git"
                 continue
             entry = tarfile.TarInfo(path.relative_to(self._root).as_posix())
             if stat.S_ISDIR(status.st_mode):

@@ -115,6 +115,9 @@ class FileClient:
         if reference.directory and os.path.lexists(target) and not _is_empty_directory(target):
             if await asyncio.to_thread(_has_content, target, reference):
                 return
+            if Path.cwd().is_relative_to(target.resolve()):
+                remedy = "give the path that the download itself should have"
+                raise NotDoneError("INVALID_ARGUMENT", f"{path} holds the working directory; {remedy}")
             if not replace:
                 remedy = "choose another path, or pass replace=True to delete it"
                 raise NotDoneError("INVALID_ARGUMENT", f"{path} exists, and has other content; {remedy}")

@@ -74,6 +74,10 @@ class ArchiveTest(unittest.TestCase):
         self.assertEqual(self.files(self.root), [".env.ok", "data/a"])
         self.assertEqual(len(Archive(self.root, ignoring=True).unfit), 5)
 
+    def test_a_directory_whose_files_are_all_ignored_is_refused(self):
+        self.write({".gitignore": "*", "sub/a": ""})
+        self.assertRaisesRegex(NotDoneError, "leave out all files", Archive, self.root, ignoring=True)
+
     def test_a_file_that_shrinks_fails_the_upload(self):
         self.write({"a": "long"})
         archive = Archive(self.root, ignoring=True)

@@ -43,6 +43,11 @@ export async function receivePath(
     if (!reference.directory) return await receiveFile(transfer, reference, target);
     const isOccupied = existing !== null && (await fs.readdir(target)).length > 0;
     if (isOccupied && (await hasContent(target, reference))) return;
+    if (isOccupied && `${process.cwd()}/`.startsWith(path.join(target, '/')))
+      throw new TepuiError(
+        'INVALID_ARGUMENT',
+        'that would delete the working directory. Give the path that the downloaded directory itself should have',
+      );
     if (isOccupied && !replace)
       throw new TepuiError(
         'INVALID_ARGUMENT',

@@ -67,6 +67,11 @@ export async function sendPath(
     }
     const root = await fs.realpath(given);
     const listing = await listDirectoryInTurns(root, { ignoring });
+    if (listing.hasIgnored && listing.entries.every(({ type }) => type === 'Directory'))
+      throw new TepuiError(
+        'INVALID_ARGUMENT',
+        'ignore rules leave out all of its files. To send an ignored file, write !NAME in .tepuiignore',
+      );
     onListed?.(listing);
     const stored = await sendContent(transfer, archiveContent(root, listing.entries));
     return { ...stored, directory: true, executable: false };

@@ -98,6 +98,24 @@ describe("the masters' store of tasks' files", function () {
     for (const reference of references) assert.equal(await downloadedChecksum(reference), reference.sha256);
   });
 
+  it('never replaces the working directory or one above it, and refuses to upload only ignored files', async () => {
+    const [source, project, former] = [freshPath(), freshPath(), process.cwd()];
+    for (const directory of [source, path.join(project, 'src')]) fs.mkdirSync(directory, { recursive: true });
+    fs.writeFileSync(path.join(source, 'a'), '');
+    fs.writeFileSync(path.join(project, 'src/mine'), '');
+    const reference = await ann.upload(source);
+    process.chdir(path.join(project, 'src'));
+    try {
+      for (const target of ['.', '..'])
+        await assert.rejects(ann.download(reference, target, { replace: true }), /the working directory/);
+    } finally {
+      process.chdir(former);
+    }
+    assert.deepEqual(fs.readdirSync(project, { recursive: true }), ['src', 'src/mine']);
+    fs.writeFileSync(path.join(source, '.gitignore'), '*');
+    await assert.rejects(ann.upload(source), /ignore rules leave out all of its files/);
+  });
+
   it('returns a directory without its ignored files, and replaces other content only on request', async () => {
     const [source, target] = [freshPath(), path.join(freshPath(), 'below')];
     fs.mkdirSync(source);

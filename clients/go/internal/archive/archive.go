@@ -28,6 +28,8 @@ var ErrTooManyEntries = fmt.Errorf("it has more than %d files and directories", 
 type Archive struct {
 	// Skipped has the paths that were left out although no ignore rule names them.
 	Skipped []string
+	// HasIgnored says whether an ignore rule has left something out, and HasFiles whether more than directories is left.
+	HasIgnored, HasFiles bool
 
 	root    string
 	entries []entry
@@ -74,6 +76,7 @@ func (a *Archive) visit(directory string, rules *ignoreRules) error {
 		e := entry{name: path.Join(directory, child.Name()), start: a.end}
 		file := filepath.Join(a.root, e.name)
 		if rules.ignores(file, child.IsDir()) {
+			a.HasIgnored = a.HasIgnored || e.name != ".git"
 			continue
 		}
 		info, err := child.Info()
@@ -94,6 +97,7 @@ func (a *Archive) visit(directory string, rules *ignoreRules) error {
 			a.Skipped = append(a.Skipped, e.name)
 			continue
 		}
+		a.HasFiles = a.HasFiles || !info.IsDir()
 		if a.entries = append(a.entries, e); len(a.entries) > MaxEntries {
 			return ErrTooManyEntries
 		}
