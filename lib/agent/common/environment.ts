@@ -1,7 +1,7 @@
 import { homedir, userInfo } from 'node:os';
 import { fileURLToPath } from 'node:url';
 import { orElse, type AgentId } from '../../base/primitives/index.js';
-import { RESULT_FILE, SANDBOX } from './names.js';
+import { NO_HOME, RESULT_FILE, SANDBOX } from './names.js';
 import type { ExecutorToRun, TaskToRun } from './types.js';
 
 /** The task supervisor sets this to a random value for each start, which identifies the processes of that run. */
@@ -61,8 +61,11 @@ export interface ProcessSetting {
 /** The whole environment of a command task. As in Mesos, its executor id is its task id. */
 export function taskEnvironment(setting: ProcessSetting, task: TaskToRun): Record<string, string> {
   const visibleSandbox = 'inImage' in task.command ? SANDBOX : setting.sandbox;
+  // Compilers and package managers need a home for their caches, so a scheduler's task without one gets its sandbox.
+  const needsHome = task.work !== undefined && setting.host.home === NO_HOME;
+  const host = needsHome ? { ...setting.host, home: setting.sandbox } : setting.host;
   return {
-    ...processEnvironment(setting, { ...task, executorId: task.taskId }),
+    ...processEnvironment({ ...setting, host }, { ...task, executorId: task.taskId }),
     MESOS_TASK_ID: task.taskId,
     TEPUI_TASK_ID: task.taskId,
     ...(task.work && { TEPUI_RESULT: `${visibleSandbox}/${RESULT_FILE}` }),

@@ -112,3 +112,6 @@ export const SANDBOX = '/mnt/mesos/sandbox';
 
 /** The file in the sandbox of a scheduler's task that $TEPUI_RESULT names. */
 export const RESULT_FILE = '.tepui-result';
+
+/** The home directory of teams' users, and on most hosts of `nobody`. */
+export const NO_HOME = '/nonexistent';

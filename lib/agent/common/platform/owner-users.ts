@@ -3,12 +3,12 @@ import fs from 'node:fs';
 import path from 'node:path';
 import { DEFAULT_UIDS } from '../../../protocol/auth/index.js';
 import { openToAll } from '../confined/roots.js';
+import { NO_HOME } from '../names.js';
 import type { UnixUser } from './types.js';
 import { runAccountTool } from './unix-user.js';
 
 /** nss-systemd reads users from here, also where systemd does not run. A reboot empties it. */
 export const USER_RECORDS = '/run/userdb';
-const HOME = '/nonexistent';
 const SHELL = '/usr/sbin/nologin';
 
 /** The owners of the uids that this process has found in the name service. */
@@ -33,7 +33,7 @@ export function ownerUser(uid: number, owner: string): UnixUser | string {
     if (problem !== undefined) return problem;
   }
   known.set(uid, owner);
-  return { name, uid, gid: uid, groups: [uid], home: HOME };
+  return { name, uid, gid: uid, groups: [uid], home: NO_HOME };
 }
 
 function register(name: string, uid: number, owner: string): string | undefined {
@@ -47,7 +47,7 @@ function register(name: string, uid: number, owner: string): string | undefined 
   if (user !== undefined) return undefined;
   try {
     writeRecord('group', name, uid, { groupName: name, gid: uid });
-    const fields = { userName: name, uid, gid: uid, realName: comment, homeDirectory: HOME, shell: SHELL };
+    const fields = { userName: name, uid, gid: uid, realName: comment, homeDirectory: NO_HOME, shell: SHELL };
     writeRecord('user', name, uid, { ...fields, locked: true });
   } catch {
     // `useradd` may still work.
@@ -63,7 +63,7 @@ function register(name: string, uid: number, owner: string): string | undefined 
     ...ids,
     '-M',
     '-d',
-    HOME,
+    NO_HOME,
     '-s',
     SHELL,
     '-c',
