@@ -64,13 +64,16 @@ export class AwaitedResults {
     return this.watches.get(id)?.withResult ?? this.unanswered.get(id);
   }
 
-  /** Sends a step that watches a task, and resolves with its result. `id` is empty if the masters derive it. */
-  ask(wire: Step['wire'], id: string, withResult?: WithResult): Promise<TaskResult> {
+  /** Sends a step that watches a task, and resolves with its result. `id` is empty if the masters derive it, and `derived` then gets it. */
+  ask(wire: Step['wire'], id: string, withResult?: WithResult, derived?: (id: string) => void): Promise<TaskResult> {
     const call: Call = new Deferred();
     const step = newStep(wire, (answer, error) => {
       if (withResult !== undefined) this.unanswered.delete(id);
       if (error !== null) return this.settle([call], error);
-      if (id === '') this.order.remember(answer.id);
+      if (id === '') {
+        this.order.remember(answer.id);
+        derived?.(answer.id);
+      }
       this.watch(answer, call, withResult);
     });
     this.order.asked(this.ports.stream.send(step), id);

@@ -16,6 +16,7 @@ import {
 import type { Tree } from '../tree/tree.js';
 import type { CheckOperation } from '../tree/types.js';
 import { SchedulerClient } from './client.js';
+import { Occurrences, type Occurrence } from './occurrences.js';
 import { checkSchedulerOptions } from './options.js';
 import { TASK_ID, identityKeyOf, ownOperations, wireSpecOf } from './spec.js';
 import type {
@@ -66,8 +67,7 @@ export class Scheduler {
   readonly tree: Tree;
   private readonly client: SchedulerClient;
   private readonly random: Random;
-  /** How many tasks without an id this replica has submitted, by their identity. */
-  private readonly occurrences: Map<string, number> = new Map();
+  private readonly occurrences: Occurrences = new Occurrences();
 
   private constructor(options: SchedulerOptions, given: ClientPorts | undefined, isReplica: boolean) {
     const ports = given ?? systemPorts(options);
@@ -147,13 +147,14 @@ export class Scheduler {
     return rejecting(() => {
       const { results } = this.client;
       checkOptions('the second argument of run', options, { withLaunch: ANY, withResult: FUNCTION });
-      const submit = this.submission(spec, options);
+      const { submit, occurrence } = this.submission(spec, options);
       const id = submit.spec!.id!;
       const withResult = results.withResultOf(id) ?? options.withResult;
       return results.ask(
         { submit: { ...submit, watch: true, with_result: withResult !== undefined } },
         id,
         withResult,
+        (derived) => this.occurrences.named(derived, occurrence),
       );
     });
   }
@@ -165,7 +166,11 @@ export class Scheduler {
   submit(spec: RunSpec, options: Pick<RunOptions, 'withLaunch'> = {}): Promise<string> {
     return rejecting(() => {
       checkOptions('the second argument of submit', options, { withLaunch: ANY });
-      return this.client.send({ submit: this.submission(spec, options) }, (id) => id);
+      const { submit, occurrence } = this.submission(spec, options);
+      return this.client.send({ submit }, (id) => {
+        this.occurrences.named(id, occurrence);
+        return id;
+      });
     });
   }
 
@@ -225,7 +230,10 @@ export class Scheduler {
    * the task waits or runs.
    */
   forget(id: string): Promise<void> {
-    return this.change('forget', id, () => this.client.results.order.forgotten(id));
+    return this.change('forget', id, () => {
+      this.client.results.order.forgotten(id);
+      this.occurrences.forgotten(id);
+    });
   }
 
   /**
@@ -281,17 +289,18 @@ export class Scheduler {
     }
   }
 
-  private submission(given: RunSpec, { withLaunch = [] }: RunOptions): Given<api.SchedulerStepSubmit> {
+  private submission(
+    given: RunSpec,
+    { withLaunch = [] }: RunOptions,
+  ): { readonly submit: Given<api.SchedulerStepSubmit>; readonly occurrence: Occurrence | null } {
     const spec = wireSpecOf(given);
-    const operations = ownOperations('withLaunch', withLaunch);
+    const submit = { spec, with_launch: ownOperations('withLaunch', withLaunch) };
     this.client.checkOpen();
-    if (spec.id !== '') return { spec, with_launch: operations };
+    if (spec.id !== '') return { submit, occurrence: null };
     if (this.client.election === null)
-      return { spec: { ...spec, id: randomHex(this.random, 12) }, with_launch: operations };
-    const key = identityKeyOf(spec);
-    const occurrence = this.occurrences.get(key) ?? 0;
-    this.occurrences.set(key, occurrence + 1);
-    return { spec, occurrence, with_launch: operations };
+      return { submit: { ...submit, spec: { ...spec, id: randomHex(this.random, 12) } }, occurrence: null };
+    const occurrence = this.occurrences.next(identityKeyOf(spec));
+    return { submit: { ...submit, occurrence: occurrence.number }, occurrence };
   }
 
   private change(kind: 'cancel' | 'forget', id: string, done: () => void): Promise<void> {

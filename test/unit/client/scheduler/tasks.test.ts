@@ -45,6 +45,19 @@ describe("a Scheduler's tasks", () => {
     assert.equal(new Set([...ids, ...random]).size, 10);
   });
 
+  it('keep a derived id when they are forgotten and run again, so that a replay finds the result', async () => {
+    const scheduler = await rig.replica();
+    const spec = { command: 'true', cpus: 0.1, memMb: 32 };
+    const id = await rig.awaited(scheduler.submit(spec));
+    for (let round = 0; round < 2; round++) {
+      await rig.end(scheduler, id, 'FAILED');
+      await rig.awaited(scheduler.forget(id));
+      void scheduler.run(spec).catch(() => undefined);
+    }
+    await rig.end(scheduler, id);
+    assert.equal(await rig.awaited(scheduler.submit(spec)), `${id}-1`);
+  });
+
   it('run again once they are forgotten, also in the turn of the forget', async () => {
     const scheduler = await rig.replica();
     const failed = failureOf(scheduler.run(task('t')));
