@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import type { FrameworkId, TaskId } from '../../../../lib/base/primitives/index.js';
+import type { OfferManager } from '../../../../lib/cluster/master/offers/offer-manager.js';
 import { HISTORY_START, TASK_STATE } from '../../../../lib/consensus/state/index.js';
 import { HEAD_NAMESPACE, RECORD_GROUPS, idsIn } from '../../../../lib/platform/schedulers/records.js';
 import type { api } from '../../../../lib/protocol/wire/index.js';
@@ -121,6 +122,17 @@ describe("the masters' queue of a scheduler", () => {
     addAgent('a2', 4);
     await rig.pass(1_500);
     assert.deepEqual(await reasons(), ['the scheduler runs at most 1 tasks at a time']);
+  });
+
+  it("spares the allocator's full rules for a scheduler whose tasks are too large for what is free", async () => {
+    await rig.steps([submit('huge', { cpus: 9 })], {}, 'other');
+    const { filters } = rig.master(1).hosted['offers'] as OfferManager;
+    const refused = filters.refused.bind(filters);
+    const examined = new Set<string>();
+    filters.refused = (id, ...more) => (examined.add(id), refused(id, ...more));
+    await rig.steps([submit('a')]);
+    await rig.end('a');
+    assert.deepEqual([...examined], [frameworkId()]);
   });
 
   it('applies new limits to a waiting task, and refuses another identity', async () => {
