@@ -78,7 +78,8 @@ type Error struct {
 }
 
 func (e *Error) Error() string {
-	if e.Unknown {
+	// A failed task's message ends with its standard error, and says itself whether the task has run.
+	if e.Unknown && e.Code != ErrTaskFailed {
 		return fmt.Sprintf("%s: %s (the call may have taken effect)", e.Code, e.Message)
 	}
 	return fmt.Sprintf("%s: %s", e.Code, e.Message)

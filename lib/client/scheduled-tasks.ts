@@ -25,6 +25,8 @@ export interface ScheduledTaskRecord extends ListedTask {
   readonly value: Uint8Array | null;
   /** The last 4 KiB of a failed task's standard error. */
   readonly stderr: string;
+  /** Why `get` has left out the value or the outputs of a task that has succeeded, such as PERMISSION_DENIED. */
+  readonly unreadable: TepuiError | null;
 }
 
 /** The options of `operator.scheduledTasks.list`. */
@@ -80,8 +82,6 @@ export class ScheduledTasks {
         'UNKNOWN_TASK',
         `the scheduler ${JSON.stringify(name.name)} has no task ${JSON.stringify(id)}`,
       );
-    // The error of a task that has succeeded is that of reading its value.
-    if (task.phase === 'SUCCEEDED' && task.error !== undefined) throw refusalError(task.error);
     return recordOf(task);
   }
 
@@ -128,5 +128,6 @@ function nameOf(scheduler: SchedulerSelector): Given<api.SchedulerName> {
 
 function recordOf(info: api.ScheduledTaskInfo): ScheduledTaskRecord {
   const { framework_id: frameworkId, state: attemptState, reason, value = null, stderr } = info;
-  return { ...listedTaskOf(info), frameworkId, attemptState, reason, value, stderr };
+  const unreadable = info.phase === 'SUCCEEDED' && info.error !== undefined ? refusalError(info.error) : null;
+  return { ...listedTaskOf(info), frameworkId, attemptState, reason, value, stderr, unreadable };
 }

@@ -47,7 +47,9 @@ describe("a scheduler's task", () => {
 
     it('in the store up to 64 KiB', async () => {
       for (const bytes of [1025, 65_536]) {
-        const { value, value_file: file } = await run(`head -c ${bytes} /dev/zero | tr '\\0' y > $TEPUI_RESULT`);
+        const { value, value_file: file } = await run(
+          `head -c ${bytes} /dev/zero | tr '\\0' y > $TEPUI_RESULT`,
+        );
         assert.equal(value, undefined);
         assert.equal(rig.master.files.textOf(file), 'y'.repeat(bytes));
       }
@@ -150,8 +152,7 @@ describe("a scheduler's task", () => {
       const inputs = { data: rig.master.files.add(bytes) };
       const line = `cmp data ${original} && printf same > $TEPUI_RESULT; echo changed > data`;
       const results = await Promise.all(Array.from({ length: 12 }, () => run(line, { inputs })));
-      for (const { value } of [...results, await run(line, { inputs })])
-        assert.equal(String(value), 'same');
+      for (const { value } of [...results, await run(line, { inputs })]) assert.equal(String(value), 'same');
       assert.equal(rig.master.files.reads.length, 3);
     });
 

@@ -117,17 +117,42 @@ describe("the commands for a scheduler's tasks", function () {
     assert.match(listed, /^bad\uFFFD\[2J\uFFFDforged +failed +1 .*status 3$/m);
     assert.doesNotMatch(waited.stdout + waited.stderr + listed, /[^\P{Cc}\n]/u);
     assert.equal(await tepui('logs', 'fails', id), 'printed\n');
+    assert.equal((await attempt('tasks', 'fails', id, '--wait')).code, 1);
     await assertRefused(/\(failed\) has no value/, 'tasks', 'fails', id, '--value');
   });
 
   it('run a task without waiting for it, and an id again only once it is forgotten', async () => {
     const command = ['--', 'sh', '-c', `echo x >> ${at('runs')}; wc -l < ${at('runs')} > $TEPUI_RESULT`];
     const id = (await tepui('submit', 'once', '--create', ...command)).trim();
-    await tepui('submit', 'once', '--id', id, '--wait', ...command);
+    assert.equal(await tepui('tasks', 'once', id, '--wait', '--value'), '1\n');
+    const again = await attempt('submit', 'once', '--id', id, '--wait', ...command);
+    assert.match(again.stderr, /has already run.*`tepui schedulers forget once \w+` first/);
     assert.equal(await tepui('tasks', 'once', id, '--value'), '1\n');
     assert.equal(await tepui('forget', 'once', id), '1 task forgotten\n');
     await tepui('submit', 'once', '--id', id, '--wait', ...command);
     assert.equal(await tepui('tasks', 'once', id, '--value'), '2\n');
+  });
+
+  it('name a task without an id, and say why its program was not found', async () => {
+    const scheduler = await Scheduler.connect({ ...cluster.connection, name: 'absent' });
+    try {
+      fs.writeFileSync(at('worker'), '#!/bin/sh\r\n', { mode: 0o755 });
+      const spec = {
+        name: 'thumb a',
+        inputs: { worker: await scheduler.upload(at('worker')) },
+        cpus: 0.1,
+        memMb: 32,
+      };
+      for (const [program, hint] of [
+        ['worker', /task "\w+" \("thumb a"\) was not launched: .*put \.\/ before its name/],
+        ['./worker', /Windows line ends/],
+        ['echo hi', /sh -c/],
+      ] as const)
+        await assert.rejects(scheduler.run({ ...spec, command: [program] }), hint);
+      assert.match(await tepui('tasks', 'absent'), /failed .* thumb a /);
+    } finally {
+      await scheduler.close();
+    }
   });
 
   it('leave the task running at Ctrl-C, and change nothing if one id is wrong', async () => {
@@ -148,6 +173,16 @@ describe("the commands for a scheduler's tasks", function () {
     assert.deepEqual(await states('ids'), ['done succeeded', 'huge failed', 'long running']);
   });
 
+  it('blame a frozen agent, and not the masters, for logs that do not come', async () => {
+    await tepui('submit', 'frozen', '--create', '--id', 't', '--wait', '--', 'true');
+    process.kill(cluster.pid('a1'), 'SIGSTOP');
+    try {
+      await assertRefused(/the task's agent did not answer in time/, 'logs', 'frozen', 't');
+    } finally {
+      process.kill(cluster.pid('a1'), 'SIGCONT');
+    }
+  });
+
   it('page through more tasks than one call takes, cancel them all, and forget only the failed', async () => {
     const scheduler = await Scheduler.connect({ ...cluster.connection, name: 'many', onNotice: () => {} });
     try {
@@ -166,6 +201,8 @@ describe("the commands for a scheduler's tasks", function () {
 
       assert.equal(await tepui('cancel', 'many', '--all'), '1,101 tasks cancelled\n');
       await assert.rejects(scheduler.result('long'), { code: 'TASK_FAILED' });
+      await assert.rejects(scheduler.result('long'), /stored result; to run the work again, forget/);
+      assert.match(await tepui('tasks', 'many', '--after', 'huge-1099'), /^long +failed .* cancelled$/m);
       assert.equal(await tepui('forget', 'many', '--failed'), '1,101 tasks forgotten\n');
       assert.deepEqual(await states('many'), ['good succeeded']);
     } finally {

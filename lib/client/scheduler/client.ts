@@ -267,7 +267,7 @@ export class SchedulerClient {
       else if (open === 0 && (await this.tryFinish(retentionMs)) && this.results.size === 0) return;
       else if (open > 0 && clock.monotonicMs() >= leftoversAt) {
         leftoversAt = Infinity;
-        const message = `finish waits for ${open} ${open === 1 ? 'task' : 'tasks'} that this run has not asked for; if an earlier run submitted the same work, give it the same id in every run`;
+        const message = `finish waits for ${open} ${open === 1 ? 'task' : 'tasks'} that this run has not asked for; if an earlier version of the program left them, run: ${this.reporter.cancelCommand}`;
         this.reporter.notify({ kind: 'waiting', message });
       }
       this.settled = new Deferred();

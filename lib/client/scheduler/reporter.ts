@@ -76,6 +76,12 @@ export class SchedulerReporter {
     interruptible.add(this.interrupted);
   }
 
+  get cancelCommand(): string {
+    const { name, principal } = this.options;
+    const owner = principal === undefined ? '' : ` --principal ${shellWord(principal)}`;
+    return `tepui schedulers cancel ${shellWord(name)} --all${owner}`;
+  }
+
   /** Removes the progress line until the next reply, because the program may print something. */
   eraseLine(): void {
     if (this.isLineShown) process.stderr.write(ERASE_LINE);
@@ -106,10 +112,8 @@ export class SchedulerReporter {
     const count = this.ports.openTasks();
     if (count === 0 || this.hasReportedOpenTasks) return null;
     this.hasReportedOpenTasks = true;
-    const { name, principal } = this.options;
-    const owner = principal === undefined ? '' : ` --principal ${shellWord(principal)}`;
     const what = count === 1 ? '1 task goes on' : `${count} tasks go on`;
-    const message = `${what} without this program; to cancel all tasks, run: tepui schedulers cancel ${shellWord(name)} --all${owner}`;
+    const message = `${what} without this program; to cancel all tasks, run: ${this.cancelCommand}`;
     return { kind: 'detached', message };
   }
 

@@ -8,7 +8,7 @@ export function unreachableError({ unanswered }: ClusterStatus): TepuiError {
 }
 
 /** A cluster that does not serve is asked once more what is wrong with it, for so long. */
-const DIAGNOSIS_MS = 1000;
+export const DIAGNOSIS_MS = 1000;
 
 /**
  * The same error, explained by the members themselves: "no leader for 4.2 s: 1 of 3 voters reachable (m2; m1 and

@@ -4,6 +4,7 @@ import { apiRefusal, type api } from '../../protocol/wire/index.js';
 import type { SchedulerHead, StoredTask, TaskRecord } from './records.js';
 
 const COMMAND_CHARACTERS = 200;
+const LABEL_CHARACTERS = 200;
 /** How much of the standard error a failure's message shows. */
 const STDERR_LINES = 10;
 const STDERR_CHARACTERS = 1_000;
@@ -106,12 +107,27 @@ export function describeFailure({ outcome, agent }: TaskRecord): string {
   return `${outcome!.state}${agent ? ` on ${agent.hostname}` : ''}${cause && `: ${cause}`}`;
 }
 
+/** Names a task in a message, by whichever of its id and its name it has. */
+export function taskLabel({ id, name }: Pick<api.ScheduledTask, 'id' | 'name'>): string {
+  const [first, second] = [...new Set([id, name])]
+    .filter(Boolean)
+    .map((text) => JSON.stringify(text.slice(0, LABEL_CHARACTERS)));
+  return first === undefined ? 'a task without an id' : `task ${first}${second === undefined ? '' : ` (${second})`}`;
+}
+
+function missingProgramHint({ arguments: [program = ''], inputs }: api.ScheduledTask): string {
+  if (Object.hasOwn(inputs, program) && !program.includes('/'))
+    return '; to run an input, put ./ before its name';
+  if (/\s/.test(program)) return '; the first word must be a program, so give a command line to sh -c';
+  return '; the agent lacks this program, or the interpreter that its first line names, as with Windows line ends';
+}
+
 function failureOf(record: TaskRecord, remark: string, stderr: string): api.Refusal {
   const { spec, cancelled, attempts, task_id: taskId, outcome } = record;
   const what = cancelled
     ? 'was cancelled'
     : outcome!.state === 'TASK_ERROR'
-      ? `was not launched: ${outcome!.message}`
+      ? `was not launched: ${outcome!.message}${outcome!.message.endsWith('ENOENT') ? missingProgramHint(spec) : ''}`
       : `failed in attempt ${attempts} (${taskId}) with ${describeFailure(record)}`;
   const lines = withoutEscapes(stderr).trimEnd().split('\n').slice(-STDERR_LINES);
   const end = cancelled
@@ -120,6 +136,6 @@ function failureOf(record: TaskRecord, remark: string, stderr: string): api.Refu
         .join('\n')
         .slice(-STDERR_CHARACTERS)
         .replaceAll(/[^\P{Cc}\n\t]/gu, '');
-  const message = `task ${JSON.stringify(spec.id)} ${what}${remark}${end && `. Its standard error ends with:\n${end}`}`;
+  const message = `${taskLabel(spec)} ${what}${remark}${end && `. Its standard error ends with:\n${end}`}`;
   return apiRefusal(new TepuiError('TASK_FAILED', message, { notDone: attempts === 0 }));
 }

@@ -1,4 +1,5 @@
 import type { Command } from 'commander';
+import { TepuiError } from '../../../base/primitives/index.js';
 import type { Operator, TaskFiles } from '../../../client/index.js';
 import { fileModeText, toMilliseconds } from '../../../protocol/wire/index.js';
 import { wholeNumber, type Context, type CommandRunner } from '../context.js';
@@ -6,6 +7,7 @@ import { EXIT } from '../exit.js';
 import { findUnlistedAttempt } from '../find-attempt.js';
 import { addTaskArgument, findTask, type TaskFlags } from '../find-task.js';
 import { count, table } from '../table.js';
+import { DIAGNOSIS_MS } from '../trouble.js';
 import { untilInterrupted, withOperator } from './with-operator.js';
 
 export interface LogsFlags extends TaskFlags {
@@ -84,7 +86,15 @@ function withFiles(
 ): Promise<number> {
   return withOperator(context, async (operator) => {
     const files = await open(operator, waitLimitMs(context));
-    return untilInterrupted(context, () => action(files).then(() => EXIT.done));
+    try {
+      return await untilInterrupted(context, () => action(files).then(() => EXIT.done));
+    } catch (error) {
+      // The masters pass each call on to the agent, so a silent agent looks like silent masters.
+      const isSilent = error instanceof TepuiError && error.code === 'NO_LEADER';
+      if (!isSilent || (await operator.status(DIAGNOSIS_MS)).leader === null) throw error;
+      const message = "the task's agent did not answer in time; `tepui agents` shows its state";
+      throw new TepuiError('UNREACHABLE', message, { cause: error });
+    }
   });
 }
 

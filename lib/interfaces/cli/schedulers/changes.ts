@@ -5,10 +5,12 @@ import type { Operator, RefusedTask, ListedTaskState, SchedulerSummary } from '.
 import { usingOperator } from '../commands/with-operator.js';
 import { addClientFlags, type CommandRunner, type Context } from '../context.js';
 import { EXIT } from '../exit.js';
+import { schedulerCommand } from '../scheduler-details.js';
 import { count, printable } from '../table.js';
 import { asAction } from '../verb.js';
 import { askOnTerminal } from '../volumes/confirm.js';
 import { addSchedulerVerb, requireScheduler, type SchedulerFlags } from './find.js';
+import { note } from './wait.js';
 
 interface ChangeFlags extends SchedulerFlags {
   readonly all?: boolean;
@@ -54,6 +56,8 @@ async function cancel(
     // The waiting tasks go first, or they would take the places of the killed ones.
     await change.applyToAll(['waiting']);
     await change.applyToAll(OPEN);
+    const forget = schedulerCommand('forget --failed', scheduler);
+    note(context, `cancelled tasks count as failed; \`${forget}\` lets a later start run them again`);
   }
   return change.report(context, 'cancelled');
 }
@@ -99,14 +103,7 @@ async function sortOut(
 ): Promise<{ open: string[]; ended: string[] }> {
   const sorted = { open: [] as string[], ended: [] as string[] };
   for (const id of new Set(ids)) {
-    const state = await operator.scheduledTasks.get(scheduler, id).then(
-      (task) => task.state,
-      (error: unknown) => {
-        // Forgetting is the remedy for a result whose stored value is lost.
-        if (error instanceof TepuiError && error.code === 'FILE_MISSING') return 'succeeded' as const;
-        throw error;
-      },
-    );
+    const { state } = await operator.scheduledTasks.get(scheduler, id);
     sorted[OPEN.includes(state) ? 'open' : 'ended'].push(id);
   }
   return sorted;

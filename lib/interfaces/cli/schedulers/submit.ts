@@ -4,8 +4,8 @@ import { statSync } from 'node:fs';
 import path from 'node:path';
 import type { Command } from 'commander';
 import { TepuiError, UNITS, shellWord } from '../../../base/primitives/index.js';
-import { Scheduler, type FileReference, type Operator, type RunSpec } from '../../../client/index.js';
-import { untilInterrupted, usingOperator } from '../commands/with-operator.js';
+import type { FileReference, Operator, RunSpec, ScheduledTaskRecord } from '../../../client/index.js';
+import { usingOperator } from '../commands/with-operator.js';
 import {
   addClientFlags,
   asUsage,
@@ -23,6 +23,7 @@ import { printable } from '../table.js';
 import { asAction } from '../verb.js';
 import { addSchedulerVerb, findScheduler, unknownScheduler, type SchedulerFlags } from './find.js';
 import { taskDetails, taskJson } from './task-text.js';
+import { note, untilEnded, withScheduler } from './wait.js';
 
 interface SubmitFlags extends SchedulerFlags, ResourceFlags {
   readonly id?: string;
@@ -80,55 +81,47 @@ async function submit(
   name: string,
   argv: readonly string[],
 ): Promise<number> {
-  const { flags, io } = context;
+  const { flags } = context;
   const spec = specOf(flags, argv);
   const inputs = inputsOf(flags.input ?? []);
   const found = await findScheduler(context, operator, name);
   if (found === undefined && flags.create !== true) throw unknownScheduler(name, '; --create creates it');
-  const note = (text: string): void => void (context.json || io.err(`tepui: ${printable(text)}\n`));
   const principal = found?.principal ?? flags.principal;
+  const options = {
+    name,
+    ...(principal !== undefined && { principal }),
+    // These two settings count only for a new scheduler.
+    ...(flags.role !== undefined && { roles: [flags.role] }),
+    gpus: found?.settings?.gpus ?? true,
+  };
+  const readTask = (): Promise<ScheduledTaskRecord> =>
+    operator.scheduledTasks.get({ name, principal }, spec.id);
   let isSubmitted = false;
-  const code = await untilInterrupted(context, async (signal) => {
-    const scheduler = await Scheduler.connect(
-      {
-        ...context.connection,
-        name,
-        ...(principal !== undefined && { principal }),
-        // These two settings count only for a new scheduler.
-        ...(flags.role !== undefined && { roles: [flags.role] }),
-        gpus: found?.settings?.gpus ?? true,
-        signal,
-        // The notices about the client's own life are for programs, and the others may be about anybody's tasks.
-        onNotice: ({ kind, id, message }) => void ((kind === 'trouble' || id === spec.id) && note(message)),
-        onProgress: () => {},
-      },
-      io.ports(context.connection),
-    );
-    signal.addEventListener('abort', () => void scheduler.close());
-    try {
-      const references: [string, FileReference][] = [];
-      for (const [target, file] of inputs)
-        references.push([target, await scheduler.upload(file, { signal })]);
-      await scheduler.submit({ ...spec, inputs: Object.fromEntries(references) });
-      isSubmitted = true;
-      if (flags.wait !== true) {
-        context.print({ id: spec.id }, () => `${printable(spec.id)}\n`);
-        return EXIT.done;
-      }
-      note(`waiting for the task ${spec.id}`);
-      await scheduler.result(spec.id).catch((error: unknown) => {
-        if (!(error instanceof TepuiError && error.code === 'TASK_FAILED')) throw error;
-      });
-      const task = await operator.scheduledTasks.get({ name, principal }, spec.id);
-      context.print(taskJson(task, true), () => taskDetails(task));
-      return task.state === 'succeeded' ? EXIT.done : EXIT.endedBadly;
-    } finally {
-      await scheduler.close();
+  const code = await withScheduler(context, options, spec.id, async (scheduler, signal) => {
+    const references: [string, FileReference][] = [];
+    for (const [target, file] of inputs) references.push([target, await scheduler.upload(file, { signal })]);
+    const before = flags.id === undefined ? null : await readTask().catch(() => null);
+    await scheduler.submit({ ...spec, inputs: Object.fromEntries(references) });
+    isSubmitted = true;
+    if (before !== null && before.endedMs > 0 && before.state !== 'waiting') {
+      const forget = schedulerCommand('forget', { name, principal: principal ?? '' }, spec.id);
+      note(
+        context,
+        `the task has already run, and keeps its result; to run it again, use \`${forget}\` first`,
+      );
     }
+    if (flags.wait !== true) {
+      context.print({ id: spec.id }, () => `${printable(spec.id)}\n`);
+      return EXIT.done;
+    }
+    await untilEnded(context, scheduler, spec.id);
+    const task = await readTask();
+    context.print(taskJson(task, true), () => taskDetails(task));
+    return task.state === 'succeeded' ? EXIT.done : EXIT.endedBadly;
   });
   if (code === EXIT.interrupted && isSubmitted) {
     const cancel = schedulerCommand('cancel', { name, principal: principal ?? '' }, spec.id);
-    note(`the task goes on; \`${cancel}\` cancels it`);
+    note(context, `the task goes on; \`${cancel}\` cancels it`);
   }
   return code;
 }

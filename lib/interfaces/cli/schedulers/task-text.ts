@@ -12,18 +12,27 @@ const COLUMNS: readonly Column[] = [
   { title: 'HOST', optional: true },
   { title: 'AGE', right: true },
   { title: 'TOOK', right: true, optional: true },
+  { title: 'NAME', optional: true },
   { title: 'MESSAGE', optional: true },
 ];
 const OUTPUT_COLUMNS: readonly Column[] = [{ title: 'OUTPUT' }, { title: 'SIZE', right: true }];
-const MESSAGE_CHARACTERS = 100;
+const CELL_CHARACTERS = 100;
 
 export function taskTable(tasks: readonly ScheduledTaskRecord[], nowMs: number): string {
   const rows = tasks.map((task) => {
-    const { id, state, attempts, hostname, submittedMs, message } = task;
+    const { id, name, state, attempts, hostname, submittedMs, message } = task;
     const age = submittedMs === 0 ? '-' : formatAge(nowMs - submittedMs);
-    const said = message.length > MESSAGE_CHARACTERS ? `${message.slice(0, MESSAGE_CHARACTERS)}…` : message;
-    const remark = state === 'succeeded' ? '' : said || (task.cancelled ? 'cancelled' : '');
-    return [id, state, String(attempts), hostname, age, took(task), remark];
+    const remark = state === 'succeeded' ? '' : task.cancelled ? 'cancelled' : shortened(message);
+    return [
+      id,
+      state,
+      String(attempts),
+      hostname,
+      age,
+      took(task),
+      name === id ? '' : shortened(name),
+      remark,
+    ];
   });
   return table(COLUMNS, rows);
 }
@@ -45,6 +54,7 @@ export function taskDetails(task: ScheduledTaskRecord): string {
     endedAs: state === 'succeeded' ? '' : [attemptState, reason].filter(Boolean).join(', '),
     exitCode,
     message,
+    notShown: task.unreadable?.message ?? '',
   });
   const outputs = Object.entries(task.outputs).map(([path, { size, directory }]) => [
     directory ? `${path}/` : path,
@@ -59,7 +69,10 @@ export function taskDetails(task: ScheduledTaskRecord): string {
 }
 
 /** Returns a task as `--json` prints it. Only a single task has its value and its standard error. */
-export function taskJson({ value, stderr, ...task }: ScheduledTaskRecord, isSingle: boolean): object {
+export function taskJson(
+  { value, stderr, unreadable, ...task }: ScheduledTaskRecord,
+  isSingle: boolean,
+): object {
   if (!isSingle) return task;
   const bytes = value && Buffer.from(value);
   return {
@@ -67,7 +80,12 @@ export function taskJson({ value, stderr, ...task }: ScheduledTaskRecord, isSing
     value: bytes?.toString() ?? null,
     valueBase64: bytes?.toString('base64') ?? null,
     stderr,
+    unreadable: unreadable?.message ?? null,
   };
+}
+
+function shortened(text: string): string {
+  return text.length > CELL_CHARACTERS ? `${text.slice(0, CELL_CHARACTERS)}…` : text;
 }
 
 function took({ startedMs, endedMs }: ScheduledTaskRecord): string {

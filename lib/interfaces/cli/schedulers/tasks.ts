@@ -24,6 +24,7 @@ import { printable } from '../table.js';
 import { asAction } from '../verb.js';
 import { addSchedulerVerb, requireScheduler, type SchedulerFlags } from './find.js';
 import { taskDetails, taskJson, taskTable } from './task-text.js';
+import { untilEnded, withScheduler } from './wait.js';
 
 const STATES: Readonly<Record<ListedTaskState, string>> = {
   waiting: 'wait for their first attempt or a retry',
@@ -39,6 +40,7 @@ interface TasksFlags extends SchedulerFlags, Partial<Record<ListedTaskState, boo
   readonly limit?: string;
   readonly after?: string;
   readonly value?: boolean;
+  readonly wait?: boolean;
 }
 
 interface DownloadFlags extends SchedulerFlags {
@@ -55,6 +57,7 @@ export function addTaskReaders(noun: Command, run: CommandRunner): void {
     .option('--limit <count>', `list at most this many (default: ${PAGE})`)
     .option('--after <id>', 'list only the ids after this one')
     .option('--value', 'with an id: print only the bytes that the task wrote to $TEPUI_RESULT')
+    .option('--wait', 'with an id: first wait for its result; exits with 1 if the task fails')
     .action(asAction(run, usingOperator(listOrShow)));
   addClientFlags(addLogFlags(addSchedulerVerb(noun, 'logs', "Print the output of a task's latest attempt")))
     .argument('<id>', "the task's id")
@@ -72,7 +75,7 @@ async function listOrShow(
   operator: Operator,
   name: string,
   id: string | undefined,
-): Promise<void> {
+): Promise<number | void> {
   const { flags } = context;
   const states = (Object.keys(STATES) as ListedTaskState[]).filter((state) => flags[state] === true);
   if (id === undefined) return list(context, operator, name, states);
@@ -80,10 +83,18 @@ async function listOrShow(
     throw new TepuiError('USAGE', 'give either the id of one task, or flags that choose several');
   if (flags.value === true && context.json)
     throw new TepuiError('USAGE', '--json has the value: omit --value');
-  const task = await operator.scheduledTasks.get(await requireScheduler(context, operator, name), id);
-  if (flags.value !== true) return context.print(taskJson(task, true), () => taskDetails(task));
-  if (task.value === null) throw lacking(task, 'value');
-  context.io.outBytes(task.value);
+  const found = await requireScheduler(context, operator, name);
+  const show = async (): Promise<number> => {
+    const task = await operator.scheduledTasks.get(found, id);
+    if (flags.value !== true) context.print(taskJson(task, true), () => taskDetails(task));
+    else if (task.value === null) throw task.unreadable ?? lacking(task, 'value');
+    else context.io.outBytes(task.value);
+    return flags.wait === true && task.state !== 'succeeded' ? EXIT.endedBadly : EXIT.done;
+  };
+  if (flags.wait !== true) return show();
+  return withScheduler(context, { name, principal: found.principal }, id, (scheduler) =>
+    untilEnded(context, scheduler, id).then(show),
+  );
 }
 
 async function list(
@@ -93,7 +104,8 @@ async function list(
   states: readonly ListedTaskState[],
 ): Promise<void> {
   const { flags } = context;
-  if (flags.value === true) throw new TepuiError('USAGE', '--value needs the id of a task');
+  if (flags.value === true || flags.wait === true)
+    throw new TepuiError('USAGE', `${flags.value === true ? '--value' : '--wait'} needs the id of a task`);
   const limit = flags.limit === undefined ? PAGE : wholeNumber('--limit', flags.limit, 1);
   const scheduler = await requireScheduler(context, operator, name);
   const items: ScheduledTaskRecord[] = [];
@@ -133,7 +145,7 @@ async function download(
   const { to, replace = false } = context.flags;
   const task = await operator.scheduledTasks.get(await requireScheduler(context, operator, name), id);
   const all = Object.keys(task.outputs);
-  if (all.length === 0) throw lacking(task, 'outputs');
+  if (all.length === 0) throw task.unreadable ?? lacking(task, 'outputs');
   const items = [...new Set(chosen.length === 0 ? all : chosen)].map((output) => {
     if (!all.includes(output))
       throw lacking(task, `output ${JSON.stringify(output)}, only ${all.join(', ')}`);

@@ -1,7 +1,7 @@
 import type { StateMachine } from '../../../consensus/state/index.js';
 import type { api } from '../../../protocol/wire/index.js';
 import { readTask, type SchedulerHead, type StoredTask, type TaskPhase } from '../records.js';
-import { describeFailure } from '../task-info.js';
+import { describeFailure, taskLabel } from '../task-info.js';
 import { fencePath } from '../znodes.js';
 import type { ApiContext } from './ports.js';
 import { infoBytes, readResult } from './results.js';
@@ -95,7 +95,12 @@ export class ReplyQueue {
       const task = watches ? readTask(state, head.id, id) : null;
       if (watches) this.watch(id, task);
       if (watches && hasEnded(task))
-        answers.push(describe(id, task, answer.joined === true).then((info) => ({ ...answer, task: info })));
+        answers.push(
+          describe(id, task, answer.joined === true || step.watch !== undefined).then((info) => ({
+            ...answer,
+            task: info,
+          })),
+        );
       else
         answers.push(
           Promise.resolve(
@@ -135,7 +140,7 @@ function hasEnded(task: StoredTask | null): boolean {
 }
 
 function retryNotice({ id, record }: StoredTask): api.AttachReplyNotice {
-  const message = `task ${JSON.stringify(id)} will run again after attempt ${record.attempts}: ${describeFailure(record)}`;
+  const message = `${taskLabel(record.spec)} will run again after attempt ${record.attempts}: ${describeFailure(record)}`;
   return { kind: 'retry', id, message };
 }
 

@@ -2,6 +2,7 @@ import { TepuiError } from '../../../base/primitives/index.js';
 import type { CallReply, ProposalOutcome } from '../../../consensus/replica/index.js';
 import { apiRefusal, retryAdviceOf, type api } from '../../../protocol/wire/index.js';
 import { answersCodec } from '../records.js';
+import { taskLabel } from '../task-info.js';
 import type { CommitDraft } from './draft.js';
 import { ForgottenIds, StaleRequest } from './forgotten.js';
 import { timeLimit, type SchedulerPorts } from './ports.js';
@@ -34,8 +35,7 @@ export function errorOfOutcome(outcome: ProposalOutcome): TepuiError | null {
 
 export function refusedStep(step: api.SchedulerStep, error: TepuiError): api.StepAnswer {
   const id = taskIdOf(step);
-  const task = id === '' ? 'a task without an id' : `task ${JSON.stringify(id.slice(0, 200))}`;
-  const message = step.submit ? `${task}: ${error.message}` : error.message;
+  const message = step.submit?.spec ? `${taskLabel(step.submit.spec)}: ${error.message}` : error.message;
   return { id, refusal: apiRefusal(new TepuiError(error.code, message, { notDone: true })) };
 }
 

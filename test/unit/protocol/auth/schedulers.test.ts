@@ -135,6 +135,8 @@ describe('the schedulers of teams', function () {
     );
     assert.deepEqual([answers[0]!.task!.value, answers[2]!.refusal!.code], [undefined, 'PERMISSION_DENIED']);
     assert.equal(answers[0]!.task!.error!.code, 'PERMISSION_DENIED');
+    const { state, value, unreadable } = await reader.scheduledTasks.get(scheduler, 'ok');
+    assert.deepEqual([state, value, unreadable!.code], ['succeeded', null, 'PERMISSION_DENIED']);
     assert.doesNotMatch(JSON.stringify([items, answers]), /secret/);
     await assert.rejects(reader.invoke(removeScheduler, scheduler), { code: 'PERMISSION_DENIED' });
   });
