@@ -107,13 +107,17 @@ func shellWord(text string) string {
 	return "'" + strings.ReplaceAll(text, "'", `'\''`) + "'"
 }
 
-func (r *reporter) notifyOpenTasks(count int) {
+func (r *reporter) cancelCommand() string {
 	name := shellWord(r.options.Name)
 	if r.options.Principal != "" {
 		name += " --principal " + shellWord(r.options.Principal)
 	}
+	return "tepui schedulers cancel " + name + " --all"
+}
+
+func (r *reporter) notifyOpenTasks(count int) {
 	r.notify(Notice{Kind: "detached", Message: fmt.Sprintf(
-		"its open tasks (%d) go on without this program; to cancel them, run: tepui schedulers cancel %s --all", count, name)})
+		"its open tasks (%d) go on without this program; to cancel them, run: %s", count, r.cancelCommand())})
 }
 
 // stop waits for the last reports, but not for ever, because the program's function may itself be closing the Scheduler.

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"crypto/rand"
-	"crypto/sha256"
 	"errors"
 	"fmt"
 	"iter"
@@ -28,6 +27,7 @@ type Scheduler struct {
 	masters         *masters // its context ends with the Scheduler
 	bulk            *masters // has connections of its own, so that files delay no keep-alive
 	reporter        *reporter
+	occurrences     *occurrences
 	started, closed chan struct{}
 	summary         atomic.Pointer[pb.SchedulerSummary]
 	commits         atomic.Uint64 // counts the successful commits of WithResult's operations
@@ -37,8 +37,7 @@ type Scheduler struct {
 	open *pb.AttachRequest_Open
 	stepQueue
 	resultOrder
-	grant       *Grant // the latest one, which may be lost
-	occurrences map[[sha256.Size]byte]uint32
+	grant *Grant // the latest one, which may be lost
 }
 
 // StartScheduler starts a replica, and returns once it is the active one. It keeps trying while the masters are
@@ -71,7 +70,7 @@ func newScheduler(ctx context.Context, config Config, options SchedulerOptions, 
 	bulk, _ := newMasters(config)
 	s := &Scheduler{
 		Tree: tree, masters: tree.masters, bulk: bulk, reporter: startReporter(options), open: open,
-		started: make(chan struct{}), closed: make(chan struct{}), occurrences: map[[sha256.Size]byte]uint32{},
+		started: make(chan struct{}), closed: make(chan struct{}), occurrences: newOccurrences(),
 		stepQueue:   stepQueue{sendable: make(chan struct{}, 1), replied: make(chan struct{})},
 		resultOrder: resultOrder{watches: map[string]*taskWatch{}, withResults: map[string]withResult{}},
 	}
@@ -90,34 +89,39 @@ func newScheduler(ctx context.Context, config Config, options SchedulerOptions, 
 // failure too. With [ErrTaskFailed] it also returns the result.
 func (s *Scheduler) Run(ctx context.Context, task Task) (*TaskResult, error) {
 	results := make(chan outcome, 1)
-	if _, err := s.submit(ctx, task, results); err != nil {
-		return nil, err
+	var got outcome
+	id, taken, err := s.submit(ctx, task, results)
+	if err == nil {
+		got, err = receive(ctx, s, results)
 	}
-	got, err := receive(ctx, s, results)
+	s.occurrences.settle(taken, id, err != nil && ctx.Err() != nil)
 	return got.result, cmp.Or(err, got.err)
 }
 
 // Submit returns the task's id once the masters have stored the task. It then runs whether or not a program does.
 func (s *Scheduler) Submit(ctx context.Context, task Task) (string, error) {
-	return s.submit(ctx, task, nil)
+	id, taken, err := s.submit(ctx, task, nil)
+	s.occurrences.settle(taken, id, err != nil && ctx.Err() != nil)
+	return id, err
 }
 
-func (s *Scheduler) submit(ctx context.Context, task Task, results chan<- outcome) (string, error) {
+func (s *Scheduler) submit(ctx context.Context, task Task, results chan<- outcome) (id string, taken *occurrence, err error) {
 	if err := cmp.Or(checkOps(task.WithLaunch), checkDurations("Timeout and KillGrace", task.Timeout, task.KillGrace)); err != nil {
-		return "", err
+		return "", nil, err
 	}
 	spec, identity := task.spec()
 	submit := &pb.SchedulerStep_Submit{Spec: spec, WithLaunch: task.WithLaunch}
-	return s.do(ctx, &pb.SchedulerStep{Kind: &pb.SchedulerStep_Submit_{Submit: submit}}, func(st *step) {
+	id, err = s.do(ctx, &pb.SchedulerStep{Kind: &pb.SchedulerStep_Submit_{Submit: submit}}, func(st *step) {
 		submit := st.GetSubmit()
 		if task.ID == "" && s.open.ReplicaId == "" {
 			submit.Spec.Id = rand.Text()
 		} else if task.ID == "" {
-			submit.Occurrence = s.occurrences[identity]
-			s.occurrences[identity]++
+			taken = s.occurrences.next(identity)
+			submit.Occurrence = taken.number
 		}
 		s.watchSubmission(st, task.WithResult, results)
 	})
+	return id, taken, err
 }
 
 // Result waits for the result of a task that any program has submitted. It fails with [ErrUnknownTask] if there is none.
@@ -160,6 +164,9 @@ func (s *Scheduler) Cancel(ctx context.Context, id string) error {
 // Forget deletes an ended task, so that its id can run again. It fails with [ErrNotEmpty] while the task waits or runs.
 func (s *Scheduler) Forget(ctx context.Context, id string) error {
 	_, err := s.do(ctx, &pb.SchedulerStep{Kind: &pb.SchedulerStep_Forget{Forget: id}}, nil)
+	if err == nil {
+		s.occurrences.forgotten(id)
+	}
 	return err
 }
 
@@ -213,7 +220,8 @@ func (s *Scheduler) Finish(ctx context.Context, retention time.Duration) error {
 			replied = s.nextReply()
 		} else if open > asked && !noticeAt.IsZero() && time.Now().After(noticeAt) {
 			noticeAt = time.Time{}
-			s.reporter.notify(Notice{Kind: "waiting", Message: fmt.Sprintf("Finish waits for %d tasks that this program has not asked for", open-asked)})
+			s.reporter.notify(Notice{Kind: "waiting", Message: fmt.Sprintf("Finish waits for %d tasks that this program has not asked for; "+
+				"if an earlier version of the program left them, run: %s", open-asked, s.reporter.cancelCommand())})
 		}
 		if _, err := receive(ctx, s, replied); err != nil {
 			return err

@@ -139,14 +139,19 @@ func (s *Scheduler) send(ctx context.Context, stream pb.Schedulers_AttachClient)
 	}
 }
 
+// nextBatch returns the steps of one request. A cancel or forget shares it only with steps that name other ids, because
+// the request may be applied twice.
 func nextBatch(steps []*step) (batch []*pb.SchedulerStep) {
-	bytes, forgets := 0, false
+	bytes, takesBack, ids := 0, false, map[string]bool{}
 	for _, st := range steps {
-		_, isForget := st.Kind.(*pb.SchedulerStep_Forget)
-		if bytes += proto.Size(st.SchedulerStep); len(batch) == maxSteps || (len(batch) > 0 && bytes > maxStepBytes) || (forgets && !isForget) {
+		takenBack := cmp.Or(st.GetCancel(), st.GetForget())
+		id := cmp.Or(takenBack, st.GetSubmit().GetSpec().GetId(), st.GetWatch(), st.GetCommit().GetId())
+		bytes, takesBack = bytes+proto.Size(st.SchedulerStep), takesBack || takenBack != ""
+		mayBeSameTask := ids[id] || ids[""] || id == ""
+		if len(batch) == maxSteps || (len(batch) > 0 && (bytes > maxStepBytes || (takesBack && mayBeSameTask))) {
 			break
 		}
-		batch, forgets = append(batch, st.SchedulerStep), isForget
+		batch, ids[id] = append(batch, st.SchedulerStep), true
 	}
 	return batch
 }

@@ -15,6 +15,8 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
+
+	pb "tepui.invalid/tepui/proto/tepui/v1"
 )
 
 // replica starts a replica of the test's scheduler, and returns its notices too.
@@ -75,6 +77,40 @@ func TestCallsThatListTheSameOutputsInAnotherOrderAreTwoTasks(t *testing.T) {
 	first.Outputs, second.Outputs = []string{"a", "b"}, []string{"b", "a"}
 	if id := must(s.Submit(t.Context(), first)); id == must(s.Submit(t.Context(), second)) {
 		t.Fatal(id)
+	}
+}
+
+func TestACallThatWasGivenUpOrForgottenIsRepeatedUnderItsID(t *testing.T) {
+	s, _ := replica(t, SchedulerOptions{})
+	ctx, task := t.Context(), unplaceable("")
+	waiting, giveUp := context.WithCancel(ctx)
+	ended := make(chan error)
+	go func() { ended <- errorOf(s.Run(waiting, task)) }()
+	for replied := s.nextReply(); s.Counts().Waiting == 0; replied = s.nextReply() {
+		<-replied
+	}
+	giveUp()
+	expect(t, <-ended, context.Canceled)
+	id := must(s.Submit(ctx, task))
+	must(0, s.Cancel(ctx, id))
+	must(0, s.Forget(ctx, id))
+	if again, next := must(s.Submit(ctx, task)), must(s.Submit(ctx, task)); again != id || next != id+"-1" {
+		t.Fatal(id, again, next)
+	}
+}
+
+func TestACancelOrForgetSharesARequestOnlyWithStepsForOtherIDs(t *testing.T) {
+	submit := func(id string) *step {
+		return &step{SchedulerStep: &pb.SchedulerStep{Kind: &pb.SchedulerStep_Submit_{Submit: &pb.SchedulerStep_Submit{Spec: &pb.ScheduledTask{Id: id}}}}}
+	}
+	forget := &step{SchedulerStep: &pb.SchedulerStep{Kind: &pb.SchedulerStep_Forget{Forget: "a"}}}
+	cancel := &step{SchedulerStep: &pb.SchedulerStep{Kind: &pb.SchedulerStep_Cancel{Cancel: "a"}}}
+	for _, steps := range [][]*step{
+		{submit("b"), submit("a"), forget}, {cancel, submit("b"), submit("a")}, {forget, submit("b"), submit("")}, {submit(""), submit(""), cancel},
+	} {
+		if batch := nextBatch(steps); len(batch) != 2 {
+			t.Fatal(batch)
+		}
 	}
 }
 

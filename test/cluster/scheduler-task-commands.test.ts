@@ -136,7 +136,7 @@ describe("the commands for a scheduler's tasks", function () {
   it('name a task without an id, and say why its program was not found', async () => {
     const scheduler = await Scheduler.connect({ ...cluster.connection, name: 'absent' });
     try {
-      fs.writeFileSync(at('worker'), '#!/bin/sh\r\n', { mode: 0o755 });
+      fs.writeFileSync(at('worker'), 'true', { mode: 0o755 });
       const spec = {
         name: 'thumb a',
         inputs: { worker: await scheduler.upload(at('worker')) },
@@ -145,7 +145,7 @@ describe("the commands for a scheduler's tasks", function () {
       };
       for (const [program, hint] of [
         ['worker', /task "\w+" \("thumb a"\) was not launched: .*put \.\/ before its name/],
-        ['./worker', /Windows line ends/],
+        ['./absent', /the agent lacks this program/],
         ['echo hi', /sh -c/],
       ] as const)
         await assert.rejects(scheduler.run({ ...spec, command: [program] }), hint);

@@ -6,7 +6,7 @@ import heapq
 import itertools
 import math
 from collections import deque
-from collections.abc import Awaitable, Callable, Coroutine, Sequence
+from collections.abc import Awaitable, Callable, Coroutine, Iterable, Iterator, Sequence
 from contextlib import closing
 from dataclasses import dataclass, field
 from time import monotonic
@@ -59,6 +59,18 @@ class _Step:
     answer: "asyncio.Future[StepAnswer] | None" = None
     watches: list[Watch] = field(default_factory=list)
     is_answered: bool = False
+
+
+def _next_batch(steps: Iterable[_Step]) -> Iterator[SchedulerStep]:
+    """A request may be applied twice, so a `cancel` or `forget` shares it only with steps for other ids."""
+    size, takes_back, ids = 0, False, set[str]()
+    for step in (one.message for one in itertools.islice(steps, _REQUEST_STEPS)):
+        id = step.cancel or step.forget or step.watch or step.submit.spec.id or step.commit.id
+        size, takes_back = size + step.ByteSize(), takes_back or bool(step.cancel or step.forget)
+        if ids and (size > _REQUEST_BYTES or (takes_back and (not id or id in ids or "" in ids))):
+            return
+        ids.add(id)
+        yield step
 
 
 class _Result(NamedTuple):
@@ -220,13 +232,7 @@ class Attachment:
             await program_turn()
             self._may_send.clear()
             if self._steps and not self._in_flight:
-                request, size, has_forget = AttachRequest(seen_index=self._index), 0, False
-                for step in itertools.islice(self._steps, _REQUEST_STEPS):
-                    size, is_forget = size + step.message.ByteSize(), step.message.HasField("forget")
-                    if request.steps and (size > _REQUEST_BYTES or (has_forget and not is_forget)):
-                        break
-                    request.steps.append(step.message)
-                    has_forget = is_forget
+                request = AttachRequest(seen_index=self._index, steps=_next_batch(self._steps))
                 self._in_flight = len(request.steps)
                 stream.send(request)
 

@@ -4,12 +4,10 @@ from __future__ import annotations
 
 import asyncio
 import getpass
-import hashlib
 import os
 import shlex
 import socket
 import uuid
-from collections import Counter
 from collections.abc import AsyncIterator, Callable, Sequence
 from contextlib import suppress
 from time import monotonic
@@ -17,6 +15,7 @@ from typing import TYPE_CHECKING, Any
 
 from ._attachment import Attachment, WithResult, program_turn
 from ._masters import Masters, closed_error
+from ._occurrences import Occurrence, Occurrences
 from ._replica import Replica, own_operations
 from ._terminal import CountsLine
 from ._waiting import log, race
@@ -36,7 +35,6 @@ if TYPE_CHECKING:
     from typing_extensions import Unpack
 
 _CALL_SECONDS = 30
-_IDENTITY = "shell arguments image user role env secrets volumes ports container_ports inputs outputs".split()
 _STATES = ("waiting", "running", "uncommitted", "succeeded", "failed", "expired")
 
 
@@ -112,7 +110,7 @@ class Scheduler:
         self.download = self._attachment.as_transfer(self._files.download)
         self._line = CountsLine(name)
         self._on_progress, self._reported = on_progress or self._line.show_counts, SchedulerProgress()
-        self._occurrences: Counter[bytes] = Counter()
+        self._occurrences = Occurrences()
         self._with_results: dict[str, WithResult] = {}
         self._detaching: asyncio.Task[None] | None = None
         self._principal: str | None = None
@@ -195,7 +193,7 @@ class Scheduler:
         """
         if not (with_result is None or callable(with_result)):
             raise TypeError("with_result must be a function that returns a list of operations")
-        step = self._submission(id, with_launch, command=command, cpus=cpus, mem_mb=mem_mb, **options)
+        step, taken = self._submission(id, with_launch, command=command, cpus=cpus, mem_mb=mem_mb, **options)
         if id and (with_result := self._with_results.get(id, with_result)):
             self._with_results[id] = with_result
         step.submit.watch, step.submit.with_result = True, bool(with_result)
@@ -204,6 +202,10 @@ class Scheduler:
         except TepuiError:
             self._with_results.pop(step.submit.spec.id, None)
             raise
+        except asyncio.CancelledError:
+            self._occurrences.release(taken)
+            raise
+        self._occurrences.named(task.id, taken)
         self._with_results.pop(task.id, None)
         return successful_result(task)
 
@@ -218,8 +220,14 @@ class Scheduler:
         **options: Unpack[TaskOptions],
     ) -> str:
         """Returns the task's id once the task is stored. It then runs with or without this program."""
-        step = self._submission(id, with_launch, command=command, cpus=cpus, mem_mb=mem_mb, **options)
-        return (await self._attachment.ask(step)).id
+        step, taken = self._submission(id, with_launch, command=command, cpus=cpus, mem_mb=mem_mb, **options)
+        try:
+            answer = await self._attachment.ask(step)
+        except asyncio.CancelledError:
+            self._occurrences.release(taken)
+            raise
+        self._occurrences.named(answer.id, taken)
+        return answer.id
 
     async def result(self, id: str) -> TaskResult:
         """Waits for the result of a task that any program has submitted. Raises as `run` does."""
@@ -232,6 +240,7 @@ class Scheduler:
     async def forget(self, id: str) -> None:
         """Deletes the record of a task that has ended, so that its id can run again."""
         await self._attachment.ask(await self._step_about(id, "forget"))
+        self._occurrences.forgotten(id)
 
     async def tasks(self, state: str | None = None) -> AsyncIterator[TaskResult]:
         """Yields the tasks in the order of their ids, without `value` and `stderr`."""
@@ -337,19 +346,18 @@ class Scheduler:
         if not self._detaching or self._detaching.cancelled():
             await self._detach_at_end()
 
-    def _submission(self, id: str | None, with_launch: Sequence[Operation], **task: Any) -> SchedulerStep:
+    def _submission(
+        self, id: str | None, with_launch: Sequence[Operation], **task: Any
+    ) -> tuple[SchedulerStep, Occurrence | None]:
         self._check_started()
         spec = task_spec(id, **task)
         step = SchedulerStep(submit={"spec": spec, "with_launch": own_operations("with_launch", with_launch)})
         if not spec.id and not self._opening.replica_id:
             step.submit.spec.id = str(uuid.uuid4())
-        elif not spec.id:
-            identity = type(spec)(**{name: getattr(spec, name) for name in _IDENTITY})
-            identity.outputs.sort()
-            key = hashlib.sha256(identity.SerializeToString(deterministic=True)).digest()
-            step.submit.occurrence = self._occurrences[key]
-            self._occurrences[key] += 1
-        return step
+        if step.submit.spec.id:
+            return step, None
+        _, step.submit.occurrence = taken = self._occurrences.take(spec)
+        return step, taken
 
     async def _step_about(self, id: str, kind: str) -> SchedulerStep:
         self._check_started()

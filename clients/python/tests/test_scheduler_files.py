@@ -80,5 +80,13 @@ asyncio.run(main())"""
         ):
             self.assertEqual((await self.refusal(scheduler.download(wrong, target))).code, code)
         self.assertEqual((os.listdir(source), (source / "a").read_text()), (["a"], "edited"))
+        former = os.getcwd()
+        os.chdir(source)
+        try:
+            for target in (".", ".."):
+                error = await self.refusal(scheduler.download(reference, target, replace=True))
+                self.assertIn("working directory", str(error))
+        finally:
+            os.chdir(former)
         await scheduler.download(reference, source, replace=True)
         self.assertEqual((os.listdir(self.directory), (source / "a").read_text()), (["source"], "stored"))

@@ -41,6 +41,16 @@ class TasksTest(SchedulerCase):
         await second.remove()
         self.assertEqual((await self.refusal((await self.start()).result("a"))).code, "UNKNOWN_TASK")
 
+    async def test_a_call_that_was_given_up_or_forgotten_is_repeated_under_its_id(self):
+        scheduler, spec = await self.start(), HUGE
+        waiting = asyncio.create_task(scheduler.run(**spec))
+        await until(lambda: scheduler.counts.waiting)
+        waiting.cancel()
+        await asyncio.wait([waiting])
+        id = await scheduler.submit(**spec)
+        await asyncio.gather(scheduler.cancel(id), scheduler.forget(id))
+        self.assertEqual([await scheduler.submit(**spec) for _ in range(2)], [id, f"{id}-1"])
+
     async def test_without_ids_a_program_repeats_only_what_has_changed(self):
         starts = self.directory / "starts"
         for words, mem_mb in (("aab", 32), ("aaac", 33)):
