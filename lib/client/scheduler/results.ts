@@ -65,7 +65,12 @@ export class AwaitedResults {
   }
 
   /** Sends a step that watches a task, and resolves with its result. `id` is empty if the masters derive it, and `derived` then gets it. */
-  ask(wire: Step['wire'], id: string, withResult?: WithResult, derived?: (id: string) => void): Promise<TaskResult> {
+  ask(
+    wire: Step['wire'],
+    id: string,
+    withResult?: WithResult,
+    derived?: (id: string) => void,
+  ): Promise<TaskResult> {
     const call: Call = new Deferred();
     const step = newStep(wire, (answer, error) => {
       if (withResult !== undefined) this.unanswered.delete(id);

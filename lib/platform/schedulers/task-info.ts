@@ -112,7 +112,9 @@ export function taskLabel({ id, name }: Pick<api.ScheduledTask, 'id' | 'name'>):
   const [first, second] = [...new Set([id, name])]
     .filter(Boolean)
     .map((text) => JSON.stringify(text.slice(0, LABEL_CHARACTERS)));
-  return first === undefined ? 'a task without an id' : `task ${first}${second === undefined ? '' : ` (${second})`}`;
+  return first === undefined
+    ? 'a task without an id'
+    : `task ${first}${second === undefined ? '' : ` (${second})`}`;
 }
 
 function missingProgramHint({ arguments: [program = ''], inputs }: api.ScheduledTask): string {

@@ -61,7 +61,8 @@ describe("the files, values and logs of a scheduler's tasks, on a root agent of 
     const scheduler = await start('chain');
     const bytes = randomBytes(5 << 20);
     const data = await scheduler.upload(cluster.write('data.bin', bytes));
-    const command = 'mkdir ~/.cache d || exit; sha256sum < data | head -c 64 > d/sum; stat -c %u data > $TEPUI_RESULT';
+    const command =
+      'mkdir ~/.cache d || exit; sha256sum < data | head -c 64 > d/sum; stat -c %u data > $TEPUI_RESULT';
     const first = await scheduler.run({ ...SMALL, command, inputs: { data }, outputs: ['d'] });
     assert.ok(Number(first.value!.text()) >= DEFAULT_UIDS.first);
     const second = await scheduler.run({

@@ -340,7 +340,8 @@ func (x *SchedulerSettings) GetAbandonedAfterMs() uint64 {
 type AttachRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Open  *AttachRequest_Open    `protobuf:"bytes,1,opt,name=open,proto3" json:"open,omitempty"`
-	// At most 500 steps, and about 2 MiB. They take effect in order. A `forget` may be followed only by further `forget`s.
+	// At most 500 steps, and about 2 MiB. They take effect in order. A request may be applied twice, so send a `cancel` or
+	// `forget` only with steps that name other ids.
 	Steps []*SchedulerStep `protobuf:"bytes,2,rep,name=steps,proto3" json:"steps,omitempty"`
 	// The highest `AttachReply.index` that the client has received. It keeps a late copy of a request from running a task
 	// that was forgotten meanwhile.
