@@ -120,6 +120,8 @@ describe('the key api of services and jobs', function () {
   it('needs those rights for an edit, a rollback, a command, a copy and a run', async () => {
     const task = await runningTask('web');
     await assert.rejects(weak.services.apply([service('web', { api: undefined })]), LACKS_RIGHTS);
+    const other = cluster.operator(await cluster.token('eli', ['deploy']));
+    await assert.rejects(other.services.apply([service('web', { api: undefined })]), /stored spec.*ask ann/);
     for (const args of [
       ['exec', task, '--', 'true'],
       ['run', '--like', 'web', '--', 'true'],

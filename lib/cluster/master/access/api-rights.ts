@@ -44,7 +44,7 @@ export function apiFault(
   const isOwn = principal === caller.name;
   if (!mayCreateTokens && !isOwn && !own!.allows('principal.impersonate'))
     return refuse(
-      `is for the principal ${JSON.stringify(principal)}, and ${caller.name} has no policy that allows principal.impersonate`,
+      `is for the principal ${JSON.stringify(principal)}, and ${caller.name} has no policy that allows principal.impersonate${isNew ? '' : `. The stored spec says so; ask ${principal} or an admin, or delete it and apply your own`}`,
     );
   const invalid = isNew ? findInvalid(source, isOwn ? null : principal, policies) : null;
   if (invalid !== null || mayCreateTokens) return invalid;
