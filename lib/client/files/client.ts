@@ -4,7 +4,6 @@ import { SOFTWARE_CHECKSUM } from '../../protocol/wire/index.js';
 import { checkAddresses, systemPorts, type ClientPorts, type ConnectionOptions } from '../connection.js';
 import { Endpoints } from '../endpoints.js';
 import { MasterRequests } from '../requests.js';
-import { widenHeapMargin } from './heap-margin.js';
 import type { DownloadOptions, FileReference, UploadOptions } from './types.js';
 import { Semaphore } from '../../base/tools/index.js';
 
@@ -12,7 +11,6 @@ import { Semaphore } from '../../base/tools/index.js';
 const ATTEMPT_MS = 15_000;
 /** Further transfers wait, so that thousands of them do not use up the process's memory or file descriptors. */
 const TRANSFERS_AT_ONCE = 16;
-const LARGE_BYTES = 32 << 20;
 const LINE = { afterMs: 1000, everyMs: 200, erase: '\r\u001b[K' } as const;
 
 /** Uploads and downloads on a connection of their own, so that they never delay a session's keep-alives. */
@@ -71,23 +69,16 @@ export class FileClient {
       const line = `${verb} ${formatSize(doneBytes)} of ${formatSize(totalBytes)}: ${JSON.stringify(path)}`;
       process.stderr.write(LINE.erase + line.slice(0, (process.stderr.columns || 80) - 1));
     };
-    let restoreMargin: (() => void) | undefined;
-    const progress = (doneBytes: number, totalBytes: number): void => {
-      if (totalBytes >= LARGE_BYTES) restoreMargin ??= widenHeapMargin();
-      if (onProgress) onProgress({ doneBytes, totalBytes });
-      else draw(doneBytes, totalBytes);
-    };
     try {
       return await this.slots.run(() =>
         work({
           call: (method, request, timeoutMs) =>
             this.requests.send(method, request, true, timeoutMs, ATTEMPT_MS),
           signal,
-          onProgress: progress,
+          onProgress: onProgress ? (doneBytes, totalBytes) => onProgress({ doneBytes, totalBytes }) : draw,
         }),
       );
     } finally {
-      restoreMargin?.();
       if (isDrawn) process.stderr.write(LINE.erase);
     }
   }
