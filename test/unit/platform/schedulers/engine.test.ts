@@ -126,7 +126,7 @@ describe("the masters' queue of a scheduler", () => {
 
   it("spares the allocator's full rules for a scheduler whose tasks are too large for what is free", async () => {
     await rig.steps([submit('huge', { cpus: 9 })], {}, 'other');
-    const { filters } = rig.master(1).hosted['offers'] as OfferManager;
+    const { filters }: OfferManager = rig.master(1).hosted['offers'];
     const refused = filters.refused.bind(filters);
     const examined = new Set<string>();
     filters.refused = (id, ...more) => (examined.add(id), refused(id, ...more));
