@@ -121,6 +121,9 @@ export class PauseReplica implements Fault {
   }
 }
 
+/** After a fault has reset a replica's connections, the proxies see its session again only at the next keep-alive. */
+const SESSION_USE_MS = 4_000;
+
 /**
  * A fault that expires a replica's sessions while its process runs. The connections that renew them are partitioned until
  * the masters have expired them, so a client gets the same warning as in production.
@@ -141,6 +144,9 @@ export class ExpireSessions implements Fault {
   async inject(): Promise<void> {
     const { cluster, victims } = this;
     await requireProxiedFramework(cluster, this.isOfProgram);
+    const usesSession = (): string | null => new ReplicaSessions(cluster, victims).describe();
+    // The limit is no error, because a program need not use a session.
+    await cluster.waitFor('a session is used', SESSION_USE_MS, usesSession).catch(() => undefined);
     const sessions = new ReplicaSessions(cluster, victims);
     this.undo = cluster.replicaProxies.of(victims, sessions.renewingProtocols).map((proxy) => proxy.sever());
     await sessions.endGrpc();
