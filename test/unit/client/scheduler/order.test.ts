@@ -105,8 +105,9 @@ describe("the order of a Scheduler's results", () => {
       return connection;
     };
     const client = await rig.awaited(
-      Scheduler.connect({ name: 's', addresses: ['m1:1'] }, { dial: recording, world }),
+      Scheduler.start({ name: 's', addresses: ['m1:1'] }, { dial: recording, world }),
     );
+    requests.length = 0;
     const calls = [
       client.submit(task('a')),
       client.forget('b'),
@@ -115,9 +116,11 @@ describe("the order of a Scheduler's results", () => {
       client.submit(task('b', { cpus: 999 })),
       client.cancel('b'),
       client.forget('b'),
+      client.submit({ command: 'true', cpus: 0.1, memMb: 32 }),
+      client.forget('e'),
     ];
     await rig.awaited(Promise.all(calls));
-    assert.deepEqual(requests, ['submit forget forget submit', 'submit', 'cancel', 'forget']);
+    assert.deepEqual(requests, ['submit forget forget submit', 'submit', 'cancel', 'forget', 'submit', 'forget']);
   });
 
   it('never waits for a result that the program has not asked for', async () => {
