@@ -120,7 +120,14 @@ describe("the order of a Scheduler's results", () => {
       client.forget('e'),
     ];
     await rig.awaited(Promise.all(calls));
-    assert.deepEqual(requests, ['submit forget forget submit', 'submit', 'cancel', 'forget', 'submit', 'forget']);
+    assert.deepEqual(requests, [
+      'submit forget forget submit',
+      'submit',
+      'cancel',
+      'forget',
+      'submit',
+      'forget',
+    ]);
   });
 
   it('never waits for a result that the program has not asked for', async () => {
