@@ -1,4 +1,4 @@
-/** The place of a task's input or output in the sandbox. `./a` and `a/` mean `a`, but stay its name in specs and results. */
+/** Returns the sandbox path of an input or output, such as `a` for `./a` or `a/`. Specs and results keep the user's spelling. */
 export function plainPath(given: string): string {
   return given.replace(/^\.\/|\/$/g, '');
 }

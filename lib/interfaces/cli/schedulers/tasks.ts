@@ -149,7 +149,7 @@ async function download(
   const items = [...new Set(chosen.length === 0 ? all : chosen)].map((output) => {
     if (!all.includes(output))
       throw lacking(task, `output ${JSON.stringify(output)}, only ${all.join(', ')}`);
-    // The dot drops a final slash, with which `lstat` would overlook a file.
+    // Joining '.' removes a final slash, since `lstat` of `name/` does not find a regular file called `name`.
     const file = path.join(to, output, '.');
     // A teammate may have chosen the path, so nothing is overwritten unasked.
     if (!replace && lstatSync(file, { throwIfNoEntry: false }) !== undefined)

@@ -11,7 +11,7 @@ export function note({ json, io }: Context, text: string): void {
   if (!json) io.err(`tepui: ${printable(text)}\n`);
 }
 
-/** Runs `action` with a client that reports only what concerns the task `taskId`. Ctrl-C ends it. */
+/** Runs `action` with a Scheduler that prints only outages and notices about `taskId`. Ctrl-C closes that Scheduler. */
 export function withScheduler(
   context: Context,
   options: Options,

@@ -95,7 +95,7 @@ export function planStep(context: PlanningContext, prepared: api.SchedulerCallSt
     if (task?.phase === 'UNCOMMITTED')
       write(context, transaction, () => draft.storeResult(task, { ...task.record, ended_ms: draft.nowMs }));
   } else if (task === null) {
-    // A late copy of this cancellation must not hit a later task.
+    // Record the id, so that a delayed duplicate of this request cannot cancel a task that is submitted later.
     if (call.seen_index !== 0) write(context, null, () => context.forgotten.add(draft, id, 'missed'));
     throw unknownTask(draft.head, id);
   } else if (step.cancel !== undefined) planCancellation(context, task);

@@ -52,7 +52,7 @@ export class StoreMirror {
   private lastReview: Promise<void> = Promise.resolve();
   private isReviewQueued = false;
   private failures = 0;
-  /** When `linkInto` last began, by the wall clock. */
+  /** When the last complete `linkInto` began, by the wall clock. It has verified the files that are older. */
   private linkedMs = 0;
 
   constructor(context: MasterContext, kind: StoredKind, peers: StorePeers) {
