@@ -1,6 +1,14 @@
 // The same stream of tasks through each API.
 import { userInfo } from 'node:os';
-import { Framework, Scheduler, type Offer, type TaskStatus } from '../../lib/client/index.js';
+import {
+  Framework,
+  Scheduler,
+  type ConnectionOptions,
+  type Offer,
+  type TaskStatus,
+} from '../../lib/client/index.js';
+import { authService } from '../../lib/protocol/wire/index.js';
+import type { DevCluster } from '../../test/support/dev-cluster.js';
 import { post, subscribe } from './mesos-http.js';
 import { COMMAND_SIZE, TaskStream, type TaskKind } from './task-stream.js';
 
@@ -73,8 +81,11 @@ export async function grpcLoad(addresses: readonly string[], kind: TaskKind): Pr
 }
 
 /** The SDK's `Scheduler`, which runs commands and records each of them. */
-export async function schedulerLoad(addresses: readonly string[]): Promise<Load> {
-  const scheduler = await Scheduler.start({ addresses, name: 'bench' });
+export async function schedulerLoad(
+  addresses: readonly string[],
+  credentials: Pick<ConnectionOptions, 'token' | 'tls'> = {},
+): Promise<Load> {
+  const scheduler = await Scheduler.start({ addresses, ...credentials, name: 'bench' });
   let made = 0;
   const runOne = (): Promise<unknown> =>
     scheduler.run({ id: `t${made++}`, command: 'true', ...COMMAND_SIZE });
@@ -82,4 +93,13 @@ export async function schedulerLoad(addresses: readonly string[]): Promise<Load>
     run: async (length) => void (await Promise.all(Array.from({ length }, runOne))),
     close: () => scheduler.remove(),
   };
+}
+
+/** `Scheduler` on a secure cluster, with the token of a team. Its commands may run only as the team's Unix user. */
+export async function teamLoad(cluster: DevCluster, addresses: readonly string[]): Promise<Load> {
+  const { putPolicies, createToken } = authService.methods;
+  const rules = [{ actions: ['framework'], roles: ['$default'] }];
+  await cluster.operator.invoke(putPolicies, { policies: [{ name: 'bench', team: 'bench', rules }] });
+  const { token } = await cluster.operator.invoke(createToken, { principal: 'bench', policies: ['bench'] });
+  return schedulerLoad(addresses, { token, tls: cluster.connection.tls! });
 }

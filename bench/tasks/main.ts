@@ -1,13 +1,14 @@
 import { loadavg } from 'node:os';
 import path from 'node:path';
 import { Command, InvalidArgumentError } from 'commander';
+import { isLinuxRoot } from '../../chaos/cluster/namespaces.js';
 import { DevCluster, TEPUI } from '../../test/support/dev-cluster.js';
 import { dropNodeVariables } from '../support/environment.js';
 import { between, someOf } from '../support/flags.js';
 import { hostSize } from '../support/report.js';
 import { round } from '../support/statistics.js';
 import { canTrace } from './counts.js';
-import { grpcLoad, httpLoad, schedulerLoad, type Load } from './loads.js';
+import { grpcLoad, httpLoad, schedulerLoad, teamLoad, type Load } from './loads.js';
 import { chainMs, costOf, type Cost } from './measure.js';
 import { mesosSystem, tepuiSystem, type System } from './systems.js';
 
@@ -16,6 +17,7 @@ const ROWS = {
   grpc: (addresses: readonly string[]) => grpcLoad(addresses, 'tepui'),
   command: (addresses: readonly string[]) => grpcLoad(addresses, 'command'),
   scheduler: (addresses: readonly string[]) => schedulerLoad(addresses),
+  secure: (addresses: readonly string[], _: string, cluster: DevCluster) => teamLoad(cluster, addresses),
 };
 type Row = keyof typeof ROWS;
 const CHAIN_LENGTH = 50;
@@ -92,11 +94,18 @@ async function measure(name: string, system: System, row: Row, load: Load): Prom
 }
 
 async function measureTepui(name: string, program: string, row: Row): Promise<void> {
-  const cluster = await DevCluster.start({ masters: settings.masters, agents: 2, program });
+  const secure = row === 'secure';
+  const cluster = await DevCluster.start({
+    masters: settings.masters,
+    agents: 2,
+    program,
+    secure,
+    limits: secure,
+  });
   try {
     const system = await tepuiSystem(cluster);
     const { grpc } = cluster.announcement.masters.find(({ http }) => system.url.endsWith(http!))!;
-    await measure(name, system, row, await ROWS[row]([grpc], system.url));
+    await measure(name, system, row, await ROWS[row]([grpc], system.url, cluster));
   } finally {
     await cluster.stop();
   }
@@ -104,6 +113,10 @@ async function measureTepui(name: string, program: string, row: Row): Promise<vo
 
 if (settings.counts && !canTrace()) {
   console.error('--counts needs root and perf. On Debian, install the package linux-perf.');
+  process.exit(2);
+}
+if (settings.rows.includes('secure') && !isLinuxRoot()) {
+  console.error('The row secure needs root. Choose other rows with --rows.');
   process.exit(2);
 }
 dropNodeVariables();

@@ -1,11 +1,13 @@
 // The systems that the benchmark measures.
 import { execFileSync } from 'node:child_process';
 import { readFileSync, readdirSync } from 'node:fs';
+import { Agent } from 'node:https';
 import path from 'node:path';
 import { lockOwner } from '../../lib/agent/common/lock.js';
 import { agentDirectory } from '../../lib/agent/common/names.js';
 import { thisPlatform } from '../../lib/agent/common/platform/index.js';
 import type { DevCluster } from '../../test/support/dev-cluster.js';
+import { httpGet } from '../../test/support/http-get.js';
 import { statFields } from './counts.js';
 
 /** Process ids by the part that the processes play. */
@@ -41,7 +43,9 @@ function executorsOf(ancestors: readonly number[]): number[] {
 export async function tepuiSystem(cluster: DevCluster): Promise<System> {
   const { masters, agents } = cluster.announcement;
   const leader = cluster.master((await cluster.operator.statusOnceLed()).leader!);
-  const url = `http://${leader.http}`;
+  const { token, tls } = cluster.connection;
+  const url = `${tls === undefined ? 'http' : 'https'}://${leader.http}`;
+  const access = tls && { agent: new Agent({ ca: tls.ca }), headers: { authorization: `Bearer ${token}` } };
   const supervisorOf = ({ id }: { readonly id: string }): number | never[] =>
     lockOwner(agentDirectory(path.join(cluster.dir, id)).supervisorLock, thisPlatform())?.pid ?? [];
   return {
@@ -57,7 +61,7 @@ export async function tepuiSystem(cluster: DevCluster): Promise<System> {
       };
     },
     async lastIndex() {
-      const metrics = await (await fetch(`${url}/metrics`)).text();
+      const metrics = await httpGet(`${url}/metrics`, access);
       return Number(/^tepui_log_last_index (\d+)/m.exec(metrics)![1]);
     },
   };
