@@ -12,6 +12,7 @@ export {
   type MasterProbes,
 } from './context.js';
 export { LeaderTimer, whileLeading } from './leader-loop.js';
+export { transferLeadership } from './leadership-transfer.js';
 export { WRITES_PER_COMMAND } from './maintenance/inverse-offers.js';
 export { httpAddressOf, schedulerMasters } from './master-znodes/index.js';
 export { MASTER_LIMITS, type MasterLimits } from './limits.js';

@@ -22,6 +22,7 @@ import type { LeaderLoop } from './leader-loop.js';
 import type { MasterLimits } from './limits.js';
 import { LivenessLoop, answerSilentAgents } from './liveness/index.js';
 import { MaintenanceLoop } from './maintenance/index.js';
+import { answerTransfer } from './leadership-transfer.js';
 import { CALL_METHODS } from './numbers.js';
 import { decodeAcceptCall, decodeDeclineCall } from './offers/call-codec.js';
 import { answerExplanation } from './offers/explain-call.js';
@@ -132,6 +133,7 @@ export class LeaderLoops {
         reply({ ok: true, revision, body: encodeOfferPush({ revision, offers: this.offers() }) }),
       );
     });
+    replica.handleCalls(CALL_METHODS.transfer, (_from, body, reply) => answerTransfer(replica, body, reply));
     replica.handleCalls(CALL_METHODS.silentAgents, (_from, _body, reply) => {
       this.evaluate(reply, () => reply(answerSilentAgents(replica, this.liveness)));
     });

@@ -11,6 +11,7 @@ export const CALL_METHODS: {
   readonly agentSilence: 4;
   readonly offers: 5;
   readonly explain: 6;
+  readonly transfer: 7;
   readonly silentAgents: 10;
   readonly leases: 11;
   readonly confirmRoutes: 20;
@@ -21,6 +22,7 @@ export const CALL_METHODS: {
   agentSilence: 4,
   offers: 5,
   explain: 6,
+  transfer: 7,
   silentAgents: 10,
   leases: 11,
   confirmRoutes: 20,
@@ -46,6 +48,8 @@ export const PUSH_TOPICS = {
   backupProbeAnswer: 43,
   statusQuestion: 44,
   statusAnswer: 45,
+  /** The sender stops on request. Masters of 0.5.0 ignore it. */
+  stopping: 46,
   trafficQuestion: 50,
   trafficAnswer: 51,
 } as const;

@@ -32,6 +32,7 @@ import {
   type ChangeRecord,
   type MasterContext,
   extraZooKeeperPorts,
+  transferLeadership,
   withRevocation,
 } from '../../../cluster/master/index.js';
 import { OperatorEventStream } from './event-stream.js';
@@ -127,7 +128,11 @@ export function operatorHandlers(listener: OperatorSource, relay?: StatusRelay):
         await commit(replica, revocation);
       return change(replica, removal);
     },
-    transferLeadership: ({ to }) => transfer(replica, (to as MemberId) || null),
+    transferLeadership: async ({ to }) => {
+      await transferLeadership(replica, (to as MemberId) || null);
+      const { leader, term } = replica.status();
+      return { leader: leader ?? '', term };
+    },
     restore: (request) => restoreStep(replica, request, listener.wallMs()),
     changeMembers: async (request, { access }) => {
       if (request.show === undefined) access.check('member.update', { id: subjectOf(request) });
@@ -154,16 +159,6 @@ function expectLeader(replica: Replica): void {
 
 async function change(replica: Replica, command: PlainCommand): Promise<{ index: number }> {
   return { index: await commit(replica, command) };
-}
-
-function transfer(replica: Replica, to: MemberId | null): Promise<api.TransferLeadershipReply> {
-  return new Promise((resolve, reject) => {
-    replica.transferLeadership(to, (error) => {
-      const { leader, term } = replica.status();
-      if (error === null) resolve({ leader: leader ?? '', term });
-      else reject(new TepuiError(error.code, error.message));
-    });
-  });
 }
 
 export function describeStatus(listener: OperatorSource): api.StatusReply {
