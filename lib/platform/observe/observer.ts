@@ -80,6 +80,7 @@ export class MasterObserver {
   start(): () => Promise<void> {
     const stops = [
       this.recorder.start(),
+      this.recorder.masters.start(),
       this.peers.start(),
       new RouteRecorder(this.options, this.traffic).start(),
       watchOwnHost(this.options, this.shortages),
@@ -93,6 +94,11 @@ export class MasterObserver {
       this.shipping.stop();
       await stopTraces?.();
     };
+  }
+
+  /** Call it before the replica stops, so that the other masters do not record the stop as a failure. */
+  announceStop(): void {
+    this.recorder.masters.announceStop();
   }
 
   rebootSurvey(): RebootSurvey {

@@ -378,6 +378,7 @@ export class MasterProcess {
   }
 
   private async stopAll(): Promise<void> {
+    this.observer?.announceStop();
     await this.handedOver;
     await this.observer?.shipping.shipper?.flush();
     setTimeout(() => process.exit(1), STOP_LIMIT_MS).unref();

@@ -12,6 +12,21 @@ export function eventTone({ severity, event }: api.TimelineEvent): Tone {
   return TONES[severity] ?? toneOf(event);
 }
 
+export function isAboutMaster({ kind, id }: api.TimelineEvent): boolean {
+  return kind === 'cluster' && id !== '';
+}
+
+/** Says what kind of thing an event is about, since a name alone may be that of a host, a master or a service. */
+export function EventSubject({ event, to }: { event: api.TimelineEvent; to: string }) {
+  const name = event.name || event.id;
+  return (
+    <>
+      {name !== '' && `${isAboutMaster(event) ? 'master' : event.kind} `}
+      <a href={to}>{name || event.kind}</a>
+    </>
+  );
+}
+
 /** The page of what an event or finding is about. */
 export function subjectLink(kind: string, id: string, frameworkId = ''): string {
   if (kind === 'task')
@@ -42,9 +57,10 @@ export function Timeline({ title = 'Timeline', aside, of }: TimelineProps) {
                   <p>
                     <strong>{words(event.event)}</strong>{' '}
                     {isOther(event) && (
-                      <a href={subjectLink(event.kind, event.id, event.framework_id)}>
-                        {event.name || event.id}
-                      </a>
+                      <EventSubject
+                        event={event}
+                        to={subjectLink(event.kind, event.id, event.framework_id)}
+                      />
                     )}{' '}
                     <span class="muted">{event.detail}</span>
                   </p>

@@ -20,6 +20,8 @@ export interface TimelineEntry {
   readonly launchedMs?: number;
   /** Of the task's last update, as the state machine numbers it. */
   readonly reason?: number;
+  /** Of an event about a master: how often that master had started. */
+  readonly boot?: number;
 }
 
 /** What happened, without its subject and its time. */

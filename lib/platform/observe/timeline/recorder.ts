@@ -6,6 +6,7 @@ import { ClusterEvents, leaderEvent } from './cluster-events.js';
 import type { TimelineEntry } from './event.js';
 import { drillEvents } from './drill-events.js';
 import { TimelineHistory } from './history.js';
+import { MasterEvents } from './master-events.js';
 import { killEvent, launchEvent, updateEvent } from './task-events.js';
 import { WorkloadEvents } from './workload-events.js';
 
@@ -19,6 +20,7 @@ export class Recorder {
   onEvent: ((event: TimelineEntry) => void) | undefined;
   readonly taskListeners: TaskListener[] = [];
   readonly agentTimeoutMs: number;
+  readonly masters: MasterEvents;
   private readonly context: MasterContext;
   private cluster: ClusterEvents;
   private workloads = new WorkloadEvents();
@@ -28,6 +30,7 @@ export class Recorder {
     this.agentTimeoutMs = agentTimeoutMs;
     this.cluster = new ClusterEvents(agentTimeoutMs);
     this.context = context;
+    this.masters = new MasterEvents(context, (event) => this.add(event));
     this.history = new TimelineHistory(context.clock.wallMs());
   }
 

@@ -9,6 +9,7 @@ import type { PeerQueries } from '../peers.js';
 import type { PeerQuestion } from '../questions.js';
 import { keyOf, type TimelineEntry } from './event.js';
 import { inOrder } from './history.js';
+import { withoutRepeatedReports } from './master-events.js';
 import { matches, passesFilters, type TimelineQuery } from './query.js';
 import type { Recorder } from './recorder.js';
 import { NO_STORE_ANSWERED, awaitsDoubtful } from '../search/logsql.js';
@@ -194,7 +195,7 @@ function merged(some: readonly TimelineEntry[], others: readonly TimelineEntry[]
   const byKey = new Map<string, TimelineEntry>();
   for (const event of inOrder([...some, ...others]))
     if (!byKey.has(keyOf(event))) byKey.set(keyOf(event), event);
-  return [...byKey.values()];
+  return withoutRepeatedReports([...byKey.values()]);
 }
 
 /** Elections explain a pause, and the agents and frameworks of tasks often explain their end. */

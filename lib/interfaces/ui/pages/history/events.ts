@@ -1,4 +1,5 @@
 // The events of a span, and which of them are marked on charts.
+import { isAboutMaster } from '../../components/timeline.js';
 import { call } from '../../data/connection.js';
 import { dateTime } from '../../data/format.js';
 import { asApiError, type ApiRequest, type api } from '../../data/http.js';
@@ -74,9 +75,9 @@ export async function findSubjectEvents(
   for (const scope of [eventScope(subject), { kind: 'task', name: subject.name }]) {
     try {
       const { events, ...rest } = await findEvents({ ...scope, ...span, notable: true }, signal);
-      // An election interrupts no service.
+      // An election or the loss of a master interrupts no service.
       return {
-        events: events.filter(({ event }) => event !== 'leader' || subject.kind === 'cluster'),
+        events: events.filter((event) => !isAboutMaster(event) || subject.kind === 'cluster'),
         ...rest,
       };
     } catch (error) {

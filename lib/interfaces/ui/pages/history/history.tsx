@@ -2,7 +2,7 @@ import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks';
 import { Copyable, Prose } from '../../components/basics.js';
 import { Choice, useSettled } from '../../components/controls.js';
 import { Card, Gaps, Loaded, Notice } from '../../components/page.js';
-import { eventTone } from '../../components/timeline.js';
+import { EventSubject, eventTone } from '../../components/timeline.js';
 import { message, moment, words } from '../../data/format.js';
 import type { api } from '../../data/http.js';
 import { useLoad } from '../../data/query.js';
@@ -206,8 +206,7 @@ function SpanEvents({ events, gaps, isUnanswered }: FoundEvents) {
               .map((event) => (
                 <li class={eventTone(event)}>
                   <p>
-                    <strong>{words(event.event)}</strong>{' '}
-                    <a href={eventLink(event)}>{event.name || event.id || 'cluster'}</a>{' '}
+                    <strong>{words(event.event)}</strong> <EventSubject event={event} to={eventLink(event)} />{' '}
                     <span class="muted">
                       <Prose text={event.detail} />
                     </span>

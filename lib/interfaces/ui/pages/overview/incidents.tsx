@@ -18,6 +18,7 @@ const RELATED_MS = 10 * MINUTE_MS;
 
 const HEADLINES = {
   host: 'became unreachable',
+  master: 'became unreachable',
   memory: 'ran out of memory',
   deployment: 'had a deployment that failed',
   failover: 'failed over',
@@ -36,6 +37,7 @@ interface Incident {
 function causeOf({ kind, event, detail, severity, owner = '' }: api.TimelineEvent): Incident['cause'] | null {
   // The drill reports its own result.
   if (/^drill-[0-9a-f]{8}$/.test(owner)) return null;
+  if (event === 'unreachable' && kind === 'cluster') return 'master';
   if (event === 'unreachable') return kind === 'agent' ? 'host' : 'lost';
   if (event === 'rolled-back' || event === 'deployment-failed') return 'deployment';
   if (event === 'gone') return 'lost';
@@ -77,7 +79,7 @@ function Row({ incident: { cause, events } }: { incident: Incident }) {
     events.findLast((one) => one.event === 'rolled-back' && newest.time_ms - one.time_ms < MINUTE_MS) ??
     newest;
   const times = events.filter(({ event }) => cause !== 'deployment' || event === last.event).length;
-  const name = `${last.kind === 'agent' ? 'Host ' : ''}${last.owner || last.name || 'The cluster'}`;
+  const name = `${cause === 'master' ? 'Master ' : last.kind === 'agent' ? 'Host ' : ''}${last.owner || last.name || 'The cluster'}`;
   return (
     <li class={MARKS[markOf(last) ?? 'restart'].tone}>
       <div>

@@ -31,7 +31,7 @@ export function QuorumLink({ quorum }: { quorum: Quorum }) {
   const [tone, headline, detail] = verdictOf(quorum);
   return (
     <a class={`pulse muted ${tone}`} href="#/masters" title={detail}>
-      {headline}
+      {headline} · {quorum.status.leader} leads
     </a>
   );
 }
