@@ -173,7 +173,7 @@ export const SERVICES: readonly ServiceRow[] = [
   row(uploadsService, { writeUpload: 'upload.write', deleteUpload: 'upload.write' }),
   row(softwareService, { getSoftware: 'upload.write', writeSoftware: 'upload.write' }),
   row(filesService, { writeFile: 'store.call', readFile: 'store.call' }),
-  row(auditService, { listEntries: 'audit.read' }),
+  row(auditService, { listEntries: 'audit.read', searchEntries: 'audit.read' }),
   row(jobsService, {
     listJobs: 'job.read',
     getJob: 'job.read',

@@ -37,6 +37,7 @@ import {
   secretsService,
   uploadsService,
   type AgentAnswer,
+  required,
   type api,
   type NamesQuestion,
   type Question,
@@ -127,7 +128,10 @@ export class Protection {
           this.uploads.write(part, access.principal.name, teamOf(access)).then(() => ({})),
         deleteUpload: ({ id }, { access }) => this.uploads.delete(id, access.principal.name).then(() => ({})),
       }),
-      serve(auditService, { listEntries: (request) => this.audit.list(request) }),
+      serve(auditService, {
+        listEntries: (request) => this.audit.list(request),
+        searchEntries: ({ request, words }) => this.audit.list(required(request, 'request'), words),
+      }),
     ];
   }
 

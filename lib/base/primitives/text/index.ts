@@ -2,6 +2,7 @@
 export { editDistance } from './edit-distance.js';
 export { FILLED_LABEL, HIDDEN_VALUE, shownLabel, withHiddenLabels } from './hidden-value.js';
 export { EARLY_RELEASE, formatAgentRelease, formatMasterRelease, isNewerRelease } from './releases.js';
+export { wordMatcher } from './search.js';
 export { shellLine, shellQuote, shellWord } from './shell.js';
 export {
   NO_FAILOVER_TIMEOUT_MS,

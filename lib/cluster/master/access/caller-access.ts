@@ -149,6 +149,12 @@ export class CallerAccess implements Access {
     return this.enforces('tree.read') && this.source.authorize === null && hasNoPolicy;
   }
 
+  /** Returns the paths that the rules for tree.read name, without exceptions and what they exclude. */
+  readablePaths(): string[] {
+    const named = new Set(this.currentPermissions()?.pathsOf('tree.read').flat());
+    return [...named].filter((path) => path.startsWith('/') && this.allows('tree.read', { path })).sort();
+  }
+
   /** Returns a hash of the paths on which the policies allow tree.read. It is empty if they are not enforced. */
   hashReadablePaths(): string {
     if (!this.enforces('tree.read')) return '';

@@ -33,6 +33,7 @@ export function whoAmI(
     expires_ms: identity?.expiresMs ?? 0,
     policies: policies.map((policy) => policy.name),
     roles: [...named].filter((role) => !/^-|\*/.test(role)),
+    readable_paths: access instanceof CallerAccess ? access.readablePaths() : [],
     actions: ACTION_NAMES.filter((action) => access.allows(action)),
     answers: questions.map(({ action, target }) => {
       if (isAction(action)) return access.allows(action, target && targetOf(stateMachine, target));

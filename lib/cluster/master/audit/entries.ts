@@ -1,3 +1,4 @@
+import { wordMatcher } from '../../../base/primitives/index.js';
 import { matchesPattern } from '../../../protocol/auth/index.js';
 import type { Replica } from '../../../consensus/replica/index.js';
 import { ANY_VERSION, type RecordView, type RecordWrite } from '../../../consensus/state/index.js';
@@ -80,8 +81,9 @@ export class AuditEntries {
     });
   }
 
-  page(request: api.AuditRequest): Omit<api.AuditReply, 'enabled'> {
+  page(request: api.AuditRequest, words: string = ''): Omit<api.AuditReply, 'enabled'> {
     const { after, before, principal, action, refused } = request;
+    const hasWords = wordMatcher(words.replaceAll(/\*(?!\S)/g, ''));
     const limit = Math.min(request.limit || DEFAULT_PAGE, LONGEST_PAGE);
     const records = (refused ? RINGS.slice(1) : RINGS)
       .flatMap((ring) => [...this.recordsOf(ring).values()])
@@ -93,6 +95,7 @@ export class AuditEntries {
       const entry = ENTRY.decode(value);
       if ((principal !== '' && entry.principal !== principal) || !matchesPattern(action || '*', entry.action))
         continue;
+      if (!hasWords(...searchedTexts(entry))) continue;
       more = entries.length >= limit && entries.at(-1)?.position !== version;
       if (more) break;
       entries.push({ ...entry, position: version });
@@ -112,6 +115,22 @@ export class AuditEntries {
     }
     return records;
   }
+}
+
+function searchedTexts(entry: api.AuditEntry): string[] {
+  const { principal, credential, token_id, address, master, action, route, target, result, code } = entry;
+  return [
+    principal || 'anonymous',
+    credential,
+    token_id,
+    address,
+    master,
+    action,
+    route,
+    target,
+    result,
+    code,
+  ];
 }
 
 function oldestFirst(a: RecordView, b: RecordView): number {

@@ -1,4 +1,4 @@
-import { randomHex, type TimerHandle } from '../../../base/primitives/index.js';
+import { TepuiError, randomHex, type TimerHandle } from '../../../base/primitives/index.js';
 import { commit, currentState } from '../../../consensus/replica/index.js';
 import type { api } from '../../../protocol/wire/index.js';
 import type { MasterContext } from '../context.js';
@@ -30,6 +30,7 @@ const LIMITS = {
   waiting: 2000,
   perWrite: 200,
   pollMs: 3000,
+  searchLength: 500,
 } as const;
 
 interface Waiting extends NewEntry {
@@ -104,12 +105,14 @@ export class AuditLog {
     this.schedule();
   }
 
-  async list(request: api.AuditRequest): Promise<api.AuditReply> {
+  async list(request: api.AuditRequest, words: string = ''): Promise<api.AuditReply> {
+    if (words.length > LIMITS.searchLength)
+      throw new TepuiError('INVALID_ARGUMENT', `words must have at most ${LIMITS.searchLength} characters`);
     await currentState(this.context.replica);
-    let page = this.entries.page(request);
+    let page = this.entries.page(request, words);
     if (request.wait && page.entries.length === 0) {
       await this.nextEntry();
-      page = this.entries.page(request);
+      page = this.entries.page(request, words);
     }
     return { ...page, enabled: this.enabled };
   }

@@ -38,7 +38,7 @@ export async function queryFrameworks(
     .filter((framework) => (id === '' ? completed || !isCompleted(framework) : framework.frameworkId === id));
   const all = mapListing(frameworks, (framework) => frameworkRow(stateMachine, framework, access));
   const { page, rows } = await inSlices(
-    sortedPage(all, wanted, (row) => wanted.matches(row.name, row.id, ...row.roles)),
+    sortedPage(all, wanted, (row) => wanted.matches(row.name, row.id, row.state, ...row.roles)),
   );
   return { page, items: rows };
 }

@@ -1,5 +1,5 @@
 // Searching, sorting and paging. The generators yield now and then, for `inSlices`.
-import { TepuiError } from '../../../base/primitives/index.js';
+import { TepuiError, wordMatcher } from '../../../base/primitives/index.js';
 import type { api } from '../../../protocol/wire/index.js';
 
 const DEFAULT_LIMIT = 100;
@@ -34,12 +34,7 @@ export function wantedPage<Row>(
   if (limit > MAX_LIMIT) throw invalid(`page.limit must be at most ${MAX_LIMIT}, not ${limit}`);
   if (search.length > MAX_SEARCH_LENGTH)
     throw invalid(`page.search is longer than ${MAX_SEARCH_LENGTH} characters`);
-  const words = search.toLowerCase().match(/\S+/g) ?? [];
-  const matches = (...texts: string[]): boolean => {
-    if (words.length === 0) return true;
-    const text = texts.join(' ').toLowerCase();
-    return words.every((word) => text.includes(word));
-  };
+  const matches = wordMatcher(search);
   return { matches, keyOf: orders[order]!, descending, offset, limit: limit || DEFAULT_LIMIT };
 }
 

@@ -75,7 +75,8 @@ export class TaskViews {
         (role !== '' && task.role !== role && !isSubrole(task.role, role))
       )
         return false;
-      if (!wanted.matches(task.name, task.id, framework.name, agent.name) || !sees(task)) return false;
+      const texts = [task.name, task.id, task.phase, task.role, framework.name, agent.name];
+      if (!wanted.matches(...texts) || !sees(task)) return false;
       phases.add(task.phase);
       return wantedPhases.size === 0 || wantedPhases.has(task.phase);
     });

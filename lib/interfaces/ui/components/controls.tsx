@@ -1,4 +1,5 @@
 import { useEffect, useState } from 'preact/hooks';
+import { wordMatcher } from '../../../base/primitives/text/index.js';
 import { number } from '../data/format.js';
 import { useParam } from '../shell/router.js';
 import { Icon } from './icon.js';
@@ -22,8 +23,7 @@ export function useFilter(): string {
 
 /** Whether the texts have all words of the filter, as on the masters. */
 export function matches(filter: string, ...texts: string[]): boolean {
-  const text = texts.join(' ').toLowerCase();
-  return (filter.toLowerCase().match(/\S+/g) ?? []).every((word) => text.includes(word));
+  return wordMatcher(filter)(...texts);
 }
 
 export function Filter({ label }: { label: string }) {

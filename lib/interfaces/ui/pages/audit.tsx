@@ -46,7 +46,7 @@ export function AuditPage() {
     <Page title="Audit" about="Who changed what, and who was refused.">
       <Card flush>
         <div class="toolbar">
-          <Filter label="Principal, or action such as task.*" />
+          <Filter label="Filter entries" />
           <Choice
             label="Result"
             value={show}
@@ -66,10 +66,9 @@ export function AuditPage() {
 function Entries({ filter, refused }: { filter: string; refused: boolean }) {
   // The position that each page ends before; the last is shown.
   const [pages, setPages] = useState([0]);
-  const wanted = /^[a-z-]+\.([a-z-]+|\*)$/.test(filter) ? { action: filter } : { principal: filter };
   const query = useQuery(
-    'Audit/ListEntries',
-    { ...wanted, refused, before: pages.at(-1)!, limit: PAGE },
+    'Audit/SearchEntries',
+    { words: filter, request: { refused, before: pages.at(-1)!, limit: PAGE } },
     { everyMs: 2000 },
   );
   return (

@@ -69,7 +69,9 @@ export function JobsPage() {
             <Table
               label="Jobs"
               columns={JOB_COLUMNS}
-              rows={jobs.filter((job) => matches(filter, job.name, job.state, job.last_run?.state ?? ''))}
+              rows={jobs.filter((job) =>
+                matches(filter, job.name, job.role, triggerOf(job), job.state, job.last_run?.state ?? ''),
+              )}
               keyOf={({ name }) => name}
               empty={jobs.length === 0 ? empty : <NoMatch />}
             />

@@ -119,7 +119,14 @@ export function ProjectsPage() {
     <Page title="Projects" actions={<Filter label="Filter projects" />}>
       <Loaded query={query}>
         {(all) => {
-          const found = all.filter((one) => matches(filter, one.name, projectState(one)));
+          const found = all.filter((one) =>
+            matches(
+              filter,
+              one.name,
+              projectState(one),
+              ...[...one.services, ...one.jobs].map(({ name }) => name),
+            ),
+          );
           if (found.length > 0) return <ProjectCards projects={found} most={MOST_ON_PAGE} />;
           return all.length > 0 ? (
             <NoMatch />
