@@ -39,6 +39,7 @@ export type ConnectionStatus =
 export interface MasterSwitch {
   /** Empty if it never answered. */
   readonly from: string;
+  readonly fromBase: string;
   readonly to: string;
   readonly base: string;
 }
@@ -46,13 +47,14 @@ export interface MasterSwitch {
 export const link = new ObservableValue<ConnectionStatus>({ kind: 'connecting' });
 /** The last answer of the master in use. */
 export const status = new ObservableValue<api.StatusReply | null>(null);
-/** The last move to another master, until the user dismisses it. */
+/** The last move to another master, until the former one serves again or the user dismisses it. */
 export const move = new ObservableValue<MasterSwitch | null>(null);
 /** Raised whenever what the page shows may be out of date. */
 export const changes = new ObservableValue(0);
 
 let base = HOME;
 let homeId = '';
+let known = FIRST_MASTERS;
 let troubledSinceMs = Infinity;
 /** Aborted when the page changes its master or token, which ends the calls that are under way. */
 let stay = new AbortController();
@@ -70,7 +72,8 @@ export function baseOf({ id, http, peer }: api.Member): string | null {
 }
 
 export function statusAt(address: string): Promise<api.StatusReply> {
-  return callAt(address, 'Operator/Status', {}, AbortSignal.timeout(STATUS_TIMEOUT_MS));
+  const signal = AbortSignal.any([stay.signal, AbortSignal.timeout(STATUS_TIMEOUT_MS)]);
+  return callAt(address, 'Operator/Status', {}, signal);
 }
 
 /** Calls the master in use, once. Throws an ApiError. */
@@ -97,7 +100,10 @@ async function ask(address: string): Promise<Answer> {
 }
 
 async function choose(): Promise<void> {
+  // After a change of the token, the answers are those for the former one.
+  const { signal: tokenChanged } = stay;
   const own = await ask(base);
+  if (tokenChanged.aborted) return;
   const [, reply] = own;
   if (reply instanceof ApiError && ['UNAUTHENTICATED', 'PERMISSION_DENIED'].includes(reply.code))
     return link.set({ kind: 'refused', error: reply });
@@ -108,10 +114,10 @@ async function choose(): Promise<void> {
     // A master that limits this caller's rate is alive.
     return;
   }
-  const known = status.value?.members.flatMap((member) => baseOf(member) ?? []) ?? FIRST_MASTERS;
   const others = known.filter((address) => address !== base).map(ask);
   const serving = await firstServing(others);
   const answers = serving === null ? [own, ...(await Promise.all(others))] : [serving];
+  if (tokenChanged.aborted) return;
   for (const [address, answer] of answers) if (!(answer instanceof ApiError)) return use(address, answer);
   const refusal = answers
     .map(([, answer]) => answer)
@@ -134,12 +140,13 @@ function firstServing(asked: readonly Promise<Answer>[]): Promise<Answer | null>
 function use(address: string, reply: api.StatusReply): void {
   const id = reply.self?.id ?? '';
   if (address === HOME) homeId = id;
+  known = reply.members.flatMap((member) => baseOf(member) ?? []);
   const moved = address !== base;
   if (moved) {
+    move.set({ from: status.value?.self?.id ?? '', fromBase: base, to: id, base: address });
     base = address;
     troubledSinceMs = Infinity;
     endCalls();
-    move.set({ from: status.value?.self?.id ?? '', to: id, base });
   }
   const recovered = link.value.kind !== 'live' || (status.value?.trouble !== '' && reply.trouble === '');
   status.set(reply);
@@ -152,11 +159,15 @@ function endCalls(): void {
   stay = new AbortController();
 }
 
-/** Signs in, or out with an empty token. `link` then says whether the master accepts it. */
+/**
+ * Signs in, or out with an empty token. The former token and what it was shown go at once, whether or not a master
+ * answers. When this resolves, `link` says whether the master accepts the new one.
+ */
 export async function switchToken(text: string): Promise<void> {
-  await checking;
   token.set(text);
+  status.set(null);
   endCalls();
+  await checking;
   await check();
 }
 
@@ -166,6 +177,19 @@ async function watchStatus(): Promise<never> {
     await pause(STATUS_EVERY_MS);
     await visible.until((shown) => shown);
     await link.until(({ kind }) => kind !== 'refused');
+  }
+}
+
+/** Asks the former master itself, since the others may reach it while this browser does not. */
+async function watchFormerMaster(): Promise<never> {
+  for (;;) {
+    await pause(STATUS_EVERY_MS);
+    await move.until((moved) => moved !== null);
+    await visible.until((shown) => shown);
+    await link.until(({ kind }) => kind === 'live');
+    const moved = move.value;
+    const reply = moved && (await statusAt(moved.fromBase).catch(() => null));
+    if (reply?.trouble === '' && move.value === moved) move.set(null);
   }
 }
 
@@ -200,5 +224,6 @@ async function followEvents(): Promise<never> {
 
 export function connect(): void {
   void watchStatus();
+  void watchFormerMaster();
   void followEvents();
 }

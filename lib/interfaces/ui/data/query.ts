@@ -31,7 +31,7 @@ interface Refresh {
 /** For an answer that changes only with its request. */
 export const ONCE: Refresh = { live: false, everyMs: 3_600_000 };
 
-/** Runs `load` now, after events and periodically, until the key changes. A null key loads nothing. */
+/** Runs `load` now, after events and periodically, until the key changes or the caller is refused. A null key loads nothing. */
 export function useLoad<T>(
   key: string | null,
   load: (signal: AbortSignal) => Promise<T>,
@@ -56,6 +56,8 @@ export function useLoad<T>(
           if (isPassing(error)) waitMs = Math.min(everyMs, RETRY_MS);
           if (error.code === 'NO_ANSWER' || error.code === 'UNAUTHENTICATED') void check();
           setQuery(({ data }) => ({ data: isPassing(error) ? data : null, error }));
+          // Asking again would only repeat the refusal, and each one is an entry in the audit log.
+          if (error.code === 'PERMISSION_DENIED') return;
         }
         const due = AbortSignal.any([signal, AbortSignal.timeout(waitMs)]);
         // A slow master is asked less often.

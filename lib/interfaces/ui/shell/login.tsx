@@ -7,8 +7,15 @@ import { sentence } from '../data/format.js';
 import { token } from '../data/http.js';
 import { ObservableValue, useStore } from '../data/store.js';
 
-/** A caller that may look without a token has asked to sign in. */
+/** The login is shown although no master has refused the caller. */
 export const signingIn = new ObservableValue(false);
+
+/** Shows the login until a master says that it serves callers without a token. */
+export async function signOut(): Promise<void> {
+  signingIn.set(true);
+  await switchToken('');
+  if (token.value === '' && link.value.kind === 'live') signingIn.set(false);
+}
 
 export function Login() {
   const connection = useStore(link);

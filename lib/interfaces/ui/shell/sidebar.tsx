@@ -1,9 +1,9 @@
 import { Icon } from '../components/icon.js';
-import { link, status, switchToken } from '../data/connection.js';
+import { link, status } from '../data/connection.js';
 import { token } from '../data/http.js';
 import { identity, useCan } from '../data/identity.js';
 import { useStore } from '../data/store.js';
-import { signingIn } from './login.js';
+import { signOut, signingIn } from './login.js';
 import { href } from './router.js';
 import { SECTIONS } from './sections.js';
 import { dark, toggleTheme } from './theme.js';
@@ -63,7 +63,7 @@ function Account() {
           Sign in
         </button>
       ) : (
-        <button class="text-button" onClick={() => void switchToken('')}>
+        <button class="text-button" onClick={() => void signOut()}>
           Sign out
         </button>
       )}
