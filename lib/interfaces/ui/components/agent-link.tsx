@@ -1,7 +1,6 @@
-import { useCan } from '../data/identity.js';
 import { links } from '../shell/links.js';
+import { Link } from './link.js';
 
-/** Only the name, for a caller who may not open the agent's page. */
 export function AgentLink({ id, name }: { id: string; name: string }) {
-  return useCan()('agent.read') ? <a href={links.agent(id)}>{name || id}</a> : <span>{name || id}</span>;
+  return <Link to={links.agent(id)}>{name || id}</Link>;
 }

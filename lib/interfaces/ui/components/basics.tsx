@@ -4,6 +4,7 @@ import { formatAge } from '../../../base/primitives/text/index.js';
 import { dateTime, percent, words } from '../data/format.js';
 import { ObservableValue, useStore } from '../data/store.js';
 import { Icon } from './icon.js';
+import { Link } from './link.js';
 
 export type Tone = 'good' | 'busy' | 'warn' | 'bad' | 'quiet';
 
@@ -135,9 +136,9 @@ export function Tags({ of }: { of: readonly string[] }) {
 export function Named({ to, name, detail = '' }: { to: string; name: string; detail?: string }) {
   return (
     <span class="named">
-      <a href={to} title={name}>
+      <Link to={to} title={name}>
         {name || detail || '(no name)'}
-      </a>
+      </Link>
       {name !== '' && detail !== '' && detail !== name && <small title={detail}>{detail}</small>}
     </span>
   );

@@ -1,9 +1,8 @@
-import { useCan } from '../data/identity.js';
 import { links } from '../shell/links.js';
+import { Link } from './link.js';
 
 export function RoleLink({ role }: { role: string }) {
-  const text = role === '*' ? '* (default)' : role;
-  return useCan()('role.read') ? <a href={links.role(role)}>{text}</a> : <>{text}</>;
+  return <Link to={links.role(role)}>{role === '*' ? '* (default)' : role}</Link>;
 }
 
 export function RoleLinks({ roles }: { roles: readonly string[] }) {

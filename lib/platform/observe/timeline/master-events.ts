@@ -69,7 +69,7 @@ export class MasterEvents {
     // A master that was removed from the cluster has not failed.
     if (!replica.status().members.some((member) => member.id === id)) return void this.peers.delete(id);
     this.peers.set(id, { kind: 'unreachable', boot });
-    const detail = `master ${replica.memberId} lost its connection to ${id}, which had announced no stop`;
+    const detail = `without announcing a stop; master ${replica.memberId} lost the connection`;
     this.record(id, boot, ['unreachable', detail, 'error'], sinceMs);
   }
 

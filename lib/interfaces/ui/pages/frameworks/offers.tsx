@@ -1,4 +1,5 @@
 import { Named } from '../../components/basics.js';
+import { Link } from '../../components/link.js';
 import { Empty } from '../../components/page.js';
 import { PagedTable, usePaging } from '../../components/paged-table.js';
 import { RoleLink } from '../../components/role-link.js';
@@ -19,7 +20,7 @@ const COLUMNS: readonly TableColumn<api.OfferRow>[] = [
   {
     title: 'Agent',
     sort: 'agent',
-    cell: (offer) => <a href={links.agent(offer.agent_id)}>{offer.agent_name}</a>,
+    cell: (offer) => <Link to={links.agent(offer.agent_id)}>{offer.agent_name}</Link>,
   },
   { title: 'Role', from: 'medium', cell: ({ role }) => <RoleLink role={role} /> },
   { title: 'CPUs', sort: 'cpus', right: true, width: 84, cell: ({ resources }) => number(resources!.cpus) },

@@ -2,9 +2,11 @@
 import { formatSize } from '../../../../base/primitives/text/index.js';
 import { Ago, Copyable, Facts } from '../../components/basics.js';
 import { Content } from '../../components/content.js';
+import { Link } from '../../components/link.js';
 import { Card, Empty, Loaded, Notice, Page, Tabs } from '../../components/page.js';
 import { message, number, words } from '../../data/format.js';
 import { bytesOf, type api } from '../../data/http.js';
+import { useCan } from '../../data/identity.js';
 import { useQuery } from '../../data/query.js';
 import { links } from '../../shell/links.js';
 import { Logs } from '../tasks/logs.js';
@@ -19,6 +21,7 @@ export function ScheduledTaskPage({
   id: string;
   tab: string;
 }) {
+  const can = useCan();
   const query = useQuery('Schedulers/UpdateScheduler', {
     scheduler: { id: scheduler.id },
     steps: [{ watch: id }],
@@ -45,6 +48,7 @@ export function ScheduledTaskPage({
                 Overview: () => <Overview task={task} />,
                 Logs:
                   task.task_id !== '' &&
+                  can('sandbox.read') &&
                   (() => (
                     <Logs
                       key={task.task_id}
@@ -92,7 +96,7 @@ function Overview({ task }: { task: ScheduledTaskRow }) {
             ['Attempts', number(task.attempts)],
             ['Started', task.started_ms > 0 && <Ago ms={task.started_ms} />],
             ['Ended', task.ended_ms > 0 && <Ago ms={task.ended_ms} />],
-            ['Agent', task.agent_id !== '' && <a href={links.agent(task.agent_id)}>{task.hostname}</a>],
+            ['Agent', task.agent_id !== '' && <Link to={links.agent(task.agent_id)}>{task.hostname}</Link>],
             ['Exit code', task.exit_code],
           ]}
         />

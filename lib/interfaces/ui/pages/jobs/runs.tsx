@@ -1,5 +1,6 @@
 import { formatDuration } from '../../../../base/primitives/text/index.js';
 import { Ago, Facts, Named, None } from '../../components/basics.js';
+import { Link } from '../../components/link.js';
 import { Card, Empty, Loaded, Notice, Page } from '../../components/page.js';
 import { Table, type TableColumn } from '../../components/table.js';
 import { number, sentence, words } from '../../data/format.js';
@@ -90,7 +91,7 @@ const TASK_COLUMNS: readonly TableColumn<api.JobTask>[] = [
     title: 'Host',
     from: 'wide',
     width: 150,
-    cell: (task) => <a href={links.agent(task.agent_id)}>{task.host}</a>,
+    cell: (task) => <Link to={links.agent(task.agent_id)}>{task.host}</Link>,
   },
   { title: 'Attempt', from: 'medium', right: true, width: 90, cell: ({ attempt }) => attempt },
   { title: 'Took', from: 'medium', right: true, width: 96, cell: took },

@@ -1,5 +1,6 @@
 import { toneOf } from '../../components/basics.js';
 import { Figure } from '../../components/figure.js';
+import { Link } from '../../components/link.js';
 import { Card, Loaded, Page, Problem } from '../../components/page.js';
 import { Table } from '../../components/table.js';
 import { Timeline } from '../../components/timeline.js';
@@ -156,9 +157,9 @@ function Breakdown({
       <ul class="legend">
         {parts.map(({ state, count }) => (
           <li class={toneOf(state)}>
-            <a href={to(state)}>
+            <Link to={to(state)}>
               <strong>{number(count)}</strong> {state}
-            </a>
+            </Link>
           </li>
         ))}
       </ul>

@@ -117,7 +117,8 @@ function Installations({ services, jobs }: Omit<InstallationProps, 'name'>) {
 export function PackagesPage() {
   const query = useQuery('Orchestrator/ListServices', { details: true }, { everyMs: 5000 });
   // A user who may not read jobs still sees the services.
-  const jobs = useQuery('Jobs/ListJobs', {}, { everyMs: 5000 }).data?.jobs ?? [];
+  const jobs =
+    useQuery('Jobs/ListJobs', useCan()('job.read') ? {} : null, { everyMs: 5000 }).data?.jobs ?? [];
   const install = useCan()('service.write') && (
     <a class="button primary" href={href('packages', 'install')}>
       Install a package

@@ -2,6 +2,7 @@ import { isHiddenValue } from '../../../../workloads/display/index.js';
 import { Action } from '../../components/action.js';
 import { Ago, Copyable, Facts, State } from '../../components/basics.js';
 import { HiddenPairs, HiddenValue } from '../../components/hidden-value.js';
+import { Link } from '../../components/link.js';
 import { Card, Loaded, Notice, Page, Tabs } from '../../components/page.js';
 import { RoleLink } from '../../components/role-link.js';
 import { Timeline } from '../../components/timeline.js';
@@ -105,13 +106,13 @@ function Overview({ details, mayRead }: { details: api.TaskDetails; mayRead: boo
       <Card title="Details">
         <Facts
           of={[
-            ['Service', service !== '' && <a href={links.service(service)}>{service}</a>],
-            ['Job', job !== '' && <a href={links.job(job)}>{job}</a>],
+            ['Service', service !== '' && <Link to={links.service(service)}>{service}</Link>],
+            ['Job', job !== '' && <Link to={links.job(job)}>{job}</Link>],
             [
               'Framework',
-              <a href={links.framework(task.framework_id)}>{task.framework_name || task.framework_id}</a>,
+              <Link to={links.framework(task.framework_id)}>{task.framework_name || task.framework_id}</Link>,
             ],
-            ['Agent', <a href={links.agent(task.agent_id)}>{task.agent_name || task.agent_id}</a>],
+            ['Agent', <Link to={links.agent(task.agent_id)}>{task.agent_name || task.agent_id}</Link>],
             ['Role', <RoleLink role={task.role} />],
             ['Launched', <Ago ms={task.launched_at_ms} />],
             ['Ended', !active && <Ago ms={task.changed_at_ms} />],

@@ -1,5 +1,6 @@
 import { Ago, Named, State } from '../../components/basics.js';
 import { Choice, Filter } from '../../components/controls.js';
+import { Link } from '../../components/link.js';
 import { Card, Empty, Page } from '../../components/page.js';
 import { PagedTable, usePaging } from '../../components/paged-table.js';
 import type { TableColumn } from '../../components/table.js';
@@ -23,14 +24,14 @@ const COLUMNS: readonly TableColumn<api.TaskRow>[] = [
     from: 'wide',
     width: 170,
     cell: (task) => (
-      <a href={links.framework(task.framework_id)}>{task.framework_name || task.framework_id}</a>
+      <Link to={links.framework(task.framework_id)}>{task.framework_name || task.framework_id}</Link>
     ),
   },
   {
     title: 'Agent',
     from: 'medium',
     width: 140,
-    cell: (task) => <a href={links.agent(task.agent_id)}>{task.agent_name || task.agent_id}</a>,
+    cell: (task) => <Link to={links.agent(task.agent_id)}>{task.agent_name || task.agent_id}</Link>,
   },
   {
     title: 'CPUs',

@@ -2,6 +2,7 @@ import type { ComponentChildren } from 'preact';
 import { describeCopy } from '../../../../workloads/display/index.js';
 import { AgentLink } from '../../components/agent-link.js';
 import { Ago, Meter, Named, None, State } from '../../components/basics.js';
+import { Link } from '../../components/link.js';
 import { Table, type TableColumn } from '../../components/table.js';
 import { megabytes } from '../../data/format.js';
 import type { api } from '../../data/http.js';
@@ -49,7 +50,7 @@ export function VolumeUsers({ users }: Pick<api.NamedVolume, 'users'>) {
       {users.map(({ kind, name, read_only: readOnly }, i) => (
         <span key={`${kind} ${name}`}>
           {i > 0 && ', '}
-          <a href={kind === 'job' ? links.job(name) : links.service(name)}>{name}</a>
+          <Link to={kind === 'job' ? links.job(name) : links.service(name)}>{name}</Link>
           {readOnly && <span class="muted"> (reads)</span>}
         </span>
       ))}

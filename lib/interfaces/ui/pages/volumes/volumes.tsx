@@ -1,6 +1,7 @@
 import { AgentLink } from '../../components/agent-link.js';
 import { None, State } from '../../components/basics.js';
 import { Filter, matches, useFilter } from '../../components/controls.js';
+import { Link } from '../../components/link.js';
 import { Card, Empty, Loaded, Page } from '../../components/page.js';
 import { NoMatch } from '../../components/paged-table.js';
 import { RoleLink } from '../../components/role-link.js';
@@ -33,9 +34,9 @@ const OTHER_COLUMNS: readonly TableColumn<api.VolumeStatus>[] = [
       service === '' ? (
         <None />
       ) : (
-        <a href={links.service(service)}>
+        <Link to={links.service(service)}>
           {service} {ordinal}
-        </a>
+        </Link>
       ),
   },
   {
