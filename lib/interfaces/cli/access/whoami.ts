@@ -20,7 +20,7 @@ export function addWhoAmI(program: Command, run: CommandRunner): void {
 
 async function whoAmI(context: Context): Promise<void> {
   const reply = await withOperator(context, (operator) => operator.invoke(authService.methods.whoAmI, {}));
-  const { token_id, expires_ms, answers: _, roles: _roles, ...rest } = reply;
+  const { token_id, expires_ms, answers: _, roles: _roles, readable_paths: _paths, ...rest } = reply;
   context.print({ ...rest, tokenId: token_id || null, expiresMs: expires_ms || null }, () => describe(reply));
 }
 
