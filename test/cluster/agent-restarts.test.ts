@@ -110,7 +110,10 @@ describe("the process of a service's task", () => {
     assert.equal(message, 'Command exited with status 127; restarting after 3600 s');
     await rig.signal('SIGKILL');
     await rig.start();
-    assert.equal(await stop(launched), 'Killed while waiting to restart. Command exited with status 127');
+    assert.equal(
+      await stop(launched),
+      'Command exited with status 127; the task was stopped while it waited to restart',
+    );
     assert.equal(rig.master.lastOf(launched.task)!.restarts!.count, 2);
     assert.equal(rig.read('loop', 'stdout'), 'ran\nran\n');
   });

@@ -69,8 +69,14 @@ export function restartedStatus({ count }: RestartState): AgentTaskStatus {
   return { state: 'RUNNING', source: 'EXECUTOR', message: `Command started again (restart ${count})` };
 }
 
+/** The reason tells this task from one whose process the kill has ended. */
 export function killedWhileDownStatus({ message }: RestartState): AgentTaskStatus {
-  return { state: 'KILLED', source: 'EXECUTOR', message: `Killed while waiting to restart. ${message}` };
+  return {
+    state: 'KILLED',
+    source: 'EXECUTOR',
+    reason: 'COMMAND_EXECUTOR_FAILED',
+    message: `${message}; the task was stopped while it waited to restart`,
+  };
 }
 
 function unrunnableStatus(problem: string): AgentTaskStatus {

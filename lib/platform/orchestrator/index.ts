@@ -4,6 +4,7 @@ export type { ApiParts } from './api/parts.js';
 export { orchestratorHandlers } from './api/handlers.js';
 export { checkMayChangeSecret } from './rights/secrets.js';
 export { checkRoutePasswords, checkSecretIsUnused } from './api/secret-users.js';
+export { detailsFromSpec } from './api/task-specs.js';
 export { readServices } from './api/service-views.js';
 export { numberStoredApps } from './compat/stored-service-ports.js';
 export { softwareNamedBy } from './launch/software.js';

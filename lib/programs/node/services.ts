@@ -11,6 +11,7 @@ import { encryptionHandlers } from '../../platform/network/index.js';
 import { listSoftware } from '../../platform/uploads/index.js';
 import type { MasterObserver } from '../../platform/observe/index.js';
 import {
+  detailsFromSpec,
   jobsHandlers,
   mayUseFile,
   checkPolicyIsUnused,
@@ -115,7 +116,15 @@ export function generatedServices(source: ServiceSource): ServedService[] {
       source.files.tasks.handlers((certificate) => gate.nameOf(certificate)),
     ),
     serve(encryptionService, encryptionHandlers(replica, source.agents.relay)),
-    serve(viewsService, viewsHandlers({ ...SYSTEM, replica, operator: master.operator })),
+    serve(
+      viewsService,
+      viewsHandlers({
+        ...SYSTEM,
+        replica,
+        operator: master.operator,
+        detailsFromSpec: (access, task) => detailsFromSpec(source.orchestrator.view.world(), access, task),
+      }),
+    ),
     serve(keysService, keysServiceOf(source)),
     serve(
       discoveryService,

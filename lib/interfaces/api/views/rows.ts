@@ -1,5 +1,5 @@
 import type { AgentId, FrameworkId } from '../../../base/primitives/index.js';
-import { taskStateName } from '../../../cluster/master/index.js';
+import { reasonName, taskStateName } from '../../../cluster/master/mesos/index.js';
 import { quantityOf, type Resources } from '../../../base/resources/index.js';
 import {
   TASK_STATE,
@@ -20,7 +20,9 @@ const PHASES: ReadonlyMap<TaskStateCode, string> = new Map([
   [TASK_STATE.KILLED, 'killed'],
 ]);
 
-export function phaseOf(state: TaskStateCode): string {
+/** A task that was killed after its command had failed, while it waited for a restart, counts as failed. */
+export function phaseOf({ state, reason }: TaskView): string {
+  if (state === TASK_STATE.KILLED && reasonName(reason) === 'REASON_COMMAND_EXECUTOR_FAILED') return 'failed';
   return PHASES.get(state) ?? 'failed';
 }
 
@@ -50,7 +52,7 @@ export function taskRow(stateMachine: StateMachine, task: TaskView): api.TaskRow
     agent_name: agentNameById(stateMachine, task.agentId),
     role: task.role,
     state: taskStateName(task.state),
-    phase: phaseOf(task.state),
+    phase: phaseOf(task),
     resources: amountsOf(task.resources),
     launched_at_ms: task.launchedMs,
     changed_at_ms: task.stateMs,

@@ -121,6 +121,7 @@ export class TaskViews {
       })),
       service,
       job,
+      ...(service === '' && job === '' && this.source.detailsFromSpec(access, task)),
     };
   }
 }
@@ -161,7 +162,7 @@ function* entries(state: VisibleState): Listing<Entry> {
         id: task.taskId,
         name: task.name,
         role: task.role,
-        phase: phaseOf(task.state),
+        phase: phaseOf(task),
         cpus: quantityOf(task.resources, 'cpus'),
         mem: quantityOf(task.resources, 'mem'),
         launchedRevision: task.launchedRevision,

@@ -25,6 +25,11 @@ export function percent(share: number): string {
   return share > 0 && share < 0.005 ? '<1%' : `${Math.round(share * 100)}%`;
 }
 
+/** The state of a task for people. Mesos calls a task killed even if its command had failed before the kill. */
+export function taskState({ state, phase }: { readonly state: string; readonly phase: string }): string {
+  return state === 'TASK_KILLED' && phase === 'failed' ? 'TASK_FAILED' : state;
+}
+
 /** `TASK_GONE_BY_OPERATOR` and `gone-by-operator` are "Gone by operator". */
 export function words(name: string): string {
   return sentence(

@@ -2,7 +2,7 @@ import { shownServiceState } from '../../../workloads/display/index.js';
 import { matches } from '../components/controls.js';
 import type { IconName } from '../components/icon.js';
 import { call } from '../data/connection.js';
-import { words } from '../data/format.js';
+import { taskState, words } from '../data/format.js';
 import { can } from '../data/identity.js';
 import { groupByProject } from '../data/projects.js';
 import { links } from './links.js';
@@ -100,7 +100,7 @@ export async function findAll(search: string, signal: AbortSignal): Promise<Resu
         items.map((task) => ({
           icon: 'tasks',
           name: task.name || task.id,
-          detail: `Task, ${words(task.state).toLowerCase()} on ${task.agent_name}`,
+          detail: `Task, ${words(taskState(task)).toLowerCase()} on ${task.agent_name}`,
           to: links.task(task.framework_id, task.id),
         })),
       ),

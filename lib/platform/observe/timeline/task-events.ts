@@ -86,7 +86,9 @@ export function killEvent(stateMachine: StateMachine, task: TaskView): TimelineE
       ? 'its framework is being removed'
       : stateMachine.agents.get(task.agentId)?.mode.kind === 'draining'
         ? `agent ${agentName(stateMachine, task.agentId)} is draining`
-        : `by ${task.frameworkId === ORCHESTRATOR ? 'the orchestrator' : 'its framework'} or an operator`;
+        : restartReport(task)?.down === true
+          ? 'its command had ended, and it was waiting to restart'
+          : `by ${task.frameworkId === ORCHESTRATOR ? 'the orchestrator' : 'its framework'} or an operator`;
   return taskEvent(task, ['kill-requested', why], stateMachine.clockMs, stateMachine.revision);
 }
 

@@ -11,6 +11,7 @@ import {
 } from '../../../../lib/protocol/wire/index.js';
 import { LOCAL_FILES, loadProject } from '../../../../lib/workloads/spec-files/compose/load/index.js';
 import { composeSpecs } from '../../../../lib/workloads/spec-files/read/index.js';
+import { eventually } from '../../../support/eventually.js';
 import { SecuredCluster } from './support/secured-cluster.js';
 import { TASK_USER } from './support/team.js';
 
@@ -235,6 +236,24 @@ describe('what callers may not see of a team', function () {
     const team = cluster.operator(tokens.team);
     assert.equal((await team.services.get('web')).spec!.env['PASSWORD'], PASSWORD);
     assert.equal((await team.jobs.get('report')).spec!.files[0]!.content, KEY);
+  });
+
+  it("a completed task's command is shown only as its spec is", async () => {
+    const ended = { kind: 'job', name: 'ended', ...OWN, command: `: ${PASSWORD}` };
+    await cluster.admin.invoke(orchestratorService.methods.apply, {
+      specs: [{ json: JSON.stringify(ended) }],
+    });
+    await cluster.put({ name: 'tasks', rules: [{ actions: ['task.read'] }] });
+    const open = async (token: string) => {
+      const { id } = (await cluster.admin.tasks({ completed: true })).items.find(
+        ({ name }) => name === 'ended',
+      )!;
+      return cluster.operator(token).invoke(viewsService.methods.getTask, { ...task, task_id: id });
+    };
+    await eventually(async () => (await open(tokens.team)).spec_version === 1, 60_000);
+    const callers = [tokens.team, tokens.viewer, await cluster.token('watcher', ['tasks'])];
+    const commands = await Promise.all(callers.map(async (token) => (await open(token)).command));
+    assert.deepEqual(commands, [ended.command, '(hidden)', '']);
   });
 
   async function refusal(call: Promise<unknown>): Promise<string> {

@@ -8,7 +8,7 @@ import { RoleLink } from '../../components/role-link.js';
 import { Timeline } from '../../components/timeline.js';
 import { Usage } from '../../components/usage.js';
 import { call } from '../../data/connection.js';
-import { megabytes, message, number, words } from '../../data/format.js';
+import { megabytes, message, number, taskState, words } from '../../data/format.js';
 import type { api } from '../../data/http.js';
 import { useAllowed } from '../../data/identity.js';
 import { useQuery } from '../../data/query.js';
@@ -52,7 +52,7 @@ export function TaskPage({ frameworkId, id, tab, file }: TaskPageProps) {
     <Page
       title={name}
       trail={[['Tasks', '#/tasks']]}
-      state={task && <State of={task.state} />}
+      state={task && <State of={taskState(task)} />}
       actions={kill}
     >
       <Loaded query={query}>
@@ -81,7 +81,7 @@ function Overview({ details, mayRead }: { details: api.TaskDetails; mayRead: boo
     <>
       {wrong && (
         <Notice tone="bad">
-          <strong>{words(task.state)}.</strong> {message(said)}{' '}
+          <strong>{words(taskState(task))}.</strong> {message(said)}{' '}
           {mayRead && (
             <a href={`${links.task(task.framework_id, task.id, 'logs')}?stream=stderr`}>Show stderr</a>
           )}
@@ -134,6 +134,7 @@ function Overview({ details, mayRead }: { details: api.TaskDetails; mayRead: boo
             // Mesos's reason for an unreachable task is AGENT_REMOVED, although nobody has removed the agent.
             ['Reason', reason !== '' && task.phase !== 'unreachable' && <code>{reason}</code>],
             ['Last message', !wrong && said],
+            ['Spec at launch', details.spec_version !== undefined && `Version ${details.spec_version}`],
             ['Labels', labels.length > 0 && <HiddenPairs of={labels} />],
             [
               'Command',

@@ -4,7 +4,7 @@ import { Link } from '../../components/link.js';
 import { Card, Empty, Page } from '../../components/page.js';
 import { PagedTable, usePaging } from '../../components/paged-table.js';
 import type { TableColumn } from '../../components/table.js';
-import { megabytes, number, sentence } from '../../data/format.js';
+import { megabytes, number, sentence, taskState } from '../../data/format.js';
 import type { api } from '../../data/http.js';
 import { useQuery } from '../../data/query.js';
 import { links } from '../../shell/links.js';
@@ -18,7 +18,7 @@ const COLUMNS: readonly TableColumn<api.TaskRow>[] = [
     sort: 'name',
     cell: (task) => <Named to={links.task(task.framework_id, task.id)} name={task.name} detail={task.id} />,
   },
-  { title: 'State', sort: 'state', width: 124, cell: (task) => <State of={task.state} /> },
+  { title: 'State', sort: 'state', width: 124, cell: (task) => <State of={taskState(task)} /> },
   {
     title: 'Framework',
     from: 'wide',

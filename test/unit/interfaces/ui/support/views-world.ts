@@ -19,7 +19,10 @@ export class ViewsWorld extends ListenerWorld {
   override async start(): Promise<void> {
     const { replica } = this;
     const { mesos, operator, authority } = this.master(1);
-    const views = serve(viewsService, viewsHandlers({ ...SYSTEM, replica, operator }));
+    const views = serve(
+      viewsService,
+      viewsHandlers({ ...SYSTEM, replica, operator, detailsFromSpec: () => ({}) }),
+    );
     const auth = serve(authService, authHandlers(authority, replica, SYSTEM.clock));
     const access = { loopback: true, open: false, allowedHosts: [] };
     const source = {
