@@ -74,10 +74,10 @@ describe('what a cluster shows of its services', function () {
     }
     assert.match(
       await tepui('services'),
-      /loop +crash-looping +1\/1 +1 +3 .* ago +1 instance has failed 3 times/,
+      /loop +recovering +1\/1 +1 +3 .* ago +1 instance is ready again, but had failed 3 times/,
     );
     const explained = await tepui('explain', 'loop');
-    assert.match(explained, /State: crash-looping, 1 of 1 ready\n +Restarts: 3\n.*status 3.*agent a1/);
+    assert.match(explained, /State: recovering, 1 of 1 ready\n +Restarts: 3\n.*status 3.*agent a1/);
     await shows(/Its output: tepui (.*)/.exec(explained)![1]!.split(' '), /out of luck/);
     await shows(['timeline', '--notable', 'loop'], /restarting +Command exited with status 3/);
     await found(client.operator, 'crash-loop', /service loop/);

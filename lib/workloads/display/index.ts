@@ -9,4 +9,4 @@ export { isHiddenValue } from './hidden-values.js';
 export { describeHostLoss } from './host-loss.js';
 export { listed } from './lists.js';
 export { hasFailedLately, isRouteFailing } from './routes.js';
-export { downloadRemedy, replacedVariablesNote, shownServiceState } from './services.js';
+export { downloadRemedy, replacedVariablesNote, shownReady, shownServiceState } from './services.js';

@@ -6,11 +6,20 @@ interface ServiceCounts {
   readonly finished?: number | undefined;
 }
 
-/** The state of a service for people. The API and the metrics say `degraded` even if no instance is ready. */
+/**
+ * The state of a service for people. The API and the metrics say `degraded` even if no instance is ready, and
+ * `crash-looping` even if all are ready again.
+ */
 export function shownServiceState({ state, desired, ready, unknown, finished }: ServiceCounts): string {
   if (state === 'stopped' && finished !== undefined) return 'finished';
+  if (state === 'crash-looping' && ready >= desired) return 'recovering';
   if (state !== 'degraded' || desired === 0 || ready > 0) return state;
   return unknown > 0 ? 'unknown' : 'down';
+}
+
+/** How many of the desired instances are ready. During a deployment, old and new ones together can be more. */
+export function shownReady({ ready, desired }: Pick<ServiceCounts, 'ready' | 'desired'>): number {
+  return Math.min(ready, desired);
 }
 
 /**

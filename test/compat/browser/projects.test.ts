@@ -101,7 +101,7 @@ describe('projects in the web UI', () => {
     await tab.follow('shop/web');
     await tab.shows(
       'http://shop.test',
-      '0.1 reserved for each instance, which is also its limit',
+      '0.1 reserved for each instance',
       /[1-9][\d.]* [KM]B of 32 MB reserved/,
     );
   });

@@ -1,5 +1,5 @@
 /** Packages and installations as text. */
-import { shownServiceState } from '../../../workloads/display/index.js';
+import { shownReady, shownServiceState } from '../../../workloads/display/index.js';
 import type { Service } from '../../../client/index.js';
 import {
   catalogNames,
@@ -107,7 +107,7 @@ export function printInstallation(
       servicesOf(services, summary.name).map((one) => [
         one.name,
         shownServiceState(one),
-        `${one.ready} of ${one.desired}`,
+        `${shownReady(one)} of ${one.desired}`,
       ]),
     ),
     ...section(['ENDPOINT', 'ADDRESSES'], Object.entries(endpoints)),

@@ -1,5 +1,5 @@
 import { TepuiError } from '../../../base/primitives/index.js';
-import { shownServiceState } from '../../../workloads/display/index.js';
+import { shownReady, shownServiceState } from '../../../workloads/display/index.js';
 import type { Operator, Service, Spec, WaitingTasks } from '../../../client/index.js';
 import { printable } from '../table.js';
 import { failingInstance, readFailedChecks } from './failed-checks.js';
@@ -70,7 +70,7 @@ function explainService(service: Service, failedChecks: readonly string[], nowMs
   else if (lines.length === 0 && state === 'deploying' && deployment?.message)
     lines.push(printable(deployment.message));
   if (service.stop !== undefined) lines.push(printable(`It was stopped; ${startHint(service)}`));
-  lines.push(`State: ${shownServiceState(service)}, ${ready} of ${desired} ready`);
+  lines.push(`State: ${shownServiceState(service)}, ${shownReady({ ready, desired })} of ${desired} ready`);
   if (lastFailure !== undefined && state !== 'deleting') lines.push(...failureLines(service, nowMs));
   lines.push(...failedChecks);
   return `service ${printable(name)}:\n${lines.map((line) => `  ${line}\n`).join('')}`;

@@ -1,6 +1,11 @@
 /** Services, their instances and their versions as text. */
 import { formatAge, shellWord } from '../../../base/primitives/index.js';
-import { downloadRemedy, errorStreamFlag, shownServiceState } from '../../../workloads/display/index.js';
+import {
+  downloadRemedy,
+  errorStreamFlag,
+  shownReady,
+  shownServiceState,
+} from '../../../workloads/display/index.js';
 import type { Service, ServiceVersion, WaitingTasks } from '../../../client/index.js';
 import { count, printable, table, type Column } from '../table.js';
 import { startHint } from './progress.js';
@@ -34,11 +39,11 @@ function noteOf(service: Service): string {
 
 export function servicesTable(services: readonly Service[], nowMs: number): string {
   const rows = services.map((one) => {
-    const { name, ready, desired, updated, version, role, createdMs, restarts, lastFailure } = one;
+    const { name, desired, updated, version, role, createdMs, restarts, lastFailure } = one;
     return [
       name,
       shownServiceState(one),
-      `${ready}/${desired}`,
+      `${shownReady(one)}/${desired}`,
       count(updated),
       count(restarts),
       String(version),
@@ -71,10 +76,12 @@ export function waitingLines(waiting: readonly WaitingTasks[], nowMs: number): s
 }
 
 function headline(service: Service): string {
-  const { name, ready, desired, version, role } = service;
+  const { name, desired, version, role } = service;
   const state = shownServiceState(service);
   const is = state === 'unknown' ? 'is in an unknown state' : `is ${state}`;
-  return printable(`Service ${name} ${is}: ${ready} of ${desired} ready, version ${version}, role ${role}`);
+  return printable(
+    `Service ${name} ${is}: ${shownReady(service)} of ${desired} ready, version ${version}, role ${role}`,
+  );
 }
 
 /** What is wrong, what waits, and what to do about it. */
@@ -167,18 +174,22 @@ const VERSION: readonly Column[] = [
 
 /** `versions` are newest first. */
 export function versionsTable(versions: readonly ServiceVersion[], nowMs: number): string {
-  const rows = versions.map(({ version, createdMs, cause, verdict, stable, spec }, i) => {
-    const before = versions[i + 1]?.spec ?? spec;
-    const keys = Object.keys({ ...before, ...spec }) as (keyof typeof spec)[];
-    const changed = keys.filter((key) => JSON.stringify(before[key]) !== JSON.stringify(spec[key]));
-    return [
-      String(version),
-      formatAge(nowMs - createdMs),
-      verdict,
-      cause,
-      stable ? 'yes' : '',
-      changed.join(', '),
-    ];
-  });
+  const rows = versions.map(
+    ({ version, createdMs, cause, verdict, stable, spec: scaled, firstInstances }, i) => {
+      // Scaling changes the stored spec without making a version.
+      const spec = { ...scaled, instances: firstInstances ?? scaled.instances };
+      const before = versions[i + 1]?.spec ?? spec;
+      const keys = Object.keys({ ...before, ...spec }) as (keyof typeof spec)[];
+      const changed = keys.filter((key) => JSON.stringify(before[key]) !== JSON.stringify(spec[key]));
+      return [
+        String(version),
+        formatAge(nowMs - createdMs),
+        verdict,
+        cause,
+        stable ? 'yes' : '',
+        changed.join(', '),
+      ];
+    },
+  );
   return table(VERSION, rows);
 }

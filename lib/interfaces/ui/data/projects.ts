@@ -20,6 +20,7 @@ const STATES = [
   'degraded',
   'unknown',
   'job-failed',
+  'recovering',
   'maintenance',
   'deploying',
   'deleting',

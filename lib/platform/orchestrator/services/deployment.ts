@@ -207,7 +207,8 @@ function underWay(
     pass.world.ageMs(deployment.progressMs, nowMs) < (2 * deadline * 1000) / DEADLINE_PARTS;
   const hasProgressed =
     available > deployment.best || hasPulled || (!isAhead && !awaitsInstances(deployment) && !isFlapping);
-  const counts = `${available} of ${rollout.obstacle === null ? rollout.quota : count} instances are ready`;
+  const share = `${available} of ${rollout.obstacle === null ? rollout.quota : count} instances`;
+  const counts = `${share} are ready`;
   const crashes = tooManyFailures(desired, status, deployment.failures);
   const sinceProgress = hasProgressed ? { progressMs: nowMs, stalledMs: 0 } : deployment;
   const { isLate, ...stall } = stallOf(pass, sinceProgress, isAhead ? 0 : deadline * 1000);
@@ -224,7 +225,7 @@ function underWay(
   const promoted = desired.promoted === true || spec.update.autoPromote || desired.cause === 'rollback';
   const running = {
     state: 'running',
-    message: isAhead ? '' : counts,
+    message: isAhead ? '' : old.length > 0 ? `${share} are updated` : counts,
     awaitsInstances: !isAhead,
     best: Math.max(available, deployment.best),
     ...(hasPulled && { pulledMs }),

@@ -203,9 +203,11 @@ function crashes({ spec, status, retries }: ProblemEvidence, staying: Instances)
     ];
   const longest = looping.reduce((a, b) => Math.max(a, b));
   const times = `${looping.length === 1 ? '' : 'up to '}${longest} times in a row`;
-  return [
-    problem('crash-loop', `${counted(looping.length, 'has', 'have')} failed ${times}${cause}`, ...advice),
-  ];
+  const who =
+    status.ready >= status.desired
+      ? counted(looping.length, 'is ready again, but had', 'are ready again, but had')
+      : counted(looping.length, 'has', 'have');
+  return [problem('crash-loop', `${who} failed ${times}${cause}`, ...advice)];
 }
 
 function unreachable(world: World, { spec }: ProblemEvidence, instances: Instances): DiagnosedProblem[] {

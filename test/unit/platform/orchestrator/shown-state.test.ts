@@ -46,11 +46,24 @@ describe('what is shown of a service', () => {
       states.push(web().state);
     }
     assert.deepEqual(states, ['healthy', 'healthy', 'crash-looping']);
-    assert.deepEqual(problems(), ['crash-loop: 1 instance has failed 3 times in a row: It ended']);
+    assert.deepEqual(problems(), [
+      'crash-loop: 1 instance is ready again, but had failed 3 times in a row: It ended',
+    ]);
     assert.deepEqual(codes(), ['warning crash-loop']);
     assert.equal(findings()[0]!.command, `tepui logs ${web().last_failure!.task_id} --stderr`);
     await cluster.run(61_000);
     assert.deepEqual([web().state, web().restarts, codes()], ['healthy', 3, []]);
+  });
+
+  it('a restart never counts more ready instances than are desired, and says how many are updated', async () => {
+    await deploy({ update: { stableFor: 5 } });
+    cluster.call((situation) => restartWrites(situation, { name: 'web' }));
+    await cluster.until(() => web().ready === 2);
+    assert.match(
+      servicesTable([{ ...camel(web()), spec: parseSpec(WEB) as ServiceSpec }], 0),
+      /deploying +1\/1 /,
+    );
+    assert.equal(web().deployment!.message, '0 of 1 instances are updated');
   });
 
   async function crash(times: number): Promise<void> {
@@ -145,7 +158,9 @@ describe('what is shown of a service', () => {
     await drain();
     assert.equal(web().state, 'healthy');
     await crash(1);
-    assert.deepEqual(problems(), ['crash-loop: 1 instance has failed 3 times in a row: It ended']);
+    assert.deepEqual(problems(), [
+      'crash-loop: 1 instance is ready again, but had failed 3 times in a row: It ended',
+    ]);
   });
 
   it('a crash loop is handed to only one replacement, also if they are placed one by one', async () => {

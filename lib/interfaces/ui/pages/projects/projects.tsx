@@ -1,3 +1,4 @@
+import { shownReady } from '../../../../workloads/display/index.js';
 import { State, toneOf } from '../../components/basics.js';
 import { Filter, matches, useFilter } from '../../components/controls.js';
 import { Empty, Gaps, Loaded, Page } from '../../components/page.js';
@@ -35,8 +36,8 @@ function ProjectCard({ project, routes }: { project: ProjectGroup; routes: reado
     })),
   ].sort((a, b) => stateRank(a.state) - stateRank(b.state));
   const urls = [...new Set(routes.filter((one) => one.redirect_to === '').map(({ url }) => url))];
-  const total = (key: 'ready' | 'desired'): string =>
-    number(services.reduce((sum, one) => sum + one[key], 0));
+  const total = (count: (one: api.ServiceStatus) => number): string =>
+    number(services.reduce((sum, one) => sum + count(one), 0));
   return (
     <section class="card project" aria-label={name || NO_PROJECT}>
       <div class="card-head">
@@ -71,7 +72,7 @@ function ProjectCard({ project, routes }: { project: ProjectGroup; routes: reado
       <p class="spread muted">
         <span>
           {services.length > 0
-            ? `${total('ready')} of ${total('desired')} ready`
+            ? `${total(shownReady)} of ${total(({ desired }) => desired)} ready`
             : plural(jobs.length, 'job')}
         </span>
         {routes.length > 0 && <Traffic routes={routes} />}

@@ -4,6 +4,7 @@ import { Card, Notice } from '../../components/page.js';
 import { RoleLink } from '../../components/role-link.js';
 import { message, number, plural, words } from '../../data/format.js';
 import type { api } from '../../data/http.js';
+import { serviceState } from '../../data/projects.js';
 import { ORCHESTRATOR, links } from '../../shell/links.js';
 import { historyAround } from '../history/subject.js';
 
@@ -36,6 +37,8 @@ function partsOf({ instances, desired, version }: api.ServiceStatus): [Tone | 'v
 
 export function ServiceNotices({ service }: { service: api.ServiceStatus }) {
   const { deployment, problems, waiting, last_failure: failure } = service;
+  const state = serviceState(service);
+  const isGrave = (kind: string): boolean => GRAVE.includes(kind) && state !== 'recovering';
   return (
     <>
       {deployment !== undefined && deployment.rollback_of > 0 && (
@@ -47,7 +50,7 @@ export function ServiceNotices({ service }: { service: api.ServiceStatus }) {
       {problems
         .filter(({ kind }) => kind !== 'starting' && kind !== 'stopping')
         .map(({ kind, message: text, remedy }) => (
-          <Notice tone={GRAVE.includes(kind) ? 'bad' : kind === 'pulling' ? 'quiet' : 'warn'}>
+          <Notice tone={isGrave(kind) ? 'bad' : kind === 'pulling' ? 'quiet' : 'warn'}>
             <strong>{message(text)}</strong> <Prose text={remedy} />
           </Notice>
         ))}
@@ -57,7 +60,9 @@ export function ServiceNotices({ service }: { service: api.ServiceStatus }) {
         </Notice>
       ))}
       {failure !== undefined && (
-        <Notice tone={service.state === 'healthy' || service.state === 'stopped' ? 'quiet' : 'bad'}>
+        <Notice
+          tone={['healthy', 'stopped'].includes(service.state) || state === 'recovering' ? 'quiet' : 'bad'}
+        >
           <strong>
             An instance of version {failure.version} failed <Ago ms={failure.time_ms} /> on{' '}
             <AgentLink id={failure.agent_id} name={failure.agent_name} />.

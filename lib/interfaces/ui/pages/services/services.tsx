@@ -1,3 +1,4 @@
+import { shownReady } from '../../../../workloads/display/index.js';
 import { Ago, Bar, Named, State, toneOf } from '../../components/basics.js';
 import { Filter, matches, useFilter } from '../../components/controls.js';
 import { Icon } from '../../components/icon.js';
@@ -13,7 +14,8 @@ import { useQuery } from '../../data/query.js';
 import { links } from '../../shell/links.js';
 import { NO_PROJECT } from '../projects/projects.js';
 
-function Ready({ service: { ready, desired, state } }: { service: api.ServiceStatus }) {
+function Ready({ service }: { service: api.ServiceStatus }) {
+  const [ready, desired] = [shownReady(service), service.desired];
   return (
     <span class="meter">
       <span class="meter-text">
@@ -21,7 +23,7 @@ function Ready({ service: { ready, desired, state } }: { service: api.ServiceSta
           {number(ready)} <span class="muted">of {number(desired)}</span>
         </span>
       </span>
-      <Bar share={ready / desired} tone={toneOf(state)} />
+      <Bar share={ready / desired} tone={toneOf(serviceState(service))} />
     </span>
   );
 }
