@@ -395,6 +395,11 @@ export const CATALOGUE: Readonly<Record<ErrorCode, CatalogueEntry>> = {
     meaning: 'The ACME account was not registered, or a certificate cannot be ordered now.',
     remedy: 'Take the step that the message names. `tepui acme status` shows what each host name waits for.',
   },
+  SECRET_EXISTS: {
+    certainty: 'not-done',
+    meaning: 'A secret of this name exists, and keeps its value.',
+    remedy: 'Choose another name, or replace the value with `tepui secrets set`.',
+  },
   SECRET_IN_USE: {
     certainty: 'not-done',
     meaning: 'A service or job refers to the secret.',

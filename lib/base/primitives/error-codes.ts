@@ -64,6 +64,7 @@ export type ErrorCode =
   | 'UNKNOWN_RECEIVER'
   | 'NOT_DELIVERED'
   | 'ACME_FAILED'
+  | 'SECRET_EXISTS'
   | 'SECRET_IN_USE'
   | 'UNKNOWN_UPLOAD'
   | 'UPLOADS_FULL'

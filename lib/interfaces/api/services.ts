@@ -135,6 +135,7 @@ export const SERVICES: readonly ServiceRow[] = [
   }),
   row(secretsService, {
     listSecrets: 'secret.list',
+    createSecret: 'secret.write',
     setSecret: 'secret.write',
     compareSecret: 'secret.use',
     deleteSecret: 'secret.write',
@@ -196,6 +197,7 @@ export const SERVICES: readonly ServiceRow[] = [
     startServices: 'service.write',
     restartService: 'service.write',
     rebalanceService: 'service.write',
+    previewUndo: 'service.write',
     undoService: 'service.write',
     promoteService: 'service.write',
     cancelDeployment: 'service.write',

@@ -134,7 +134,7 @@ describe('projects in the web UI', () => {
     await add(' größe\n日本\n');
     await tab.button('Replace').waitFor();
     await add('other');
-    await tab.shows('The secret shop/key exists.');
+    await tab.shows('The secret shop/key exists');
     await tab.button('Cancel').click();
     assert.ok(await holds(' größe\n日本\n'));
     await tab.button('Replace').click();

@@ -1,8 +1,9 @@
 import type { Access } from '../../../protocol/auth/index.js';
-import type { SecretStore } from '../../../cluster/master/secrets/index.js';
+import { TepuiError } from '../../../base/primitives/index.js';
+import { hasSecret, type SecretStore } from '../../../cluster/master/secrets/index.js';
 import type { Handlers } from '../../../protocol/net/index.js';
 import type { RecordWrite } from '../../../consensus/state/index.js';
-import { secretName, type SecretsMethods } from '../../../protocol/wire/index.js';
+import { secretName, type SecretsMethods, type api } from '../../../protocol/wire/index.js';
 
 /** `checkUnused` throws SECRET_IN_USE, `checkReaders` PERMISSION_DENIED, and `checkValue` INVALID_ARGUMENT. */
 export function secretsHandlers(
@@ -11,6 +12,24 @@ export function secretsHandlers(
   checkReaders: (access: Access, name: string) => RecordWrite[],
   checkValue: (access: Access, name: string, value: Uint8Array) => void,
 ): Handlers<SecretsMethods> {
+  async function set(
+    { name: given, value }: api.SetSecretRequest,
+    access: Access,
+    { mayReplace }: { readonly mayReplace: boolean },
+  ): Promise<api.SecretInfo> {
+    const name = secretName(given);
+    access.check('secret.write', { secret: name });
+    return store.set(name, value, access.principal.name, (stateMachine) => {
+      if (!mayReplace && hasSecret(stateMachine, name))
+        throw new TepuiError(
+          'SECRET_EXISTS',
+          `the secret ${name} exists; choose another name, or replace its value`,
+        );
+      const alongside = checkReaders(access, name);
+      checkValue(access, name, value);
+      return alongside;
+    });
+  }
   return {
     async listSecrets({ prefix }, { access }) {
       const { index, secrets } = await store.list(prefix);
@@ -20,15 +39,8 @@ export function secretsHandlers(
       );
       return { index, secrets: listed };
     },
-    async setSecret({ name: given, value }, { access }) {
-      const name = secretName(given);
-      access.check('secret.write', { secret: name });
-      return store.set(name, value, access.principal.name, () => {
-        const alongside = checkReaders(access, name);
-        checkValue(access, name, value);
-        return alongside;
-      });
-    },
+    createSecret: (request, { access }) => set(request, access, { mayReplace: false }),
+    setSecret: (request, { access }) => set(request, access, { mayReplace: true }),
     async compareSecret({ name: given, sha256 }, { access }) {
       const name = secretName(given);
       access.check('secret.use', { secret: name });

@@ -36,7 +36,7 @@ export function addRollout(program: Command, run: CommandRunner): void {
   const undo = serviceVerb(noun, 'undo', 'Deploy an earlier version again')
     .option(
       '--to <version>',
-      'the version (default: the stable one during a deployment, otherwise the previous one)',
+      'the version (default: the stable one during a deployment, otherwise the last good one that differs)',
     )
     .option('--abandon-volumes', ABANDON_HELP);
   changing(undo, run, (name, _, { to, abandonVolumes }) => {

@@ -1,4 +1,5 @@
 /** The secrets and tokens that are made for an installation. */
+import { TepuiError } from '../../../base/primitives/index.js';
 import type { Operator } from '../../../client/index.js';
 import { authService, secretsService, type api } from '../../../protocol/wire/index.js';
 
@@ -11,6 +12,21 @@ export async function storedSecrets(operator: Operator): Promise<Set<string>> {
 
 export async function storeSecret(operator: Operator, name: string, text: string): Promise<void> {
   await operator.invoke(secrets.setSecret, { name, value: Buffer.from(text) });
+}
+
+/** Stores the secret unless it exists, and resolves with whether it did. */
+export async function createSecret(operator: Operator, name: string, text: string): Promise<boolean> {
+  try {
+    await operator.invoke(secrets.createSecret, { name, value: Buffer.from(text) });
+  } catch (error) {
+    const code = error instanceof TepuiError ? error.code : null;
+    if (code === 'SECRET_EXISTS') return false;
+    // A master of 0.5.0 lacks the method.
+    if (code !== 'UNSUPPORTED') throw error;
+    if ((await storedSecrets(operator)).has(name)) return false;
+    await storeSecret(operator, name, text);
+  }
+  return true;
 }
 
 export async function deleteSecrets(operator: Operator, names: readonly string[]): Promise<void> {

@@ -8,7 +8,7 @@ import {
 } from '../../../platform/packages/index.js';
 import type { Context } from '../context.js';
 import { report } from './cluster.js';
-import { storeSecret, storedSecrets } from './credentials.js';
+import { createSecret, storedSecrets } from './credentials.js';
 
 const GENERATORS = {
   token: () => Promise.resolve(randomBytes(32).toString('hex')),
@@ -40,7 +40,8 @@ export async function generateSecrets(
   for (const [key, kind] of Object.entries(needs.generatedSecrets)) {
     const secret = generatedSecret(name, key);
     if ((await storedSecrets(operator)).has(secret)) continue;
-    await storeSecret(operator, secret, await GENERATORS[kind]());
-    report(context, `${name} has a new ${kind} in the secret ${secret}`);
+    // The list leaves out what the caller may not list, and what was stored since.
+    if (await createSecret(operator, secret, await GENERATORS[kind]()))
+      report(context, `${name} has a new ${kind} in the secret ${secret}`);
   }
 }

@@ -1,4 +1,4 @@
-import type { ComponentChildren } from 'preact';
+import type { ComponentChildren, VNode } from 'preact';
 import { useId, useLayoutEffect, useRef, useState } from 'preact/hooks';
 import { changed } from '../data/connection.js';
 import { message } from '../data/format.js';
@@ -22,9 +22,9 @@ interface ActionProps {
   /** Gets the values of the inputs among the children. A text that it resolves with is shown after `done`. */
   readonly run: (form: FormData) => Promise<unknown>;
   /** Asks the masters what would happen. The action cannot be confirmed until that is shown. */
-  readonly plan?: (signal: AbortSignal) => Promise<readonly string[]>;
+  readonly plan?: (signal: AbortSignal) => Promise<string[] | VNode>;
   /** What will happen, and any inputs. */
-  readonly children: ComponentChildren;
+  readonly children?: ComponentChildren;
 }
 
 /** A button that changes the cluster after a confirmation. */
@@ -90,15 +90,19 @@ export function Confirm({
         {children}
         {plan && (
           <Loaded query={effects}>
-            {(lines) => (
-              <ul class="evidence">
-                {lines.map((line) => (
-                  <li>
-                    <Prose text={message(line)} />
-                  </li>
-                ))}
-              </ul>
-            )}
+            {(effect) =>
+              !Array.isArray(effect) ? (
+                effect
+              ) : (
+                <ul class="evidence">
+                  {effect.map((line) => (
+                    <li>
+                      <Prose text={message(line)} />
+                    </li>
+                  ))}
+                </ul>
+              )
+            }
           </Loaded>
         )}
         {error && (

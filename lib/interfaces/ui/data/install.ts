@@ -52,11 +52,13 @@ async function checkAgents(
 
 /** A secret that exists is kept: running tasks use it, or the user has chosen it. */
 async function generateTokens(names: readonly string[], signal: AbortSignal): Promise<void> {
-  if (names.length === 0) return;
-  const { secrets } = await call('Secrets/ListSecrets', {}, signal);
-  for (const name of names.filter((one) => !secrets.some((stored) => stored.name === one))) {
+  for (const name of names) {
     const digits = Array.from(crypto.getRandomValues(new Uint8Array(64)), (byte) => (byte % 16).toString(16));
-    await call('Secrets/SetSecret', { name, value: btoa(digits.join('')) }, signal);
+    await call('Secrets/CreateSecret', { name, value: btoa(digits.join('')) }, signal).catch(
+      (error: unknown) => {
+        if (asApiError(error).code !== 'SECRET_EXISTS') throw error;
+      },
+    );
   }
 }
 

@@ -5,21 +5,17 @@ import { Card, Empty, Loaded, Page } from '../components/page.js';
 import { NoMatch } from '../components/paged-table.js';
 import { Table, type TableColumn } from '../components/table.js';
 import { call } from '../data/connection.js';
-import { ApiError, base64Of, type api } from '../data/http.js';
+import { base64Of, type api } from '../data/http.js';
 import { useAllowed, useCan } from '../data/identity.js';
 import { useQuery } from '../data/query.js';
 
-/** Without `name`, it asks for one. `taken` are the names that it must not overwrite then. */
-function SetSecret({ name, taken = [] }: { name?: string; taken?: readonly string[] }) {
+/** Without `name`, it asks for one, and adds a secret. */
+function SetSecret({ name }: { name?: string }) {
   const set = (form: FormData) => {
-    const chosen = name ?? (form.get('name') as string).trim();
-    if (taken.includes(chosen))
-      throw new ApiError({
-        code: 'INVALID_ARGUMENT',
-        message: `The secret ${chosen} exists. To change its value, press Replace in its row.`,
-      });
     const value = base64Of(new TextEncoder().encode(form.get('value') as string));
-    return call('Secrets/SetSecret', { name: chosen, value });
+    return name === undefined
+      ? call('Secrets/CreateSecret', { name: (form.get('name') as string).trim(), value })
+      : call('Secrets/SetSecret', { name, value });
   };
   const isNew = name === undefined;
   return (
@@ -57,15 +53,33 @@ function SetSecret({ name, taken = [] }: { name?: string; taken?: readonly strin
   );
 }
 
-function Replace({ name }: { name: string }) {
-  return useAllowed('secret.write', { secret: name }) ? <SetSecret name={name} /> : null;
+function Actions({ name }: { name: string }) {
+  if (!useAllowed('secret.write', { secret: name })) return null;
+  return (
+    <div class="actions">
+      <SetSecret name={name} />
+      <Action
+        small
+        danger
+        label="Remove"
+        question={`Remove ${name}?`}
+        done={`${name} is removed.`}
+        run={() => call('Secrets/DeleteUnusedSecret', { name })}
+      >
+        <p>
+          Its value cannot be brought back. The masters refuse if a service or job uses the secret, but do not
+          check the tasks of other frameworks.
+        </p>
+      </Action>
+    </div>
+  );
 }
 
-const ACTION: TableColumn<api.SecretInfo> = {
-  title: 'Action',
+const ACTIONS: TableColumn<api.SecretInfo> = {
+  title: 'Actions',
   right: true,
-  width: 112,
-  cell: ({ name }) => <Replace name={name} />,
+  width: 186,
+  cell: ({ name }) => <Actions name={name} />,
 };
 
 const COLUMNS: readonly TableColumn<api.SecretInfo>[] = [
@@ -97,7 +111,7 @@ export function SecretsPage() {
     <Page
       title="Secrets"
       about="Only names are shown. No API returns a secret's value."
-      actions={mayWrite && query.data && <SetSecret taken={query.data.secrets.map(({ name }) => name)} />}
+      actions={mayWrite && <SetSecret />}
     >
       <Card flush>
         <div class="toolbar">
@@ -107,7 +121,7 @@ export function SecretsPage() {
           {({ secrets }) => (
             <Table
               label="Secrets"
-              columns={mayWrite ? [...COLUMNS, ACTION] : COLUMNS}
+              columns={mayWrite ? [...COLUMNS, ACTIONS] : COLUMNS}
               rows={secrets.filter(({ name }) => matches(filter, name))}
               keyOf={({ name }) => name}
               empty={secrets.length === 0 ? empty : <NoMatch />}

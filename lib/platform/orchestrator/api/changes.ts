@@ -21,7 +21,7 @@ import { changeIdOf, rescaled, revertedTo, versionWrites } from '../services/ver
 import { releaseWrite } from '../compat/stored-volumes.js';
 import { FAULTS_SHOWN } from './apply-limits.js';
 import { planApply, type ApplyContext } from './apply.js';
-import { hashOf } from './digest.js';
+import { hashOf, jsonOf } from './digest.js';
 import { authorizeJobs } from './job-dependencies.js';
 import { findService, undoneGrant, unknownService } from './rights.js';
 import { checkNoSharers } from './sharing-faults.js';
@@ -129,19 +129,25 @@ export function restartWrites(situation: ApplyContext, { name }: api.ServiceName
   );
 }
 
+/** The version to which an undo goes back. 0 asks for the default. */
+export function undoTarget(records: ServiceRecords, desired: DesiredService, version: number): VersionRecord {
+  const versions = records.versions();
+  const target = version === 0 ? lastGood(records, desired) : records.version(version);
+  if (target !== null) return target;
+  const kept = versions.map((one) => one.version).join(', ');
+  if (version === 0 && versions.length > 1)
+    invalid(
+      `service ${records.name} has no earlier version that ran well and differs from the current one; choose one of its versions: ${kept}`,
+    );
+  invalid(
+    `service ${records.name} has no ${version === 0 ? 'earlier version' : `version ${version}`}; it has ${kept}`,
+  );
+}
+
 export function undoWrites(situation: ApplyContext, request: api.UndoServiceRequest): Write[] {
   const { name, version, abandon_volumes: abandonVolumes } = request;
   const { records, desired } = findService(situation.world, situation.access, 'service.write', name);
-  const versions = records.versions();
-  const target = version === 0 ? lastGood(records, desired) : records.version(version);
-  if (target === null) {
-    const kept = versions.map((one) => one.version).join(', ');
-    if (version === 0 && versions.length > 1)
-      invalid(`service ${records.name} has no earlier version that ran well; name one of ${kept} with --to`);
-    invalid(
-      `service ${records.name} has no ${version === 0 ? 'earlier version' : `version ${version}`}; it has ${kept}`,
-    );
-  }
+  const target = undoTarget(records, desired, version);
   const next = revertedTo(target, desired);
   const grant = undoneGrant(
     next.grant,
@@ -191,11 +197,18 @@ function checkSecretsExist(situation: ApplyContext, { spec, version }: VersionRe
   if (lines.length > 0) invalid(lines.join('\n'));
 }
 
+/** The last good version whose return changes something. A restart alone is no change, once it is complete. */
 function lastGood(records: ServiceRecords, desired: DesiredService): VersionRecord | null {
-  const differs = ({ spec, hash }: VersionRecord): boolean =>
-    hash !== desired.hash ||
-    encodeSpec({ ...spec, instances: desired.spec.instances }) !== encodeSpec(desired.spec);
-  return goodVersions(records, records.status()).find(differs) ?? null;
+  const status = records.status();
+  const builds = status?.pins?.[desired.hash] ?? {};
+  const isDeployed = isOf(status?.deployment, desired) && status?.deployment.state === 'complete';
+  const differs = (one: VersionRecord): boolean =>
+    encodeSpec(revertedTo(one, desired).spec) !== jsonOf(desired.spec) ||
+    Object.entries(status?.pins?.[one.hash] ?? {}).some(
+      ([tag, digest]) => digest !== (builds[tag] ?? digest),
+    ) ||
+    (!isDeployed && one.hash === status?.stable?.hash && one.hash !== desired.hash);
+  return goodVersions(records, status).find(differs) ?? null;
 }
 
 export function promoteWrites({ world, access }: ApplyContext, { name }: api.ServiceName): Write[] {

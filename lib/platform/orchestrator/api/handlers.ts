@@ -23,6 +23,7 @@ import {
   rebalanceWrites,
   restartWrites,
   scaleWrites,
+  undoTarget,
   undoWrites,
 } from './changes.js';
 import { commitWrites } from './commit.js';
@@ -79,6 +80,7 @@ export function orchestratorHandlers(parts: ApiParts): Handlers<OrchestratorMeth
     restartService: change(restartWrites),
     rebalanceService: change(rebalanceWrites),
     undoService: change(undoWrites),
+    previewUndo: (request, caller) => previewUndo(parts, caller, request),
     promoteService: change(promoteWrites),
     cancelDeployment: async (request, caller) => ({
       index: await commitWrites(parts, caller, (situation) => cancelWrites(situation, request)),
@@ -153,6 +155,29 @@ export function orchestratorHandlers(parts: ApiParts): Handlers<OrchestratorMeth
       );
     },
   };
+}
+
+async function previewUndo(
+  parts: ApiParts,
+  caller: Caller,
+  request: api.UndoServiceRequest,
+): Promise<api.UndoPreview> {
+  let preview!: api.UndoPreview;
+  const plan = (situation: ApplyContext): Write[] => {
+    const { world, access } = situation;
+    const writes = undoWrites(situation, request);
+    const { records, desired } = findService(world, access, 'service.write', request.name);
+    const written = writes.find(({ key }) => key === records.key)!.value as Desired<Spec>;
+    preview = {
+      version: undoTarget(records, desired, request.version).version,
+      before_json: jsonOf(shownSpec(access, desired.spec)),
+      after_json: jsonOf(shownSpec(access, written.spec)),
+      ...grantWarning(desired, written),
+    };
+    return writes;
+  };
+  await commitWrites(parts, caller, plan, { dryRun: true });
+  return preview;
 }
 
 async function apply(

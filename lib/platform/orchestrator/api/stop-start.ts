@@ -1,6 +1,6 @@
 // Stops and starts services. The spec stays as it is, and so keeps the number of instances.
 import { TepuiError } from '../../../base/primitives/index.js';
-import { prerequisitesOf } from '../../../workloads/spec/index.js';
+import { kindOf, prerequisitesOf } from '../../../workloads/spec/index.js';
 import type { api } from '../../../protocol/wire/index.js';
 import type { Write } from '../engine/core.js';
 import { ownerOf } from '../engine/records.js';
@@ -47,11 +47,14 @@ export function planStart(situation: ApplyContext, { names }: api.ServiceNames):
   const starting = new Set(all.map(({ spec }) => spec.name));
   const isStopped = (name: string): boolean =>
     (liveRecord(world, ownerOf('service', name)) as DesiredService | null)?.stopped !== undefined;
-  const warnings = all.flatMap(({ spec }) =>
-    prerequisitesOf(spec)
+  const warnings = all.flatMap(({ spec }) => [
+    ...(spec.instances === 0 && kindOf(spec) !== 'volume'
+      ? [`${spec.name} has 0 instances; scale it to start some`]
+      : []),
+    ...prerequisitesOf(spec)
       .filter((name) => !starting.has(name) && isStopped(name))
       .map((name) => `${spec.name} depends on ${name}, which stays stopped`),
-  );
+  ]);
   return switched(all, warnings, ({ stopped, ...desired }) => {
     if (stopped === undefined) return null;
     const first = prerequisitesOf(desired.spec).filter((name) => starting.has(name));

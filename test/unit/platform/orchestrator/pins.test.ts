@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { restartWrites, scaleWrites } from '../../../../lib/platform/orchestrator/api/changes.js';
+import { restartWrites, scaleWrites, undoWrites } from '../../../../lib/platform/orchestrator/api/changes.js';
 import type { ServiceInput } from '../../../../lib/workloads/spec/index.js';
 import { ModelCluster, type ModelTask } from './support/model-cluster.js';
 
@@ -79,6 +79,16 @@ describe('the tag of an image', () => {
       assert.deepEqual([restarted, await builds(cluster)], expected);
     });
   }
+
+  it('returns to the earlier build when a restart is undone', async () => {
+    const cluster = clusterWithRegistry();
+    cluster.apply(WEB);
+    await builds(cluster);
+    cluster.call((situation) => restartWrites(situation, { name: 'web' }));
+    assert.equal(await builds(cluster), '222');
+    cluster.call((situation) => undoWrites(situation, { name: 'web', version: 0, abandon_volumes: false }));
+    assert.equal(await builds(cluster), '111');
+  });
 
   for (const pull of ['always', 'missing'] as const) {
     it(`with pull: ${pull} does not return to an older build when a change is taken back`, async () => {

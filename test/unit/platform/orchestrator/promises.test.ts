@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { scaleWrites, undoWrites } from '../../../../lib/platform/orchestrator/api/changes.js';
+import { restartWrites, scaleWrites, undoWrites } from '../../../../lib/platform/orchestrator/api/changes.js';
 import type { ServiceInput } from '../../../../lib/workloads/spec/index.js';
 import { ModelCluster, type ModelTask } from './support/model-cluster.js';
 
@@ -205,11 +205,26 @@ describe('only a version that ran well is the last good one', () => {
     assert.equal(versions(cluster), '1,1');
   });
 
+  for (const [when, expected] of [
+    ['complete', '1,1'],
+    ['under way', '2,2'],
+  ])
+    it(`undo after an edit and a restart that is ${when} runs ${expected}`, async () => {
+      const cluster = await running(web());
+      cluster.apply(web({ env: { V: '2' } }));
+      await ended(cluster);
+      cluster.call((situation) => restartWrites(situation, { name }));
+      if (when === 'complete') await ended(cluster);
+      undo(cluster);
+      await ended(cluster);
+      assert.equal(versions(cluster), expected);
+    });
+
   it('undo says so if no earlier version ran well', async () => {
     const cluster = await running(web({ env: { FAULT: 'crash' } }));
     cluster.apply(web());
     await ended(cluster);
-    assert.throws(() => undo(cluster), /has no earlier version that ran well; name one of 2, 1 with --to/);
+    assert.throws(() => undo(cluster), /has no earlier version that ran well .*its versions: 2, 1$/);
   });
 });
 

@@ -57,6 +57,11 @@ export function ConfirmPlan({
       {changes.map((change) => (
         <>
           <p>{headline(change)}</p>
+          {change !== edited && change.before_json !== '' && change.action !== 'none' && (
+            <Notice tone="warn">
+              The {change.kind} {change.name} exists, and this text replaces its spec.
+            </Notice>
+          )}
           {change.grant_warning !== undefined && <Notice tone="warn">{change.grant_warning}</Notice>}
           {change.before_json !== '' && change.after_json !== '' && (
             <Changes from={change.before_json} to={change.after_json} />

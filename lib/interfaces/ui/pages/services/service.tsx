@@ -18,6 +18,7 @@ import { MaintenanceAction, RoutesCard } from '../projects/routes.js';
 import { FailedChecks } from '../tasks/failed-checks.js';
 import { Terminal } from '../tasks/terminal.js';
 import { ServiceLogs } from './logs.js';
+import { RollBack } from './roll-back.js';
 import { Rollout, ServiceNotices } from './rollout.js';
 import { ServiceSummary } from './summary.js';
 import { Versions } from './versions.js';
@@ -187,7 +188,11 @@ export function ServicePage({ name, tab }: { name: string; tab: string }) {
 function Actions({ service, routes }: { service: api.ServiceStatus; routes: readonly api.RouteStatus[] }) {
   const { name, desired, version, deployment, state, stop, spec_json: json } = service;
   if (state === 'deleting') return null;
-  const { instances, stateful } = JSON.parse(json) as { instances?: unknown; stateful?: boolean };
+  const { instances, stateful, autoscale } = JSON.parse(json) as {
+    instances?: unknown;
+    stateful?: boolean;
+    autoscale?: { min: number };
+  };
   const perAgent = instances === 'per-agent';
   const remove = async (): Promise<void> => {
     await call('Orchestrator/DeleteService', { name });
@@ -215,9 +220,18 @@ function Actions({ service, routes }: { service: api.ServiceStatus; routes: read
           <NumberField label="Instances" name="instances" value={desired} max={MAX_INSTANCES} />
         </Action>
       )}
-      {stop === undefined ? (
-        <Running name={name} />
-      ) : (
+      {stop === undefined && instances !== 0 && <Running name={name} />}
+      {stop === undefined && instances === 0 && (
+        <Action label="Start" question={`Start ${name}`} done={`${name} is starting.`} run={scale}>
+          <NumberField
+            label="Instances"
+            name="instances"
+            value={autoscale?.min || deployment?.instances_before || 1}
+            max={MAX_INSTANCES}
+          />
+        </Action>
+      )}
+      {stop !== undefined && (
         <Action
           label="Start"
           question={`Start ${name}?`}
@@ -228,17 +242,7 @@ function Actions({ service, routes }: { service: api.ServiceStatus; routes: read
         </Action>
       )}
       <MaintenanceAction service={service} routes={routes} />
-      {version > 1 && (
-        <Action
-          danger
-          label="Roll back"
-          question={`Roll back ${name}?`}
-          done={`${name} is rolling back.`}
-          run={async () => (await call('Orchestrator/UndoService', { name })).grant_warning}
-        >
-          <p>The last earlier version that ran well is deployed again. The number of instances stays.</p>
-        </Action>
-      )}
+      {version > 1 && <RollBack name={name} />}
       <Action
         danger
         label="Remove"

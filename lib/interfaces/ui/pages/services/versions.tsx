@@ -1,10 +1,10 @@
 import { useState } from 'preact/hooks';
-import { Action } from '../../components/action.js';
 import { Ago, State } from '../../components/basics.js';
 import { Changes } from '../../components/changes.js';
 import { Card, Loaded } from '../../components/page.js';
-import { call } from '../../data/connection.js';
+import type { api } from '../../data/http.js';
 import { useQuery } from '../../data/query.js';
+import { RollBack } from './roll-back.js';
 
 const CAUSES: Readonly<Record<string, string>> = {
   apply: 'Applied',
@@ -12,6 +12,11 @@ const CAUSES: Readonly<Record<string, string>> = {
   undo: 'Rolled back',
   rollback: 'Rolled back automatically',
 };
+
+/** The spec with which a version began. Scaling changes the stored spec without making a version. */
+function firstSpec({ spec_json: json, first_instances: instances }: api.ServiceVersion): string {
+  return instances === undefined ? json : JSON.stringify({ ...(JSON.parse(json) as object), instances });
+}
 
 export function Versions({ name, mayWrite }: { name: string; mayWrite: boolean }) {
   const [revealed, reveal] = useState<string | null>(null);
@@ -36,20 +41,7 @@ export function Versions({ name, mayWrite }: { name: string; mayWrite: boolean }
                     {revealed === json ? 'Hide values' : 'Show values'}
                   </button>
                 )}
-                {i > 0 && mayWrite && (
-                  <Action
-                    small
-                    label="Roll back to this"
-                    question={`Roll ${name} back to version ${version}?`}
-                    done={`${name} is rolling back.`}
-                    run={async () =>
-                      (await call('Orchestrator/UndoService', { name, version })).grant_warning
-                    }
-                  >
-                    <p>Its spec is deployed as a new version. The number of instances stays.</p>
-                    <Changes from={versions[0]!.spec_json} to={json} />
-                  </Action>
-                )}
+                {i > 0 && mayWrite && <RollBack name={name} version={version} />}
               </div>
             }
           >
@@ -57,7 +49,11 @@ export function Versions({ name, mayWrite }: { name: string; mayWrite: boolean }
               {CAUSES[cause] ?? cause} <Ago ms={createdMs} />
             </p>
             {i + 1 < versions.length && (
-              <Changes from={versions[i + 1]!.spec_json} to={json} showsAll={revealed === json} />
+              <Changes
+                from={versions[i + 1]!.spec_json}
+                to={firstSpec(versions[i]!)}
+                showsAll={revealed === json}
+              />
             )}
           </Card>
         ))
