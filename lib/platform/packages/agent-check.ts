@@ -26,7 +26,7 @@ function checksOf(
   if (java !== undefined) {
     const { min, max = 999 } = java;
     const range = java.max === undefined ? `${min} or later` : min === max ? min : `${min} to ${max}`;
-    const remedy = `Install JDK ${range} there, or name one with --set javaHome=DIR`;
+    const remedy = `Install JDK ${range} there, or set javaHome to its directory (CLI: --set javaHome=DIR)`;
     const place = params['javaHome'] === '' ? 'on its PATH' : `in ${String(params['javaHome'])}`;
     const version = `v=$("\${JAVA}c" -version 2>&1 | sed -n 's/^javac \\(1\\.\\)\\{0,1\\}\\([0-9]*\\).*/\\2/p')`;
     checks.push(
@@ -40,19 +40,19 @@ function checksOf(
   if (!allowRoot)
     checks.push({
       test: '[ "$(id -u)" != 0 ]',
-      fault: 'would run it as root, which it refuses. Add --set user=NAME',
+      fault: 'would run it as root, which it refuses. Set user to another account (CLI: --set user=NAME)',
     });
   for (const [platform, stateMachine] of LINUX_MACHINES)
     if (Object.values(archives).some((one) => one.platform === platform))
       checks.push({
         test: `[ "$(uname -sm)" = 'Linux ${stateMachine}' ]`,
-        fault: `cannot run software for ${platform}. Name the agents' platform with --platform, or choose other agents with --set constraints=RULE`,
+        fault: `cannot run software for ${platform}. Use software for the agents' platform (CLI: --platform), or set constraints that choose other agents (CLI: --set constraints=RULE)`,
       });
   for (const { uri } of Object.values(archives).filter((one) => one.uri.startsWith('/'))) {
     const file = uri.slice(0, uri.lastIndexOf('#'));
     checks.push({
       test: `[ -r ${shellQuote(file)} ]`,
-      fault: `cannot read ${file}. Give a --software-dir that the task's user can read there, or let the masters serve it with --software-in-cluster`,
+      fault: `cannot read ${file}. Put the archive where the task's user can read it on that agent (CLI: --software-dir), or let the masters serve it with \`tepui install --software-in-cluster\``,
     });
   }
   return checks;

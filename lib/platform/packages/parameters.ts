@@ -127,7 +127,7 @@ export function valuesOf(
     const [given, old] = [settings[key], before?.[key]];
     if (given !== undefined) params[key] = valueOf(key, parameter, given);
     else if (old !== undefined && (change !== 'any' || upgradeDefault !== undefined)) params[key] = old;
-    else if (fallback === undefined) invalid(key, `is required: add --set ${key}=VALUE`);
+    else if (fallback === undefined) invalid(key, `is required (CLI: --set ${key}=VALUE)`);
     else
       params[key] = located(found, ['parameters', key], () =>
         valueOf(key, parameter, expressions.text(fallback)),

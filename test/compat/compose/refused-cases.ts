@@ -73,7 +73,7 @@ export const REFUSED_CASES: Readonly<Record<string, Case & { readonly refusal: R
   'an unknown dependency': refused('depends_on: [db]', /there is no service db/),
   'an inactive dependency': refused(
     web('depends_on: [db]', '  db: {image: x, profiles: [data]}'),
-    /Add --profile data/,
+    /apply --profile data/,
   ),
   'a cycle of dependencies': refused(
     web('depends_on: [db]', '  db: {image: x, links: [web]}'),

@@ -18,7 +18,7 @@ export async function stageReplay(options: ReplayOptions): Promise<void> {
   const spool = path.join(volume, replay.directory);
   const owner = fs.lstatSync(spool, { throwIfNoEntry: false });
   if (path.dirname(spool) !== volume || owner?.isDirectory() !== true)
-    throw new Error(`the backup has no directory ${replay.directory}; choose an earlier time with --at`);
+    throw new Error(`the backup has no directory ${replay.directory}; choose an earlier time (CLI: --at)`);
   const batches = replay.last === replay.after ? [] : await repository.listBatches(replay.archive);
   const files = (await Chains.build(batches)).pathTo(replay, replay.last);
   if (files === null)
@@ -56,7 +56,9 @@ async function fetchFiles(
       .filter(([, keys]) => keys.has(first!))
       .sort((a, b) => gain(b[1]) - gain(a[1]));
     if (best === undefined)
-      throw failure ?? new Error(`the archive has lost the file ${first}; choose an earlier time with --at`);
+      throw (
+        failure ?? new Error(`the archive has lost the file ${first}; choose an earlier time (CLI: --at)`)
+      );
     const [id, keys] = best;
     untried.delete(id);
     try {

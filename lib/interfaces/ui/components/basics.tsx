@@ -1,7 +1,7 @@
 import type { ComponentChildren } from 'preact';
 import { useState } from 'preact/hooks';
 import { formatAge } from '../../../base/primitives/text/index.js';
-import { dateTime, percent, words } from '../data/format.js';
+import { dateTime, percent, withoutCliHints, words } from '../data/format.js';
 import { ObservableValue, useStore } from '../data/store.js';
 import { Icon } from './icon.js';
 import { Link } from './link.js';
@@ -71,7 +71,13 @@ export function Ago({ ms }: { ms: number }) {
 
 /** A message of the cluster, which puts commands and keys in backticks. */
 export function Prose({ text }: { text: string }) {
-  return <>{text.split(/`([^`]+)`/).map((part, i) => (i % 2 === 0 ? part : <code>{part}</code>))}</>;
+  return (
+    <>
+      {withoutCliHints(text)
+        .split(/`([^`]+)`/)
+        .map((part, i) => (i % 2 === 0 ? part : <code>{part}</code>))}
+    </>
+  );
 }
 
 export function None() {

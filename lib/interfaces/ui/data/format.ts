@@ -50,6 +50,11 @@ export function message(text: string): string {
   return text === '' || /[.!?]$/.test(text) ? sentence(text) : `${sentence(text)}.`;
 }
 
+/** Removes the hints of the form "(CLI: --flag)" from a message of the cluster, since a page has no flags. */
+export function withoutCliHints(text: string): string {
+  return text.replaceAll(/ \(CLI: --[^()]*\)/g, '');
+}
+
 /** Formats an amount of the resource of this name. */
 export function amount(name: string, value: number): string {
   return name === 'mem' || name === 'disk' ? megabytes(value) : number(value);

@@ -47,7 +47,7 @@ export function chooseBackups(
       ...(newest!.run === backup.run
         ? []
         : [
-            `a newer backup of ${backup.name} is not used, because ${why}; choose it with --backup ${newest!.id.slice(0, 8)}`,
+            `a newer backup of ${backup.name} is not used, because ${why}; choose it with \`tepui backups restore --backup ${newest!.id.slice(0, 8)}\``,
           ]),
     ];
   });

@@ -123,7 +123,9 @@ function plan(
     for (const { name } of holders.map(({ holder }) => holder)) {
       access.check('service.write', { role, name });
       if ((roles.get(name) ?? role) !== role)
-        invalid(`the roles ${roles.get(name)} and ${role} both have backups of ${name}; add --role`);
+        invalid(
+          `the roles ${roles.get(name)} and ${role} both have backups of ${name}; choose one with \`tepui backups restore --role\``,
+        );
       roles.set(name, role);
     }
   }
@@ -144,7 +146,7 @@ function drillWarnings({ stateMachine }: BackupParts['replica'], { role, holders
     .filter((one) => (one.replay ? one.replay.isInDoubt : drillDoubts(stateMachine, role)(one)))
     .map(
       ({ id }) =>
-        `backup ${id.slice(0, 8)} may be damaged, since a drill of its volume has failed. Try it with --as first, or choose an earlier time with --at`,
+        `backup ${id.slice(0, 8)} may be damaged, since a drill of its volume has failed. Try it first with \`tepui backups restore --as\`, or choose an earlier backup (CLI: --at)`,
     );
 }
 

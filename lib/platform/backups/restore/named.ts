@@ -77,7 +77,7 @@ export async function select(
   if (selections.length === 0)
     throw new TepuiError(
       'UNKNOWN_VOLUME',
-      `${JSON.stringify(name.slice(0, 200))} has no volumes and no backups; \`tepui backups\` lists the names. If only the repository knows it, add --role`,
+      `${JSON.stringify(name.slice(0, 200))} has no volumes and no backups; \`tepui backups\` lists the names. If only the repository knows it, use \`tepui backups restore --role\``,
     );
   return selections;
 }

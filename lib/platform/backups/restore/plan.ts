@@ -101,7 +101,7 @@ export class RestorePlanner {
     const { role } = this.selection;
     if (this.backupsOf(named).length === 0) {
       this.warnings.push(
-        `not restored, ${this.selection.isOneRun ? 'since they were not saved with that backup (--at restores all)' : 'for lack of a backup of the files'}: ${nameSome(named.map(({ name }) => name))}`,
+        `not restored, ${this.selection.isOneRun ? 'since they were not saved with that backup (`tepui backups restore --at` restores all)' : 'for lack of a backup of the files'}: ${nameSome(named.map(({ name }) => name))}`,
       );
       return null;
     }
@@ -180,7 +180,7 @@ export class RestorePlanner {
     const name = agentName(this.world, id);
     if (!(inPlace ? isHeard(agent) : takesTasks(agent)))
       invalid(
-        `cannot restore on agent ${name}, ${whyUnusable(agent)}; wait for it, or name another agent with --to`,
+        `cannot restore on agent ${name}, ${whyUnusable(agent)}; wait for it, or name another agent with \`tepui backups restore --to\``,
       );
   }
 
@@ -188,7 +188,7 @@ export class RestorePlanner {
     const { allowEmpty, isEmpty } = this.wish;
     if (!allowEmpty && volume?.wasUsed === true && !isEmpty(this.selection.role, source))
       invalid(
-        `${name} must be restored with the others, and has no such backup of its files; add --allow-empty to let it start empty`,
+        `${name} must be restored with the others, and has no such backup of its files; \`tepui backups restore --allow-empty\` lets it start empty`,
       );
     this.warnings.push(`${name} has no backup of its files, and starts empty`);
   }

@@ -101,10 +101,12 @@ export function checkHolder(
   const isOtherKind = owners.length > 0 && (sharedVolume(world, holder.name) !== null) !== isShared;
   if (isOtherKind || owners.some((one) => one.role !== role))
     invalid(
-      `cannot restore ${name}: the name ${holder.name} belongs to something else; choose another with --as`,
+      `cannot restore ${name}: the name ${holder.name} belongs to something else; choose another with \`tepui backups restore --as\``,
     );
   if (volume === undefined && (desired !== null || volumesOf(world, holder).length > 0))
-    invalid(`${holder.name} has no volume ${path}; add it to the spec, or choose another name with --as`);
+    invalid(
+      `${holder.name} has no volume ${path}; add it to the spec, or choose another name with \`tepui backups restore --as\``,
+    );
   const lastMove = lastMoveOf(world, holder);
   if (awaitsHost(lastMove)) return;
   const all = isShared ? name : instanceVolumeName(holder);

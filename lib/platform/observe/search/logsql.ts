@@ -104,5 +104,5 @@ export function storesGap(
 export const NO_STORE_ANSWERED: api.LogGap = {
   cause: 'unanswered',
   message:
-    'no log store answered, so the result is incomplete; see `tepui doctor`, or give a slow store a longer --timeout',
+    'no log store answered, so the result is incomplete; see `tepui doctor`, or try again if a store is slow (CLI: --timeout allows it more time)',
 };

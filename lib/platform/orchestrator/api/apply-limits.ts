@@ -18,7 +18,7 @@ export function checkApplyLimits({
   if (specs.length > SPECS_PER_APPLY)
     throw new TepuiError(
       'TOO_LARGE',
-      `one apply takes ${SPECS_PER_APPLY} services and jobs; split it, and give each part its own --manager, or --prune deletes the other parts`,
+      `one apply takes ${SPECS_PER_APPLY} services and jobs; split it, and give each part its own manager (CLI: --manager), or a prune deletes the other parts`,
     );
   if (remove.length > REMOVALS_PER_APPLY)
     throw new TepuiError('TOO_LARGE', `one apply deletes ${REMOVALS_PER_APPLY} services and jobs; split it`);

@@ -16,7 +16,7 @@ interface Cluster {
 }
 
 const NO_NETWORK =
-  'gang.mpi: needs the cluster network, which is off. Set network.range on the masters, or let whoever reaches the agents run code in the job with `network: host` or --host-network';
+  'gang.mpi: needs the cluster network, which is off. Set network.range on the masters, or let whoever reaches the agents run code in the job with `network: host` (CLI: --host-network)';
 
 /**
  * Returns a function for one request, since it remembers what the agents have. As for single tasks, a cluster without

@@ -13,7 +13,7 @@ import { holdingOf, volumeSizes } from '../volumes/core/reservations.js';
 import { liveRecord, type Proposal } from './references.js';
 
 export const CONSENT =
-  "If that is meant, add --abandon-volumes (API: abandon_volumes; Marathon's: ?abandonVolumes=true)";
+  "If that is meant, use the command line with `--abandon-volumes` (API: abandon_volumes; Marathon's: ?abandonVolumes=true)";
 
 /** `removed` are the specs that the same request deletes, and `undoTo` the version that it goes back to. Each fault reads `KEY: cause`. */
 export function volumeFaults(

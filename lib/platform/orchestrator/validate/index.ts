@@ -14,7 +14,7 @@ export function validateApply(specs: readonly Spec[], manager: string): void {
   if (bytes > CLIENT_MESSAGE_LIMIT_BYTES)
     throw new TepuiError(
       'TOO_LARGE',
-      `the specs have ${bytes} bytes, and one apply takes ${CLIENT_MESSAGE_LIMIT_BYTES}; split it, and give each part its own --manager`,
+      `the specs have ${bytes} bytes, and one apply takes ${CLIENT_MESSAGE_LIMIT_BYTES}; split it, and give each part its own manager (CLI: --manager)`,
     );
   const services = new Map(specs.filter((spec) => spec.kind === 'service').map((spec) => [spec.name, spec]));
   const cycleFaults = cycleFaultFinder((name) => services.get(name));

@@ -85,7 +85,7 @@ export class SpecVariables {
 
   private unsetFault(name: string): string {
     const near = similarName(name, [...this.given.keys()]);
-    return `the variable ${name} is not set${near === undefined ? '' : `, but ${near} is`}. Give --var ${name}=VALUE or --var-file, or write a default: $(var.${name}:-VALUE)`;
+    return `the variable ${name} is not set${near === undefined ? '' : `, but ${near} is`}. Give its value (CLI: --var ${name}=VALUE or --var-file), or write a default: $(var.${name}:-VALUE)`;
   }
 }
 

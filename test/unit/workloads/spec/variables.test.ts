@@ -86,7 +86,7 @@ labels: *env`,
       [
         'instances: $(var.count)',
         'Count=1',
-        /instances: the variable count is not set, but Count is\. Give --var/,
+        /instances: the variable count is not set, but Count is\. Give its value \(CLI: --var/,
       ],
       ['instances: $(var.n)', 'n=many', /instances: must be .*, not "many"/],
       ['instances: $(var.n)', 'n=', /instances: must be .*, not ""/],

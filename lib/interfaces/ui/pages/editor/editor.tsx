@@ -5,6 +5,7 @@ import { Chunk } from '../../components/chunk.js';
 import { useSettled } from '../../components/controls.js';
 import { Card, Loaded, Notice, Page, Problem } from '../../components/page.js';
 import { call } from '../../data/connection.js';
+import { withoutCliHints } from '../../data/format.js';
 import { asApiError, type ApiError, type api } from '../../data/http.js';
 import { useCan } from '../../data/identity.js';
 import { ONCE, useLoad, useQuery } from '../../data/query.js';
@@ -84,7 +85,13 @@ function Form({ id, first, mount, reread }: FormProps) {
   const parsed = useQuery('Specs/Parse', { text: settled, skip_images: true }, ONCE);
   const reviewed = outcome?.text === text ? outcome : null;
   const problems = (reviewed ?? parsed.data)?.problems;
-  useEffect(() => editor.current!.mark(problems ?? []), [problems]);
+  useEffect(
+    () =>
+      editor.current!.mark(
+        (problems ?? []).map((one) => ({ ...one, message: withoutCliHints(one.message) })),
+      ),
+    [problems],
+  );
 
   const attempt = (work: () => Promise<void>): void => {
     if (busy) return;

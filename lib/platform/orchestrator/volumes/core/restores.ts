@@ -83,7 +83,7 @@ function findFault(pass: Pass, mover: Mover | null, move: RestoreMove): string |
   if (records.desired()?.deleted === true) return `${records.name} was deleted`;
   const isShared = declarationOf(world, records.name) !== null;
   if (mover !== null && (mover.needs.role !== move.from.role || isShared !== restore.isShared))
-    return `the name ${records.name} now belongs to something else; choose another with --as`;
+    return `the name ${records.name} now belongs to something else; choose another with \`tepui backups restore --as\``;
   // Until users are stopped, waiting for the agent harms nobody.
   const hasStoppedUsers = all.some((one) => one?.state === 'stopping' || hasReachedSwap(one));
   if (agent?.status === 'unreachable' && hasStoppedUsers && !restore.retries)

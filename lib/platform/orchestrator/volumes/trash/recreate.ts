@@ -58,12 +58,12 @@ function findObstacle(
   const slot = records.slots().find((one) => one.ordinal === ordinal);
   const isOtherKind = (spec ?? slot) !== undefined && (sharedVolume(world, service) !== null) !== isShared;
   if (isOtherKind || [spec ?? [], records.slots()].flat().some((one) => one.role !== role))
-    return `the name ${service} now belongs to something else; name another volume of the role ${role} with --into`;
+    return `the name ${service} now belongs to something else; name another volume of the role ${role} with \`tepui volumes restore --into\``;
   if (slot !== undefined && world.agent(slot.agentId) === null)
     return `the agent of its successor was removed; run \`tepui volumes replace ${isShared ? service : `${service}:${ordinal}`}\` first`;
   if (spec === undefined || slot?.volumes?.includes(path) === true) return null;
   if (!spec.volumes.some((one) => isShared || one.path === path))
-    return `${service} no longer has the volume ${path}; add it to the spec, or name another volume with --into`;
+    return `${service} no longer has the volume ${path}; add it to the spec, or name another volume with \`tepui volumes restore --into\``;
   return isBeingPlaced(world, entry)
     ? `its successor is not on an agent yet; see \`tepui explain ${service}\`, and try again`
     : null;
@@ -135,7 +135,9 @@ async function createVolume(
   } catch (error) {
     const { code } = asTepuiError(error);
     if (code !== 'INSUFFICIENT_RESOURCES' && code !== 'INVALID_ARGUMENT') throw error;
-    const remedy = home ? 'apply its spec first' : 'create a volume elsewhere and name it with --into';
+    const remedy = home
+      ? 'apply its spec first'
+      : 'create a volume elsewhere and name it with `tepui volumes restore --into`';
     throw new TepuiError(
       code,
       `agent ${agentName(agent)} lacks the ${quantityOf([volume], 'disk') / 1000} MB of disk for ${name}; free them, or ${remedy}`,

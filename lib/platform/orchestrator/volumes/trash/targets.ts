@@ -30,7 +30,7 @@ export function findTarget(parts: VolumeParts, entry: TrashedFiles, into: string
     if (entry.resource === undefined)
       throw new TepuiError(
         'INVALID_ARGUMENT',
-        `the owner of ${entry.name} is not recorded; name the volume that gets its files with --into`,
+        `the owner of ${entry.name} is not recorded; name the volume that gets its files with \`tepui volumes restore --into\``,
       );
     return present.find((one) => isSuccessor(one, entry));
   }

@@ -66,7 +66,7 @@ export function checkProject(project: YamlTree, inactive: Entries, loading: Load
       if (profile !== undefined)
         loading.refuse(
           at,
-          `the service ${name} is not active. Add --profile ${profile}, or give this service that profile too`,
+          `the service ${name} is not active. Use \`tepui apply --profile ${profile}\`, or give this service that profile too`,
         );
       else if (!services.has(name))
         loading.refuse(at, `there is no service ${name}. Correct the name, or define it`);

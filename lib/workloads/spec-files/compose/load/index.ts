@@ -42,7 +42,7 @@ export function loadProject(options: ProjectOptions, files: ProjectFiles): Loade
     normalizeName(path.basename(directory)) ??
     loading.abort(
       label,
-      "the directory's name gives no name for the project. Add `name: shop` at the top, or pass --project-name",
+      "the directory's name gives no name for the project. Add `name: shop` at the top (CLI: --project-name)",
     );
   own.set(NAME_VARIABLE, name);
   const given = options.profiles ?? [];

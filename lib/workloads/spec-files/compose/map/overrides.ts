@@ -111,7 +111,7 @@ export function checkOverrides(frame: ComposeFrame): void {
     if ('name' in overridesIn(service))
       frame.error(
         [...at, OVERRIDES, 'name'],
-        'cannot be set here, since names come from the project and its services. Rename the service, or use --project-name',
+        'cannot be set here, since names come from the project and its services. Rename the service or the project (CLI: --project-name)',
       );
   }
 }
