@@ -10,6 +10,7 @@ import { useStore } from '../data/store.js';
 import { HostLosses } from './host-loss.js';
 
 const ON_OVERVIEW = 4;
+const KINDS_WITH_PAGES = ['master', 'agent', 'framework', 'task', 'service', 'job', 'volume'];
 
 /** An examination asks every master, so events do not cause one. A change among the masters does. */
 function useDoctor(): QueryState<api.DoctorReply> {
@@ -52,8 +53,14 @@ function Findings() {
   );
 }
 
+/** Returns the page of what a finding is about, or null if that has no page, as a token has not. */
+function subjectPage({ subject, subject_kind: kind }: api.DoctorFinding): string | null {
+  return subject !== '' && KINDS_WITH_PAGES.includes(kind) ? subjectLink(kind, subject) : null;
+}
+
 function Finding({ finding }: { finding: api.DoctorFinding }) {
-  const { subject, subject_kind: kind, evidence, command } = finding;
+  const { subject_kind: kind, evidence, command } = finding;
+  const page = subjectPage(finding);
   return (
     <Card title={finding.summary} aside={<State of={finding.severity} />}>
       <ul class="evidence" aria-label="Evidence" hidden={evidence.length === 0}>
@@ -64,10 +71,7 @@ function Finding({ finding }: { finding: api.DoctorFinding }) {
         ))}
       </ul>
       <p>
-        <Prose text={finding.remedy} />{' '}
-        {subject !== '' && !['cluster', 'receiver'].includes(kind) && (
-          <a href={subjectLink(kind, subject)}>Show the {kind}</a>
-        )}
+        <Prose text={finding.remedy} /> {page !== null && <a href={page}>Show the {kind}</a>}
       </p>
       {command !== '' && (
         <div class="code">
@@ -105,9 +109,9 @@ export function FindingsCard() {
 function Summaries({ of: findings }: { of: readonly api.DoctorFinding[] }) {
   return (
     <ul class="findings">
-      {findings.slice(0, ON_OVERVIEW).map(({ severity, summary }) => (
+      {findings.slice(0, ON_OVERVIEW).map((finding) => (
         <li>
-          <State of={severity} /> <span>{summary}</span>
+          <State of={finding.severity} /> <a href={subjectPage(finding) ?? '#/doctor'}>{finding.summary}</a>
         </li>
       ))}
     </ul>

@@ -11,6 +11,7 @@ import { MARKS, findEvents, markOf } from '../history/events.js';
 import { EventGaps } from '../history/history.js';
 import { DAY_MS, MINUTE_MS } from '../history/span.js';
 import { eventLink } from '../history/subject.js';
+import { findFailingFrameworks, type FailingFramework } from './failing-frameworks.js';
 
 const SHOWN = 5;
 /** Failures this close to a failed deployment, or to the loss of their host, are a part of that incident. */
@@ -32,6 +33,7 @@ interface Incident {
   readonly cause: keyof typeof HEADLINES;
   /** Oldest first. */
   readonly events: api.TimelineEvent[];
+  readonly framework?: FailingFramework | undefined;
 }
 
 function causeOf({ kind, event, detail, severity, owner = '' }: api.TimelineEvent): Incident['cause'] | null {
@@ -72,21 +74,27 @@ function groupIncidents(events: readonly api.TimelineEvent[]): Incident[] {
   );
 }
 
-function Row({ incident: { cause, events } }: { incident: Incident }) {
+function Row({ incident: { cause, events, framework } }: { incident: Incident }) {
   const newest = events.at(-1)!;
   // A failure and its rollback come in either order.
   const last =
     events.findLast((one) => one.event === 'rolled-back' && newest.time_ms - one.time_ms < MINUTE_MS) ??
     newest;
   const times = events.filter(({ event }) => cause !== 'deployment' || event === last.event).length;
-  const name = `${cause === 'master' ? 'Master ' : last.kind === 'agent' ? 'Host ' : ''}${last.owner || last.name || 'The cluster'}`;
+  const kind = cause === 'master' ? 'Master ' : last.kind === 'agent' ? 'Host ' : '';
+  const name = framework?.title ?? `${kind}${last.owner || last.name || 'The cluster'}`;
+  // "7 times" after "had a task that failed" would say that one task failed that often.
+  const isCounted = cause === 'failure' && times > 1;
+  const headline = isCounted
+    ? `had ${number(times)} task failures`
+    : `${framework && cause === 'memory' ? 'had tasks that ' : ''}${HEADLINES[cause]}`;
   return (
     <li class={MARKS[markOf(last) ?? 'restart'].tone}>
       <div>
-        <a href={eventLink(last)}>
-          <strong>{name}</strong> {last.event === 'rolled-back' ? 'was rolled back' : HEADLINES[cause]}
+        <a href={framework?.link ?? eventLink(last)}>
+          <strong>{name}</strong> {last.event === 'rolled-back' ? 'was rolled back' : headline}
         </a>
-        {times > 1 && (
+        {times > 1 && !isCounted && (
           <small class="muted" title={`Since ${moment(events[0]!.time_ms)}`}>
             {' '}
             {number(times)} times
@@ -110,7 +118,9 @@ export function Incidents() {
       { troubles: true, notable: true, since_ms: Date.now() - days * DAY_MS },
       signal,
     );
-    return { incidents: groupIncidents(events), ...rest };
+    const incidents = groupIncidents(events);
+    const frameworks = await findFailingFrameworks(incidents, signal);
+    return { incidents: incidents.map((one, i) => ({ ...one, framework: frameworks[i] })), ...rest };
   };
   const query = useLoad(past, load, { live: false, everyMs: 15_000 });
   return (
