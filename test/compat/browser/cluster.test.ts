@@ -149,7 +149,7 @@ describe('the web UI of a dev cluster', () => {
     ['packages', ['Install a package', 'kafka'], 'The number of brokers.', 'kafka archive'],
     ['tasks', [], 'talker', 'shop/web'],
     ['tasks', ['talker'], /[\d.]+ [KM]B of 32 MB requested/, '(hidden)', /^Running$/, 'Timeline'],
-    ['tasks?show=failed', ['broken', 'Show stderr'], 'out of luck', 'The task has ended.'],
+    ['tasks?show=failed', ['broken', 'Show its output'], 'out of luck', 'The task has ended.'],
     ['tasks', ['talker', 'Files', 'out', 'report.csv'], 'größe;1'],
     ['frameworks', [], 'analytics', 'orchestrator'],
     ['frameworks', ['analytics'], 'data/batch', 'talker'],
@@ -285,7 +285,10 @@ describe('the web UI of a dev cluster', () => {
     const restart = { delay: 0.1, factor: 100, maxDelay: 600 };
     await apply(operator, { name: 'loop', command: 'exit 3', cpus: 0.1, mem: 32, restart });
     await open('services', 'loop');
-    await tab.shows(/1 instance has failed \d times in a row: Command exited with status 3/, 'Show stderr');
+    await tab.shows(
+      /1 instance has failed \d times in a row: Command exited with status 3/,
+      'Show its output',
+    );
     await operator.services.remove('loop');
   });
 

@@ -29,6 +29,11 @@ function logsOf(task: api.JobTask | undefined) {
   );
 }
 
+/** Returns the task whose output explains how the run went. Other tasks may succeed after the one that fails it. */
+function decisiveTask({ state, tasks }: api.JobRun): api.JobTask | undefined {
+  return tasks.findLast((task) => state === 'failed' && task.state === 'failed') ?? tasks.at(-1);
+}
+
 const runLink = (run: api.JobRun): string => `${links.job(run.job)}/runs/${run.number}`;
 
 const RUN_COLUMNS: readonly TableColumn<api.JobRun>[] = [
@@ -40,7 +45,7 @@ const RUN_COLUMNS: readonly TableColumn<api.JobRun>[] = [
   { title: 'Started by', from: 'wide', width: 120, cell: ({ trigger }) => words(trigger) },
   { title: 'Due', from: 'medium', right: true, width: 124, cell: (run) => <Ago ms={run.due_ms} /> },
   { title: 'Took', from: 'medium', right: true, width: 96, cell: took },
-  { title: 'Output', from: 'medium', right: true, width: 88, cell: ({ tasks }) => logsOf(tasks.at(-1)) },
+  { title: 'Output', right: true, width: 80, cell: (run) => logsOf(decisiveTask(run)) },
 ];
 
 export function Runs({ name }: { name: string }) {
@@ -95,7 +100,7 @@ const TASK_COLUMNS: readonly TableColumn<api.JobTask>[] = [
   },
   { title: 'Attempt', from: 'medium', right: true, width: 90, cell: ({ attempt }) => attempt },
   { title: 'Took', from: 'medium', right: true, width: 96, cell: took },
-  { title: 'Output', from: 'medium', right: true, width: 88, cell: logsOf },
+  { title: 'Output', right: true, width: 80, cell: logsOf },
 ];
 
 const RANK_COLUMNS: readonly TableColumn<api.JobTask>[] = [

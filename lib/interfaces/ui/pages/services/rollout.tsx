@@ -68,7 +68,7 @@ export function ServiceNotices({ service }: { service: api.ServiceStatus }) {
             <AgentLink id={failure.agent_id} name={failure.agent_name} />.
           </strong>{' '}
           {message(failure.message)}{' '}
-          <a href={`${links.task(ORCHESTRATOR, failure.task_id, 'logs')}?stream=stderr`}>Show stderr</a>
+          <a href={links.task(ORCHESTRATOR, failure.task_id, 'logs')}>Show its output</a>
           {' · '}
           <a href={historyAround(`${links.service(service.name)}/history`, failure.time_ms)}>
             Show that time

@@ -94,9 +94,8 @@ const COLUMNS: readonly TableColumn<api.InstanceStatus>[] = [
   },
   {
     title: 'Output',
-    from: 'medium',
     right: true,
-    width: 88,
+    width: 80,
     cell: (instance) => (
       <a class="link" href={taskOf(instance, 'logs')}>
         Logs

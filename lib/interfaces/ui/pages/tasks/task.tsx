@@ -82,9 +82,7 @@ function Overview({ details, mayRead }: { details: api.TaskDetails; mayRead: boo
       {wrong && (
         <Notice tone="bad">
           <strong>{words(taskState(task))}.</strong> {message(said)}{' '}
-          {mayRead && (
-            <a href={`${links.task(task.framework_id, task.id, 'logs')}?stream=stderr`}>Show stderr</a>
-          )}
+          {mayRead && <a href={links.task(task.framework_id, task.id, 'logs')}>Show its output</a>}
         </Notice>
       )}
       {active && details.kill_requested && (
