@@ -1,4 +1,5 @@
 import { Copyable, Prose, State } from '../components/basics.js';
+import { Link } from '../components/link.js';
 import { Card, Empty, Loaded, Page, Tabs } from '../components/page.js';
 import { subjectLink } from '../components/timeline.js';
 import { call, status } from '../data/connection.js';
@@ -111,7 +112,7 @@ function Summaries({ of: findings }: { of: readonly api.DoctorFinding[] }) {
     <ul class="findings">
       {findings.slice(0, ON_OVERVIEW).map((finding) => (
         <li>
-          <State of={finding.severity} /> <a href={subjectPage(finding) ?? '#/doctor'}>{finding.summary}</a>
+          <State of={finding.severity} /> <Link to={subjectPage(finding) ?? '#/doctor'}>{finding.summary}</Link>
         </li>
       ))}
     </ul>

@@ -19,7 +19,7 @@ describe('the backups of volumes that are mounted together', () => {
   it('come from the latest run that is complete and consistent', () => {
     const { ids, warnings } = choose('a4 a3 b3! a2 b2 a1 b1');
     assert.equal(ids, 'a2 b2');
-    assert.match(warnings, /newer backup of a is not used.*--backup a4\n.*because it is inconsistent/);
+    assert.match(warnings, /newer backup of a is not used.*--backup a4`\n.*because it is inconsistent/);
   });
 
   it('are inconsistent only if no complete run is consistent', () => {
