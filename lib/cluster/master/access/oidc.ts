@@ -58,6 +58,8 @@ export class OidcVerifier {
       return payload;
     } catch (error) {
       if (error instanceof TepuiError) throw error;
+      if (error instanceof jose.errors.JWTExpired)
+        throw new TepuiError('UNAUTHENTICATED', `the JWT has expired; get a new one from ${issuer}`);
       throw new TepuiError('UNAUTHENTICATED', `the JWT is not valid: ${messageOf(error)}`);
     }
   }

@@ -119,9 +119,10 @@ async function choose(): Promise<void> {
   const answers = serving === null ? [own, ...(await Promise.all(others))] : [serving];
   if (tokenChanged.aborted) return;
   for (const [address, answer] of answers) if (!(answer instanceof ApiError)) return use(address, answer);
+  // UNREACHABLE comes from a master that is up, but cannot verify the token, as when the OIDC issuer is down.
   const refusal = answers
     .map(([, answer]) => answer)
-    .find((answer) => answer instanceof ApiError && answer.code === 'UNAUTHENTICATED');
+    .find((answer) => answer instanceof ApiError && ['UNAUTHENTICATED', 'UNREACHABLE'].includes(answer.code));
   if (refusal instanceof ApiError) link.set({ kind: 'refused', error: refusal });
   else if (link.value.kind !== 'lost') link.set({ kind: 'lost' });
 }

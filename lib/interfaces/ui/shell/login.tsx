@@ -7,6 +7,9 @@ import { sentence } from '../data/format.js';
 import { token } from '../data/http.js';
 import { ObservableValue, useStore } from '../data/store.js';
 
+/** The masters take 16 KiB of headers, and the browser sends some of its own. */
+const MAX_TOKEN_LENGTH = 15_000;
+
 /** The login is shown although no master has refused the caller. */
 export const signingIn = new ObservableValue(false);
 
@@ -29,6 +32,8 @@ export function Login() {
   const submit = async (form: HTMLFormElement): Promise<void> => {
     const text = (new FormData(form).get('token') as string).trim();
     if (!/^[!-~]+$/.test(text)) return setFault('A token has no spaces or accented letters. Paste it again.');
+    if (text.length > MAX_TOKEN_LENGTH)
+      return setFault('This token is too long for a request. If it is a JWT, have its issuer list fewer groups.');
     setFault('');
     await switchToken(text);
     if (link.value.kind === 'lost') setFault('No master answers.');
@@ -60,7 +65,6 @@ export function Login() {
                 required
                 autoFocus
                 autoComplete="current-password"
-                maxLength={8192}
               />
             </label>
             <button class="button primary">Sign in</button>
@@ -74,7 +78,7 @@ export function Login() {
               </button>
             )}
             <p class="muted">
-              <code>tepui tokens create</code> makes a token. This tab keeps it until you close the tab or
+              <code>tepui tokens create</code> makes a token. With OpenID Connect, paste your JWT. This tab keeps it until you close the tab or
               sign out.
             </p>
           </>
