@@ -50,17 +50,20 @@ describe('the charts of history in the web UI', () => {
     await legendHas('CPUs', /^reserved 0\.5$/);
     await legendHas('Peak memory', /^reserved 400 MB$/);
     await legendHas('Peak memory', /^used [12]\d\d(\.\d)? MB$/);
-    const boxes = () => chart('Peak memory').evaluate((card) => {
-      const boxOf = (selector: string) => {
-        const { y, width } = card.querySelector<SVGPathElement>(selector)!.getBBox();
-        return { y, width };
-      };
-      return { used: boxOf('g:not(.guide) path:last-child'), reserved: boxOf('.guide-0 path') };
-    });
+    const boxes = () =>
+      chart('Peak memory').evaluate((card) => {
+        const boxOf = (selector: string) => {
+          const { y, width } = card.querySelector<SVGPathElement>(selector)!.getBBox();
+          return { y, width };
+        };
+        return { used: boxOf('g:not(.guide) path:last-child'), reserved: boxOf('.guide-0 path') };
+      });
     await cluster.waitFor('a line of the use below that of the reservation', async () => {
       const { used, reserved } = await boxes();
       return used.width > 0 && used.y > reserved.y;
     });
+    // The agent enforces no limits.
+    assert.equal(await chart('Peak memory').getByText('limit').count(), 0);
     await chart('Peak memory').locator('.mark.deployment').first().waitFor();
     await tab.assertAccessible();
   });

@@ -22,6 +22,8 @@ interface Round {
   readonly volumes: Measurements['spaces'];
   readonly tasks: readonly MeasuredTask[];
   readonly containers: readonly Container[];
+  /** False on an agent that enforces no limit on memory, which then records none. */
+  readonly limitsMemory: boolean;
 }
 
 export interface RecordedParts {
@@ -78,7 +80,7 @@ export class UsageRecorder {
     for (const task of round.tasks) this.activityOf(task.workload).tasks.push(task);
     const activities = [...this.activities.values()];
     const format = (one: Activity): string =>
-      formatSamples('workload', { host, ...one.workload }, workloadValues(one), round.timeMs);
+      formatSamples('workload', { host, ...one.workload }, workloadValues(one, round), round.timeMs);
     const texts = [
       formatSamples('host', { host }, this.hostValues(round), round.timeMs),
       ...activities.map(format),
@@ -145,13 +147,17 @@ export class UsageRecorder {
   }
 }
 
-function workloadValues({ workload, tasks: running, kills, killed }: Activity): SampleValues<'workload'> {
+function workloadValues(
+  { workload, tasks: running, kills, killed }: Activity,
+  { limitsMemory }: Round,
+): SampleValues<'workload'> {
   const tasks = killed === undefined ? running : withPeak(running, killed);
   const main = tasks.filter(({ container }) => sidecarName(container, workload) === '');
   const usedCpus = ({ use }: MeasuredTask): number => use.cpus;
   const usedBytes = ({ use }: MeasuredTask): number => use.memoryBytes;
   const reservedCpus = ({ container }: MeasuredTask): number => requestOf(container, 'cpus');
   const reservedBytes = ({ container }: MeasuredTask): number => requestOf(container, 'mem') * MEGABYTE;
+  const limitBytes = ({ container }: MeasuredTask): number => limitOf(container, 'mem') * MEGABYTE;
   return {
     tasks: running.length,
     oom_kills: kills,
@@ -159,7 +165,7 @@ function workloadValues({ workload, tasks: running, kills, killed }: Activity): 
     cpus_reserved: sum(tasks.map(reservedCpus)),
     memory_bytes: sum(tasks.map(usedBytes)),
     memory_reserved_bytes: sum(tasks.map(reservedBytes)),
-    memory_limit_bytes: sum(tasks.map(({ container }) => limitOf(container, 'mem') * MEGABYTE)),
+    memory_limit_bytes: limitsMemory ? sum(tasks.map(limitBytes)) : NaN,
     task_cpus: largest(main.map(usedCpus)),
     task_cpus_reserved: largest(main.map(reservedCpus)),
     task_memory_bytes: largest(main.map(usedBytes)),

@@ -109,6 +109,7 @@ export class UsageWatch {
       volumes,
       tasks,
       containers: this.parts.containers().all(),
+      limitsMemory: this.parts.containers().enforced.includes('mem'),
     });
   }
 
