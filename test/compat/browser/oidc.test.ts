@@ -9,7 +9,8 @@ import { SecuredCluster } from '../../unit/protocol/auth/support/secured-cluster
 import { Tab, launchChromium } from './support/browser.js';
 import { apply } from './support/workloads.js';
 
-const manyGroups = (count: number): string[] => Array.from({ length: count }, (_, i) => `department-of-something-else-${i}`);
+const manyGroups = (count: number): string[] =>
+  Array.from({ length: count }, (_, i) => `department-of-something-else-${i}`);
 
 describe('signing in to the web UI with OpenID Connect', () => {
   let server: Server;
@@ -71,7 +72,9 @@ describe('signing in to the web UI with OpenID Connect', () => {
     isIssuerUp = true;
     // A master asks the issuer again only after some seconds.
     const olga = cluster.operator(await jwt());
-    await cluster.waitFor('the keys', () => olga.invoke(authService.methods.whoAmI, {}).catch(() => false as const));
+    await cluster.waitFor('the keys', () =>
+      olga.invoke(authService.methods.whoAmI, {}).catch(() => false as const),
+    );
     await tab.signIn(await jwt());
     await tab.page.getByText('oidc:olga@example.org').waitFor();
     await signOut();

@@ -112,7 +112,8 @@ function Summaries({ of: findings }: { of: readonly api.DoctorFinding[] }) {
     <ul class="findings">
       {findings.slice(0, ON_OVERVIEW).map((finding) => (
         <li>
-          <State of={finding.severity} /> <Link to={subjectPage(finding) ?? '#/doctor'}>{finding.summary}</Link>
+          <State of={finding.severity} />{' '}
+          <Link to={subjectPage(finding) ?? '#/doctor'}>{finding.summary}</Link>
         </li>
       ))}
     </ul>

@@ -33,7 +33,9 @@ export function Login() {
     const text = (new FormData(form).get('token') as string).trim();
     if (!/^[!-~]+$/.test(text)) return setFault('A token has no spaces or accented letters. Paste it again.');
     if (text.length > MAX_TOKEN_LENGTH)
-      return setFault('This token is too long for a request. If it is a JWT, have its issuer list fewer groups.');
+      return setFault(
+        'This token is too long for a request. If it is a JWT, have its issuer list fewer groups.',
+      );
     setFault('');
     await switchToken(text);
     if (link.value.kind === 'lost') setFault('No master answers.');
@@ -59,13 +61,7 @@ export function Login() {
           <>
             <label class="field">
               Token
-              <input
-                name="token"
-                type="password"
-                required
-                autoFocus
-                autoComplete="current-password"
-              />
+              <input name="token" type="password" required autoFocus autoComplete="current-password" />
             </label>
             <button class="button primary">Sign in</button>
             {(error === null || hasToken) && (
@@ -78,8 +74,8 @@ export function Login() {
               </button>
             )}
             <p class="muted">
-              <code>tepui tokens create</code> makes a token. With OpenID Connect, paste your JWT. This tab keeps it until you close the tab or
-              sign out.
+              <code>tepui tokens create</code> makes a token. With OpenID Connect, paste your JWT. This tab
+              keeps it until you close the tab or sign out.
             </p>
           </>
         )}
