@@ -20,7 +20,7 @@ export interface OutputSource {
   readonly prefix: string;
 }
 
-export interface TimedLine {
+export interface LineWithTime {
   readonly timeMs: number;
   readonly text: string;
 }
@@ -44,11 +44,11 @@ export class OutputReader {
   }
 
   /** Returns the lines that were completed since the last read. The first read returns the last `tailLines`. */
-  async read(signal: AbortSignal): Promise<TimedLine[]> {
+  async read(signal: AbortSignal): Promise<LineWithTime[]> {
     if (this.ended || performance.now() < this.retryAtMs) return [];
     const isFirst = this.cursor === '';
     const mostLines = Math.max(this.tailLines, READ_LIMIT.lines);
-    let lines: TimedLine[] = [];
+    let lines: LineWithTime[] = [];
     for (let calls = 0; calls < READ_LIMIT.calls && lines.length <= mostLines; calls++) {
       const reply = await this.nextReply(signal);
       if (reply !== null) lines = lines.concat(this.linesOf(reply));
@@ -83,7 +83,7 @@ export class OutputReader {
     }
   }
 
-  private linesOf(reply: JsonForm<api.AgentReplyOutput>): TimedLine[] {
+  private linesOf(reply: JsonForm<api.AgentReplyOutput>): LineWithTime[] {
     const data = bytesOf(reply.data);
     const marks = [{ offset: 0, time_ms: 0 }, ...(reply.times?.marks ?? [])];
     if (reply.skipped) this.unfinished += ROTATED;

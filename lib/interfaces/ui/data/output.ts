@@ -1,7 +1,7 @@
 // The streams of tasks as one log. They are asked in turn: a waiting call for each would take all of the browser's connections.
 import { useEffect, useRef, useState } from 'preact/hooks';
 import type { ApiError } from './http.js';
-import { OutputReader, type OutputSource, type TimedLine } from './output-reader.js';
+import { OutputReader, type OutputSource, type LineWithTime } from './output-reader.js';
 import { pause, visible } from './store.js';
 
 /** How many lines a log loads at first, and after each request for earlier lines. */
@@ -61,7 +61,7 @@ async function follow(
       return reader;
     });
     for (const key of [...readers.keys()].slice(0, -KEPT_READERS)) readers.delete(key);
-    const found: TimedLine[][] = [];
+    const found: LineWithTime[][] = [];
     for (const reader of new Set([...before, ...current])) {
       found.push(await reader.read(signal));
       if (signal.aborted) return;
