@@ -15,6 +15,10 @@ import { COMMAND_SIZE, TaskStream, type TaskKind } from './task-stream.js';
 export interface Load {
   /** See `TaskStream.run`. Only a custom executor runs lasting tasks. */
   run(count: number, isLasting?: boolean): Promise<void>;
+  /** Runs the task that is timed alone, if that differs from the tasks of `run`. */
+  runSingle?(): Promise<void>;
+  /** The process that makes the load, if it is not this one. */
+  readonly pid?: number;
   close(): Promise<void>;
 }
 

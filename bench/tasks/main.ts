@@ -1,130 +1,177 @@
+import { accessSync, constants, statSync } from 'node:fs';
 import { loadavg } from 'node:os';
 import path from 'node:path';
 import { Command, InvalidArgumentError } from 'commander';
 import { isLinuxRoot } from '../../chaos/cluster/namespaces.js';
-import { DevCluster, TEPUI } from '../../test/support/dev-cluster.js';
+import { TEPUI } from '../../test/support/dev-cluster.js';
 import { dropNodeVariables } from '../support/environment.js';
 import { between, someOf } from '../support/flags.js';
 import { hostSize } from '../support/report.js';
 import { round } from '../support/statistics.js';
 import { canTrace } from './counts.js';
-import { grpcLoad, httpLoad, schedulerLoad, teamLoad, type Load } from './loads.js';
-import { chainMs, costOf, type Cost } from './measure.js';
-import { mesosSystem, tepuiSystem, type System } from './systems.js';
+import { chainMs, costOf } from './measure.js';
+import { startDask, startHyperQueue, startMesos } from './peers.js';
+import { ROW_NAMES, SLOTS, startTepui, type Row, type Subject } from './rows.js';
+import { describeFigures, describeRatio, describeResult, medians, ratios, type Result } from './summary.js';
 
-const ROWS = {
-  http: (_: readonly string[], url: string) => httpLoad(url, 'tepui'),
-  grpc: (addresses: readonly string[]) => grpcLoad(addresses, 'tepui'),
-  command: (addresses: readonly string[]) => grpcLoad(addresses, 'command'),
-  scheduler: (addresses: readonly string[]) => schedulerLoad(addresses),
-  secure: (addresses: readonly string[], _: string, cluster: DevCluster) => teamLoad(cluster, addresses),
-};
-type Row = keyof typeof ROWS;
 const CHAIN_LENGTH = 50;
+/** A chain ends early after this time, since Mesos can take a whole allocation interval for each task. */
+const CHAIN_LIMIT_MS = 4000;
+/** HyperQueue delays a task that follows another within about 60 ms, so single tasks are also timed after this pause. */
+const PAUSE_MS = 150;
 /** A task with a process takes several times as long, so those rows run this share of the tasks. */
 const COMMAND_SHARE = 0.2;
+const PEER_ROWS = { mesos: 'http', hyperqueue: 'scheduler', dask: 'functions' } as const;
 
 interface Settings {
   readonly rows: Row[];
   readonly masters: number;
   readonly tasks: number;
+  readonly functions: number;
   readonly lasting: number;
+  readonly rounds: number;
   readonly mesos?: string;
+  readonly mesosIntervals: number[];
+  readonly hyperqueue?: true;
+  readonly hyperqueueCores: number[];
+  readonly dask?: true;
   readonly compare?: string;
   readonly counts: boolean;
   readonly json: boolean;
 }
 
-interface Result extends Cost {
-  readonly system: string;
-  readonly row: Row;
-  readonly oneTaskMs: number;
+/** A system with one setting. */
+interface Contender {
+  readonly label: Pick<Result, 'system' | 'setting'>;
+  start(): Promise<Subject>;
 }
 
-function httpUrl(text: string): string {
-  if (!URL.canParse(text) || new URL(text).protocol !== 'http:')
-    throw new InvalidArgumentError('Give a URL such as http://127.0.0.1:5050.');
-  return new URL(text).origin;
+function executable(text: string): string {
+  try {
+    accessSync(text, constants.X_OK);
+    if (statSync(text).isFile()) return path.resolve(text);
+  } catch {
+    // The error below names the remedy.
+  }
+  throw new InvalidArgumentError('Give the path of an executable file.');
 }
 
-const settings = new Command('npm run bench -- tasks')
-  .description('A steady stream of short tasks on two real agents, and the same stream on Mesos (Linux)')
-  .option('--rows <names>', 'the APIs and kinds of task', someOf(Object.keys(ROWS)), Object.keys(ROWS))
+function numbers(text: string): number[] {
+  return text.split(',').map(between(1, 999));
+}
+
+const command = new Command('npm run bench -- tasks')
+  .description('A steady stream of short tasks on two real agents, and on Mesos, HyperQueue and Dask (Linux)')
+  .option(
+    '--rows <names>',
+    'the APIs and kinds of task; secure needs root',
+    someOf(ROW_NAMES),
+    ROW_NAMES.filter((row) => row !== 'secure' || isLinuxRoot()),
+  )
   .option('--masters <n>', "Tepui's masters", between(1, 5), 3)
   .option('--tasks <n>', 'tasks to measure, after as many to warm up', between(10, 1_000_000), 5000)
+  .option('--functions <n>', 'functions to measure for each slot, after one to warm up', between(1, 1000), 15)
   .option(
     '--lasting <n>',
     'tasks that keep running on the executors of the rows http and grpc',
     between(0, 15_000),
     0,
   )
+  .option('--rounds <n>', "alternate a row's systems this often, and print medians", between(1, 99), 1)
   .option(
-    '--mesos <url>',
-    'also run the row http on this Mesos master, which needs two agents on this host',
-    httpUrl,
+    '--mesos <program>',
+    'also run the row http on the Mesos that `program PORT AGENTS` runs',
+    executable,
   )
-  .option('--compare <program>', "also measure another release's bin/tepui")
+  .option('--mesos-intervals <ms,…>', 'allocation intervals besides the default', numbers, [250, 50, 5, 1])
+  .option('--hyperqueue', 'also run the row scheduler on HyperQueue')
+  .option('--hyperqueue-cores <n,…>', "cores of a worker, besides the host's number", numbers, [4, 16, 40])
+  .option('--dask', "also run the row functions on Dask's distributed scheduler")
+  .option('--compare <program>', "also measure another release's bin/tepui", executable)
   .option('--counts', 'count syncs, messages and system calls with perf, which needs root', false)
-  .option('--json', 'one JSON line for each result', false)
-  .parse()
-  .opts<Settings>();
+  .option('--json', 'one JSON line for each result, median and ratio', false);
+const settings = command.parse().opts<Settings>();
 
-function describe({ system, row, perSecond, oneTaskMs, entries, parts }: Result): string {
-  const raft = entries === undefined ? '' : `; ${round(entries, 2)} Raft entries for each task`;
-  const lines = Object.entries(parts).map(([name, { cpuMs, syncs, messages, systemCalls }]) => {
-    const traced =
-      systemCalls === undefined
-        ? ''
-        : `, ${round(syncs!, 2)} syncs, ${round(messages!, 2)} messages, ${round(systemCalls)} system calls`;
-    return `  ${name.padEnd(12)}${round(cpuMs, 2)} ms of CPU time${traced}`;
-  });
-  const head = `${system}, ${row}: ${Math.round(perSecond)} tasks a second; one task in ${round(oneTaskMs)} ms${raft}`;
-  return [head, ...lines].join('\n');
+function refuse(message: string): never {
+  return command.error(message, { exitCode: 2 });
 }
 
-async function measure(name: string, system: System, row: Row, load: Load): Promise<void> {
+function print(record: object, text: string): void {
+  console.log(settings.json ? JSON.stringify(record) : text);
+}
+
+/** Returns the systems that run this row, with this release of Tepui first. */
+function contendersOf(row: Row): Contender[] {
+  const { masters, compare, mesos, mesosIntervals, hyperqueue, hyperqueueCores, dask } = settings;
+  const all: Contender[] = [{ label: { system: 'Tepui' }, start: () => startTepui(TEPUI, masters, row) }];
+  if (compare !== undefined)
+    all.push({ label: { system: compare }, start: () => startTepui(compare, masters, row) });
+  const add = (system: string, setting: string, start: Contender['start']): void =>
+    void all.push({ label: { system, setting }, start });
+  if (mesos !== undefined && row === PEER_ROWS.mesos) {
+    add('Mesos', 'default', () => startMesos(mesos));
+    for (const ms of mesosIntervals) add('Mesos', `interval ${ms} ms`, () => startMesos(mesos, ms));
+  }
+  if (hyperqueue && row === PEER_ROWS.hyperqueue) {
+    add('HyperQueue', 'default', () => startHyperQueue());
+    for (const n of hyperqueueCores) add('HyperQueue', `${n} cores a worker`, () => startHyperQueue(n));
+  }
+  if (dask && row === PEER_ROWS.dask)
+    for (const setting of ['default', 'tuned'] as const) add('Dask', setting, () => startDask(setting));
+  return all;
+}
+
+async function measure(contender: Contender, row: Row): Promise<Result> {
   const hasExecutor = row === 'http' || row === 'grpc';
-  const tasks = hasExecutor ? settings.tasks : Math.ceil(settings.tasks * COMMAND_SHARE);
-  if (hasExecutor && settings.lasting > 0) await load.run(settings.lasting, true);
-  await load.run(tasks);
-  const cost = await costOf(system, tasks, settings.counts, () => load.run(tasks));
-  const result = { system: name, row, oneTaskMs: await chainMs(load, CHAIN_LENGTH), ...cost };
-  await load.close();
-  console.log(settings.json ? JSON.stringify(result) : describe(result));
-}
-
-async function measureTepui(name: string, program: string, row: Row): Promise<void> {
-  const secure = row === 'secure';
-  const cluster = await DevCluster.start({
-    masters: settings.masters,
-    agents: 2,
-    program,
-    secure,
-    limits: secure,
-  });
+  const stream = hasExecutor ? settings.tasks : Math.ceil(settings.tasks * COMMAND_SHARE);
+  const [warmUp, tasks] = row === 'functions' ? [SLOTS, SLOTS * settings.functions] : [stream, stream];
+  const subject = await contender.start();
+  const { system, load } = subject;
   try {
-    const system = await tepuiSystem(cluster);
-    const { grpc } = cluster.announcement.masters.find(({ http }) => system.url.endsWith(http!))!;
-    await measure(name, system, row, await ROWS[row]([grpc], system.url, cluster));
+    if (hasExecutor && settings.lasting > 0) await load.run(settings.lasting, true);
+    await load.run(warmUp);
+    const processes = () => ({
+      ...system.processes(),
+      ...(load.pid !== undefined && { python: [load.pid] }),
+    });
+    const cost = await costOf({ ...system, processes }, tasks, settings.counts, () => load.run(tasks));
+    const oneTaskMs = await chainMs(load, CHAIN_LENGTH, CHAIN_LIMIT_MS);
+    const afterPauseMs = await chainMs(load, CHAIN_LENGTH, CHAIN_LIMIT_MS, PAUSE_MS);
+    await load.close();
+    return { ...contender.label, row, oneTaskMs, afterPauseMs, ...cost };
   } finally {
-    await cluster.stop();
+    await subject.stop();
   }
 }
 
-if (settings.counts && !canTrace()) {
-  console.error('--counts needs root and perf. On Debian, install the package linux-perf.');
-  process.exit(2);
+/** Each round starts with the next system, so that a change in the host's speed hits all alike. */
+async function measureRow(row: Row): Promise<void> {
+  const contenders = contendersOf(row);
+  const results = contenders.map((): Result[] => []);
+  for (let turn = 0; turn < settings.rounds; turn++) {
+    for (let i = 0; i < contenders.length; i++) {
+      const which = (turn + i) % contenders.length;
+      const result = await measure(contenders[which]!, row);
+      results[which]!.push(result);
+      print(result, describeResult(result));
+    }
+  }
+  const figures = results.map(medians);
+  const { rounds } = settings;
+  if (rounds > 1)
+    for (const one of figures)
+      print({ medianOf: rounds, ...one }, `median of ${rounds}: ${describeFigures(one)}`);
+  for (const ratio of ratios(figures[0]!, figures)) print(ratio, describeRatio(ratio));
 }
-if (settings.rows.includes('secure') && !isLinuxRoot()) {
-  console.error('The row secure needs root. Choose other rows with --rows.');
-  process.exit(2);
-}
+
+if (settings.counts && !canTrace())
+  refuse('--counts needs root and perf. On Debian, install the package linux-perf.');
+if (settings.rows.includes('secure') && !isLinuxRoot())
+  refuse('The row secure needs root. Leave it out of --rows.');
+for (const [peer, row] of Object.entries(PEER_ROWS))
+  if (peer in settings && !settings.rows.includes(row))
+    refuse(`--${peer} runs the row ${row}. Add it to --rows.`);
 dropNodeVariables();
 if (!settings.json)
   console.log(`machine: ${hostSize()}; load average before this run: ${round(loadavg()[0]!)}`);
-const { mesos, compare } = settings;
-if (mesos !== undefined) await measure('Mesos', mesosSystem(mesos), 'http', await httpLoad(mesos, 'mesos'));
-for (const row of settings.rows) {
-  await measureTepui('Tepui', TEPUI, row);
-  if (compare !== undefined) await measureTepui(compare, path.resolve(compare), row);
-}
+for (const row of settings.rows) await measureRow(row);

@@ -1,7 +1,8 @@
+import { setTimeout as pause } from 'node:timers/promises';
 import { percentile } from '../support/statistics.js';
 import { startCounting, type Counts } from './counts.js';
 import type { Load } from './loads.js';
-import type { System } from './systems.js';
+import type { Measured } from './systems.js';
 
 export interface Cost {
   readonly perSecond: number;
@@ -20,7 +21,7 @@ function perTask(counts: readonly Counts[], tasks: number): Counts {
 
 /** Measures `work`, which runs that many tasks. The system's executors must be running. */
 export async function costOf(
-  system: System,
+  system: Measured,
   tasks: number,
   traced: boolean,
   work: () => Promise<unknown>,
@@ -44,12 +45,22 @@ export async function costOf(
   };
 }
 
-/** The median time of a task in a chain, in which each task is launched when the one before it has finished. */
-export async function chainMs(load: Load, length: number): Promise<number> {
+/**
+ * The median time of a task in a chain, in which each task is launched `pauseMs` after the one before it has finished.
+ * The chain ends early after `limitMs`.
+ */
+export async function chainMs(
+  load: Load,
+  length: number,
+  limitMs: number = Infinity,
+  pauseMs: number = 0,
+): Promise<number> {
   const timesMs: number[] = [];
-  for (let i = 0; i < length; i++) {
+  const endMs = performance.now() + limitMs;
+  while (timesMs.length < length && performance.now() < endMs) {
+    if (pauseMs > 0) await pause(pauseMs);
     const startMs = performance.now();
-    await load.run(1);
+    await (load.runSingle?.() ?? load.run(1));
     timesMs.push(performance.now() - startMs);
   }
   return percentile(timesMs, 50);

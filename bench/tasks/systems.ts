@@ -13,26 +13,27 @@ import { statFields } from './counts.js';
 /** Process ids by the part that the processes play. */
 export type Processes = Readonly<Record<string, readonly number[]>>;
 
-export interface System {
-  /** The leader's HTTP address, as a URL. */
-  readonly url: string;
+export interface Measured {
   /** Call it while the load's executors run. */
   processes(): Processes;
   /** The last index of the Raft log, if the system has one. */
   lastIndex(): Promise<number | undefined>;
 }
 
-/** The benchmark's executors that descend from one of these processes. */
-function executorsOf(ancestors: readonly number[]): number[] {
+export interface System extends Measured {
+  /** The leader's HTTP address, as a URL. */
+  readonly url: string;
+}
+
+/** These processes and their descendants, as far as their command lines contain `text`. */
+export function descendantsOf(ancestors: readonly number[], text: string = ''): number[] {
   const descends = (pid: number): boolean =>
     pid > 1 && (ancestors.includes(pid) || descends(Number(statFields(pid)[1])));
   return readdirSync('/proc')
     .map(Number)
     .filter((pid) => {
       try {
-        return (
-          readFileSync(`/proc/${pid}/cmdline`, 'utf8').includes('tasks/executor-main.js') && descends(pid)
-        );
+        return readFileSync(`/proc/${pid}/cmdline`, 'utf8').includes(text) && descends(pid);
       } catch {
         // The entry is no process, or the process has exited.
         return false;
@@ -40,10 +41,14 @@ function executorsOf(ancestors: readonly number[]): number[] {
     });
 }
 
+function executorsOf(ancestors: readonly number[]): number[] {
+  return descendantsOf(ancestors, 'tasks/executor-main.js');
+}
+
 export async function tepuiSystem(cluster: DevCluster): Promise<System> {
-  const { masters, agents } = cluster.announcement;
+  const { masters, agents, token } = cluster.announcement;
   const leader = cluster.master((await cluster.operator.statusOnceLed()).leader!);
-  const { token, tls } = cluster.connection;
+  const { tls } = cluster.connection;
   const url = `${tls === undefined ? 'http' : 'https'}://${leader.http}`;
   const access = tls && { agent: new Agent({ ca: tls.ca }), headers: { authorization: `Bearer ${token}` } };
   const supervisorOf = ({ id }: { readonly id: string }): number | never[] =>
