@@ -16,3 +16,14 @@ export function Link({ to, title, children }: { to: string; title?: string; chil
     <span title={title}>{children}</span>
   );
 }
+
+/** A link to the logs of a task, for a caller who may read some task's logs. */
+export function LogsLink({ to }: { to: string }) {
+  const can = useCan();
+  if (!can('task.read') || !can('sandbox.read')) return null;
+  return (
+    <a class="link" href={to}>
+      Logs
+    </a>
+  );
+}

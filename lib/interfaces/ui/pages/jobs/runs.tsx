@@ -1,6 +1,6 @@
 import { formatDuration } from '../../../../base/primitives/text/index.js';
 import { Ago, Facts, Named, None } from '../../components/basics.js';
-import { Link } from '../../components/link.js';
+import { Link, LogsLink } from '../../components/link.js';
 import { Card, Empty, Loaded, Notice, Page } from '../../components/page.js';
 import { Table, type TableColumn } from '../../components/table.js';
 import { number, sentence, words } from '../../data/format.js';
@@ -21,12 +21,7 @@ function took(run: api.JobRun | api.JobTask) {
 }
 
 function logsOf(task: api.JobTask | undefined) {
-  if (task === undefined) return <None />;
-  return (
-    <a class="link" href={links.task(ORCHESTRATOR, task.task_id, 'logs')}>
-      Logs
-    </a>
-  );
+  return task === undefined ? <None /> : <LogsLink to={links.task(ORCHESTRATOR, task.task_id, 'logs')} />;
 }
 
 /** Returns the task whose output explains how the run went. Other tasks may succeed after the one that fails it. */

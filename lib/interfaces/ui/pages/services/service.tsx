@@ -2,6 +2,7 @@ import { useRef } from 'preact/hooks';
 import { Action, NumberField } from '../../components/action.js';
 import { AgentLink } from '../../components/agent-link.js';
 import { Ago, Copyable, Facts, Named, None, State } from '../../components/basics.js';
+import { LogsLink } from '../../components/link.js';
 import { Card, Empty, Loaded, Page, Tabs } from '../../components/page.js';
 import { Spec } from '../../components/spec.js';
 import { Table, type TableColumn } from '../../components/table.js';
@@ -96,11 +97,7 @@ const COLUMNS: readonly TableColumn<api.InstanceStatus>[] = [
     title: 'Output',
     right: true,
     width: 80,
-    cell: (instance) => (
-      <a class="link" href={taskOf(instance, 'logs')}>
-        Logs
-      </a>
-    ),
+    cell: (instance) => <LogsLink to={taskOf(instance, 'logs')} />,
   },
 ];
 
