@@ -78,7 +78,9 @@ export class OutputReader {
     } catch (thrown) {
       const { code, message } = asApiError(thrown);
       this.error = new ApiError({ code, message: prefix === '' ? message : `${task.task_id}: ${message}` });
-      if (limit.aborted || !isPassing(this.error)) this.retryAtMs = performance.now() + RETRY_MS;
+      // Each refusal is an entry in the audit log.
+      if (code === 'PERMISSION_DENIED') this.retryAtMs = Infinity;
+      else if (limit.aborted || !isPassing(this.error)) this.retryAtMs = performance.now() + RETRY_MS;
       return null;
     }
   }

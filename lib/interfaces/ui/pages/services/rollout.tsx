@@ -4,6 +4,7 @@ import { Card, Notice } from '../../components/page.js';
 import { RoleLink } from '../../components/role-link.js';
 import { message, number, plural, words } from '../../data/format.js';
 import type { api } from '../../data/http.js';
+import { can } from '../../data/identity.js';
 import { serviceState } from '../../data/projects.js';
 import { ORCHESTRATOR, links } from '../../shell/links.js';
 import { historyAround } from '../history/subject.js';
@@ -68,8 +69,12 @@ export function ServiceNotices({ service }: { service: api.ServiceStatus }) {
             <AgentLink id={failure.agent_id} name={failure.agent_name} />.
           </strong>{' '}
           {message(failure.message)}{' '}
-          <a href={links.task(ORCHESTRATOR, failure.task_id, 'logs')}>Show its output</a>
-          {' · '}
+          {can('task.read') && can('sandbox.read') && (
+            <>
+              <a href={links.task(ORCHESTRATOR, failure.task_id, 'logs')}>Show its output</a>
+              {' · '}
+            </>
+          )}
           <a href={historyAround(`${links.service(service.name)}/history`, failure.time_ms)}>
             Show that time
           </a>
