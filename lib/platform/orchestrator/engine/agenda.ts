@@ -3,15 +3,15 @@ import type { EngineStep } from './core.js';
 import type { EnginePorts } from './ports.js';
 import type { Owner } from './records.js';
 
-/** Timers run on the monotonic clock, so a long one is capped to notice a step of the wall clock. */
+/** The longest delay of a timer. Timers run on the monotonic clock, so a long one would miss a step of the wall clock. */
 const LONGEST_SLEEP_MS = 60_000;
 
-/** Which owners need a step. Nothing is scanned: an owner is due only by a change or by its own timer. */
+/** Tracks which services and jobs need a step. An owner becomes due by a change or its own timer, so nothing is scanned. */
 export class Agenda {
   private readonly ports: Pick<EnginePorts, 'clock' | 'timers'>;
   private readonly onDue: () => void;
   private readonly due: Set<Owner> = new Set();
-  /** The effects of their last step are under way. */
+  /** The owners whose last step's effects are still being carried out. */
   private readonly busy: Set<Owner> = new Set();
   private readonly alarms: Map<Owner, TimerHandle> = new Map();
   private readonly watchers: Map<string, Set<Owner>> = new Map();
@@ -37,7 +37,7 @@ export class Agenda {
     return !this.due.has(owner) && !this.busy.has(owner);
   }
 
-  /** Removes due owners that are not busy, so that no more than `limit` can be busy. */
+  /** Removes and returns due owners that are not busy, so that no more than `limit` owners can be busy. */
   take(limit: number): Owner[] {
     const taken: Owner[] = [];
     for (const owner of this.due) {

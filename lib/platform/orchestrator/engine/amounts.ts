@@ -18,7 +18,7 @@ export function scalarsOf({ cpus, memMb, scalars: others }: Want['request']): Re
   return scalars({ cpus, mem: memMb, ...others });
 }
 
-/** With its fixed ports. */
+/** Returns the request's scalars and fixed ports as resources. */
 export function resourcesOf(request: Want['request']): Resources {
   const ports = typeof request.ports === 'object' ? request.ports : [];
   return add(scalarsOf(request), portResources(ports.filter((port) => port !== 0)));
@@ -30,7 +30,7 @@ export function portResources(ports: readonly number[]): Resources {
   );
 }
 
-/** Draws from `pool`, reserved resources first. */
+/** Returns a function that takes resources out of `pool`, reserved resources first. */
 export function taker(pool: Resources): PlacementGrant['take'] {
   let left = pool;
   return (wanted) => {
@@ -40,12 +40,12 @@ export function taker(pool: Resources): PlacementGrant['take'] {
       wanted,
     );
     left = subtract(left, taken);
-    // The masters then refuse the launch, with the numbers.
+    // Include what the pool lacks. The masters then refuse the launch with an error that gives the amounts.
     return add(taken, missing);
   };
 }
 
-/** Resources as the placer counts them. */
+/** Converts resources to the numbers that the placer counts. */
 export function footprintOf(resources: Resources): Pick<PlacedTask, 'cpus' | 'memMb' | 'scalars' | 'ports'> {
   const scalars: Record<string, number> = {};
   for (const [name, milli] of quantitiesByName(resources)) scalars[name] = milli / 1000;

@@ -1,22 +1,22 @@
 import type { api } from '../../../protocol/wire/index.js';
 
-/** More load balancers than this are not awaited. */
+/** The most load balancers that are tracked. Deployments do not wait for further ones. */
 const MOST_BALANCERS = 10_000;
-/** A load balancer confirms every 10 s. Only silence shows the death of one that is no service's instance. */
+/** A load balancer that is not a task is forgotten after this much silence. A live one confirms every 10 s. */
 const DEAD_AFTER_MS = 25_000;
 
 export interface BalancerFacts {
   readonly id: string;
   readonly host: string;
-  /** Its routes have every change up to this revision. */
+  /** The load balancer's routes include every change up to this revision. */
   readonly revision: number;
-  /** `World.ledMs` at its last confirmation; 0 if this leader has had none. */
+  /** `World.ledMs` at the load balancer's last confirmation, or 0 if this leader has received none. */
   readonly heardMs: number;
-  /** Its id is that of a service's task. */
+  /** Whether `id` is the id of a service's task. */
   readonly isTask: boolean;
 }
 
-/** What the load balancers have confirmed to this leader. */
+/** Tracks the revision of the routes that each load balancer has confirmed to this leader. */
 export class Balancers {
   private readonly known: Map<string, BalancerFacts> = new Map();
 
@@ -27,7 +27,7 @@ export class Balancers {
     this.known.set(id, { id, host, revision, heardMs: ledMs, isTask: before?.isTask ?? false });
   }
 
-  /** A record says that this task is a load balancer that confirms. */
+  /** Notes that the task is a load balancer, as its record says, so that its confirmations are awaited. */
   expect(id: string): void {
     this.known.set(id, { id, host: '', revision: 0, heardMs: 0, ...this.known.get(id), isTask: true });
   }

@@ -19,7 +19,7 @@ export const RESERVATION_LABEL = 'tepui.instance';
 
 export const KEPT_FOR_PRIORITY = 'kept for a task with a higher priority';
 
-/** What the allocator says of every agent, and of the roles that want something. It is as old as the last `refresh`. */
+/** The allocator's view of each agent's free resources and each waiting role's share, as of the last `refresh`. */
 export class AgentCapacities {
   total: Survey['total'] = new Map();
   shares: ReadonlyMap<string, RoleShare> = new Map();
@@ -27,7 +27,7 @@ export class AgentCapacities {
   private sortedIds: string[] | null = null;
   private changed: Set<string> = new Set();
 
-  /** False while the allocator does not work. It stirs the engine when it does. */
+  /** Fetches the changes from the allocator. Returns false while the allocator is inactive; it wakes the engine later. */
   async refresh(ports: Pick<EnginePorts, 'survey'>, roles: readonly string[]): Promise<boolean> {
     for (;;) {
       const survey = await ports.survey(roles);
@@ -48,7 +48,7 @@ export class AgentCapacities {
     return this.capacities.get(agentId) ?? null;
   }
 
-  /** Sorted, so that no choice depends on the order in which the agents came. */
+  /** Returns the agents' ids, sorted so that no choice depends on the order in which the agents registered. */
   ids(): readonly string[] {
     return (this.sortedIds ??= [...this.capacities.keys()].sort());
   }
@@ -65,11 +65,11 @@ export class AgentCapacities {
   }
 }
 
-/** What one agent has left in the course of a round. */
+/** The resources that one agent has left during a round of placement. */
 export class Pool implements HostCapacity {
   readonly agent: HostCapacity['agent'];
   readonly facts: EngineAgent;
-  /** Why it takes no task; null if it does. */
+  /** Why the agent accepts no task, or null if it accepts tasks. */
   readonly closed: string | null;
   readonly used: HostCapacity['used'];
   readonly isUniform: boolean;
@@ -96,7 +96,7 @@ export function placerFacts({ id, hostname, attributes, region, zone }: EngineAg
   return { id, hostname, attributes, region: region || undefined, zone: zone || undefined };
 }
 
-/** What any task of the role may use. */
+/** Returns the resources that any task of the role may use. */
 export function usableBy(role: string, resources: Resources): Resources {
   return resources.filter((resource) => isUsableBy(role, resource));
 }
@@ -107,7 +107,7 @@ export function isUsableBy(role: string, resource: ParsedResource): boolean {
   return isOrdinary(resource) && (reserved === null || reserved === role || isSubrole(role, reserved));
 }
 
-/** What the agent lacks for the request, apart from resources; null if nothing. */
+/** Returns why the agent cannot run the request, apart from its resources, or null if it can. */
 export function unsuitable(request: Want['request'], facts: EngineAgent): string | null {
   const { needs, clusterNetwork, hostAccess } = request;
   if (needs !== undefined && (facts.protocol ?? 0) < needs.protocol)

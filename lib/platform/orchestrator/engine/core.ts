@@ -13,34 +13,34 @@ import type { Owner } from './records.js';
 import type { EngineAgent, World } from './world.js';
 
 /**
- * Works out what one service or job needs next. It keeps no state, so a new leader goes on where the last one stopped.
- * It is called when a record, task or agent of the owner has changed, which includes its own writes, and never while
- * the effects of its last step are under way. So a claimed task that the world lacks was never launched and never will
- * be, unless an earlier step saw it end.
+ * A pure function that works out what one service or job (the owner) needs next. It keeps no state, so a new
+ * leader continues where the last one stopped. The engine calls it when a record, task or agent of the owner has
+ * changed, also by the core's own writes, and never while the last step's effects are under way. So a task that
+ * a record claims and the world lacks was never launched and never will be, unless an earlier step saw it end.
  */
 export type WorkloadCore = (name: string, world: World, nowMs: number) => EngineStep;
 
 export interface EngineStep {
-  /** Committed together, and only if none of these records has changed since the step. */
+  /** The records to write. They are committed together, and only if none of them has changed since the step. */
   readonly writes?: readonly Write[];
-  /** Task ids, killed once the writes are committed. A kill may outlive its leader, so it must never be regretted. */
+  /** The tasks to kill once the writes are committed. A kill may arrive after a change of leader, and must still be right then. */
   readonly kills?: readonly string[];
-  /** They stand until the next step. */
+  /** The owner's requests for resources. They stay in force until the next step. */
   readonly wants?: readonly Want[];
-  /** They stand until the next step too. At most one of them is granted between two steps. */
+  /** The owner's requests for gangs, in force until the next step. At most one is granted between two steps. */
   readonly gangs?: readonly GangWant[];
-  /** It has left ended tasks for the next step, so their updates must not be acknowledged yet. */
+  /** Whether the step left ended tasks for the next step, so that their updates must not be acknowledged yet. */
   readonly partial?: boolean;
   readonly wakeAtMs?: number | null;
-  /** Also step when one of these changes. `agents` stands for any agent. */
+  /** Further subjects whose changes cause a step of this owner. `agents` stands for any agent. */
   readonly watches?: readonly WatchSubject[];
-  /** Steps the owners that watch `alerts:` and this owner. */
+  /** Whether to step the other owners that watch `alerts:OWNER` for this owner. */
   readonly alerts?: boolean;
-  /** It uses `World.capacities`, so from now on each round begins with a survey. */
+  /** Whether the core reads `World.capacities`. If so, each later round begins with a survey of the allocator. */
   readonly readsCapacities?: boolean;
   /** Agents whose usage the engine samples, stepping the owner after each sample. */
   readonly measures?: readonly string[];
-  /** They stand until the next step, and the owner is stepped after each attempt. See `World.delivery`. */
+  /** Calls to make to instances' agents, until the next step. Each attempt causes a step; see `World.delivery`. */
   readonly deliveries?: readonly Delivery[];
   /** Keys of the owner's records that constraints and spreads do not count. */
   readonly uncounted?: ReadonlySet<string>;
@@ -48,17 +48,20 @@ export interface EngineStep {
   readonly outcomes?: readonly { readonly agentId: string; readonly ok: boolean }[];
 }
 
-/** New files for a running instance, a probe of its ports, the pull of its successor's images, or the release of a held task. It may arrive more than once. */
+/**
+ * A call to the agent of an instance or task. It brings new files, probes ports, pulls the
+ * images of a successor, or releases a held task. The agent may receive it more than once.
+ */
 export interface Delivery {
   readonly instanceId: string;
-  /** Differs for other content. */
+  /** Identifies the content, so that changed content is delivered again. */
   readonly id: string;
   readonly agentId: string;
-  /** One for each task that has such files. It renders templates, and may throw. */
+  /** Returns one call for each affected task. It renders templates, and may throw. */
   readonly rewrites: () => readonly api.RewriteCall[];
 }
 
-/** The rest of a call that only asks something of a task's agent. */
+/** The fields of a `RewriteCall` that changes no file and sends no signal. */
 export const NO_REWRITE: Omit<api.RewriteCall, 'task_id'> = {
   revision: 0,
   files: [],
@@ -72,9 +75,9 @@ export interface Write {
   readonly value: object | null;
 }
 
-/** Resources that an owner wants on one agent. */
+/** A request of a service or job for resources on one agent. */
 export interface Want {
-  /** The engine sets the group to the owner. */
+  /** The resources and placement rules. The engine sets the placer's `group` to the owner. */
   readonly request: Omit<PlacementRequest, 'id' | 'group' | 'role'> & {
     readonly role: string;
     readonly clusterNetwork?: true;
@@ -83,28 +86,29 @@ export interface Want {
     readonly prefer?: NonNullable<ExtendedPlacementRequest['prefer']>;
     /** What the agent's configuration must allow. */
     readonly hostAccess?: HostAccess;
-    /** The record that the grant writes must have them as `RecordClaim.directPorts`. */
+    /** Host ports that are not resources. The record that the grant writes must list them in `RecordClaim.directPorts`. */
     readonly directPorts?: readonly api.TaskLaunchDirectPort[];
     /** The agent protocol that a key of the spec needs. */
     readonly needs?: { readonly protocol: number; readonly key: string };
   };
-  /** For a want that reserves: the request is met from unreserved resources, and these are obtained with them. */
+  /** Set if the want makes a reservation. `request` then gets only unreserved resources, and these are obtained in addition. */
   readonly reserved?: Resources;
-  /** It uses up one of a few attempts, so a single failure on an agent outweighs every preference for it. */
+  /** Whether the launch uses up one of a few attempts. One failure on an agent then outweighs every preference for it. */
   readonly isRetry?: boolean;
-  /** Recent failures on an agent do not count against that agent. */
+  /** Whether placement ignores the recent failures on each agent. */
   readonly ignoresFailures?: boolean;
-  /** The owner can do without it, and wants it only on these agents. If none has space, it does not count as waiting. */
+  /** Makes the want optional and limits it to these agents. If none has space, the want does not count as waiting. */
   readonly optionalOn?: ReadonlySet<string>;
   /** Spreads count only the records with this `hash`, so that instances about to be replaced do not skew them. */
   readonly hash?: string;
-  /** Constraints too count only those, because two versions are kept up side by side. */
+  /** Whether constraints, too, count only the records with this `hash`, because two versions run side by side. */
   readonly amongEquals?: boolean;
-  /** For a run that has had no task yet: when it began to wait. Gangs that came later keep nothing from it. */
+  /** When a job's run that has had no task yet began to wait. Gangs that were queued later keep no resources from the run. */
   readonly queuedMs?: number | undefined;
   /**
-   * Called at most once, in no particular order among the wants of a step. The writes are committed with those of the
-   * step, and of two writes of one key the later counts. Only then are the operations sent.
+   * Turns the granted resources into writes and offer operations. It is called at most once, in
+   * no particular order among a step's wants. The writes are committed with the step's, and the
+   * later of two writes of one key counts. The operations are sent only after that commit.
    */
   grant(grant: PlacementGrant): {
     readonly writes: readonly Write[];
@@ -115,53 +119,56 @@ export interface Want {
 export interface PlacementGrant {
   readonly agent: EngineAgent;
   readonly role: string;
-  /** A host port for each of the request's. */
+  /** One host port for each port of the request. */
   readonly ports: readonly number[];
   /** Eight random hexadecimal digits, for ids. */
   readonly unique: string;
   readonly nowMs: number;
-  /** The time for templates, if it is less than their limit. A grant that needs more throws DEADLINE. */
+  /** The time allowed for rendering templates, if below the usual limit. A grant that needs more throws DEADLINE. */
   readonly renderMs?: number;
-  /** Draws plain resources from what was granted, and returns them with their reservations. */
+  /** Takes `wanted` out of the granted resources, and returns it with the reservations that it was drawn from. */
   take(wanted: Resources): Resources;
 }
 
-/** Equal members that get their resources together, or not at all. Their records name the gang in `RecordClaim.gang`. */
+/** A request for equal tasks that get their resources together, or not at all. Their records set `RecordClaim.gang`. */
 export interface GangWant {
   /** The number of the job's run. */
   readonly run: number;
-  /** Of one member. Its `needs` must keep members from agents that cannot hold a task. */
+  /** The request of one member. Its `needs` must rule out agents that cannot hold a task until its release. */
   readonly request: Want['request'];
   readonly count: number;
   /** All members go to agents with one value of this field. */
   readonly within?: string | undefined;
-  /** Its age in the queue. It comes from a record, so that it outlives the leader. */
+  /** When the gang joined the queue. The time comes from a record, so it survives a change of leader. */
   readonly queuedMs: number;
   /** See `Want.isRetry`. */
   readonly isRetry?: boolean;
-  /** As `Want.grant`. The writes of all members are one commit. */
+  /** Works like `Want.grant`. The writes of all members form one commit. */
   grant(grant: GangGrant): {
     readonly writes: readonly Write[];
-    /** By rank. Empty to launch nothing. */
+    /** The operations of each member, by rank. Empty to launch nothing. */
     readonly operations: readonly (readonly mesos.OfferOperation[])[];
   };
 }
 
 export interface GangGrant {
-  /** By rank. Ranks on one agent are consecutive. */
+  /** The grant of each member, by rank. Ranks on one agent are consecutive. */
   readonly members: readonly PlacementGrant[];
-  /** A further port on the agent of rank 0. It is not among that member's `ports`, but its `take` has it. */
+  /** An extra port on the agent of rank 0. It is not among that member's `ports`, but the member's `take` can draw it. */
   readonly masterPort: number;
 }
 
-/** What the caller who wrote a spec may launch. It is no part of the spec, so a change of it restarts nothing. */
+/** What the author of a spec may launch. The grant is not part of the spec, so changing it restarts nothing. */
 export type SpecGrant = RestrictedGrant | typeof UNRESTRICTED;
 
 export interface RestrictedGrant extends LaunchGrant {
   readonly principal: string;
-  /** Present if the spec has a dump, unless release 0.3.0 stored it. */
+  /** The rights under which the spec's dump runs. Present if the spec has a dump, unless release 0.3.0 stored the spec. */
   readonly dumpAuthor?: DumpAuthor;
-  /** The hashes of earlier versions that the author could not launch, and that would get the files which this one writes. */
+  /**
+   * The hashes of earlier versions that no rollback may deploy: the author could not launch
+   * them, and they would get this version's files.
+   */
   readonly noRollbackTo?: readonly string[];
 }
 
@@ -175,7 +182,7 @@ export interface DumpAuthor {
   readonly apis?: readonly ApiIdentity[];
 }
 
-/** A service as it was when a writer of the spec was last allowed to read it. */
+/** The name and role that a service had when an author of the spec was last allowed to read it. */
 export interface Readable {
   readonly name: string;
   readonly role: string;
@@ -185,40 +192,40 @@ export interface Readable {
 export interface Desired<Spec> {
   readonly spec: Spec;
   readonly grant: SpecGrant;
-  /** Absent if release 0.2.0 or an earlier one stored the spec: its containers keep no_new_privs, as they were promised. */
+  /**
+   * Whether containers run without no_new_privs. Specs stored by release 0.2.0 or earlier
+   * lack it, and keep their promised no_new_privs.
+   */
   readonly mayGainPrivileges?: true | undefined;
-  /** The name of the package's installation whose uid its tasks get. Absent if release 0.5.0 or an earlier one stored the spec. */
+  /** The package installation whose uid the tasks get. Absent if release 0.5.0 or an earlier one stored the spec. */
   readonly installation?: string | undefined;
-  /** What its `lookups` may see. */
+  /** The services that the spec's `lookups` may read. */
   readonly readable?: readonly Readable[] | undefined;
-  /** 1, 2, 3, … */
+  /** The number of this version of the spec, counted from 1. */
   readonly version: number;
   /** Who maintains the spec; empty for `tepui apply`. */
   readonly manager: string;
   readonly createdMs: number;
   readonly updatedMs: number;
-  /** The request that set `updatedMs`. Absent if the orchestrator did. */
+  /** The id of the request that set `updatedMs`. Absent if the orchestrator itself made the change. */
   readonly changeId?: string;
-  /** The client's id of that request, if it was an apply. */
+  /** The id that the client gave to the request that set `updatedMs`, if it was an apply. */
   readonly requestId?: string | undefined;
-  /** The core stops the tasks, and then deletes the owner's records. */
+  /** Marks the owner for deletion. The core stops the tasks, and then deletes the owner's records. */
   readonly deleted?: true;
 }
 
 /** The record `#waiting`, which the engine keeps for an owner whose wants no agent can meet. */
 export interface WaitingRecord {
   readonly sinceMs: number;
-  /**
-   * `room`: no agent can take one of the wants. `refusal`: a launch was refused. Absent if they only wait for their
-   * turn.
-   */
+  /** What blocks the wants. `room`: a want fits on no agent. `refusal`: a launch was refused. Absent if they only await their turn. */
   readonly obstacle?: 'room' | 'refusal';
   readonly reasons: readonly { readonly reason: string; readonly count: number }[];
-  /** Why the agents did not take the first of those wants, when `reasons` last changed. */
+  /** Why each agent refused the first unmet want, as of the last change of `reasons`. */
   readonly refused?: { readonly atMs: number; readonly refusals: readonly AgentRefusal[] };
   /** The owner's gangs in the queue. */
   readonly gangs?: readonly QueueEntry[];
-  /** The jobs whose gangs keep resources that its wants could use. Reasons name none, since other teams read them. */
+  /** The jobs whose gangs keep resources that this owner could use. `reasons` names no job, since other teams read it. */
   readonly keptFor?: readonly Owner[];
 }
 
@@ -242,7 +249,7 @@ export interface AgentRefusal {
   readonly resource?: string | undefined;
   readonly reason: string;
   readonly agents: number;
-  /** Some of them. */
+  /** A sample of the agents that refuse for this reason. */
   readonly agentIds: readonly string[];
 }
 

@@ -6,7 +6,7 @@ import type { DeliveryOutcome } from './world.js';
 
 const AT_ONCE = 16;
 const RETRY_MS = 2_000;
-/** After templates were rendered, none are for this many times as long. */
+/** After rendering a delivery's templates, the engine pauses deliveries for this many times as long. */
 const REST_FACTOR = 9;
 
 interface Entry {
@@ -15,9 +15,9 @@ interface Entry {
   isBusy: boolean;
 }
 
-/** Brings new files to running instances, and tries again until their agents have them. A new leader simply repeats that. */
+/** Sends the cores' deliveries to agents, and retries each until it succeeds. A new leader sends them all again. */
 export class Deliveries {
-  /** By instance, for as long as a step asks for its delivery. */
+  /** The outcome of each instance's last delivery, kept for as long as the owner's steps ask for a delivery. */
   private readonly outcomes: Map<string, DeliveryOutcome>;
   private readonly ports: EnginePorts;
   private readonly onOutcome: (owner: Owner) => void;

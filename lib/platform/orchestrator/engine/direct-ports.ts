@@ -15,7 +15,7 @@ export class DirectPortUse {
     this.world = world;
   }
 
-  /** Null if all the ports are free on the agent. */
+  /** Returns a message that names a port in use on the agent, or null if all the ports are free. */
   conflict(agentId: string, ports: Ports = []): string | null {
     const taken = ports.map(portText).find((port) => this.usedOn(agentId).has(port));
     return taken === undefined ? null : `port ${taken} is in use`;

@@ -9,7 +9,7 @@ const RETRY_MS = 1_000;
 /** An ACCEPT whose outcome is unknown may be committed for this long. */
 const IN_DOUBT_MS = 30_000;
 
-/** Refusals of an ACCEPT that its tasks are not the cause of. */
+/** The errors of an ACCEPT that result from a race, and not from a fault in its tasks. */
 const RACES: ReadonlySet<ErrorCode> = new Set<ErrorCode>(['INVALID_OFFER', 'FRAMEWORK_DISCONNECTED']);
 
 export interface EffectsPlan {
@@ -26,14 +26,17 @@ export interface LaunchEffect {
 
 export interface EffectsOutcome {
   readonly committed: boolean;
-  /** Before the owner's next step. */
+  /** How long to wait before the owner's next step. */
   readonly pauseMs: number;
   readonly launched: boolean;
-  /** Why the masters refused its launch, and whether other owners had tasks in the same ACCEPT. */
+  /** Why the masters refused the owner's launch, and whether other owners had tasks in the same ACCEPT. */
   readonly refusal: { readonly message: string; readonly shared: boolean } | null;
 }
 
-/** Calls `done` once for each plan. Every owner of a launch has a plan. `versionOf` is as of the steps; 0 for no record. */
+/**
+ * Commits each plan's writes, then sends its launches, kills and acknowledgements, and calls `done` once for each plan. Every
+ * owner in `launches` must have a plan. `versionOf` returns a record's version as of the steps, or 0 if there is no record.
+ */
 export function carryOut(
   ports: EnginePorts,
   versionOf: (key: string) => number,
@@ -70,7 +73,7 @@ export function carryOut(
   for (const [owner, plan] of plans) void finish(owner, plan).then((outcome) => done(owner, outcome));
 }
 
-/** An update whose acknowledgement is lost comes again with the next connection. */
+/** Acknowledges a status update, and retries on overload. If the call is lost, the next connection repeats the update. */
 export function acknowledge(ports: EnginePorts, status: mesos.TaskStatus): void {
   ports.acknowledge(status).catch((error: unknown) => {
     if (error instanceof TepuiError && error.code === 'OVERLOADED')
@@ -100,7 +103,7 @@ async function accept(
   const failures = await Promise.all(parts.map(({ owner }) => commits.get(owner)!));
   const operations = parts.flatMap((part, i) => (failures[i] === null ? part.operations : []));
   const error = operations.length === 0 ? null : await errorOf(ports.accept(offerIds, operations));
-  // An ACCEPT that is invalid in itself does not use up its offers.
+  // Decline the offers explicitly, since an invalid ACCEPT does not use them up.
   if (operations.length === 0 || error !== null) await errorOf(ports.decline(offerIds));
   return error;
 }

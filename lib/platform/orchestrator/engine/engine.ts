@@ -20,7 +20,7 @@ import { UsageSampler } from './usage.js';
 import { waitingKey, waitingWrites, type WaitingFindings } from './waiting.js';
 import { Mirror, type Changes } from './world.js';
 
-/** Owners whose effects may be under way at once. */
+/** The most owners whose effects may be under way at once. */
 const BUSY_OWNERS = 256;
 /** An owner whose core threw is tried again after this long. */
 const PENALTY_MS = 5_000;
@@ -47,13 +47,13 @@ export class Engine {
   private readonly pauses: LaunchPauses;
   private readonly sampler: UsageSampler;
   private readonly deliveries: Deliveries;
-  /** Terminal updates are acknowledged only once their owner has recorded them: the history of tasks is bounded. */
+  /** The terminal updates to acknowledge once their owner has recorded them. Until then the task stays in the bounded history. */
   private readonly updates: Map<Owner, mesos.TaskStatus[]> = new Map();
   private readonly orphans: Set<string> = new Set();
-  /** Owners that were in a refused ACCEPT. */
+  /** The owners that were part of a refused ACCEPT. Each gets an ACCEPT of its own, to find the one at fault. */
   private readonly suspects: Set<Owner> = new Set();
   private isConnected = false;
-  /** The stopwatch must not start earlier. */
+  /** Whether `connected` was ever called. The stopwatch must not start before that. */
   private hasConnected = false;
   private scheduled = false;
   private inRound = false;
@@ -79,7 +79,7 @@ export class Engine {
   }
 
   changed(changes: Changes): void {
-    // The times in these changes may be from after a step of the clock.
+    // Read the clock first, since the times in these changes may be from after a step of the wall clock.
     if (this.isConnected) this.world.stopwatch.read(this.ports.clock);
     // The allocator does not know who is in the cluster network, who is silent, or who can hold copies.
     for (const [id, agent] of changes.agents) {
@@ -93,7 +93,7 @@ export class Engine {
         this.planner.agentChanged(id);
     }
     this.planner.networkStart.note(changes.agents);
-    // The engine's own records concern no core.
+    // Changes of `#waiting` and `#failures`, which the engine writes itself, cause no step of a core.
     const isOwn = ([key]: Changes['records'][number]): boolean =>
       key === waitingKey(ownerOfKey(key)) || key === failuresKey(ownerOfKey(key));
     this.world.apply({ records: changes.records.filter(isOwn), tasks: [], agents: [] });
@@ -129,7 +129,7 @@ export class Engine {
     this.isConnected = false;
   }
 
-  /** The allocator may grant more than at the last survey. */
+  /** Notes that the allocator may grant more than at the last survey. */
   stirred(): void {
     this.planner.stirred();
   }
@@ -167,7 +167,7 @@ export class Engine {
     if (this.scheduled) this.ports.timers.soon(() => void this.run());
   }
 
-  /** It ends with its launches, so that the next round sees them, and sees every owner that wants something. */
+  /** Steps the due owners and places their wants. It awaits the launches, so the next round sees them and every waiting owner. */
   private async round(): Promise<void> {
     const { planner, agenda, world } = this;
     const roles = planner.roles();
@@ -187,9 +187,9 @@ export class Engine {
     await this.perform(plans, planned);
   }
 
-  /** Null if there is nothing to carry out. */
+  /** Steps the owner, and returns the effects to carry out, or null if there are none. */
   private planStep(owner: Owner): EffectsPlan | null {
-    // Here and not at the deletion, since a refusal may come after that.
+    // Forget a deleted owner here and not at its deletion, since a launch may be refused after the deletion.
     if (this.world.record(owner) === null) {
       this.suspects.delete(owner);
       this.pauses.forget(owner);
@@ -239,7 +239,7 @@ export class Engine {
       const writes = matched.has(owner) ? [] : this.waitingWrites(owner, found);
       if (writes.length > 0) extend(plans, owner).writes.push(...writes);
     }
-    // Records may change while the allocator is asked.
+    // Note the records' versions now, since they may change while the allocator is asked.
     const written = [...plans.values(), ...made.values()].flatMap(({ writes }) => writes);
     const versions = new Map(written.map(({ key }) => [key, this.versionOf(key)]));
     for (const owner of plans.keys()) this.agenda.begin(owner);
@@ -271,7 +271,8 @@ export class Engine {
   }
 
   /**
-   * One request for each match, so that fair share is checked task by task. Adds the writes of those that are granted.
+   * Asks the allocator for the matches' resources, and adds the writes of the granted matches to
+   * their plans. Each match is a request of its own, so that fair share is checked task by task.
    */
   private async obtain(
     plans: ReadonlyMap<Owner, EffectsPlan>,
@@ -394,7 +395,7 @@ export class Engine {
   }
 }
 
-/** The owner's plan, which is added if it has none. */
+/** Returns the owner's plan, after adding an empty one if the owner has none. */
 function extend(plans: Map<Owner, EffectsPlan>, owner: Owner): EffectsPlan {
   const plan = plans.get(owner) ?? { writes: [], kills: [], updates: [] };
   plans.set(owner, plan);

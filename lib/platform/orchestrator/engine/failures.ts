@@ -10,20 +10,20 @@ const AGENTS_KEPT = 32;
  * one is confirmed, or any three.
  */
 const EVIDENCE = { confirmed: 3, unconfirmed: 2, enough: 5 } as const;
-/** For the placer, an agent that is avoided by all is one on which the owner has failed this often. */
+/** On an agent that all owners avoid, the placer adds this many failures to each owner's own. */
 const SUSPECT_FAILURES = 2;
 
-/** The record `#failures`. */
+/** The record `#failures`, which lists the agents on which an owner's tasks have failed lately. */
 export interface FailuresRecord {
-  /** Of the owner's spec. */
+  /** The version of the owner's spec when the record was written. */
   readonly version: number;
-  /** The latest last. */
+  /** One entry for each agent, oldest first. */
   readonly agents: readonly Entry[];
 }
 
 interface Entry {
   readonly id: string;
-  /** In a row. 0: a task ran well there after those of other owners had failed. */
+  /** The failures in a row. 0 means that a task ran well on the agent after other owners' tasks had failed there. */
   readonly failures: number;
   readonly atMs: number;
   /** The owner has run well elsewhere since, so its program is not the cause. */
@@ -36,7 +36,7 @@ export function failuresKey(owner: Owner): string {
 
 export class Failures {
   private readonly world: World;
-  /** Those whose record may have an entry that has not faded. */
+  /** The owners whose record may have an entry younger than `FADE_MS`. */
   private readonly owners: Set<Owner> = new Set();
 
   constructor(world: World) {
@@ -47,7 +47,7 @@ export class Failures {
     this.owners.add(owner);
   }
 
-  /** What to commit with the step, and the owner's failures by agent once that is done. */
+  /** Returns the writes that record the step's outcomes, and the owner's failures by agent after those writes. */
   after(
     owner: Owner,
     { outcomes = [], writes = [] }: EngineStep,
@@ -63,7 +63,7 @@ export class Failures {
     return { writes: [{ key, value: entries.length === 0 ? null : { version, agents: entries } }], counts };
   }
 
-  /** The agents on which several owners have failed since anything last ran well there. */
+  /** Returns the agents on which several owners have failed since a task last ran well there, each with its penalty. */
   suspects(nowMs: number): Map<string, number> {
     const suspects = new Map<string, number>();
     for (const [id, weight] of this.evidence(nowMs))
@@ -114,7 +114,7 @@ export class Failures {
     return weights;
   }
 
-  /** A new spec may have fixed the program, so only confirmed failures outlast one. */
+  /** Returns the owner's recent entries. A new spec may have fixed the program, so it drops the unconfirmed failures. */
   private entriesOf(owner: Owner, nowMs: number): Entry[] {
     const record = this.world.record<FailuresRecord>(failuresKey(owner))?.value;
     if (record === undefined) return [];

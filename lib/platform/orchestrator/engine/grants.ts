@@ -7,17 +7,17 @@ import type { EnginePorts } from './ports.js';
 import type { Owner } from './records.js';
 import type { Stopwatch } from './stopwatch.js';
 
-/** What one role may use of a round. An owner that needs more for one launch is slow. */
+/** The time that one role's launches may take in a round. An owner that needs more for one launch counts as slow. */
 const ROLE_SLICE_MS = 100;
-/** What each launch adds to its role's slice. Without it, most of a large round would be placed in vain. */
+/** The time that each launch adds to its role's slice. Without it, most of a large round would be placed in vain. */
 const PER_LAUNCH_MS = 1;
-/** After a slow owner's launch, no slow owner has a turn for this many times as long. */
+/** After a slow owner's launch, all slow owners wait for this many times as long as the launch took. */
 const REST_FACTOR = 9;
-/** For the templates of all members of a gang, which cannot take turns. */
+/** The time limit for rendering the templates of a whole gang, whose members cannot be split over rounds. */
 const GANG_RENDER_MS = 5_000;
 
 export interface GrantResults {
-  /** What is missing here is wanted again in a later round. */
+  /** The launch of each match. A match that is missing here is placed again in a later round. */
   readonly made: ReadonlyMap<PlacementMatch, Made>;
   /** Why owners could not make their launch, as when a template fails. */
   readonly faults: ReadonlyMap<Owner, string>;
@@ -28,7 +28,7 @@ export interface GrantResults {
 export class Granter {
   private readonly ports: Pick<EnginePorts, 'clock' | 'random'>;
   private readonly stopwatch: Stopwatch;
-  /** What each owner's last launch took. */
+  /** How long each owner's last launch took to build. */
   private readonly costsMs: Map<Owner, number> = new Map();
   private readonly slow: Set<Owner> = new Set();
   private restsUntilMs = 0;
@@ -38,7 +38,7 @@ export class Granter {
     this.stopwatch = stopwatch;
   }
 
-  /** The owner's spec has changed, or is gone. */
+  /** Forgets the cost of the owner's launches. Call it when the owner's spec changes or is deleted. */
   forget(owner: Owner): void {
     this.costsMs.delete(owner);
     this.slow.delete(owner);

@@ -1,18 +1,18 @@
 import type { TimerHandle, Timers } from '../../../base/primitives/index.js';
 import type { Owner } from './records.js';
 
-/** Longer than the time between two reviews of unmet wants, each of which renews the holds whose victims still run. */
+/** How long a hold lasts. It exceeds the time between two reviews, each of which renews the holds whose victims still run. */
 const HOLD_MS = 45_000;
 
-/** An agent that takes no task of a lower priority. */
+/** Closes an agent to tasks below `priority`. */
 export interface Hold {
   readonly agentId: string;
   readonly priority: number;
 }
 
 /**
- * Keeps the capacity that a preemption frees for the owner that preempted. Victims end one by one, and their resources
- * are offered some time later, so their own replacements would often come first.
+ * Keeps the capacity that a preemption frees for the owner that preempted. Victims end one by one, and their
+ * resources are offered some time later, so without a hold their own replacements would often take the capacity.
  */
 export class Holds {
   private readonly timers: Timers;
@@ -24,7 +24,7 @@ export class Holds {
     this.onEnd = onEnd;
   }
 
-  /** By agent id: the lowest priority that it takes. */
+  /** Returns the lowest priority that each held agent accepts, by agent id. */
   floors(): Map<string, number> {
     const floors = new Map<string, number>();
     for (const { holds } of this.byOwner.values()) {
@@ -34,7 +34,7 @@ export class Holds {
     return floors;
   }
 
-  /** One hold for each want that waits for victims. They replace the owner's earlier ones. */
+  /** Replaces the owner's holds, and restarts their timer. There is one hold for each want that waits for victims. */
   renew(owner: Owner, holds: Hold[]): void {
     this.byOwner.get(owner)?.expiry.cancel();
     this.byOwner.set(owner, { holds, expiry: this.timers.after(HOLD_MS, () => this.end(owner)) });

@@ -3,7 +3,7 @@ import type { mesos } from '../../../protocol/wire/index.js';
 import type { LaunchEffect } from './effects.js';
 import type { Owner } from './records.js';
 
-/** The masters' limits. `bytes` is half of theirs, since sizes are estimates. */
+/** The masters' limits for one ACCEPT. `bytes` is half of their limit, since sizes here are estimates. */
 const PER_ACCEPT = { tasks: 500, conversions: 100, bytes: 1 << 20 } as const;
 
 /** A want's operations, and the offers that the allocator made for it. */
@@ -23,7 +23,7 @@ interface Bundle {
   bytes: number;
 }
 
-/** An owner that is `alone` shares no ACCEPT with others. */
+/** Groups operations into ACCEPTs by agent and role. An owner in `alone` shares no ACCEPT with other owners. */
 export function bundle(obtained: readonly Obtained[], alone: ReadonlySet<Owner>): LaunchEffect[] {
   const bundles: Bundle[] = [];
   const open = new Map<string, Bundle>();

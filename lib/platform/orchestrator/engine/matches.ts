@@ -6,16 +6,16 @@ import type { Owner } from './records.js';
 /** The part of a grant that placement decides. */
 export type PlacementSeat = Omit<PlacementGrant, 'unique' | 'nowMs' | 'renderMs'>;
 
-/** A want or a gang with its agents: one request to the allocator. */
+/** A want or a gang with the agents chosen for it. It is one request to the allocator. */
 export interface PlacementMatch extends ResourceRequest {
   readonly owner: Owner;
   readonly gang?: GangWant;
-  /** Hands the grants to the core. */
+  /** Hands the grants to the core, and returns the core's writes and operations. */
   make(complete: (seat: PlacementSeat) => PlacementGrant): Made;
 }
 
 export interface Made {
   readonly writes: readonly Write[];
-  /** For each of the match's parts. */
+  /** The operations for each of the match's `parts`. */
   readonly operations: readonly (readonly mesos.OfferOperation[])[];
 }

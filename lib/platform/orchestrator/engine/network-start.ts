@@ -3,7 +3,7 @@ import { takesTasks, type EngineAgent, type Changes, type World } from './world.
 
 export const AWAITS_NETWORK = 'other agents are still joining the cluster network';
 
-/** An agent may never join without saying why, as when no subnet is left. */
+/** The longest wait for agents to join. An agent may never join and report no fault, as when no subnet is left. */
 const LONGEST_WAIT_MS = 10_000;
 
 /**
@@ -26,7 +26,7 @@ export class NetworkStart {
     return this.timer !== null && this.world.agents().some(isJoining);
   }
 
-  /** Call it before the world has these changes. The wait begins when the first agent joins. */
+  /** Starts the wait if these changes show the first agent joining. Call it before the changes are applied to the world. */
   note(agents: Changes['agents']): void {
     const { world } = this;
     const joins = agents.some(([id, next]) => hasJoined(next) && world.agent(id)?.network?.joined === false);

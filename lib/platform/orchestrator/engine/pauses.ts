@@ -28,14 +28,14 @@ export class LaunchPauses {
     this.paused.set(owner, timer);
   }
 
-  /** A pause that doubles with each refused launch in a row. */
+  /** Pauses the owner after a refused launch. The pause doubles with each refusal in a row. */
   penalize(owner: Owner): void {
     const forMs = nextBackoffMs(PENALTY, this.penaltiesMs.get(owner));
     this.penaltiesMs.set(owner, forMs);
     this.pause(owner, forMs);
   }
 
-  /** The owner has launched, or its spec has changed. */
+  /** Ends the owner's pause and resets its back-off. Call it when the owner has launched, or its spec has changed. */
   forget(owner: Owner): void {
     this.paused.get(owner)?.cancel();
     this.paused.delete(owner);

@@ -42,13 +42,13 @@ export { RESERVATION_LABEL, placerFacts } from './capacities.js';
 /** The principal of the framework and of its reservations. Only a caller that may impersonate can act as it. */
 export const PRINCIPAL: string = ORCHESTRATOR_PRINCIPAL;
 
-/** A framework's limit, and so that of a round. */
+/** The most roles that a framework may have, and so the most that one round serves. */
 export const ROLES_AT_ONCE = 64;
 
 const PER_ROUND = {
-  /** Keeps one owner's writes well within one command of the record store. */
+  /** The most grants for one owner. It keeps the owner's writes well within one command of the record store. */
   grantsOfOwner: 250,
-  /** The master grants them in one turn of its event loop. */
+  /** The most grants in all, since the master makes them in one turn of its event loop. */
   grants: 1_000,
 } as const;
 
@@ -58,48 +58,47 @@ const TASKS_PER_TURN = 16;
 export interface Unmet {
   readonly request: WantRequest;
   readonly reason: string;
-  /** Tasks whose resources would let it fit. */
+  /** The tasks to kill so that the want fits. */
   readonly victims: readonly string[];
-  /** Where it will fit, if it may preempt. */
+  /** The agent to hold for the want, if the want may preempt and will fit there. */
   readonly hold: Hold | null;
-  /** It fits once the victims, and the tasks that are stopping, have ended. */
+  /** Set if the want fits once the victims, and the tasks that are stopping, have ended. */
   readonly willFit?: true;
-  /** It looks at some agents again, so it is called only for a record that is written. */
+  /** Returns why the agents refuse the want. It examines some agents again, so call it only to write a record. */
   readonly explain?: (() => AgentRefusal[]) | undefined;
-  /** The jobs whose gangs keep resources from it. */
+  /** The jobs whose gangs keep resources from the want. */
   readonly keptFor?: readonly Owner[] | undefined;
 }
 
 export interface WantRequest extends ExtendedPlacementRequest {
   readonly owner: Owner;
   readonly want: Want;
-  /** The want's. */
   readonly role: string;
-  /** How many wants it stands for: of very many only the first are placed, and the rest wait for the same reason. */
+  /** How many wants the request stands for. Of very many wants only the first are tried, and the last tried stands for the rest. */
   readonly count: number;
 }
 
-/** One round of placement. It changes nothing outside itself, and the same cluster and demands give the same result. */
+/** One round of placement. It has no side effects, and the same cluster and demands give the same result. */
 export class PlacementRound {
   readonly matches: PlacementMatch[] = [];
   readonly unmet: Unmet[] = [];
-  /** The round's limits have left wants untried. */
+  /** Whether the round's limits have left wants untried. */
   isPartial = false;
   /** Whether quota keeps a want off some agent. */
   meetsQuota = false;
-  /** The tasks that constraints, spreads and affinities count, with those of the matches. They have no size. */
+  /** The tasks that constraints, spreads and affinities count, including this round's matches. Their resources are given as 0. */
   readonly counted: PlacedTask[] = [];
   readonly turns: RoleTurns<WantRequest>;
-  /** Null if no gang waits. */
+  /** This round of the queue of gangs, or null if no gang waits. */
   readonly queue: GangQueueRound | null;
   readonly rule: PlacementRule = (request, { agent }) => this.ruledOut(request as WantRequest, agent.id);
   private readonly cluster: RoundCluster;
   private readonly directPorts: DirectPortUse;
-  /** Of the matches. */
+  /** The roles that have a match. */
   private readonly roles: Set<string> = new Set();
   private readonly pools: Map<string, Pool | null> = new Map();
 
-  /** `only`: all other agents are known to have no capacity. */
+  /** Places the demands. If `only` is given, all other agents are known to have no capacity and are skipped. */
   constructor(
     cluster: RoundCluster,
     demands: readonly OwnerDemand[],
@@ -119,7 +118,7 @@ export class PlacementRound {
     this.matchGangs();
   }
 
-  /** The keeps that the request must respect, or with `all` those too that it may use if nothing else fits. */
+  /** Returns the keeps that the request must respect. `all` adds those that it may use if it fits nowhere else. */
   barrierFor(request: WantRequest, all = false): KeepBarrier | null {
     if (this.queue === null) return null;
     const { world, nowMs } = this.cluster;
@@ -139,7 +138,7 @@ export class PlacementRound {
     return keeps.length === 0 ? null : new KeepBarrier(claimant, need, keeps);
   }
 
-  /** The pools of these agents, and of those that have a counted task. */
+  /** Returns the pools of these agents, and of the agents that have a task in `counted`. */
   poolsOf(agentIds: readonly string[]): Pool[] {
     const ids = new Set(agentIds);
     for (const { agent } of this.counted) ids.add(agent.id);
@@ -161,7 +160,7 @@ export class PlacementRound {
     const placer = new Placer(hosts, { running, rules: [this.rule, quota, kept] });
     const granted = new Map<Owner, number>();
     const { roles } = this;
-    /** Capacity only shrinks in a round, so a want fails like an earlier one of its owner. */
+    /** Why wants have failed, by `failureKey`. Capacity only shrinks in a round, so an equal want would fail too. */
     const failed = new Map<string, Pick<Unmet, 'reason' | 'keptFor'>>();
     for (let request = turns.next(); request; request = turns.next()) {
       const { owner, role } = request;
@@ -209,7 +208,7 @@ export class PlacementRound {
     }
   }
 
-  /** After the single tasks, of which some go before a gang. */
+  /** Matches the gangs that fit. It runs after the single tasks are placed, since some of them outrank a gang. */
   private matchGangs(): void {
     const { roles, cluster } = this;
     const owners = new Set<Owner>();
@@ -265,7 +264,7 @@ export class PlacementRound {
     return want.reserved === undefined || contains(left, want.reserved) ? null : 'its reservation is in use';
   }
 
-  /** Which of the rules keeps the request off the agent, in their order. */
+  /** Returns the kind of the first rule that keeps the request off the agent. */
   private kindOfRule(
     request: WantRequest,
     agentId: string,
@@ -279,7 +278,10 @@ export class PlacementRound {
     return reserved === undefined || contains(pool.left, reserved) ? 'other' : 'reservation';
   }
 
-  /** Null if quota allows the request anywhere. Otherwise it may still fit into what an agent has reserved for its role. */
+  /**
+   * Returns null if quota allows the request on any agent. Otherwise returns a test for each
+   * agent, whose reservations may cover it.
+   */
   private quotaTest(request: WantRequest): ((pool: Pool) => string | null) | null {
     const allowances = this.turns.allowances(request.role);
     const wanted = scalarsOf(request);
@@ -290,13 +292,16 @@ export class PlacementRound {
     this.meetsQuota = true;
     return (pool) => {
       const free = pool.free(sourceRole(request));
-      // The placer then says what the agent lacks.
+      // The agent lacks resources anyway, so let the placer report those instead of quota.
       if (wanted.some(({ name }) => quantityOf(free, name) < quantityOf(wanted, name))) return null;
       return pool.isUniform ? anywhere : shortage(taker(free)(wanted));
     };
   }
 
-  /** Within a role: by priority; services before jobs; wants that have no choice; then the owner that has fewest tasks. */
+  /**
+   * Returns the wants in their order within a role: by priority, services before jobs, wants
+   * for one agent first, then fewest tasks first.
+   */
   private requestsOf(demands: readonly OwnerDemand[]): WantRequest[] {
     const { suspects, seed } = this.cluster;
     const ranked: { readonly request: WantRequest; readonly ranks: readonly number[] }[] = [];
@@ -319,7 +324,7 @@ export class PlacementRound {
         const { priority = 0, agentId, affinities = [], strategy } = want.request;
         for (const one of affinities) if ('group' in one) neighbours.add(one.group);
         const spreadGroup = want.hash === undefined ? owner : `${owner} ${want.hash}`;
-        // With the spread first, Node 20 would give each request a shape of its own, which is slow.
+        // Keep `...want.request` last. With it first, Node 20 would give each request a shape of its own, which is slow.
         const request: WantRequest = {
           id: `${owner} ${i} ${seed}`,
           group: want.amongEquals === true ? spreadGroup : owner,
@@ -363,7 +368,7 @@ export class PlacementRound {
     );
   }
 
-  /** Returns how many there are. */
+  /** Adds the owner's tasks to `counted`, and returns their number. */
   private countTasks(owner: Owner, uncounted?: ReadonlySet<string>): number {
     const { world } = this.cluster;
     let tasks = 0;
@@ -401,7 +406,7 @@ function areAlike(a: Want, b: Want): boolean {
   return a.request === b.request && a.hash === b.hash && a.isRetry === b.isRetry && a.reserved === b.reserved;
 }
 
-/** Equal for requests that fail alike. */
+/** Returns a key that is equal for requests that would fail for the same reason. */
 function failureKey(request: WantRequest): string {
   const { reserved, queuedMs } = request.want;
   const { needs, clusterNetwork, hostAccess, directPorts, holdsCopies } = request.want.request;
@@ -410,7 +415,7 @@ function failureKey(request: WantRequest): string {
   return `${reserved === undefined}${ofHost}${needs?.key}${clusterNetwork}${queuedMs}${placementKey(request)}`;
 }
 
-/** Whose reservations the request may draw on. Only what is unreserved can be reserved, and `*` has no reservations. */
+/** Returns the role whose reservations the request may use. A want that reserves needs unreserved resources, so it gets `*`. */
 export function sourceRole({ want, role }: WantRequest): string {
   return want.reserved === undefined ? role : '*';
 }

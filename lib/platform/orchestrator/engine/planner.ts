@@ -15,19 +15,19 @@ import type { OwnerDemand } from './round.js';
 import type { Mirror } from './world.js';
 
 const TIMING = {
-  /** Most wants are met soon. Only those that last this long preempt, and have their reasons recorded. */
+  /** How long a want waits before a review preempts for it and records why it waits. Most wants are met sooner. */
   waitLimitMs: 250,
-  /** In a large cluster the time between two reviews grows, to keep their share of the thread small. */
+  /** Stretches the time between two reviews in a large cluster, to keep their share of the thread small. */
   reviewedAgentsPerMs: 10,
-  /** Renews holds, and notices failures that have faded. */
+  /** The time between reviews while nothing changes. They renew holds, and notice failures that have expired. */
   reviewMs: 30_000,
 } as const;
 
 export interface PlannedRound {
   readonly matches: readonly PlacementMatch[];
-  /** Null unless this is a review. */
+  /** The wants that fit nowhere, or null unless this round is a review. */
   readonly unmet: readonly Unmet[] | null;
-  /** Empty unless this is a review. */
+  /** The gangs in the queue. Empty unless this round is a review. */
   readonly queued?: readonly QueuedGang[];
   /** What is kept for gangs. */
   readonly kept?: ResourceRequest['parts'];
@@ -36,12 +36,12 @@ export interface PlannedRound {
 export interface QueuedGang {
   readonly owner: Owner;
   readonly entry: QueueEntry;
-  /** It is among the matches, or will be in the next round. */
+  /** Whether the gang is among the matches, or will be in the next round. */
   readonly fits: boolean;
   readonly victims: readonly string[];
 }
 
-/** Knows what is wanted, and decides when that is worth a look at the cluster. */
+/** Collects the owners' wants, and decides when a round of placement or a review is worth running. */
 export class Planner {
   readonly holds: Holds;
   readonly networkStart: NetworkStart;
@@ -49,11 +49,11 @@ export class Planner {
   private readonly world: Mirror;
   private readonly wake: () => void;
   private readonly capacities: AgentCapacities = new AgentCapacities();
-  /** From the last step of each owner that has wants. */
+  /** The last step of each owner that has wants. */
   private readonly demands: Map<Owner, OwnerDemand> = new Map();
   /** Owners that were stepped since the last placement. */
   private readonly renewed: Set<Owner> = new Set();
-  /** The allocator refused all that they asked for. To ask again before it stirs would only spin. */
+  /** The owners whose requests the allocator all refused. Asking again before it reports a change would be a busy loop. */
   private readonly refused: Set<Owner> = new Set();
   private reservingGangs: ReadonlySet<string> = new Set();
   private meetsQuota = false;
@@ -76,16 +76,16 @@ export class Planner {
     return this.demands.get(owner);
   }
 
-  /** Those that want something. */
+  /** Returns the roles that have a want or a gang. */
   roles(): string[] {
     const roles = new Set<string>();
     for (const { step } of this.demands.values()) for (const role of rolesOf(step)) roles.add(role);
     return [...roles];
   }
 
-  /** Null: the owner wants nothing. */
+  /** Records what the owner's latest step wants. `demand` is null if it wants nothing. */
   stepped(owner: Owner, demand: OwnerDemand | null): void {
-    // What was kept for its gangs may be free for others.
+    // Place again, since resources that were kept for the owner's gangs may now be free for others.
     if (hasGangs(this.demands.get(owner)) && (demand === null || !this.refused.has(owner)))
       this.isStirred = true;
     if (demand !== null) {
@@ -100,7 +100,7 @@ export class Planner {
     if (this.demands.size === 0) this.cancelReview();
   }
 
-  /** Nothing is kept for the gang any more, even if its owner's next step takes long. */
+  /** Removes a granted gang from the owner's demand, so that its keep ends even if the owner's next step is late. */
   gangGranted(owner: Owner, gang: GangWant): void {
     const demand = this.demands.get(owner);
     if (demand === undefined) return;
@@ -109,7 +109,7 @@ export class Planner {
     this.stirred();
   }
 
-  /** A record, task or agent of the owner has. */
+  /** Notes that a record, task or agent of the owner has changed, so a refused request may be made again. */
   changed(owner: Owner): void {
     this.refused.delete(owner);
   }
@@ -119,7 +119,7 @@ export class Planner {
     this.reviewSoon();
   }
 
-  /** In a way that the allocator does not report. */
+  /** Notes that an agent has changed in a way that the allocator does not report. */
   agentChanged(agentId: string): void {
     this.capacities.markChanged(agentId);
     this.stirred();
@@ -130,12 +130,12 @@ export class Planner {
     if (this.demands.size > 0) this.wake();
   }
 
-  /** Whether `plan` may be called. */
+  /** Refreshes the capacities from the allocator. Returns whether that worked, and so whether `plan` may be called. */
   survey(roles: readonly string[]): Promise<boolean> {
     return this.capacities.refresh(this.ports, roles);
   }
 
-  /** Null if there is nothing to tell the allocator. */
+  /** Places the wants of the settled owners. Returns null if there is nothing to tell the allocator. */
   plan(
     isSettled: (owner: Owner) => boolean,
     suspects: () => ReadonlyMap<string, number>,

@@ -6,7 +6,7 @@ import type { World } from './world.js';
 
 export interface EncodedWrite {
   readonly key: string;
-  /** 0 if the record must not exist. */
+  /** The version that the record must have, or 0 if the record must not exist. */
   readonly expectedVersion: number;
   readonly value: Uint8Array | null;
 }
@@ -20,13 +20,16 @@ export interface EnginePorts {
   readonly timers: Timers;
   readonly random: Random;
   readonly logger: Pick<Logger, 'info' | 'warn' | 'error'>;
-  /** All or none, and refused in any term but this leader's. */
+  /** Commits all of the writes or none. The commit is refused in any term but this leader's. */
   write(writes: readonly EncodedWrite[]): Promise<unknown>;
   accept(offerIds: readonly string[], operations: readonly mesos.OfferOperation[]): Promise<unknown>;
   decline(offerIds: readonly string[]): Promise<unknown>;
   kill(taskId: string): Promise<unknown>;
   acknowledge(status: mesos.TaskStatus): Promise<unknown>;
-  /** As of the changes that the engine has been given. See `Requester`. Neither of these two rejects. */
+  /**
+   * Returns the allocator's view as of the changes that the engine has received; see
+   * `Requester`. `survey` and `obtain` never reject.
+   */
   survey(waiting: readonly string[]): Promise<Survey | null>;
   obtain(
     waiting: readonly string[],
@@ -35,6 +38,6 @@ export interface EnginePorts {
   ): Promise<readonly RequestAnswer[]>;
   rewrite(agentId: string, call: api.RewriteCall): Promise<Pick<api.AgentReply, 'busy'>>;
   containers(agentId: string): Promise<readonly agent.ResponseGetContainersContainer[]>;
-  /** What volumes tie to unreachable agents. The engine does not know their records. */
+  /** Returns the resources that volumes tie to unreachable agents. It is a port because the engine does not know their records. */
   readonly findStranded: (world: World) => Stranded[];
 }

@@ -23,7 +23,7 @@ import { takesTasks, type RecordClaim, type Mirror, type StoredRecord, type Task
 interface Tenant {
   readonly record: StoredRecord<RecordClaim>;
   readonly tasks: readonly TaskFacts[];
-  /** The same object for all members of a gang. */
+  /** The unit that the tasks are killed with. All members of a gang share one object. */
   readonly unit: Unit;
 }
 
@@ -31,10 +31,10 @@ interface Tenant {
 interface Unit {
   readonly isGang: boolean;
   readonly taskIds: string[];
-  /** The highest of its records. */
+  /** The highest priority among the unit's records. */
   priority: number;
   stopping: boolean;
-  /** Any want that needs its resources kills it. */
+  /** Whether any want that needs the unit's resources may kill it. */
   readonly givesWay: boolean;
 }
 
@@ -45,7 +45,7 @@ const GIVING_WAY = -2;
 
 type Victim = PlacedTask & { readonly unit: Unit };
 
-/** The placement's unmet wants, with victims and holds. It looks at every task, so it is for reviews only. */
+/** Returns the round's unmet wants, with their victims and holds. It scans every task, so only reviews call it. */
 export function makeSpace(world: Mirror, placement: PlacementRound): Unmet[] {
   const preempts = placement.unmet.filter(({ request }) => request.preempt === true);
   const highest = preempts.reduce((most, { request }) => Math.max(most, request.priority ?? 0), -Infinity);
@@ -60,7 +60,7 @@ export function makeSpace(world: Mirror, placement: PlacementRound): Unmet[] {
   return [...batches.values()].flatMap((batch) => freeCapacityFor(world, placement, tenants, batch));
 }
 
-/** Lets the victims' jobs say why they were killed. Tasks that were stopping anyway are no victims. */
+/** Notes who preempts these tasks, so that their jobs can say why they were killed. Tasks that were already stopping are left out. */
 export function notePreemption(world: Mirror, owner: Owner, taskIds: readonly string[]): void {
   const spec = world.record<Desired<Spec>>(owner)?.value.spec;
   if (spec?.preempt !== true) return;
@@ -78,7 +78,7 @@ function freeCapacityFor(
   const { role } = batch[0]!.request;
   const source = sourceRole(batch[0]!.request);
   const allowances = placement.turns.allowances(role);
-  // The end of another role's task does not lift a limit.
+  // A role at its quota limit gains nothing from the end of another role's task.
   const tenants = isAtLimit(placement, batch[0]!) ? all.filter(({ tasks }) => tasks[0]!.role === role) : all;
   let barrier: KeepBarrier | null = null;
   const newPlacer = (): Placer => {
@@ -113,8 +113,7 @@ function freeCapacityFor(
     const { agentId, victims: chosen } = choice.preemption;
     const units = [...new Set(chosen.map((victim) => (victim as Victim).unit))];
     if (units.some(({ isGang }) => isGang)) {
-      // The gang's other members free capacity too. The new placer forgets earlier claims, for which the next review
-      // makes up.
+      // Killing a gang also frees its other members' capacity. The new placer forgets earlier choices, which the next review corrects.
       for (const unit of units) unit.stopping = true;
       placer = newPlacer();
     }
@@ -128,7 +127,7 @@ function freeCapacityFor(
   });
 }
 
-/** What is stopping, gives way, or may be preempted by this priority. Sorted, so that equals are chosen alike by every leader. */
+/** Returns the tasks that are stopping, give way, or are below `priority`. They are sorted, so every leader breaks ties alike. */
 function tenantsBelow(world: Mirror, priority: number): Tenant[] {
   const tenants = new Map<string, Tenant>();
   const units = new Map<string, Unit>();
@@ -177,7 +176,7 @@ function asVictim(world: Mirror, { record, tasks, unit }: Tenant, role: string):
   };
 }
 
-/** Not the owner itself, under which constraints count the task already. */
+/** Returns the placer's group for the owner's victims. It differs from the owner, under which constraints already count the tasks. */
 function victimGroup(owner: Owner): string {
   return `${owner} victim`;
 }

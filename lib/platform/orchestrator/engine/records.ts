@@ -42,7 +42,7 @@ interface SpecRecord {
   readonly grant?: AuthorGrant | undefined;
 }
 
-/** The stored format says "unrestricted" by leaving the grant out. */
+/** Converts a record to its stored form, which expresses an unrestricted grant by leaving the grant out. */
 function toStored(record: SpecRecord): SpecRecord {
   const { spec, grant } = record;
   if (spec === undefined) return record;
@@ -61,7 +61,7 @@ export function encodeRecord(value: object): Uint8Array {
   return writer.uint(JSON_TAG).bytes(json).finish();
 }
 
-/** The readers of one thread share the value for as long as the store holds these bytes, so nobody may change it. */
+/** Decodes a record. The result is cached and shared within a thread, so callers must not modify it. */
 export function decodeRecord(bytes: Uint8Array): object {
   const known = decoded.get(bytes);
   if (known !== undefined) return known;

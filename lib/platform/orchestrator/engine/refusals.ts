@@ -4,7 +4,7 @@ import type { AgentRefusal } from './core.js';
 const AGENTS_NAMED = 50;
 const REASONS_KEPT = 20;
 
-/** The reasons of a request that fits nowhere, each with those of the first agents that it applies to. */
+/** Returns the reasons why a request fits nowhere, each with a sample of the agents that it applies to. */
 export function agentRefusals(
   placer: Placer,
   request: ExtendedPlacementRequest,

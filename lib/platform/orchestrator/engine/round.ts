@@ -8,18 +8,18 @@ import type { Mirror } from './world.js';
 export interface OwnerDemand {
   readonly owner: Owner;
   readonly step: EngineStep;
-  /** By agent id: how often in a row the owner's tasks have failed there. */
+  /** How often in a row the owner's tasks have failed on each agent, by agent id. */
   readonly failures: ReadonlyMap<string, number>;
-  /** Its step is out of date. Its gangs keep their resources meanwhile, and nothing else counts. */
+  /** Whether `step` is out of date. The owner's gangs then keep their resources, but nothing of the owner is launched. */
   readonly isStale?: boolean;
 }
 
 export interface RoundCluster {
   readonly world: Mirror;
   readonly capacities: AgentCapacities;
-  /** By agent id: the lowest priority that it takes. */
+  /** The lowest priority that each held agent accepts, by agent id. */
   readonly floors: ReadonlyMap<string, number>;
-  /** Failures that count for every owner. */
+  /** The failures that count against each agent for every owner, by agent id. */
   readonly suspects: ReadonlyMap<string, number>;
   /** Varies the ports, so that a task that found its port in use gets another the next time. */
   readonly seed: number;

@@ -13,14 +13,14 @@ interface Stretch {
   toMs: number;
 }
 
-/** Records hold times of the wall clock, which may step. This says how long ago such a time really was. */
+/** Measures the true age of the wall-clock timestamps in records, even if the wall clock has stepped since. */
 export class Stopwatch {
-  /** Oldest first. */
+  /** The stretches of this term, oldest first. */
   private readonly stretches: Stretch[] = [];
   private readonly storedStamps: () => Iterable<number>;
-  /** The stamps that existed at the last step of the clock, each with its time on the monotonic clock. */
+  /** The timestamps that existed at the last step of the wall clock, each with its time on the monotonic clock. */
   private known: ReadonlyMap<number, number> = new Map();
-  /** The last readings, which may be on their way into a record. */
+  /** The latest results of `read`, which may be about to be written to a record. */
   private readonly recent: number[] = [];
   private readAtMs = 0;
 
@@ -28,18 +28,18 @@ export class Stopwatch {
     this.storedStamps = storedStamps;
   }
 
-  /** The wall clock. It notes a step since the last reading. */
+  /** Returns the time of the wall clock, and notes whether the clock has stepped since the last reading. */
   read(clock: Clock): number {
     const [wallMs, monotonicMs] = [clock.wallMs(), clock.monotonicMs()];
     const offsetMs = wallMs - monotonicMs;
     const last = this.stretches.at(-1);
     if (last === undefined) {
       this.stretches.push({ offsetMs, fromMs: monotonicMs, toMs: Infinity });
-      // They are from a leader whose clock was ahead.
+      // Timestamps in the future come from a leader whose clock was ahead. Treat them as made now.
       const future = [...this.storedStamps()].filter((stampMs) => stampMs > wallMs);
       this.known = new Map(future.map((stampMs) => [stampMs, monotonicMs]));
     } else if (Math.abs(offsetMs - last.offsetMs) > STEP_MS) {
-      // The clock may come to show these times again.
+      // Fix the true time of each existing timestamp, since the stepped clock may show the same times again.
       const stamps = [...this.storedStamps(), ...this.recent];
       this.known = new Map(stamps.map((stampMs) => [stampMs, this.monotonicMsOf(stampMs, monotonicMs)]));
       // The step came at some time since the last reading, so that time belongs to both stretches.
@@ -54,7 +54,7 @@ export class Stopwatch {
     return stampMs;
   }
 
-  /** Since the first reading; unlimited without one. `nowMs` is the last reading. */
+  /** Returns the time since this leader's first reading, or Infinity before it. `nowMs` must be the latest reading. */
   ledMs(nowMs: number): number {
     const [first] = this.stretches;
     return first === undefined
@@ -69,7 +69,10 @@ export class Stopwatch {
     return Math.max(0, Math.round(monotonicMs - this.monotonicMsOf(stampMs, monotonicMs)));
   }
 
-  /** Where the clock has shown an unknown stamp twice, the later time counts, so that no duration ends early. */
+  /**
+   * Converts a timestamp to the monotonic clock. If the wall clock showed that time twice,
+   * the later counts, so no wait ends early.
+   */
   private monotonicMsOf(stampMs: number, monotonicNowMs: number): number {
     const knownMs = this.known.get(stampMs);
     if (knownMs !== undefined) return knownMs;
@@ -78,7 +81,7 @@ export class Stopwatch {
       const atMs = stampMs - offsetMs;
       return atMs >= fromMs - STEP_MS && atMs <= Math.min(toMs, monotonicNowMs) + STEP_MS;
     });
-    // Else an earlier leader wrote it, so it is from before this term, whatever that leader's clock said.
+    // A timestamp from no stretch was written by an earlier leader, so it predates this term whatever that leader's clock said.
     return own === undefined
       ? Math.min(first.fromMs, stampMs - Math.min(first.offsetMs, current.offsetMs))
       : stampMs - own.offsetMs;

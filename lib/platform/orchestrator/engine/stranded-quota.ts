@@ -13,7 +13,10 @@ export interface Stranded {
   readonly resources: Resources;
 }
 
-/** For one round. It looks at the records only if a role has a limit and an agent is unreachable. */
+/**
+ * Subtracts stranded resources from quota for one round. It reads the records only if a role
+ * has a limit and an agent is unreachable.
+ */
 export class StrandedQuota {
   private readonly find: () => Stranded[];
   private found: Stranded[] | undefined;
@@ -22,7 +25,7 @@ export class StrandedQuota {
     this.find = find;
   }
 
-  /** The role's allowances, without what is stranded under its nearest limit of each resource. */
+  /** Returns the role's allowances, less what is stranded under the role's nearest limit of each resource. */
   allowances({ allowances, limits = [] }: RoleShare): Map<string, RoleAllowance> {
     const result = new Map(allowances);
     for (const [name, allowance] of allowances) {

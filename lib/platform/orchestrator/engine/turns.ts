@@ -14,7 +14,7 @@ type Node = RoleShare['path'][number];
 interface Queue<R> {
   readonly path: RoleShare['path'];
   readonly allowances: Map<string, RoleAllowance>;
-  /** The next one last. */
+  /** The role's requests in reverse order, so that `pop` returns the next. */
   readonly requests: R[];
 }
 
@@ -23,7 +23,7 @@ export class RoleTurns<R extends { readonly role: string }> {
   private readonly total: AgentCapacities['total'];
   private readonly shares: AgentCapacities['shares'];
   private readonly queues: Map<string, Queue<R>> = new Map();
-  /** By node of the role tree: what it has got in this round, and the dominant share of that. */
+  /** What each node of the role tree has gained in this round, and the dominant share of that gain. */
   private readonly gains: Map<string, { readonly milli: Map<string, number>; share: number }> = new Map();
   private waiting: Queue<R>[];
 
@@ -52,7 +52,7 @@ export class RoleTurns<R extends { readonly role: string }> {
     return first.requests.pop();
   }
 
-  /** Below 0 if role `a` is served before `b` now, and 0 if only their names decide. */
+  /** Compares two roles: negative if `a` is served before `b` now, and 0 if only their names decide. */
   order(a: string, b: string): number {
     return a === b ? 0 : this.precedence(this.queues.get(a)!, this.queues.get(b)!);
   }
@@ -67,7 +67,7 @@ export class RoleTurns<R extends { readonly role: string }> {
     return this.queues.get(role)!.allowances;
   }
 
-  /** What roles take from each other's allowances is left to the allocator, which refuses the excess. */
+  /** Charges a grant to the role's share and allowances. The allocator checks the effect on other roles, and refuses any excess. */
   count(role: string, resources: Resources): void {
     const { path, allowances } = this.queues.get(role)!;
     for (const resource of resources) {
@@ -103,7 +103,7 @@ export class RoleTurns<R extends { readonly role: string }> {
   }
 }
 
-/** The siblings at which the paths of two roles part. */
+/** Returns the two sibling nodes at which the paths of two roles in the role tree diverge. */
 function fork(a: RoleShare['path'], b: RoleShare['path']): [Node, Node] {
   const at = a.findIndex(({ name }, i) => name !== b[i]?.name);
   return [a[at]!, b[at]!];

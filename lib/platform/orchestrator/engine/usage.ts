@@ -13,7 +13,7 @@ interface Sample {
   readonly memMb: number;
 }
 
-/** Samples the containers of the agents that some owner measures. It does nothing while there is none. */
+/** Samples the CPU and memory use of containers on the agents in `EngineStep.measures`. It is idle while there are none. */
 export class UsageSampler {
   private readonly ports: EnginePorts;
   private readonly stopwatch: Stopwatch;
@@ -64,7 +64,7 @@ export class UsageSampler {
     this.schedule();
   }
 
-  /** The tasks of an agent that does not answer have no usage in this round. */
+  /** Adds the agent's containers to `samples`. If the agent does not answer, its tasks have no usage in this round. */
   private async sample(agentId: string, samples: Map<string, Sample>): Promise<void> {
     const containers = await this.ports.containers(agentId).catch(() => []);
     for (const { executor_id: id, resource_statistics: used } of containers) {

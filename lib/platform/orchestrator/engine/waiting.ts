@@ -10,7 +10,7 @@ const GANGS_KEPT = 100;
 
 /** What a review has found out about one owner. */
 export interface WaitingFindings {
-  /** One for each task. */
+  /** One reason for each task that waits. */
   readonly reasons: readonly string[];
   readonly obstacle?: WaitingRecord['obstacle'];
   readonly explain?: Unmet['explain'];
@@ -22,7 +22,7 @@ export function waitingKey(owner: Owner): string {
   return partKey(owner, WAITING_PART);
 }
 
-/** No reasons delete the record. */
+/** Returns the write that updates `#waiting`, if the findings differ from it. Findings without reasons delete the record. */
 export function waitingWrites(world: World, owner: Owner, findings: WaitingFindings, atMs: number): Write[] {
   const key = waitingKey(owner);
   const before = world.record<WaitingRecord>(key)?.value;

@@ -2,7 +2,7 @@ import type { Write } from './core.js';
 import { ownerOfKey, type Owner } from './records.js';
 import type { StoredRecord, World } from './world.js';
 
-/** The world with its records as they would be after the writes. `keysOn` stays as it is. */
+/** Returns a view of the world whose records are as they would be after the writes. `keysOn` ignores the writes. */
 export function withWrites(world: World, writes: readonly Write[]): World {
   const byOwner = new Map<Owner, Map<string, StoredRecord | null>>();
   for (const { key, value } of writes) {

@@ -18,7 +18,7 @@ export interface TaskFacts {
   /** Time of the last status update. */
   readonly stateMs: number;
   readonly killRequested: boolean;
-  /** Result of the health check; null before the first one, and without a check. */
+  /** The result of the health check. Null before the first result, and if the task has no health check. */
   readonly healthy: boolean | null;
   /** Whether the readiness check passes; null before its first result, and without a check. */
   readonly checkPassed: boolean | null;
@@ -26,81 +26,81 @@ export interface TaskFacts {
   readonly checkStatus: number | null;
   /** The names of the ports that its port check has found open. */
   readonly openPorts?: readonly string[];
-  /** The ports that have only loopback listeners, and so are not published. */
+  /** The names of the ports on which the task listens only on loopback. They are not published. */
   readonly loopbackPorts?: readonly string[];
-  /** Its address in a container network; null in the host's network. */
+  /** The task's address in a container network, or null in the host's network. */
   readonly address: string | null;
   readonly exit: { readonly code: number } | { readonly signal: number } | null;
   readonly reason: mesos.TaskStatusReason | null;
   readonly message: string;
-  /** Absent or null unless its agent has had to restart its process in place. */
+  /** Set once the agent has had to restart the task's process in place. */
   readonly restarts?: RestartFacts | null;
-  /** Of the image that it runs, once its agent has said so. */
+  /** The digest of the task's image, once the agent has reported it. */
   readonly imageDigest?: string;
-  /** Where that image declares a volume, and nothing is mounted. */
+  /** The paths at which the image declares a volume, but nothing is mounted. */
   readonly unkeptVolumes?: readonly string[];
-  /** The variables of its image that those of its ports replace. */
+  /** The image's environment variables that the task's port variables override. */
   readonly replacedVariables?: readonly string[];
-  /** Only while it waits for its image, which `message` describes. Above 0, the pull made progress at `stateMs`. */
+  /** Set while the task waits for its image; `message` describes the pull. Above 0, the pull made progress at `stateMs`. */
   readonly pullSteps?: number;
   readonly architectureWarning?: string;
-  /** Only while its agent holds it, in TASK_STARTING: see `launch/release.ts`. It has its `address` by then. */
+  /** Set while the agent holds the prepared task in TASK_STARTING; see `launch/release.ts`. `address` is known by then. */
   readonly prepared?: api.StatusDetailsPrepared;
 }
 
 export interface RestartFacts {
   /** How often the process has ended. It rises at the end, not at the next start. */
   readonly count: number;
-  /** While it backs off: when it starts again, by the agent's clock. */
+  /** While the process backs off, the time of its next start, by the agent's clock. */
   readonly dueMs?: number;
-  /** The process has not been started again yet. */
+  /** Whether the process has not been started again yet. */
   readonly down: boolean;
-  /** How it last ended. */
+  /** How the process last ended. */
   readonly message: string;
   readonly exitStatus?: number;
 }
 
-/** A removed agent has no facts. */
+/** What the orchestrator knows of an agent. A removed agent has no such entry. */
 export interface EngineAgent {
   readonly id: string;
   readonly hostname: string;
-  /** The address that it is known by, or else its host name. */
+  /** The agent's IP address, or its host name if no address is known. */
   readonly ip: string;
   readonly attributes: Readonly<Record<string, string>>;
   /** Empty without a fault domain. */
   readonly region: string;
   readonly zone: string;
-  /** All that it has, with reservations and volumes. */
+  /** All of the agent's resources, including reservations and volumes. */
   readonly resources: Resources;
   readonly status: 'connected' | 'disconnected' | 'unreachable';
   readonly mode: 'active' | 'deactivated' | 'draining';
-  /** From its announcement that its host shuts down, until it is back. `mode` is `draining` meanwhile. */
+  /** Set from the agent's announcement that its host shuts down until the agent is back. `mode` is `draining` meanwhile. */
   readonly shutdown?: { readonly sinceMs: number } | undefined;
   /** See `Register.protocol` in agent.proto. */
   readonly protocol?: number;
-  /** What it allows containers. Absent in the record of an agent that has not come back since release 0.2.0. */
+  /** The access to the host that the agent allows containers. Absent if the agent has not registered since release 0.2.0. */
   readonly hostAccess?: HostAccess;
-  /** Why it cannot start tasks, such as a full disk. */
+  /** Why the agent cannot start tasks, such as a full disk. */
   readonly fault?: string | undefined;
   /** Absent while the cluster network is off. `fault` is empty unless the agent has said why it cannot join. */
   readonly network?: { readonly joined: boolean; readonly fault: string; readonly gateway?: string };
-  /** Absent while the masters hear it. It comes some seconds before `status` is `unreachable`. */
+  /** Set while the masters do not hear from the agent. It appears some seconds before `status` becomes `unreachable`. */
   readonly silence?: AgentSilence;
-  /** Absent until it has said whether it can hold copies of volumes. */
+  /** Whether the agent can hold copies of volumes. Absent until the agent has reported that. */
   readonly copyHost?: api.CopyHost;
 }
 
-/** Its agent stopped it unasked, because the host shut down. */
+/** Whether the agent stopped the task without a kill request, because the host shut down. */
 export function endedWithHost({ state, reason, killRequested }: TaskFacts): boolean {
   return state === 'TASK_KILLED' && reason === 'REASON_AGENT_DRAINING' && !killRequested;
 }
 
-/** Neither the masters nor other hosts reach its host. */
+/** Whether the agent's host is gone: neither the masters nor other hosts reach it. */
 export function isGone(agent: EngineAgent | null): boolean {
   return agent?.silence?.peers === 'unreached';
 }
 
-/** Not one that is only disconnected: it may be restarting, or moving to another master. */
+/** Whether the agent is removed, unreachable or gone. A disconnected agent is not lost: it may be restarting or changing masters. */
 export function isLost(agent: EngineAgent | null): boolean {
   return agent === null || agent.status === 'unreachable' || isGone(agent);
 }
@@ -113,7 +113,7 @@ export function takesTasks(agent: EngineAgent | null): boolean {
   return isHeard(agent) && agent?.mode === 'active' && agent.fault === undefined;
 }
 
-/** What follows the agent's name in a sentence. Null if it can hold volumes with copies. */
+/** Returns why the agent cannot hold volumes with copies, as a phrase to follow its name. Null if it can. */
 export function whyNoCopies(agent: EngineAgent | null): string | null {
   if (agent?.copyHost === undefined) return 'has not said that it can hold copies';
   return agent.copyHost.fault === '' ? null : `cannot hold copies: ${agent.copyHost.fault}`;
@@ -121,7 +121,7 @@ export function whyNoCopies(agent: EngineAgent | null): string | null {
 
 /** What a command task or a pod used between the last two samples. */
 export interface TaskUsageSample {
-  /** When the leader asked for the first of the two. */
+  /** When the leader asked for the earlier of the two samples. */
   readonly sinceMs: number;
   readonly cpus: number;
   readonly memMb: number;
@@ -138,67 +138,68 @@ export interface DeliveryOutcome {
 export interface RecordClaim {
   /** The record's tasks. The engine kills tasks that no record claims. */
   readonly taskIds?: readonly string[];
-  /** A change of this agent steps the owner. The record counts as one task there, however many it claims. */
+  /** The agent of the record's tasks. A change of the agent steps the owner. Placement counts the record as one task there. */
   readonly agentId?: string;
-  /** Tasks with a higher priority may preempt these. Without it they are never preempted. */
+  /** The priority of the record's tasks, which higher priorities may preempt. Without it the tasks are never preempted. */
   readonly priority?: number;
-  /** Its tasks are killed for any want that needs their resources, even one that may not preempt. */
+  /** Whether any want may kill the record's tasks for their resources, even a want that may not preempt. */
   readonly givesWay?: true;
-  /** The ports that its tasks have on the agent's host, and that are no resources. */
+  /** The host ports that the record's tasks use, and that are not among the agent's resources. */
   readonly directPorts?: readonly api.TaskLaunchDirectPort[];
-  /** See `Want.hash`. */
+  /** The hash of the version that the record's tasks run. See `Want.hash`. */
   readonly hash?: string;
   /** An owner's records with the same value are one gang, which is preempted whole or not at all. */
   readonly gang?: string;
-  /** Of a job's task: when it was launched. With the job's `timeLimit`, that says when it will have ended. */
+  /** When a job's task was launched. With the job's `timeLimit`, it gives the latest time at which the task ends. */
   readonly atMs?: number;
-  /** This task of the record is a load balancer that confirms its routes, so the next leader awaits it too. */
+  /** The id of the record's task that is a load balancer. It is stored so that the next leader awaits its confirmations too. */
   readonly balancerTaskId?: string;
 }
 
 export interface StoredRecord<T = object> {
   readonly key: string;
-  /** The revision of its last write. */
+  /** The revision of the record's last write. */
   readonly version: number;
   readonly value: T;
 }
 
 export interface World {
   /**
-   * When a snapshot was last restored, by the state machine's time. After an offline restore or a lossy recovery it is
-   * far ahead of the clock, which means "when this world is first seen".
+   * When a snapshot was last restored, by the state machine's time. After an offline restore or a lossy recovery
+   * the value is far ahead of the clock, and stands for the moment at which this world is first seen.
    */
   readonly restoredMs: number | undefined;
-  /** A record with a lower version was written before the last restore or recovery, which may have erased later writes. */
+  /** The first revision after the last restore or recovery. A record with a lower version may have lost later writes. */
   readonly historyStart: number;
-  /** What is unused on each agent; see `EngineStep.readsCapacities`. A view has none. */
+  /** The unused resources of each agent; see `EngineStep.readsCapacities`. Absent in the views that the API reads. */
   readonly capacities?: { of(agentId: string): AgentCapacity | null } | undefined;
   readonly balancers: Pick<Balancers, 'has' | 'list'>;
-  /** How long this leader's orchestrator has worked; unlimited in a view. */
+  /** Returns how long this leader's orchestrator has been running, or Infinity in a view. */
   ledMs(nowMs: number): number;
   /**
-   * How long ago the orchestrator wrote the time `stampMs`, whatever the wall clock has done since. Not for the times of
-   * tasks: those never go back, so they stay ahead after a clock was. An earlier leader's times are as good as its clock.
+   * Returns how long ago the orchestrator wrote the timestamp `stampMs`, even if the wall clock has
+   * stepped since. An earlier leader's timestamps are only as good as its clock. Do not use it for the
+   * times of tasks: those never go back, so they stay ahead after a clock that was ahead is corrected.
    */
   ageMs(stampMs: number, nowMs: number): number;
-  /** A value is the same object until its record changes. */
+  /** Returns the record, or null. Its value is the same object until the record changes. */
   record<T extends object>(key: string): StoredRecord<T> | null;
-  /** The owner's records whose part begins with `prefix`, in no particular order. */
+  /** Returns the owner's records whose key begins with `OWNER#prefix`, in no particular order. */
   parts<T extends object>(owner: Owner, prefix: string): StoredRecord<T>[];
-  /** All that have a record. */
+  /** Returns every service and job that has a record. */
   owners(): Owner[];
   task(id: string): TaskFacts | null;
   agent(id: string): EngineAgent | null;
   agents(): EngineAgent[];
   /** The keys of the records that have this `RecordClaim.agentId`. */
   keysOn(agentId: string): string[];
-  /** By task id, or by executor id for a pod. Null unless a step asked to measure its agent. */
+  /** Returns the latest usage of a task, or of a pod by its executor id. Null unless a step asked to measure its agent. */
   usage(id: string): TaskUsageSample | null;
-  /** Null unless the last step asked for a delivery to this instance, and while its agent is still at work on that. */
+  /** Returns how the instance's last delivery ended. Null if the last step asked for none, or the agent is still working on it. */
   delivery(instanceId: string): DeliveryOutcome | null;
-  /** Whom this leader has preempted the task for, such as `a job of priority 90`. Teams read it, so it has no name. */
+  /** Describes for whom this leader preempted the task, as in `a job of priority 90`. It has no name, since other teams read it. */
   preemptor?(taskId: string): string | undefined;
-  /** Differs after each time that the secret is set, and not after a rotation of keys. */
+  /** Returns a number that changes each time the secret is set, but not when keys are rotated. Null if there is no such secret. */
   secretVersion(name: string): number | null;
 }
 
@@ -212,20 +213,20 @@ export interface Changes {
   readonly historyStart?: number | undefined;
 }
 
-/** A `World` that is kept current by `Changes`, and knows whom each change concerns. */
+/** A `World` that `Changes` keep current. It also works out which owners each change concerns. */
 export class Mirror implements World {
   private readonly records: Map<Owner, Map<string, StoredRecord<RecordClaim>>> = new Map();
   private readonly taskFacts: Map<string, TaskFacts> = new Map();
   private readonly agentFacts: Map<string, EngineAgent> = new Map();
-  /** Keys of records, by task id and by agent id. */
+  /** The keys of the records that claim each task id, and in `residents` of those that name each agent id. */
   private readonly claims: Map<string, Set<string>> = new Map();
   private readonly residents: Map<string, Set<string>> = new Map();
-  /** See `leavingTasks`. */
+  /** The ids of the live tasks that belong to a job or are being killed. See `leavingTasks`. */
   private readonly leaving: Set<string> = new Set();
   private readonly secrets: Map<string, number> = new Map();
   readonly deliveries: Map<string, DeliveryOutcome> = new Map();
   readonly balancers: Balancers = new Balancers();
-  /** By task id. */
+  /** For whom each task was preempted, by task id. See `World.preemptor`. */
   readonly preemptors: Map<string, string> = new Map();
   readonly stopwatch: Stopwatch = new Stopwatch(() => this.stamps());
   usages: ReadonlyMap<string, TaskUsageSample> = new Map();
@@ -233,7 +234,10 @@ export class Mirror implements World {
   historyStart = 0;
   capacities: World['capacities'];
 
-  /** `owners`: those whose records, tasks, agents or secrets changed. `orphans`: live tasks that no record claims. */
+  /**
+   * Applies the changes. Returns the owners whose records, tasks, agents or secrets changed,
+   * and the live tasks that no record claims.
+   */
   apply(changes: Changes): { readonly owners: Set<Owner>; readonly orphans: string[] } {
     const { records, tasks, agents } = changes;
     this.restoredMs = changes.restoredMs ?? this.restoredMs;
@@ -358,7 +362,7 @@ export class Mirror implements World {
     return task.killRequested || !key.startsWith('service/');
   }
 
-  /** Returns the owners of which a version names a secret that changed. */
+  /** Stores the secrets' versions, and returns the owners that use a changed secret in any version of their spec. */
   private putSecrets(secrets: NonNullable<Changes['secrets']>): Owner[] {
     const changed = new Set<string>();
     for (const [name, version] of secrets) {
@@ -403,7 +407,7 @@ export class Mirror implements World {
   }
 }
 
-/** A record keeps a time, or a map of times, under a key that ends in `Ms`. */
+/** Adds a record's timestamps to `found`. Records keep a time, or a map of times, under a key that ends in `Ms`. */
 function collectStamps(value: object, found: number[], areTimes = false): void {
   for (const [key, one] of Object.entries(value)) {
     const isTime = areTimes || key.endsWith('Ms');

@@ -6,13 +6,13 @@ const NEVER = 2 ** 31 - 1;
 type Periods = Record<'delay_seconds' | 'interval_seconds' | 'timeout_seconds', number>;
 export type PortOf = (name: string | undefined) => number;
 
-/** A line for the shell, or a program with its arguments, the first of which is its name. */
+/** Converts a shell line, or a program with its arguments, to a `CommandInfo`. The first argument is the program's name. */
 export function commandOf(command: string | readonly string[]): mesos.CommandInfo {
   if (typeof command === 'string') return { shell: true, value: command };
   return { shell: false, value: command[0]!, arguments: command };
 }
 
-/** `portOf` gives the number at which the agent reaches a named port. */
+/** Returns a container's health and readiness checks. `portOf` gives the number at which the agent reaches a named port. */
 export function checksOf(
   { health, ready }: ContainerSpec,
   portOf: PortOf,
@@ -23,7 +23,7 @@ export function checksOf(
   };
 }
 
-/** By the names of ports. One of `ports`, and all of `required`, must accept a connection. */
+/** A readiness check on named ports. At least one of `ports`, and all of `required`, must accept a connection. */
 export interface PortCheck {
   readonly ports: readonly string[];
   readonly required: readonly string[];
@@ -33,18 +33,18 @@ export function portCheckOf({ ports, required }: PortCheck, portOf: PortOf): api
   return { ports: ports.map((name) => ({ name, port: portOf(name), required: required.includes(name) })) };
 }
 
-/** The `check` of a task with a port check. It gives that check its periods. */
+/** Returns the Mesos `check` of a task with a port check. The port check takes its interval and timeout from it. */
 export function tcpCheckOf({ ports }: PortCheck, portOf: PortOf): mesos.CheckInfo {
   return readinessCheckOf({ type: 'tcp', port: ports[0], delay: 0, interval: 1, timeout: 2 }, portOf);
 }
 
-/** For the main container. What is left out here, its agent takes from the image. */
+/** Returns the main container's health check for `imageCheck`. The agent fills in missing fields from the image's HEALTHCHECK. */
 export function imageCheckOf(spec: Spec): mesos.HealthCheck | undefined {
   if (spec.kind === 'job' || spec.imageCheck === undefined) return undefined;
   const { command, interval, timeout, grace, failures } = spec.imageCheck;
   return {
     type: 'COMMAND',
-    // Mesos's rules want one.
+    // Mesos requires a command, even if the agent runs the image's instead.
     command: commandOf(command ?? 'true'),
     ...(interval !== undefined && { interval_seconds: interval }),
     ...(timeout !== undefined && { timeout_seconds: timeout }),

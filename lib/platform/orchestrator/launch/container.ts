@@ -6,7 +6,7 @@ type Mount = Omit<ContainerSpec['mounts'][number], 'noCopy'>;
 type Rlimit = NonNullable<mesos.RLimitInfo['rlimits']>[number];
 type Capability = NonNullable<mesos.CapabilityInfo['capabilities']>[number];
 
-/** The network of a task without an image, or of a pod. Null for the host's. */
+/** Returns a container that only sets the network, for a pod or a task without an image. Null in the host's network. */
 export function networkContainer(spec: Spec, ports: Ports): mesos.ContainerInfo | null {
   if (spec.network === 'host') return null;
   return { type: 'MESOS', network_infos: [{ name: spec.network, port_mappings: mappingsOf(spec, ports) }] };
@@ -26,7 +26,7 @@ export function taskContainer(spec: Spec, one: ContainerSpec, ports: Ports): mes
   };
 }
 
-/** The container of a pod's task. Its persistent volumes, and mounts with a relative source, are the executor's. */
+/** Returns the container of a pod's task. Persistent volumes and mounts with a relative source come from the executor's sandbox. */
 export function podContainer(one: ContainerSpec, volumePaths: readonly string[]): mesos.ContainerInfo | null {
   const unmounted = volumePaths.filter((path) => !one.mounts.some((mount) => mount.path === path));
   const mounts = [...unmounted.map((path) => ({ source: path, path, readOnly: false })), ...one.mounts];
@@ -67,7 +67,7 @@ function imageContainer(
   };
 }
 
-/** By the names of the options of `docker run`. */
+/** Returns the container's settings as Docker parameters, named like the options of `docker run`. */
 function parametersOf(one: ContainerSpec): mesos.Parameter[] {
   const values = {
     'stop-signal': one.stopSignal === undefined ? [] : [one.stopSignal],
@@ -97,7 +97,7 @@ export function withUlimits(
   return rlimits.length === 0 ? container : { type: 'MESOS', ...container, rlimit_info: { rlimits } };
 }
 
-/** A digest needs no question to the registry. */
+/** Returns the container with its image pinned to its digest, if known. Such an image is pulled only if it is missing. */
 export function pinned(one: ContainerSpec, digests: Readonly<Record<string, string>>): ContainerSpec {
   if (one.image?.includes('@') === true) return { ...one, pull: 'missing' };
   if (one.image === undefined || !Object.hasOwn(digests, one.image)) return one;

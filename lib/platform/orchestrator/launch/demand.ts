@@ -10,7 +10,7 @@ import { agentNeeds } from './task-launch.js';
 
 export { portResources } from '../engine/amounts.js';
 
-/** The least that the executor of a pod may have. */
+/** The smallest resources that the executor of a pod may have. */
 export const POD_OVERHEAD: Resources = scalars({ cpus: 0.01, mem: 32 });
 
 export function containerDemand({ cpus, mem, disk, gpus, resources }: ContainerSpec): Resources {
@@ -23,7 +23,7 @@ export function demandOf(spec: Spec): Resources {
   return containers.map(containerDemand).reduce(add, containers.length > 1 ? POD_OVERHEAD : []);
 }
 
-/** What to ask the placer for. A fixed port that is named for both TCP and UDP is asked for once. */
+/** Returns the placement request for one instance or task. A fixed port that is used for both TCP and UDP is requested once. */
 export function requestOf(
   spec: Spec,
   allowed: AuthorGrant,

@@ -13,7 +13,7 @@ import { canMapAnyPort, containersOf, type ContainerSpec, type Spec } from '../.
 import type { api } from '../../../protocol/wire/index.js';
 import type { EngineAgent, World } from '../engine/world.js';
 
-/** What the agent's configuration must allow. Undefined if nothing. */
+/** Returns the host access that an agent's configuration must allow for the spec, or undefined if it needs none. */
 export function neededHostAccess(spec: Spec, grant: AuthorGrant): HostAccess | undefined {
   const each = containersOf(spec).flatMap(
     (container) => containerAccess(container, grant === UNRESTRICTED) ?? [],
@@ -45,7 +45,7 @@ function containerAccess(container: ContainerSpec, byAdmin: boolean): HostAccess
   return isEmptyAccess(access) ? undefined : access;
 }
 
-/** The fixed host ports that no agent has among its resources, and that the spec gets all the same. */
+/** Returns the spec's direct ports: fixed host ports that no agent has among its resources. Only unrestricted specs get them. */
 export function findDirectPorts(world: World, spec: Spec, grant: AuthorGrant): api.TaskLaunchDirectPort[] {
   if (grant !== UNRESTRICTED || !canMapAnyPort(spec)) return [];
   const agents = world.agents();

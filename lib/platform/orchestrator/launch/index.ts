@@ -1,4 +1,4 @@
-/** From a spec to what the placer and the masters take. Services and jobs share it. */
+/** Turns a spec into requests for the placer and launches for the masters. Services and jobs share this code. */
 export { isInClusterNetwork, reachablePeer, reachablePorts } from './network.js';
 export { agentNeeds } from './task-launch.js';
 export { copiesIn, demandOf, hostPortsOf, networkNeeds, portResources, requestOf } from './demand.js';

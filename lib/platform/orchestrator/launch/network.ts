@@ -1,4 +1,4 @@
-// What is different in the cluster network. While that is off, `cluster` is the name of a CNI network like any other.
+// Adapts ports and addresses to the cluster network. While that is off, `cluster` is the name of a CNI network like any other.
 import { instanceHostName, networkKeysInUse, type Spec } from '../../../workloads/spec/index.js';
 import type { RecordView } from '../../../consensus/state/index.js';
 import { CLUSTER_NETWORK, type api } from '../../../protocol/wire/index.js';
@@ -18,7 +18,10 @@ export function reachablePorts(spec: Spec, agent: Pick<EngineAgent, 'network'>, 
   return { ...hostPorts, ...(Object.fromEntries(own) as Ports) };
 }
 
-/** Each run of a stateful instance has another address, so its peers get its name. */
+/**
+ * Returns the address at which peers reach a stateful instance. In the cluster network each
+ * run has a new IP, so they get its DNS name.
+ */
 export function reachablePeer<Peer extends { readonly ordinal: number; readonly ports: Ports }>(
   spec: Spec,
   agent: Pick<EngineAgent, 'network'>,
@@ -34,7 +37,7 @@ export function publishedPorts(spec: Spec, agent: Pick<EngineAgent, 'network'>):
   return spec.ports.filter(({ hostPort }) => hostPort !== undefined || !isInClusterNetwork(spec, agent));
 }
 
-/** `instanceId` is the instance that was chosen for `networkOf`. */
+/** Returns the network settings of a launch. `instanceId` is the instance whose network the task joins through `networkOf`. */
 export function networkLaunch(spec: Spec, instanceId?: string): Pick<api.TaskLaunch, 'network'> {
   if (networkKeysInUse(spec).length === 0) return {};
   const addresses = spec.ports.flatMap(({ hostPort, protocol, hostAddress }) =>
@@ -51,17 +54,17 @@ export function networkLaunch(spec: Spec, instanceId?: string): Pick<api.TaskLau
   };
 }
 
-/** Whether it is the record of a service, a job or an instance that needs the cluster network. */
+/** Whether the record is that of a service, a job or an instance that needs the cluster network. */
 export function usesClusterNetwork({ key, value }: RecordView): boolean {
   if (key.includes('#') && !key.includes('#instance/')) return false;
-  // Few records have to be parsed.
+  // Search the bytes first, so that few records have to be parsed.
   if (!Buffer.from(value.buffer, value.byteOffset, value.length).includes(`"${CLUSTER_NETWORK}`))
     return false;
   try {
     const { spec, clusterNetwork } = decodeRecord(value) as { spec?: Spec; clusterNetwork?: true };
     return spec?.network === CLUSTER_NETWORK || clusterNetwork === true;
   } catch {
-    // A newer release wrote it.
+    // A newer release wrote the record, so assume that it needs the network.
     return true;
   }
 }

@@ -39,14 +39,14 @@ export interface Peer {
 export interface LaunchIdentity extends TaskLaunchFacts {
   /** The task id, or a pod's executor id. */
   readonly id: string;
-  /** The spec's own variables win over these. */
+  /** Further environment variables. The spec's own variables override them. */
   readonly env?: Readonly<Record<string, string>>;
-  /** Of a stateful instance or a rank. Its ports are not those of the grant. */
+  /** The identity of a stateful instance or of a gang's rank. Its ports replace those of the grant. */
   readonly self?: Peer;
   readonly peers?: readonly Peer[];
-  /** Of a gang. The task of rank 0 holds it. */
+  /** The extra port of a gang, which the task of rank 0 holds. */
   readonly masterPort?: number;
-  /** By the names in the spec's `lookups`. */
+  /** The endpoints of each lookup, by its name in the spec's `lookups`. */
   readonly lookups?: Readonly<Record<string, readonly LookupEndpoint[]>>;
   readonly volumes?: Resources;
   /** The digests to which tags are pinned, by the spec's name of the image. */
@@ -55,7 +55,7 @@ export interface LaunchIdentity extends TaskLaunchFacts {
 
 type Place = Pick<PlacementGrant, 'agent' | 'role' | 'ports' | 'take' | 'renderMs'>;
 
-/** One for each container, the main one first. */
+/** Returns one task id for each container of an instance, the main container's first. */
 export function taskIdsOf(spec: Spec, id: string): string[] {
   const containers = containersOf(spec);
   return containers.length === 1 ? [id] : containers.map(({ name }) => `${id}.${name}`);
@@ -231,7 +231,7 @@ function programOf({ command, image, args = [] }: ContainerSpec): mesos.CommandI
   return commandOf(command);
 }
 
-/** The variables that Marathon sets. */
+/** Returns the port variables that Marathon sets, such as `PORT0` and `PORTS`. */
 function portVariables(spec: Spec, ports: Readonly<Record<string, number>>): Record<string, string> {
   const numbers = spec.ports.map(({ name }) => String(ports[name]));
   const entries = spec.ports.flatMap(({ name }, i) => [

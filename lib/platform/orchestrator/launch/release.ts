@@ -5,14 +5,14 @@ import type { TaskFacts } from '../engine/world.js';
 /** What a held task gets right before its start. */
 export interface TaskRelease {
   /**
-   * The `address` of the task that its peers were given, which must therefore come from a record. A task that has got
-   * another since, because its agent restarted, fails instead of starting.
+   * The task's address as its peers were told it, which must therefore come from a record. If the
+   * task has got another address since, because its agent restarted, it fails instead of starting.
    */
   readonly address: string | null;
-  /** They replace variables of the launch. */
+  /** Environment variables that replace those of the launch. */
   readonly env: Readonly<Record<string, string>>;
   readonly mpi?: api.MpiRelease | undefined;
-  /** They replace files of the launch. */
+  /** Files that replace those of the launch. */
   readonly files: readonly {
     readonly path: string;
     readonly content: string;
@@ -21,8 +21,9 @@ export interface TaskRelease {
 }
 
 /**
- * Lets a task start that was launched with `LaunchIdentity.held`. Empty unless the task is `prepared`, so a core can ask for it
- * in every step until the task runs. `release` may throw: see `World.delivery`, under the task's id.
+ * Returns the delivery that starts a task which was launched with `LaunchIdentity.held`. The
+ * list is empty unless the task is `prepared`, so a core can call this in every step until
+ * the task runs. If `release` throws, `World.delivery` has the error under the task's id.
  */
 export function releaseTask(task: TaskFacts, release: () => TaskRelease): Delivery[] {
   if (task.prepared === undefined) return [];

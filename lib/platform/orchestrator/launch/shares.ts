@@ -5,7 +5,7 @@ function passwordVolume(share: number): string {
   return `/run/tepui-share-passwords/${share}`;
 }
 
-/** In the form of `secretFiles`. A password reaches the agent as any secret does, with the same checks. */
+/** Returns the passwords of network shares as `secretFiles`, so they reach the agent with the same checks as any secret. */
 export function sharePasswords({ networkShares }: ContainerSpec): Record<string, string> {
   return Object.fromEntries(
     networkShares.flatMap(({ passwordSecret }, i) =>

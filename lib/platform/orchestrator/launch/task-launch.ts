@@ -16,31 +16,34 @@ import { usesHost } from './host-access.js';
 import { sharesAndDevices } from './shares.js';
 import { isInClusterNetwork, networkLaunch } from './network.js';
 
-/** What a TaskLaunch says of an instance or run that its spec does not. */
+/** The values of a `TaskLaunch` that depend on the instance or run, and not on the spec. */
 export interface TaskLaunchFacts {
-  /** The paths of the volumes that an instance has run with. */
+  /** The paths of the volumes that an instance has run with before, so that their directories must exist. */
   readonly used?: readonly string[] | undefined;
-  /** The ids of volumes that it reads without holding them. */
+  /** The ids of the volumes that the task reads without having them among its resources. */
   readonly borrowed?: readonly string[] | undefined;
   readonly shared?: readonly api.TaskLaunchSharedVolume[] | undefined;
   readonly copySets?: readonly api.TaskLaunchCopySetEpoch[] | undefined;
-  /** Its agent prepares it, and then waits for `releaseTask`. */
+  /** Whether the agent only prepares the task, and starts it after `releaseTask`. */
   readonly held?: boolean | undefined;
-  /** Of a rank of an MPI job. Its task holds it. */
+  /** The port of the MPI launcher for this rank. It is among the task's resources. */
   readonly launcherPort?: number | undefined;
   readonly directPorts?: readonly api.TaskLaunchDirectPort[];
-  /** The id of the instance whose network namespace it joins. */
+  /** The id of the instance whose network namespace the task joins. */
   readonly networkOf?: string | undefined;
   readonly isDrill?: boolean;
-  /** For the main container. Needs `PROTOCOL_OF.portChecks`. */
+  /**
+   * The main container's ports without a route, which the agent checks for loopback-only
+   * listeners. Needs `PROTOCOL_OF.portChecks`.
+   */
   readonly unroutedPorts?: readonly string[] | undefined;
-  /** For the main container. Needs `PROTOCOL_OF.portChecks`. */
+  /** The main container's port check. Needs `PROTOCOL_OF.portChecks`. */
   readonly portCheck?: PortCheck | undefined;
-  /** For the main container. See `TaskLaunch.Restart.files_id`. */
+  /** The id under which the agent keeps the main container's files. See `TaskLaunch.Restart.files_id`. */
   readonly filesId?: string | undefined;
   /** The names of the ports on which the main container must not listen only on loopback. */
   readonly routedPorts?: readonly string[] | undefined;
-  /** What whoever wrote the spec may launch. */
+  /** What the author of the spec may launch. */
   readonly allowed: AuthorGrant;
   /** See `Desired`. */
   readonly mayGainPrivileges?: true | undefined;
@@ -82,7 +85,7 @@ export function taskLaunch(
   const imageCheck = isService && isMain ? spec.imageCheck : undefined;
   return {
     ...launchOwner(spec),
-    // A job's task runs at most once.
+    // Only services restart in place, since a job's task runs at most once.
     ...(isService && { restart: restartPolicy(spec, isMain, filesId) }),
     ...(container.workingDir !== undefined && { working_dir: container.workingDir }),
     ...(isService && isMain && spec.idle === true && { idle: true }),
@@ -151,7 +154,7 @@ function imageLaunch(
   };
 }
 
-/** For a pod's executor, which holds the pod's network and volumes. */
+/** Returns the `TaskLaunch` of a pod's executor, which holds the pod's network and volumes. */
 export function podLaunch(
   spec: Spec,
   { used = [], shared = [], copySets = [], directPorts = [] }: TaskLaunchFacts,
@@ -171,7 +174,7 @@ export function podLaunch(
   };
 }
 
-/** An agent of the previous release would ignore these keys. */
+/** Returns the agent protocol that the spec's keys need, since an agent of the previous release would ignore those keys. */
 export function agentNeeds(spec: Spec): Pick<Want['request'], 'needs'> {
   if (spec.kind === 'service' && (spec.restart.keepFiles || spec.restart.maxRestarts !== undefined)) {
     const key = spec.restart.keepFiles ? 'restart.keepFiles' : 'restart.maxRestarts';

@@ -1,4 +1,4 @@
-// Under whose uid the tasks of a service or job run.
+// Decides under whose uid the tasks of a service or job run.
 import { PROTOCOL_OF } from '../../../base/primitives/index.js';
 import {
   installationOwner,
@@ -37,7 +37,7 @@ export function usesOwnerUid(granted: GrantedSpec): boolean {
   );
 }
 
-/** An older agent would run the tasks as the shared `nobody`, or as root. */
+/** Returns the agent protocol that an owner's uid needs. An older agent would run the tasks as the shared `nobody`, or as root. */
 export function uidNeeds(granted: GrantedSpec): Pick<Want['request'], 'needs'> {
   return usesOwnerUid(granted)
     ? { needs: { protocol: PROTOCOL_OF.uidOwners, key: 'a Unix user of its own' } }

@@ -17,7 +17,7 @@ import {
 import { isHostFileUri, secretName } from '../../../protocol/wire/index.js';
 import { sharePasswords } from './shares.js';
 
-/** What each container of a spec uses, whatever its grant would allow. A shared volume has no container. */
+/** Returns the rights that each container of a spec uses, whatever its grant allows. A shared volume has no container. */
 export function usedRights(spec: Spec, uidOwner?: string): LaunchRights[] {
   if (kindOf(spec) === 'volume') return [];
   const uses = containersOf(spec).map((one) => containerRights(spec.role, one, uidOwner));
@@ -25,14 +25,17 @@ export function usedRights(spec: Spec, uidOwner?: string): LaunchRights[] {
   return api === undefined ? uses : uses.map((one) => ({ ...one, api }));
 }
 
-/** Undefined if the spec's tasks get no token. */
+/** Returns the principal and policies of the API token that the spec's tasks get, or undefined if they get none. */
 export function apiIdentityOf({ api }: Spec): ApiIdentity | undefined {
   return api?.principal === undefined
     ? undefined
     : { principal: api.principal, policies: api.policies ?? [] };
 }
 
-/** Whether the grant's author could launch these, as far as a grant tells: it has no list of users or secrets. */
+/**
+ * Whether the grant's author could launch containers with these rights. A grant lists no
+ * users or secrets, so those are not checked.
+ */
 export function grantCovers(grant: LaunchGrant, uses: readonly LaunchRights[]): boolean {
   return uses.every((use) => {
     if (use.uidOwner !== undefined && !grant.root && teamBehind(use.uidOwner) !== grant.uidOwner)

@@ -1,4 +1,5 @@
-// The instances that a deployment does without: the cluster has lost their place, so no version could run them.
+// Counts the instances that a deployment does not wait for: their agents are lost, so no
+// version could run them. A place is the capacity for one instance.
 import { hasReplicas, unreachablePolicy, type ServiceSpec } from '../../../workloads/spec/index.js';
 import { WAITING_PART, type WaitingRecord } from '../engine/core.js';
 import { partKey } from '../engine/records.js';
@@ -25,7 +26,10 @@ export function placesAtStart(
   return { placed: before.count, vacant: Math.max(0, missing), lost: [] };
 }
 
-/** A version is not to blame if the instances that autoscaling adds during its deployment fit on no agent. */
+/**
+ * Returns the deployment with autoscaling's new instances counted as vacant places. The
+ * version is not to blame if they fit nowhere.
+ */
 export function withAutoscaledPlaces(
   { deployment, autoscale }: ServiceStatusRecord,
   next: Scaling | null,
@@ -37,7 +41,10 @@ export function withAutoscaledPlaces(
   return { ...deployment, placed: placed + Math.max(0, added), vacant: Math.max(0, vacant + added) };
 }
 
-/** With the instances that have been placed since, and those whose agents have become unreachable or are being drained. */
+/**
+ * Returns the deployment's places, updated for instances placed since, and for agents that
+ * have become unreachable or are draining.
+ */
 export function placesNow(pass: Pass, deployment: Deployment, count: number): Places {
   const { hash, placed = 0, lost = [] } = deployment;
   const { world, members, found } = pass;
@@ -61,7 +68,7 @@ export function placesNow(pass: Pass, deployment: Deployment, count: number): Pl
   };
 }
 
-/** A place that was vacant at the start is no longer lost once an instance of any version has become ready in it. */
+/** Returns how many of the places that were vacant at the start still are. A ready instance of any version fills a place. */
 function stillVacant({ members }: Pass, { placed = 0, vacant = 0 }: Deployment, count: number): number {
   if (vacant === 0) return 0;
   const ready = members.filter(
@@ -78,7 +85,7 @@ function sum(lost: Places['lost']): number {
   return lost.reduce((all, [, places]) => all + places, 0);
 }
 
-/** An instance and its successor on one agent have one place. */
+/** Counts the members' places on each agent. An instance and its successor on one agent share a place. */
 function placesOf(members: readonly ServiceMember[]): Places['lost'] {
   const [counts, places] = [new Map<string, number>(), new Map<string, number>()];
   for (const { instance } of members) {
@@ -89,7 +96,7 @@ function placesOf(members: readonly ServiceMember[]): Places['lost'] {
   return [...places];
 }
 
-/** Never all of them. */
+/** Returns how many instances the deployment may complete without. It is always less than the service's number of instances. */
 export function absentCount(
   pass: Pass,
   spec: ServiceSpec,
@@ -110,11 +117,10 @@ function absentOrdinals({ world, records, members }: Pass, count: number): numbe
 
 function absentReplicas(pass: Pass, deployment: Deployment, count: number): number {
   const { placed, vacant, lost } = placesNow(pass, deployment, count);
-  // Instances that never had a place are a failure, whatever else is lost.
+  // If some instances never had a place, the deployment must fail, whatever else is lost.
   if (placed < count) return 0;
   const current = pass.members.filter((one) => one.instance.hash === deployment.hash && isActive(one));
-  // Whether another agent has capacity shows only after `replaceAfter`, so until then no old instance stops for a lost
-  // one.
+  // Whether a lost instance fits on another agent shows only after `replaceAfter`. Until then no old instance may stop on its account.
   const awaited = hasOld(pass, deployment)
     ? []
     : current.filter((one) => isAwaited(one) && one.instance.readyMs !== undefined);
@@ -131,13 +137,13 @@ function hasOld({ members }: Pass, { hash }: Deployment): boolean {
   return members.some((one) => one.instance.hash !== hash && isPresent(one));
 }
 
-/** Whether a new instance is unreachable but will be replaced. The deadline rests meanwhile. */
+/** Whether a new instance is unreachable but will be replaced. The deployment's deadline is paused meanwhile. */
 export function awaitsReplacement({ members }: Pass, spec: ServiceSpec, { hash }: Deployment): boolean {
   if (!hasReplicas(spec) || unreachablePolicy(spec).replaceAfter === 'never') return false;
   return members.some((one) => one.instance.hash === hash && isAwaited(one));
 }
 
-/** What keeps the engine from launching some instance, other than a wait for its turn. */
+/** Returns what keeps the engine from launching an instance, or undefined if instances at most wait for their turn. */
 export function launchObstacle({
   world,
   records,
@@ -145,7 +151,7 @@ export function launchObstacle({
   return world.record<WaitingRecord>(partKey(records.key, WAITING_PART))?.value.obstacle;
 }
 
-/** The end of a sentence about an agent that takes no tasks. */
+/** Returns why an agent takes no tasks, as a clause to follow its name, such as `which is draining`. */
 export function whyUnusable({ mode, status, fault, silence, shutdown }: EngineAgent): string {
   if (shutdown !== undefined) return 'whose host was shut down';
   if (mode !== 'active') return `which is ${mode}`;

@@ -6,10 +6,13 @@ import type { DesiredService, LowNeed, Scaling, ServiceStatusRecord } from './re
 
 /** As in Kubernetes, one change doubles the number or adds four, whichever is more. */
 const GROWTH = { factor: 2, instances: 4 } as const;
-/** A further fall is noted once there is space for it, which only delays scaling down. */
+/** The most entries in `Scaling.low`. A further fall in need is noted only once there is space, which just delays scaling down. */
 const LOW_NEEDS_KEPT = 64;
 
-/** Scales up at once, and down to the most that were needed during the last cooldown. Null without autoscaling. */
+/**
+ * Returns the next state of autoscaling, or null if it is off. It scales up at once, and
+ * down to the highest need of the last cooldown.
+ */
 export function autoscale(pass: Pass, desired: DesiredService, status: ServiceStatusRecord): Scaling | null {
   const { spec } = desired;
   const { autoscale: policy, instances: from } = spec;
@@ -19,12 +22,12 @@ export function autoscale(pass: Pass, desired: DesiredService, status: ServiceSt
   const count = countToResume(desired, pass.records.status());
   if (before?.from !== from || before.count !== count) return { from, count, changedMs: nowMs, low: null };
 
-  // A new ordinal that finds no agent would hold up the update.
+  // Pause during the update of a stateful service, since a new ordinal that finds no agent would hold up the update.
   const isPaused = spec.stateful && pass.members.some(({ instance }) => instance.hash !== desired.hash);
   const load = isPaused ? null : measureLoad(pass, spec, status.idle);
   if (load === null) return { ...before, low: null };
   const unchangedMs = world.ageMs(before.changedMs, nowMs);
-  // The load was shared by another number of instances then.
+  // Ignore a measurement from before the last change, when another number of instances shared the load.
   if (load.ageMs > unchangedMs) return before;
 
   const needed = withinLimits(policy, neededInstances(load, spec, count));
@@ -44,7 +47,10 @@ export function autoscale(pass: Pass, desired: DesiredService, status: ServiceSt
   };
 }
 
-/** The number of instances that a spec has after the stored status, before any load is measured. 0 for `per-agent`. */
+/**
+ * Returns the number of instances that follows from the spec and the stored status, before
+ * any load is measured. 0 for `per-agent`.
+ */
 export function countToResume(
   { spec, version, scaledFrom }: DesiredService,
   stored: ServiceStatusRecord | null,
@@ -52,8 +58,8 @@ export function countToResume(
   const { autoscale: policy, instances } = spec;
   if (instances === 'per-agent') return 0;
   if (policy === undefined || instances === 0) return instances;
-  // A spec that leaves `instances` out has 1, which is no order to scale down. An apply with a condition that
-  // changes only the number is such an order: Marathon's API scales that way.
+  // `instances` defaults to 1, which is not a request to scale down. A conditional apply
+  // that changes only the number is such a request, since Marathon's API scales that way.
   const isExplicit = instances > policy.min || scaledFrom?.length === 0;
   const setsCount = instances !== stored?.autoscale?.from && isExplicit;
   if (stored === null || setsCount) return withinLimits(policy, instances);
@@ -66,7 +72,10 @@ function withinLimits({ min, max }: NonNullable<ServiceSpec['autoscale']>, count
   return Math.min(max, Math.max(min, count));
 }
 
-/** A rolling maximum, largest and oldest first. It changes only when the need does, so a steady load commits nothing. */
+/**
+ * Adds a need to the rolling maximum, which lists the largest and oldest first. A steady
+ * need changes nothing, so it causes no commit.
+ */
 function withNeed(low: Scaling['low'], needed: number, nowMs: number): LowNeed[] {
   const needs = low === null ? [] : [{ sinceMs: low.sinceMs, count: low.count }, ...(low.lower ?? [])];
   const sinceMs = needs.find(({ count }) => count <= needed)?.sinceMs ?? nowMs;

@@ -5,7 +5,7 @@ import { placerFacts } from '../engine/placement.js';
 import type { World } from '../engine/world.js';
 import type { ServiceMember } from './pass.js';
 
-/** Orders by `worth`, and those of equal worth so that each beginning of the list is as even as it can be. */
+/** Sorts members by falling `worth`. Ties are ordered so that every prefix of the list is spread as evenly as possible. */
 export function inKeepingOrder(
   world: World,
   spec: ServiceSpec,
@@ -25,7 +25,7 @@ export function inKeepingOrder(
   const byAgent = spec.packing === 'binpack' ? [] : [({ instance }: ServiceMember) => instance.agentId];
   let ranked = members.map((member) => ({ member, worth: worth(member), turn: 0 }));
   ranked = ranked.toSorted((a, b) => b.worth - a.worth);
-  // The field that matters most is sorted by last.
+  // Sort by the most important field last, since each stable sort overrides the earlier ones.
   for (const groupOf of [...fields.map(valueIn), ...byAgent].toReversed()) {
     const sizes = new Map<string | undefined, number>();
     for (const one of ranked) {

@@ -4,15 +4,18 @@ import type { BalancerFacts } from '../engine/balancers.js';
 import { isHeard, type World } from '../engine/world.js';
 import type { ServiceMember, Pass } from './pass.js';
 
-/** The longest wait. A load balancer that has been silent for as long is not awaited again. */
+/** The longest wait for a confirmation. A load balancer that has been silent for this long is no longer awaited. */
 const LIMIT_MS = 120_000;
-/** A shorter wait is usual, and is not shown. */
+/** A wait appears in the service's notes only after this long, since shorter waits are usual. */
 const SHOWN_AFTER_MS = 2_000;
-/** The death of a load balancer steps no other service. */
+/** How often a waiting service is stepped, since the death of a load balancer causes no step of other services. */
 const REVIEW_MS = 1_000;
 const NAMED_HOSTS = 3;
 
-/** Keeps stopped instances alive while a load balancer may know none of those that serve now. Returns whether that is shown as a wait. */
+/**
+ * Delays the kill of stopped instances until the load balancers confirm their replacements'
+ * routes. Returns whether the notes show that wait.
+ */
 export function holdKills(pass: Pass): boolean {
   const passing = pass.members.filter((one) => one.passing);
   const stopped = passing.filter(({ instance }) => instance.killAtMs !== undefined);
@@ -30,7 +33,7 @@ export function holdKills(pass: Pass): boolean {
   return isShown;
 }
 
-/** Null while a load balancer is awaited. Otherwise the hosts of those that still lack the service's routes or its `available` instances. */
+/** Returns null while a load balancer has yet to confirm the routes to `available`. Then returns the hosts of those that never did. */
 export function awaitRoutes(
   pass: Pass,
   available: readonly ServiceMember[],

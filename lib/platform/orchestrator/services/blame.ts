@@ -6,10 +6,10 @@ import type { DesiredService, ServiceStatusRecord } from './records.js';
 import { keepsItsTask } from './restart-limits.js';
 import { withVerdict } from './verdicts.js';
 
-/** Its program never got to run, for a reason of the cluster's. */
+/** Task states that do not count against a version, since the cluster kept its program from running. */
 const NOT_ITS_FAULT: ReadonlySet<string> = new Set(['TASK_DROPPED', 'TASK_LOST', 'TASK_UNKNOWN']);
 
-/** An agent on which the instance was ready for this long is not broken. */
+/** If an instance was ready for this long before it failed, its agent is not the suspect. */
 const STARTED_MS = 5_000;
 
 export function withFailures(
@@ -45,8 +45,9 @@ export function withFailures(
 }
 
 /**
- * The agent may be what is broken. So if instances can go elsewhere, the first attempts that were there together count once.
- * So does the first retry, which placement may still send to that agent.
+ * Returns how many times a failure counts against the version. The agent may be what is
+ * broken, so if instances can go elsewhere, the first attempts that were on one agent
+ * together count once. That includes the first retry, which may still be placed there.
  */
 function timesBlamed(
   pass: Pass,
@@ -70,7 +71,7 @@ function timesBlamed(
   return lastMs !== undefined && world.ageMs(launchedMs, nowMs) >= world.ageMs(lastMs, nowMs) ? 0 : 1;
 }
 
-/** Why this many failures are too many, or null. */
+/** Returns a message if this many failures exceed what `update.maxFailures` allows, or else null. */
 export function tooManyFailures(
   { spec }: DesiredService,
   status: ServiceStatusRecord,

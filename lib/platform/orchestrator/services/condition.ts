@@ -6,11 +6,11 @@ export interface Condition {
   /** `ended` includes an instance that was never launched, and `starting` one that waits for a restart in place. */
   readonly phase: 'starting' | 'running' | 'unreachable' | 'ending' | 'ended';
   readonly tasks: readonly TaskFacts[];
-  /** It runs, and passes its health and readiness checks. */
+  /** Whether the instance runs, and passes its health and readiness checks. */
   readonly passing: boolean;
-  /** The task that ended it. */
+  /** The task whose end has ended the instance, if any. */
   readonly culprit: TaskFacts | null;
-  /** How often its processes have ended, to be restarted in place. */
+  /** How often the instance's processes have ended and been restarted in place. */
   readonly restarts: number;
 }
 
@@ -18,7 +18,7 @@ export function conditionOf(world: World, instance: Instance): Condition {
   const all = instance.taskIds.map((id) => world.task(id));
   const tasks = all.filter((task) => task !== null);
   const live = tasks.filter(({ terminal }) => !terminal);
-  // A sidecar may finish. The others of its pod go on.
+  // A sidecar may exit with 0 without ending its pod.
   const ended = tasks.filter((task) => task.terminal && (task === all[0] || task.state !== 'TASK_FINISHED'));
   const culprit = ended.find(({ state }) => state !== 'TASK_KILLED') ?? ended[0] ?? null;
   const restarts = tasks.reduce((sum, task) => sum + (task.restarts?.count ?? 0), 0);
@@ -36,7 +36,7 @@ export function conditionOf(world: World, instance: Instance): Condition {
     return failing('ending');
   if (live.some((task) => task.state !== 'TASK_RUNNING' || task.restarts?.down === true))
     return failing('starting');
-  // Checks have no result for a moment after their agent has restarted.
+  // Checks have no result for a moment after the agent restarts, so an instance that passed before keeps passing.
   const passedBefore =
     instance.readyMs !== undefined && instance.recoveredMs !== null && restarts <= (instance.restarts ?? 0);
   const passing = all.every(
@@ -55,7 +55,10 @@ export function passedWhenLastHeard({ phase, tasks, culprit }: Condition, instan
   });
 }
 
-/** A host that has rebooted answers probes again, so an instance that was replaced stays lost until its agent is heard. */
+/**
+ * Whether the instance's host counts as gone. A rebooted host answers probes, so a replaced
+ * instance stays lost until its agent is heard.
+ */
 function isHostGone(world: World, { agentId, replacedMs }: Instance): boolean {
   const agent = world.agent(agentId);
   return isGone(agent) || (replacedMs !== undefined && agent?.silence !== undefined);

@@ -3,7 +3,7 @@ import { placerFacts } from '../engine/placement.js';
 import type { EngineAgent } from '../engine/world.js';
 import type { ServiceSpec } from '../../../workloads/spec/index.js';
 
-/** The part of the constraints that depends on the agent alone. */
+/** Returns a test of the constraints that depend only on the agent, and not on where other instances run. */
 export function constraintTest({
   constraints,
 }: Pick<ServiceSpec, 'constraints'>): (agent: EngineAgent) => boolean {

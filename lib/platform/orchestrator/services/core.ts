@@ -43,7 +43,7 @@ import { awaitsLostWriter, isSoleUser } from '../../../workloads/spec/index.js';
 
 const NOTES_KEPT = 20;
 
-/** The core of services. */
+/** Runs one step of a service. This is the `WorkloadCore` of services. */
 export function stepService(name: string, world: World, nowMs: number): EngineStep {
   const pass = new Pass(name, world, nowMs);
   const step = runPass(pass);
@@ -55,7 +55,8 @@ function runPass(pass: Pass): EngineStep {
   const desired = pass.records.desired();
   const failed = observe(pass);
   noteEvictions(pass);
-  // A kill that cannot be delivered stands until the agent returns. Only the writer of a volume or a share must be waited for.
+  // Forget a stopped instance that is unreachable; its kill waits for the agent. Only the
+  // writer of a volume or a share must be awaited.
   for (const member of pass.members) {
     const { killAtMs, ordinal } = member.instance;
     const awaited =
@@ -94,7 +95,7 @@ function runPass(pass: Pass): EngineStep {
   markSteady(pass, spec, begun, inputs);
   const rollout = new Rollout(pass, desired, begun, retries, inputs);
   for (const member of pass.members) {
-    // It may be waiting for what has changed.
+    // Restart a stale instance that was never ready at once, since it may be waiting for the very value that has changed.
     if (inputs.isStale(member) && !member.passing && member.instance.readyMs === undefined)
       rollout.stop(member);
   }
@@ -153,7 +154,7 @@ function setNotes(pass: Pass, notes: readonly string[]): void {
 
 function counted(pass: Pass, desired: DesiredService, status: ServiceStatusRecord): ServiceStatusRecord {
   const { spec, stopped } = desired;
-  // Autoscaling goes on from its last number at the start.
+  // Keep autoscaling's last number, from which it resumes when the service is started.
   if (stopped !== undefined)
     return { ...status, autoscale: status.autoscale && { ...status.autoscale, low: null }, count: 0 };
   const scaling = autoscale(pass, desired, status);
@@ -163,7 +164,7 @@ function counted(pass: Pass, desired: DesiredService, status: ServiceStatusRecor
   return { ...status, deployment, autoscale: scaling, count: scaling?.count ?? count };
 }
 
-/** Stops the instances, gives back what they had reserved, and then deletes the records. Those of kept volumes stay. */
+/** Stops the instances, releases their reservations, and then deletes the service's records, except those of kept volumes. */
 function remove(pass: Pass, desired: DesiredService | null): EngineStep {
   const { records } = pass;
   setNotes(pass, []);
@@ -181,7 +182,7 @@ function remove(pass: Pass, desired: DesiredService | null): EngineStep {
       ...(records.inputs() === null ? [] : [records.inputsKey]),
       ...records.versions().map(({ version }) => records.keyOf('version', version)),
     ];
-    // The next service of this name starts with its own versions.
+    // Clear the slots' targets, since the next service of this name has its own versions.
     const slots = records
       .slots()
       .filter((slot) => slot.target !== undefined && holdingOf(pass.world, slot).all.length > 0);

@@ -9,19 +9,19 @@ import type { ServiceMember } from './pass.js';
 
 export interface Relief {
   readonly member: ServiceMember;
-  /** Each has at least two instances fewer than the member's agent. They may lack space. */
+  /** The agents that have at least two instances fewer than the member's agent. They may lack space. */
   readonly agentIds: ReadonlySet<string>;
   /** How many agents suit the service. */
   readonly agents: number;
 }
 
-/** The number of pairs of instances that share an agent. Each relief lowers it, so no series of moves goes in a circle. */
+/** Returns the number of pairs of instances that share an agent. Each move lowers it, so moves cannot go in a circle. */
 export function crowding(members: readonly ServiceMember[]): number {
   const counts = tally(members.map(({ instance }) => instance.agentId));
   return [...counts.values()].reduce((sum, count) => sum + (count * (count - 1)) / 2, 0);
 }
 
-/** The newest instance on the most crowded agent that can be relieved. The agents of all members must exist. */
+/** Returns the newest instance on the most crowded agent from which one can move, with its targets. All members' agents must exist. */
 export function findRelief(
   world: World,
   spec: ServiceSpec,
@@ -52,7 +52,10 @@ function suitedAgents(world: World, spec: ServiceSpec): EngineAgent[] {
     .filter((agent) => tests.every(({ field, holds }) => holds(fieldValue(agent, field))));
 }
 
-/** Whether a move leaves the instances at least as even over racks, zones and the like, and within their `CLUSTER`. */
+/**
+ * Returns a test of whether a move keeps the instances at least as even over racks, zones
+ * and the like, and within their `CLUSTER`.
+ */
 function spreadTest(
   { constraints, spread }: ServiceSpec,
   homes: readonly EngineAgent[],

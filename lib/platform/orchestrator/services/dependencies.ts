@@ -16,9 +16,9 @@ import { runJobs } from './required-jobs.js';
 import { hasStartedFor } from './started.js';
 import { awaitImports } from './shared-volumes.js';
 
-/** More than the versions that a service keeps. */
+/** The most entries in the status's `prepared`. It exceeds the number of versions that a service keeps. */
 const PREPARED_KEPT = 30;
-/** A deployment that waits for more services follows only one of them, and the alerts of the others. */
+/** A deployment that waits for more services than this watches only one of them, and only the alerts of the others. */
 const MOST_FOLLOWED = 8;
 
 /** Starts a blocked deployment once its dependencies are met, and fails it if one cannot be. */
@@ -61,7 +61,7 @@ export function unblocked(
   };
 }
 
-/** Gives a deployment another try once none of its dependencies is at fault. */
+/** Retries a deployment that a dependency has failed, once no dependency is at fault. Only with `update.autoResume`. */
 function resumed(pass: Pass, desired: DesiredService, status: ServiceStatusRecord): ServiceStatusRecord {
   const { deployment, prerequisites } = status;
   if (deployment.resumes !== true || prerequisites === undefined) return status;
@@ -76,7 +76,10 @@ function cleared({ spec, hash }: DesiredService, status: ServiceStatusRecord): S
   return { ...rest, prepared: [...new Set([codeHash(hash), ...prepared])].slice(0, PREPARED_KEPT) };
 }
 
-/** A version with the same code, such as a restart, takes over the runs of the one before it. */
+/**
+ * Returns the prerequisites of the current version. A version with the same code, such as a
+ * restart, takes over the previous job runs.
+ */
 function prerequisitesFor(
   { world }: Pass,
   { spec, version, hash }: DesiredService,
@@ -138,7 +141,10 @@ function awaitServices(
   };
 }
 
-/** The first pending name in the order of a binary search. It changes only a few times while they are deployed one by one. */
+/**
+ * Returns the first pending name in the order of a binary search, which changes only a few
+ * times as the services deploy one by one.
+ */
 function bisect(names: readonly string[], pending: ReadonlySet<string>): string | undefined {
   if (names.length === 0) return undefined;
   const middle = Math.floor(names.length / 2);
@@ -156,7 +162,7 @@ export function concernsDependants(records: ServiceRecords): boolean {
   );
 }
 
-/** It gives no reason for a failure, since the dependency may be another team's. */
+/** Returns why a dependency fails the deployment, or null. It leaves out the dependency's own error, which may be another team's. */
 function dependencyFault(
   name: string,
   desired: DesiredService | null,

@@ -24,12 +24,12 @@ import { CANCELLED, isCancelled, revertedTo, versionWrites } from './versions.js
 import { beginWatch, stepWatch } from './watch.js';
 
 const DEADLINE_PARTS = 20;
-/** A pull that always breaks off halfway must not extend the deadline for ever. */
+/** Progress of an image pull extends the deadline only for this many attempts, since a pull may always break off halfway. */
 const COUNTED_PULL_ATTEMPTS = 3;
 
 type Stall = Pick<Deployment, 'progressMs' | 'stalledMs'>;
 
-/** The status with a deployment for the current version. */
+/** Returns the status with a deployment of the current version, starting one if there is none. */
 export function begin(
   pass: Pass,
   desired: DesiredService,
@@ -71,7 +71,7 @@ export function begin(
   });
 }
 
-/** A deployment that is cancelled has failed, but its version gets no verdict, so nothing is rolled back. */
+/** Returns the status with the deployment failed, if it was cancelled. The version gets no verdict, so nothing is rolled back. */
 export function unlessCancelled(
   { nowMs }: Pass,
   desired: DesiredService,
@@ -93,12 +93,12 @@ function idleOf(pass: Pass, { hash, spec }: DesiredService, before: ServiceStatu
   return [...idle.filter((one) => one !== hash), ...(waits ? [hash] : [])];
 }
 
-/** The status after this step. It promotes, or rolls back, by writing the service's main record. */
+/** Advances the deployment, and returns the new status. It promotes or rolls back by writing the service's main record. */
 export function advance(rollout: Rollout, awaitsBalancer: boolean, routes: RouteCheck): ServiceStatusRecord {
   const { pass, desired } = rollout;
   const { status, fault } = stepWatch(rollout, rollout.status);
   const { deployment } = status;
-  // By the time that it may begin, the instances of a lost host may have been given up.
+  // Note the lost places now, since a lost host's instances may be forgotten by the time the deployment may begin.
   if (isHeld(deployment))
     return {
       ...status,
@@ -125,7 +125,10 @@ export function advance(rollout: Rollout, awaitsBalancer: boolean, routes: Route
   );
 }
 
-/** Without a rollback, the version gets no verdict: it has touched no data, and the next apply tries it again. */
+/**
+ * Fails a deployment before it has started an instance. Without a rollback the version gets
+ * no verdict, and the next apply retries it.
+ */
 function failedBeforeStart(
   rollout: Rollout,
   status: ServiceStatusRecord,
@@ -138,7 +141,10 @@ function failedBeforeStart(
     : { ...failed, deployment: { ...failed.deployment, unmet: true } };
 }
 
-/** A per-agent version that was deployed while no agent suited it has never run, so its deployment begins again. */
+/**
+ * Whether a per-agent version that was deployed while no agent suited it now has agents. It
+ * has never run, so it is deployed again.
+ */
 function getsFirstAgents({ desired, spec, count }: Rollout, status: ServiceStatusRecord): boolean {
   const isUntried = status.stable?.hash !== desired.hash && status.verdicts?.[desired.hash] !== 'failed';
   return spec.instances === 'per-agent' && count > 0 && isUntried;
@@ -161,7 +167,7 @@ function underWay(
     ...more,
     deployment: { ...deployment, ...placesNow(pass, deployment, count), ...changes },
   });
-  // The instance on an agent that takes no tasks is replaced when it does again.
+  // A per-agent instance on an agent that takes no tasks counts as done. It is replaced once the agent takes tasks again.
   const isStranded = (one: ServiceMember): boolean =>
     spec.instances === 'per-agent' &&
     pass.isHeardFrom(one) &&
@@ -191,7 +197,8 @@ function underWay(
   if (deployment.state === 'failed') return rolledBack(rollout, status);
   const goal = Math.min(rollout.quota, count - absent);
   const hasPassed = hasRun && available >= goal;
-  // Then nothing is left but to wait for a person, for instances that are stopping, for a load balancer, for a pull, or for `replaceAfter`.
+  // The deadline pauses while the deployment only waits for a promotion, stopping instances,
+  // a load balancer, a pull or `replaceAfter`.
   const pull = rollout.pull.state;
   const isAhead =
     awaitsBalancer ||
@@ -239,7 +246,7 @@ function underWay(
   return change(promoted ? running : { ...running, state: 'awaiting-promotion' });
 }
 
-/** 0 if no new instance is pulling its image. */
+/** Returns when a new instance's image pull last made progress, or 0 if no new instance is pulling. */
 function lastPullProgressMs(rollout: Rollout): number {
   return rollout.pass.members
     .filter((one) => one.phase === 'starting' && rollout.isCurrent(one))
@@ -248,8 +255,9 @@ function lastPullProgressMs(rollout: Rollout): number {
 }
 
 /**
- * Only the time that a leader has seen counts, so neither a wrong clock nor absent masters use up the deadline. It is
- * saved now and then, so a change of leader loses little of it.
+ * Updates the time without progress, and says whether it has reached the deadline. Only time
+ * that a leader has seen counts, so neither a wrong clock nor absent masters use up the
+ * deadline. The total is saved in parts, so a change of leader loses little of it.
  */
 export function stallOf(
   pass: Pass,
@@ -268,7 +276,7 @@ function failedWith(status: ServiceStatusRecord, message: string, nowMs: number)
   return { ...status, deployment: { ...status.deployment, state: 'failed', message, finishedMs: nowMs } };
 }
 
-/** Goes back from a version that failed, as soon as there is one that ran well. */
+/** Rolls back a failed version if `update.autoRollback` is set and an earlier version ran well. Returns the new status. */
 function rolledBack(rollout: Rollout, status: ServiceStatusRecord): ServiceStatusRecord {
   const { pass, desired } = rollout;
   if (!desired.spec.update.autoRollback || status.verdicts?.[desired.hash] !== 'failed') return status;

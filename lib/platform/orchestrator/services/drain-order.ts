@@ -4,7 +4,10 @@ import { ownerOfKey, type Owner } from '../engine/records.js';
 import type { World } from '../engine/world.js';
 import type { DesiredService } from './records.js';
 
-/** The services that have yet to leave the agent before this per-agent service. Among per-agent services, the highest priority is last. */
+/**
+ * Returns the services that must leave the agent before this per-agent service. Among
+ * per-agent services, the highest priority leaves last.
+ */
 export function servicesLeavingFirst(world: World, { priority }: ServiceSpec, agentId: string): Owner[] {
   const instances = world.keysOn(agentId).filter((key) => /^service\/.*#instance\//.test(key));
   return [...new Set(instances.map(ownerOfKey))].filter((owner) => {

@@ -8,13 +8,13 @@ import type { ServiceMember, Pass } from './pass.js';
 import type { DesiredService, ServiceStatusRecord } from './records.js';
 import { suitabilityTest } from './standbys.js';
 
-/** Of several pulls, the highest state counts. */
+/** Ranks the states of pulls. If a step has several pulls, it reports the highest. */
 const RANK = { none: 0, pulled: 1, unanswered: 2, pulling: 3, failed: 4 } as const;
 
-/** The pulls of one step. It is not stored, since an agent that has the images answers a new leader at once. */
+/** The early pulls of one step. They are not stored, since an agent that has the images answers a new leader at once. */
 export class EarlyPull {
   readonly deliveries: Delivery[] = [];
-  /** `pulling` also while the agent has yet to answer. The agent gives up a pull that makes no progress. */
+  /** The combined state of the pulls. It is `pulling` until the agent answers. The agent gives up a pull that makes no progress. */
   state:
     | { readonly kind: 'none' | 'pulling' | 'unanswered' }
     | { readonly kind: 'pulled'; readonly agentId: string }
@@ -29,7 +29,7 @@ export class EarlyPull {
     this.status = status;
   }
 
-  /** Has the agent of an old instance pull the new version's images. Returns whether the instance may stop now. */
+  /** Asks the agent of an old instance to pull the new version's images. Returns whether the instance may stop now. */
   pullBeside({ instance, passing }: ServiceMember): boolean {
     const { pass, desired, status } = this;
     const { agentId, taskIds } = instance;

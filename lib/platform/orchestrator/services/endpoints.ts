@@ -6,18 +6,18 @@ import { conditionOf } from './condition.js';
 import { ServiceRecords, type DesiredService, type Instance } from './records.js';
 import { instancesInTraffic } from './traffic.js';
 
-/** With 16 lookups, their record stays below the limit of the store. */
+/** The most endpoints of one lookup. It keeps the record `#inputs` of a service with 16 lookups below the store's size limit. */
 const MOST_ENDPOINTS = 500;
 
 export interface FoundEndpoints {
   readonly endpoints: readonly LookupEndpoint[];
-  /** Why none of them can be used, or null. */
+  /** Why none of the endpoints can be used, or null. */
   readonly fault: string | null;
 }
 
 /**
- * The ready instances, in an order that is the same on every master. A service whose instances return to their
- * addresses has all that are placed.
+ * Returns the endpoints of a lookup, in the same order on every master. They are those of the
+ * ready instances, or of all placed instances if the service's instances keep their addresses.
  */
 export function findEndpoints(
   world: World,

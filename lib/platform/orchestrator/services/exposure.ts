@@ -1,12 +1,13 @@
-// While an earlier version does not run, nothing keeps principals with fewer rights from its volumes and secrets.
+// Finds who could have tampered with an earlier version. While it does not run, principals
+// with fewer rights can change its volumes and secrets.
 import { UNRESTRICTED } from '../../../protocol/auth/index.js';
 import { grantCovers, grantedRights } from '../launch/index.js';
 import { mountedHolders, writtenHolders } from '../volumes/holders.js';
 import type { VersionRecord } from './records.js';
 
 /**
- * The principals that could not launch the version, and may have changed its volumes or secrets since it was last deployed.
- * `versions` are all of its service, the newest first.
+ * Returns the principals that could not launch the version, and may have changed its volumes or
+ * secrets since it was last deployed. `versions` are all versions of the service, the newest first.
  */
 export function exposedTo(
   versions: readonly VersionRecord[],
@@ -16,7 +17,7 @@ export function exposedTo(
   if (at <= 0) return [];
   const { spec, grant: own, exposedTo: recorded = [] } = versions[at]!;
   const mounted = mountedHolders(spec);
-  // Nothing is recorded for an undo to another author's version, or by release 0.4.0.
+  // Also derive them from later versions, since neither release 0.4.0 nor an undo to another author's version records them.
   const writers = versions.slice(0, at).flatMap(({ spec: later, grant }) => {
     if (grant === UNRESTRICTED || !writtenHolders(later).some((name) => mounted.includes(name))) return [];
     const isSameAuthor = own !== UNRESTRICTED && own.principal === grant.principal;

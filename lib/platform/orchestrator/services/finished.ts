@@ -4,14 +4,14 @@ import type { DesiredService, ServiceStatusRecord } from './records.js';
 import { restartKeysOf } from './restart-limits.js';
 import { withVerdict } from './verdicts.js';
 
-/** A server that exits with 0 because it was asked to stop has not finished. */
+/** Whether the instance has exited with 0 and is not to be restarted. An exit that follows a request to stop does not count. */
 export function hasFinished(pass: Pass, { instance, phase, culprit }: ServiceMember): boolean {
   if (phase !== 'ended' || culprit?.state !== 'TASK_FINISHED') return false;
   if (culprit.killRequested || instance.killAtMs !== undefined) return false;
   return restartKeysOf(pass, instance)?.afterSuccess === false;
 }
 
-/** Counts the instances that this step has found finished, and takes all finished ones off the service's number. */
+/** Returns the status with this step's finished instances counted, and with all finished instances subtracted from `count`. */
 export function withFinished(
   pass: Pass,
   { hash, spec }: DesiredService,
@@ -34,7 +34,7 @@ export function withFinished(
     .reduce<ServiceStatusRecord>(withoutReturnTo, status);
 }
 
-/** Neither a rollback nor a later version that waits may repeat finished work. */
+/** Returns the status without a way back to this version. Neither a rollback nor a waiting later version may repeat finished work. */
 function withoutReturnTo(status: ServiceStatusRecord, hash: string): ServiceStatusRecord {
   const unproven = withVerdict(status, hash, undefined);
   return status.stable?.hash === hash ? { ...unproven, stable: null, watch: undefined } : unproven;

@@ -2,15 +2,15 @@
 import { containersOf, type LookupSpec, type ServiceSpec } from '../../../workloads/spec/index.js';
 
 export interface Followed extends LookupSpec {
-  /** Its templates print only `ip`, `port` or `address`, so one endpoint serves for as long as that is there. */
+  /** Whether the templates print only `ip`, `port` or `address`. One endpoint then suffices for as long as it exists. */
   readonly isSingle: boolean;
-  /** The same for lookups that get the same endpoints. */
+  /** A key that is equal for lookups that get the same endpoints. */
   readonly key: string;
 }
 
 const MENTION = /\blookups\b(?:\.([\w-]+)(\.(?:ip|port|address)(?![\w-]))?)?/g;
 
-/** By the names in its `lookups`. */
+/** Returns how the spec's templates use each lookup, by its name in `lookups`. */
 export function followedLookups(spec: ServiceSpec): Map<string, Followed> {
   if (spec.lookups === undefined) return new Map();
   const templates = containersOf(spec).flatMap(({ files, envTemplates = {} }) => [
@@ -20,7 +20,7 @@ export function followedLookups(spec: ServiceSpec): Map<string, Followed> {
   const mentions = templates.flatMap((text) => [...text.matchAll(MENTION)]);
   return new Map(
     Object.entries(spec.lookups).map(([name, lookup]) => {
-      // A mention without a name, as in `lookups[key]`, may mean any.
+      // A mention without a name, as in `lookups[key]`, may mean any lookup.
       const own = mentions.filter(([, named = name]) => named === name);
       const isSingle = own.length > 0 && own.every(([, , field]) => field !== undefined);
       const { service, port = '', optional } = lookup;

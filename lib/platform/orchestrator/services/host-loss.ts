@@ -4,13 +4,13 @@ import type { ServiceMember } from './pass.js';
 import type { Rollout } from './rollout.js';
 import { unreachablePolicy } from '../../../workloads/spec/index.js';
 
-/** Hosts that fail together get their verdicts up to this far apart. */
+/** The wait before replacing an instance on a gone host. Hosts that fail together are found to be gone up to this far apart. */
 const VERDICTS_APART_MS = 2_000;
-/** Hosts that fall silent within this time have done so together. */
+/** Hosts that fall silent within this time of each other count as one event. */
 const TOGETHER_MS = 60_000;
 const MASS_LOSS = { leastHosts: 2, aboveShare: 1 / 3 } as const;
 
-/** Marks the instances that others may replace, and forgets them after `forgetAfter`. Returns them. */
+/** Marks and returns the unreachable instances that others may replace, and forgets them after `forgetAfter`. */
 export function giveUpLost(rollout: Rollout, active: readonly ServiceMember[]): Set<ServiceMember> {
   const { pass, spec, count } = rollout;
   const { forgetAfter } = unreachablePolicy(spec);
@@ -19,7 +19,7 @@ export function giveUpLost(rollout: Rollout, active: readonly ServiceMember[]): 
   for (const member of givenUp) {
     const { replacedMs } = member.instance;
     if (replacedMs === undefined) pass.update(member, { replacedMs: pass.nowMs });
-    // Without its record it would get no traffic.
+    // Keep the record of an instance that still serves and is needed, since it would get no traffic without it.
     if (forgetAfter === 'never' || (pass.servesUnheard(member) && !isWhole)) continue;
     if (pass.hasAged(replacedMs ?? pass.nowMs, forgetAfter * 1000) && !pass.isFull) pass.forget(member);
   }
@@ -29,7 +29,7 @@ export function giveUpLost(rollout: Rollout, active: readonly ServiceMember[]): 
 function isReplaceable({ pass, spec }: Rollout, { phase, instance }: ServiceMember): boolean {
   const { replaceAfter, replaceWhenGone = false } = unreachablePolicy(spec);
   const { lostMs, goneMs, replacedMs, shares, agentId } = instance;
-  // The replacement of one with a shared volume would need the same agent.
+  // An instance with a shared volume is never replaced, since its replacement would need the same agent.
   if (phase !== 'unreachable' || replaceAfter === 'never' || shares !== undefined) return false;
   if (replacedMs !== undefined) return true;
   if (lostMs !== undefined && pass.hasLasted(lostMs, replaceAfter * 1000)) return true;
@@ -37,7 +37,10 @@ function isReplaceable({ pass, spec }: Rollout, { phase, instance }: ServiceMemb
   return pass.hasLasted(goneMs, VERDICTS_APART_MS) && !isMassLoss(pass.world, agentId);
 }
 
-/** The cause is then more likely a network than the hosts, and the remaining hosts could be overrun. */
+/**
+ * Whether many hosts fell silent with this agent. A network fault is then the likely cause,
+ * and replacements could overrun the rest.
+ */
 function isMassLoss(world: World, agentId: string): boolean {
   const sinceMs = world.agent(agentId)?.silence?.sinceMs ?? 0;
   const hosts = (test: (agent: EngineAgent) => boolean): number =>

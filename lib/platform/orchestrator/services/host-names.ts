@@ -5,7 +5,7 @@ import { isActive } from './pass.js';
 import type { Instance, VersionRecord } from './records.js';
 import type { Rollout } from './rollout.js';
 
-/** The names of the instances that stay, and of this step's launches, each as `HASH INDEX`. */
+/** Returns the host names that staying instances and this step's launches use, each as `HASH INDEX`. */
 const takenNames = remembered((rollout: Rollout): Set<string> => {
   const staying = rollout.pass.members.filter(
     (one) => isActive(one) && one.instance.replacedMs === undefined && !rollout.isEvicted(one),

@@ -11,7 +11,10 @@ export function isOnStoppingHost(world: World, { instance }: Pick<ServiceMember,
   return world.agent(instance.agentId)?.shutdown !== undefined;
 }
 
-/** A per-agent service serves its own host, unless the load balancers route to it. */
+/**
+ * Whether the service has a serving instance on a host that stays up. Never for a per-agent
+ * service without routes, which serves its own host.
+ */
 export function isServedElsewhere(world: World, records: ServiceRecords, spec: ServiceSpec): boolean {
   if (spec.instances === 'per-agent' && spec.ports.every(({ lb }) => lb === undefined)) return false;
   return instancesInTraffic(world, records).some((instance) => !isOnStoppingHost(world, { instance }));

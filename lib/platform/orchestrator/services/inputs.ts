@@ -23,25 +23,25 @@ import {
   type VersionRecord,
 } from './records.js';
 
-/** Values that never rest are adopted after this many times `onChange.delay`. */
+/** If a value keeps changing, it is adopted after this many times `onChange.delay`. */
 const LONGEST_WAIT_IN_DELAYS = 6;
-/** The pause between restarts for endpoints doubles from the first to the longest. A quiet time of twice the pause ends that. */
+/** The back-off between restarts for changed endpoints. It is reset once nothing has changed for twice the current pause. */
 const PAUSE = { firstMs: 10_000, maxMs: 300_000, factor: 2 } as const;
 
-/** How long a first start waits for further instances of a service that has a ready one. */
+/** How long a service's first start waits for more instances of a looked-up service that already has a ready one. */
 const STARTING_MS = 10_000;
 
 const NO_VALUES: InputValues = { endpoints: [], secrets: [] };
 
 /** The inputs of one service during one step. */
 export class Inputs {
-  /** This step has adopted what may be the cure for instances that fail. */
+  /** Whether this step has adopted values that may fix failing instances, so that their back-off should end. */
   isRepair = false;
   private readonly pass: Pass;
   private readonly desired: DesiredService;
   private readonly faults: Map<string, string> = new Map();
   private values: InputValues = NO_VALUES;
-  /** The members that a restart would give other values. */
+  /** The members that would get other values if they were restarted. */
   private stale: ReadonlySet<ServiceMember> = new Set();
 
   constructor(pass: Pass, desired: DesiredService) {
@@ -65,7 +65,7 @@ export class Inputs {
     return this;
   }
 
-  /** Why no instance of the version can start, or null. */
+  /** Returns why no instance of the version can start, or null. */
   obstacle({ spec }: VersionRecord): string | null {
     const missing = [...followedLookups(spec).values()].find((one) => this.endpointsOf(one) === undefined);
     return missing === undefined ? null : `waiting for a lookup: ${this.faults.get(missing.key)}`;
@@ -77,12 +77,12 @@ export class Inputs {
     );
   }
 
-  /** Undefined for a version that follows nothing. */
+  /** Returns the digests of the adopted values that the version uses, or undefined if it follows no lookup and no secret. */
   digests({ spec }: VersionRecord): InputDigests | undefined {
     return digestsOf(spec, this.values);
   }
 
-  /** Whether it runs the current version, and is to be restarted for a change. */
+  /** Whether the instance runs the current version, but must be restarted because a value has changed. */
   isStale(member: ServiceMember): boolean {
     return this.stale.has(member);
   }
@@ -92,7 +92,7 @@ export class Inputs {
     return instance.inputs?.restart === this.digests(this.desired)?.restart;
   }
 
-  /** The version that an instance runs, unless its record has expired. */
+  /** Returns the version that an instance runs, or null if that version's record has expired. */
   versionOf({ instance }: ServiceMember): VersionRecord | null {
     return instance.hash === this.desired.hash ? this.desired : this.pass.records.version(instance.version);
   }
@@ -101,7 +101,7 @@ export class Inputs {
     return this.values.endpoints.find(({ key }) => key === lookup.key)?.list;
   }
 
-  /** Of the versions that run or may be started, the current one first. */
+  /** Returns the specs of the versions that run or may be started, the current one first. */
   private specsInUse(): ServiceSpec[] {
     const { records, members } = this.pass;
     const numbers = new Set([
@@ -113,7 +113,10 @@ export class Inputs {
     return [...numbers].flatMap((version) => records.version(version ?? 0)?.spec ?? []);
   }
 
-  /** What is required and gone keeps its last value: a restart without it could only fail. */
+  /**
+   * Returns the cluster's current values. A required value that is gone keeps its last
+   * value, since a restart without it could only fail.
+   */
   private liveValues(specs: readonly ServiceSpec[], last: InputValues): InputValues {
     const { world, watches } = this.pass;
     const lookups = new Map(
@@ -143,7 +146,7 @@ export class Inputs {
     return { endpoints, secrets };
   }
 
-  /** To start with the first of its endpoints would cost a restart when the others follow. */
+  /** Whether more instances of the service are about to be ready. Starting without their endpoints would cost a restart later. */
   private isStarting(service: string): boolean {
     const { pass } = this;
     return new ServiceRecords(pass.world, service)
@@ -189,7 +192,7 @@ export class Inputs {
       );
       return false;
     };
-    // Without an instance there is nothing to disturb, and the next one should start with what is true now.
+    // Without a running instance, adopt the values at once: nothing is disturbed, and the next instance should start with them.
     if (own.length > 0 && !isDue()) return { ...rest, pending: { digest, sinceMs, firstMs } };
     this.isRepair = isUrgent && digestsOf(desired.spec, live) !== undefined;
     const isQuiet =
@@ -226,7 +229,10 @@ export class Inputs {
   }
 }
 
-/** The first ordinal of a stateful service may be its primary, so no other takes its place for good. */
+/**
+ * Returns the known endpoint if it still exists, or else the first. A stateful service
+ * always gives its first ordinal, which may be its primary.
+ */
 function keptOrFirst(
   all: readonly LookupEndpoint[],
   known: LookupEndpoint | undefined,
@@ -277,7 +283,7 @@ function restartCause(
   return { restartsFor: { secrets: before?.secrets === after?.secrets ? [] : changed } };
 }
 
-/** Whether a service is up, and instances know none of its endpoints. */
+/** Whether a looked-up service is up, but none of its current endpoints is among the adopted ones. */
 function isCutOff(known: InputValues, live: InputValues): boolean {
   return live.endpoints.some(({ key, list }) => {
     const before = known.endpoints.find((one) => one.key === key)?.list ?? [];

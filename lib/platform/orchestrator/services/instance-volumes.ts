@@ -26,7 +26,10 @@ function needsOf({ world }: Pass, spec: ServiceSpec): ReservationNeeds {
   };
 }
 
-/** What the ordinal's reservation lacks. A new one goes to the agent of the spec's shared volumes. */
+/**
+ * Returns a want for what the ordinal's reservation lacks, or null. A new reservation goes
+ * to the agent of the spec's shared volumes.
+ */
 export function reservationWant(
   pass: Pass,
   spec: ServiceSpec,
@@ -42,7 +45,7 @@ export function reservationWant(
   };
 }
 
-/** Why an ordinal can get no reservation for the spec, or cannot use the one that it has. */
+/** Returns why an ordinal can get no reservation for the spec or cannot use its own, or null if nothing is wrong. */
 export function instanceFault(pass: Pass, spec: ServiceSpec, slot: Slot | null): string | null {
   const { world, records } = pass;
   const name = instanceVolumeName({ name: records.name, ordinal: slot?.ordinal ?? 0 });
@@ -69,7 +72,7 @@ export function instanceMover(rollout: Rollout): Mover {
   return {
     needs: needsOf(pass, spec),
     subject: ({ ordinal }) => `instance ${ordinal}`,
-    // A rebuild must not wait for a further host for the volumes that a scale-down has left.
+    // Volumes that a scale-down has left ignore constraints such as UNIQUE, so that a rebuild need not wait for another host.
     choose: (want, move) =>
       isRestore(move) && move.restore.retries && move.ordinal >= returningCount(rollout)
         ? { ...want, request: { ...want.request, constraints: valueConstraints(spec) } }
@@ -97,7 +100,7 @@ function stopInstance(rollout: Rollout, move: VolumeMove): VolumeMove {
 
 function mayStop(rollout: Rollout, member: ServiceMember): boolean {
   const { pass, count, spec } = rollout;
-  // It stops with its host anyway.
+  // The budget does not apply, since the instance stops with its host anyway.
   if (pass.world.agent(member.instance.agentId)?.shutdown) return true;
   const others = pass.members.filter((one) => one !== member && rollout.isAvailable(one));
   return !member.passing || others.length >= count - spec.maxUnavailable;

@@ -10,7 +10,7 @@ function isSameSpec(a: string, b: string | undefined): boolean {
   return a.split('.')[0] === b?.split('.')[0];
 }
 
-/** The status with the files that wait for a successor. Files whose place another instance has taken are outdated. */
+/** Returns the status with the files that wait for a successor. It drops files whose place another instance has taken, as outdated. */
 export function withKeptFiles(
   pass: Pass,
   { spec, hash, stopped }: DesiredService,
@@ -35,7 +35,7 @@ export function withKeptFiles(
   return { ...status, keptFiles: keptFiles.length === 0 ? undefined : keptFiles };
 }
 
-/** Files that have filled the disk would do so again. */
+/** Returns the files that an ended instance leaves to its successor. None if they filled the disk, since they would do so again. */
 function filesLeftBy({
   instance: { filesId, agentId, hash, ordinal, readyMs },
   tasks,
@@ -50,7 +50,10 @@ function filesLeftBy({
 /** The kept files that no launch of this step has taken yet. */
 const untakenFiles = remembered((rollout: Rollout): Set<KeptFiles> => new Set(rollout.status.keptFiles));
 
-/** The `filesId` of a new instance. Undefined if its spec keeps no files. */
+/**
+ * Returns the `filesId` of a new instance, taking over a predecessor's files if there are
+ * any. Undefined if the spec keeps no files.
+ */
 export function takeFiles(
   rollout: Rollout,
   { spec, hash }: VersionRecord,

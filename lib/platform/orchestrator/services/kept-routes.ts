@@ -10,7 +10,7 @@ function guardsIn({ ports }: ServiceSpec): string[] {
     .map((one) => JSON.stringify([one.port, one.hosts, one.path, one.allow, one.basicAuth, one.rateLimit]));
 }
 
-/** The earlier spec, with the current routes in place of its own if those have a guard that it lacks. */
+/** Returns the earlier spec, with the current routes if those have an `allow`, `basicAuth` or `rateLimit` that its own routes lack. */
 export function withGuardedRoutes(earlier: ServiceSpec, current: ServiceSpec): ServiceSpec {
   const had = new Set(guardsIn(earlier));
   if (guardsIn(current).every((one) => had.has(one))) return earlier;
@@ -19,7 +19,7 @@ export function withGuardedRoutes(earlier: ServiceSpec, current: ServiceSpec): S
     const { lb: own, ...bare } = port;
     const lb = successors.get(port)?.lb;
     if (lb === undefined) return bare;
-    // These two depend on the instances.
+    // `http2` and `clientAddress` depend on what the instances speak, so they come from the earlier spec.
     const { http2: _, clientAddress: __, ...route } = lb;
     const { http2, clientAddress } = own?.mode === lb.mode ? own : { http2: lb.http2, clientAddress: false };
     return { ...bare, lb: { ...route, ...(http2 && { http2 }), ...(clientAddress && { clientAddress }) } };
@@ -27,7 +27,7 @@ export function withGuardedRoutes(earlier: ServiceSpec, current: ServiceSpec): S
   return { ...earlier, ports };
 }
 
-/** For each earlier port, the current one with a route that took its place. */
+/** Maps each earlier port to the current routed port that took its place. */
 function pairPorts(earlier: readonly Port[], current: readonly Port[]): Map<Port, Port> {
   const left = new Set(current.filter(({ lb }) => lb !== undefined));
   const hasOneEach = left.size === 1 && earlier.filter(({ lb }) => lb !== undefined).length === 1;

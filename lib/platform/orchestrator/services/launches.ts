@@ -24,7 +24,7 @@ import type { Rollout } from './rollout.js';
 import { locateNetwork } from './shared-network.js';
 import { locateFor } from './shared-volumes.js';
 
-/** One more instance of a stateless service, on any agent or on a given one. */
+/** Returns a want for one more instance of a stateless service, on any agent or on `agentId`. */
 export function instanceWant(
   rollout: Rollout,
   version: VersionRecord,
@@ -68,7 +68,7 @@ export function instanceWant(
   };
 }
 
-/** A replacement prefers the agents that have its image. After a failed pull, that outweighs the preferences of its spec. */
+/** Returns a preference for the agents that have the version's image. After a failed pull, it outweighs the spec's own preferences. */
 function imagePreference(
   { pass, status }: Rollout,
   { hash, spec }: VersionRecord,

@@ -5,9 +5,9 @@ import { demandOf } from '../launch/index.js';
 import { upSince } from './observe.js';
 import { isActive, type ServiceMember, type Pass } from './pass.js';
 
-/** Use within this share of the target changes nothing. */
+/** The number of instances stays the same while the use is within this fraction of the target. */
 const TOLERANCE = 0.1;
-/** The rounding errors of a sum must not add an instance. */
+/** Subtracted before rounding up, so that the rounding error of a sum adds no instance. */
 const EPSILON = 1e-6;
 
 export interface ServiceLoad {
@@ -19,7 +19,10 @@ export interface ServiceLoad {
   readonly ageMs: number;
 }
 
-/** Null if no instance is measured. `idle`: the hashes that get no traffic. */
+/**
+ * Returns the instances' use of CPU and memory, or null if none is measured. `idle` has the
+ * hashes of versions that get no traffic.
+ */
 export function measureLoad(pass: Pass, spec: ServiceSpec, idle: readonly string[]): ServiceLoad | null {
   const { world, records, nowMs } = pass;
   const demands = new Map<number, Resources>();
@@ -46,14 +49,14 @@ export function measureLoad(pass: Pass, spec: ServiceSpec, idle: readonly string
 }
 
 /**
- * Null while the instance starts. One that fails its checks later still counts, since overload may be the cause. Only after
- * a recent crash is that taken for another start.
+ * Returns when the instance finished starting, or null while it starts. An instance that fails its
+ * checks later still counts as started, since overload may be the cause, unless it has crashed recently.
  */
 function startUpEndMs({ instance }: ServiceMember): number | null {
   return instance.streak === undefined ? (instance.readyMs ?? null) : upSince(instance);
 }
 
-/** The number that brings the average use of each resource to its target. `count` is the present number. */
+/** Returns the number of instances that brings the average use of each resource to its target. `count` is the current number. */
 export function neededInstances(load: ServiceLoad, { autoscale }: ServiceSpec, count: number): number {
   const needs = (['cpu', 'mem'] as const).flatMap((resource) => {
     const target = autoscale?.[resource];
@@ -64,14 +67,14 @@ export function neededInstances(load: ServiceLoad, { autoscale }: ServiceSpec, c
   return Math.max(...needs);
 }
 
-/** `filled`: how many instances the measured use would keep on target. */
+/** Returns the instances needed for one resource. `filled` is how many instances the measured use would keep at the target. */
 function neededFor(filled: number, { measured, unmeasured }: ServiceLoad, count: number): number {
   if (filled > measured.length) {
-    // All others count as idle. The surge of an update counts in the average, but does not multiply it.
+    // To scale up, count unmeasured instances as idle. An update's surge counts in the average, but not in the number that it scales.
     const ratio = filled / Math.max(count, measured.length + unmeasured);
     return ratio > 1 + TOLERANCE ? Math.ceil(ratio * count - EPSILON) : count;
   }
-  // The unmeasured count as on target. Those that start, or wait for an agent, carry no load.
+  // To scale down, count unmeasured instances as on target. Instances that are starting or unplaced carry no load.
   const cautious = filled + unmeasured;
   const isLow = cautious < (measured.length + unmeasured) * (1 - TOLERANCE);
   return isLow ? Math.min(count, Math.ceil(cautious - EPSILON)) : count;

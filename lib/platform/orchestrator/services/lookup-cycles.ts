@@ -1,4 +1,4 @@
-// Services that look each other up may wait for each other, or restart each other, for ever.
+// Finds cycles of lookups. Services that look each other up could wait for each other, or restart each other, for ever.
 import {
   keepsAddresses,
   onChangeOf,
@@ -14,16 +14,16 @@ export function awaitedBy(spec: ServiceSpec): string[] {
   return [...prerequisitesOf(spec), ...required.map(({ service }) => service)];
 }
 
-/** The services whose restart moves this one. */
+/** Returns the looked-up services whose changes restart this service, and so change its addresses. */
 export function movedBy(spec: ServiceSpec): string[] {
   if (keepsAddresses(spec) || onChangeOf(spec).lookups !== 'restart') return [];
   return Object.values(spec.lookups ?? {}).map(({ service }) => service);
 }
 
-/** Gives the first of a service's edges from which a path leads back to it. */
+/** Returns the first service that `name` points to and from which a path leads back to `name`, or undefined if there is no cycle. */
 export type CycleFinder = (name: string) => string | undefined;
 
-/** It follows each edge once, however many services it is asked about. */
+/** Returns a `CycleFinder` that follows each edge once, however many services it is asked about. */
 export function cycleFinder(
   edgesOf: (spec: ServiceSpec) => readonly string[],
   specOf: SpecByName,

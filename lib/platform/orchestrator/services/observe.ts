@@ -7,22 +7,22 @@ import { isOutOfRestarts } from './restart-limits.js';
 
 /** An instance that was ready for this long had started well, so its next failure is not part of a crash loop. */
 export const SETTLED_MS = 60_000;
-/** The agent or an operator ended it, not its own code. */
+/** Task states in which the agent or an operator ended the task, and not its own code. */
 const BLAMELESS: ReadonlySet<string> = new Set(['TASK_GONE', 'TASK_GONE_BY_OPERATOR']);
 
 export interface Failed {
-  /** With the streak that this failure makes. */
+  /** The instance, with this failure included in its `streak`. */
   readonly instance: Instance;
   readonly failure: LastInstanceFailure;
-  /** More than one if its agent restarted it several times between two reports. */
+  /** The number of failures. It exceeds 1 if the agent restarted the instance several times between two reports. */
   readonly times: number;
-  /** Null if it has ended. Otherwise its agent restarts it in place. */
+  /** The member, if its agent restarts it in place. Null if the instance has ended. */
   readonly member: ServiceMember | null;
-  /** Its host lost power or crashed. */
+  /** Whether the instance ended because its host lost power or crashed. */
   readonly lostWithHost?: boolean;
 }
 
-/** Returns the failures since the last step. */
+/** Updates the instances' records from their tasks, and returns the failures since the last step. */
 export function observe(pass: Pass): Failed[] {
   const failed: Failed[] = [];
   for (const member of pass.members) {
@@ -51,7 +51,7 @@ function note(pass: Pass, member: ServiceMember): void {
     pass.update(member, { streak: undefined, inheritedStreak: undefined, lastUpMs: undefined });
 }
 
-/** Includes the failures of the instances that it replaced, whether they crashed or were moved. */
+/** Returns the instance's failures in a row, including those of the instances that it replaced, whether they crashed or were moved. */
 export function failuresInARow({ streak, inheritedStreak }: Instance): number {
   return streak ?? inheritedStreak ?? 0;
 }
@@ -67,7 +67,7 @@ function noteLoss(pass: Pass, member: ServiceMember): void {
     pass.update(member, { replacedMs: undefined });
 }
 
-/** Since when it has passed its checks without a break. */
+/** Returns since when the instance has passed its checks without a break, or null if it does not pass them. */
 export function upSince({ readyMs, recoveredMs }: Instance): number | null {
   return recoveredMs === undefined ? (readyMs ?? null) : recoveredMs;
 }
@@ -78,7 +78,7 @@ function ended(pass: Pass, member: ServiceMember): Failed | null {
   if (hasFinished(pass, member)) return null;
   if (culprit === null || instance.killAtMs !== undefined || BLAMELESS.has(culprit.state)) return null;
   if (endedWithHost(culprit)) return null;
-  // Killed by an operator, a drain or a preemption. A failed health check makes no such request.
+  // A kill by an operator, a drain or a preemption is no failure. A kill for a failed health check has no kill request.
   if (culprit.killRequested && culprit.state === 'TASK_KILLED' && culprit.healthy !== false) return null;
   const { id: taskId, agentId, state, message, stateMs } = culprit;
   const timeMs = Math.min(stateMs, pass.nowMs);
@@ -124,7 +124,7 @@ function restarted(pass: Pass, member: ServiceMember): Failed | null {
     state: 'TASK_FAILED',
     message: task.restarts!.message,
     exitStatus: task.restarts!.exitStatus ?? null,
-    // The task was launched before the spec got its limit.
+    // The agent restarts beyond the limit if the task was launched before the spec got that limit.
     ...(isOutOfRestarts(pass, instance, tasks[0]?.restarts?.count ?? 0) && { final: true }),
     timeMs: Math.min(task.stateMs, pass.nowMs),
   };

@@ -50,11 +50,10 @@ export function updateInOrder(
   const isAway = (seat: OrdinalSeat): boolean => isReplaced(seat) || (seat.slot !== null && !canReturn(seat));
   const down = seats.filter((seat) => (started.includes(seat) ? !isUp(seat) : isAway(seat)));
   const away = down.filter(isAway);
-  // Those whose agents are away use up the disruption budget.
+  // Instances whose agents are away use up the disruption budget.
   const mayStop = (others: number): boolean =>
     others === away.length && others < Math.max(1, spec.maxUnavailable);
-  // Ordinals that are being added count towards a quorum too. Those that fit nowhere may need the update to free
-  // capacity.
+  // Ordinals that are being added count towards a quorum too. But those that fit nowhere may need the update to free capacity.
   const isGrowing =
     launchObstacle(pass) === undefined &&
     seats.some((seat) => !started.includes(seat) && (seat.slot === null || canReturn(seat)));

@@ -2,7 +2,10 @@ import { isActive } from './pass.js';
 import { reportsOf } from './pins.js';
 import type { Rollout } from './rollout.js';
 
-/** Replaces, within the disruption budget, instances that run another build: their agent was not heard while the pin was made. */
+/**
+ * Replaces instances that run another image build than the pinned one, within the disruption
+ * budget. Their agent was silent when the pin was made.
+ */
 export function stopOtherBuilds(rollout: Rollout): void {
   const { pass, status, count } = rollout;
   const pins = status.pins?.[rollout.desired.hash];

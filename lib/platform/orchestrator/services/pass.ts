@@ -3,7 +3,7 @@ import { isHeard, type World } from '../engine/world.js';
 import { conditionOf, type Condition } from './condition.js';
 import { ServiceRecords, type Instance } from './records.js';
 
-/** More changes of instances wait for the next step, so that one commit stays small. */
+/** The most writes in one step, so that a commit stays small. Further changes of instances wait for the next step. */
 const WRITES_PER_STEP = 500;
 
 /** An instance during one step. */
@@ -11,7 +11,7 @@ export interface ServiceMember extends Condition {
   instance: Instance;
 }
 
-/** One step of one service in the making. */
+/** Collects the writes, kills and wants of one step of one service. */
 export class Pass {
   readonly world: World;
   readonly nowMs: number;
@@ -24,9 +24,9 @@ export class Pass {
   /** The ids of stopped instances that must not be killed yet. */
   readonly held: Set<string> = new Set();
   readonly outcomes: NonNullable<EngineStep['outcomes']>[number][] = [];
-  /** Oldest first. */
+  /** The service's instances, oldest first. */
   members: ServiceMember[];
-  /** With those that this step forgets. */
+  /** The instances at the start of the step, including those that the step forgets. */
   readonly found: readonly ServiceMember[];
   private readonly writes: Map<string, object | null> = new Map();
   private wakeAtMs = Infinity;
@@ -59,7 +59,7 @@ export class Pass {
     return this.isOver(leftMs);
   }
 
-  /** The same for a duration that must never end early: only the time that this leader has seen counts. */
+  /** Works like `hasAged`, for a duration that must never end early: only the time that this leader has seen counts. */
   hasLasted(stampMs: number, durationMs: number): boolean {
     return this.hasAged(stampMs, durationMs) && this.isOver(durationMs - this.world.ledMs(this.nowMs));
   }
@@ -68,12 +68,12 @@ export class Pass {
     this.wakeAtMs = Math.min(this.wakeAtMs, this.nowMs + Math.ceil(delayMs));
   }
 
-  /** Whether what its tasks say is current. */
+  /** Whether the masters hear from the instance's agent, so that its tasks' states are current. */
   isHeardFrom({ instance }: ServiceMember): boolean {
     return isHeard(this.world.agent(instance.agentId));
   }
 
-  /** The masters have lost it, but other hosts reach its host, and may send it traffic. */
+  /** Whether the masters have lost the instance while other hosts still reach its host, and may send it traffic. */
   servesUnheard({ instance, phase }: ServiceMember): boolean {
     const isReached = this.world.agent(instance.agentId)?.silence?.peers === 'reached';
     return isReached && phase === 'unreachable' && instance.readyMs !== undefined;
@@ -112,7 +112,10 @@ export class Pass {
     return { writes, kills, wants, watches, uncounted, outcomes, wakeAtMs, ...more };
   }
 
-  /** What the last leader committed may have reached the other masters, and so discovery, only with this one. */
+  /**
+   * Whether a stopped instance's drain delay is over. A new leader restarts the delay, since
+   * discovery may only now have seen the stop.
+   */
   private hasDrained({
     instance: { id, killAtMs, stoppedMs, unroutedMs },
     phase,
@@ -121,7 +124,7 @@ export class Pass {
     if (killAtMs === undefined || this.held.has(id)) return false;
     const drainMs = (this.records.desired()?.spec.drainDelay ?? 0) * 1000;
     const sinceMs = stoppedMs ?? killAtMs - drainMs;
-    // One that had no traffic may become ready before its stop is committed, so only the step after that can tell.
+    // An instance without traffic may become ready before its stop is committed, so wait for the step after that commit.
     const stored = this.world.record<Instance>(this.records.keyOf('instance', id))?.value;
     if (drainMs > 0 && stored?.killAtMs === undefined) return false;
     const delayMs = killAtMs - sinceMs || (passing ? drainMs : 0);
@@ -136,12 +139,15 @@ export class Pass {
   }
 }
 
-/** It has not been told to stop, and is not ending by itself. */
+/** Whether the instance has not been told to stop, and is not ending by itself. */
 export function isActive({ instance, phase }: ServiceMember): boolean {
   return instance.killAtMs === undefined && phase !== 'ending' && phase !== 'ended';
 }
 
-/** Whether it stays on its draining agent for now. A leader of 0.4.0 leaves `deferredMs` in the record. */
+/**
+ * Whether the instance stays on its draining agent for now. It checks `evictedMs` too, since
+ * a leader of 0.4.0 never clears `deferredMs`.
+ */
 export function isDeferred({ deferredMs, evictedMs }: Instance): boolean {
   return deferredMs !== undefined && evictedMs === undefined;
 }

@@ -10,7 +10,7 @@ import type { Instance } from './records.js';
 import type { Rollout } from './rollout.js';
 import { isOnStoppingHost, leaveStoppingHosts } from './host-shutdown.js';
 
-/** The agents that should have an instance. One that takes no new tasks counts only if it has one. */
+/** Returns the agents that should have an instance. An agent that takes no new tasks counts only if it already has an instance. */
 export function agentsFor(world: World, spec: ServiceSpec, members: readonly ServiceMember[]): EngineAgent[] {
   const meetsConstraints = constraintTest(spec);
   const occupied = new Set(members.map(({ instance }) => instance.agentId));
@@ -28,7 +28,7 @@ export function stepPerAgent(rollout: Rollout): void {
   const vacant = new Set(agents.map(({ id }) => id));
   const placed: ServiceMember[] = [];
   for (const member of pass.members.filter((one) => isActive(one) && one.phase !== 'unreachable')) {
-    // An agent is unreachable a moment before its tasks are. They may be well when it returns.
+    // An agent becomes unreachable a moment before its tasks do. Leave them alone, since they may be fine when it returns.
     if (isLost(pass.world.agent(member.instance.agentId))) continue;
     if (vacant.delete(member.instance.agentId)) placed.push(member);
     else stopInTurn(rollout, member);
@@ -50,7 +50,7 @@ export function stepPerAgent(rollout: Rollout): void {
   rollout.stopWithin(replaceable, allowance, places, (member) => rollout.pull.pullBeside(member));
 }
 
-/** An instance that must go only because its agent is draining waits for the other services there. */
+/** Stops an instance. If the only reason is that its agent is draining, it first waits for the other services to leave that agent. */
 function stopInTurn(rollout: Rollout, member: ServiceMember): void {
   const { pass, spec, desired } = rollout;
   const agent = pass.world.agent(member.instance.agentId);

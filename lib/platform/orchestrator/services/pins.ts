@@ -22,7 +22,7 @@ export function reportsOf(
   );
 }
 
-/** The status with the pins of all versions that are kept. */
+/** Returns the status with the pinned digests of all versions that the service keeps. */
 export function withPins(
   pass: Pass,
   desired: DesiredService,
@@ -35,7 +35,7 @@ export function withPins(
   const active = pass.members.filter(isActive);
   const { hash } = desired;
   if (before?.deployment.hash !== hash && !active.some(({ instance }) => instance.hash === hash)) {
-    // Only a rollback or an undo returns to an older build. Whoever applies a spec that has failed may have pushed a better one.
+    // Only a rollback or an undo returns to an older build. A user who applies a failed spec again may have pushed a fixed image.
     const earlier = ranWell(status.verdicts?.[hash]) ? pins.get(hash) : undefined;
     if (desired.cause === 'apply' || !pins.has(hash))
       pins.set(hash, inherited(desired.spec, { ...earlier, ...pins.get(status.stable?.hash ?? '') }));
@@ -54,7 +54,10 @@ function byKey([a]: readonly [string, unknown], [b]: readonly [string, unknown])
   return a < b ? -1 : 1;
 }
 
-/** With `pull: missing`, another change of the spec does not change the build. */
+/**
+ * Returns the known digests that a new version keeps. With `pull: missing`, a change
+ * elsewhere in the spec does not change the build.
+ */
 function inherited(spec: ServiceSpec, known: Digests): Digests {
   const asked = new Set(containersOf(spec).flatMap(({ image, pull }) => (pull === 'always' ? image : [])));
   const tags = tagsOf(spec);
@@ -63,11 +66,11 @@ function inherited(spec: ServiceSpec, known: Digests): Digests {
   );
 }
 
-/** Decides which launches of one step may go ahead. */
+/** Holds back a step's launches of a version until its images are pinned. */
 export class PinGate {
   private readonly pass: Pass;
   private readonly status: ServiceStatusRecord;
-  /** By hash. */
+  /** How many launches each hash may still have in this step. */
   private readonly states: Map<string, 'open' | 'closed' | 'one' | 'taken'> = new Map();
 
   constructor(pass: Pass, status: ServiceStatusRecord) {
@@ -75,7 +78,10 @@ export class PinGate {
     this.status = status;
   }
 
-  /** While a version has no pin, only one instance starts. All are wanted, since some may fit on no agent. */
+  /**
+   * Returns the wants that may launch. While a version has no pin only one instance starts,
+   * but all are wanted, since some may fit nowhere.
+   */
   admit(version: VersionRecord, wants: readonly Want[]): readonly Want[] {
     if (wants.length === 0) return wants;
     const { hash } = version;
@@ -97,11 +103,11 @@ export class PinGate {
     const { pass } = this;
     const tags = tagsOf(spec);
     const [pins = {}, stored = {}] = [this.status, pass.records.status()].map((one) => one?.pins?.[hash]);
-    // Launches read the stored pins. Their commit brings the next step.
+    // Launches read the stored pins, so wait until the new ones are committed. That commit causes the next step.
     if (JSON.stringify(pins) !== JSON.stringify(stored)) return 'closed';
     if (tags.every((image) => Object.hasOwn(pins, image))) return 'open';
     const own = pass.members.filter((one) => one.instance.hash === hash && isActive(one));
-    // It has started without a report: on an older agent, or before an upgrade.
+    // An instance has started without reporting a digest, on an older agent or before an upgrade, so no pin will come.
     if (own.some(({ phase, restarts }) => phase === 'running' || restarts > 0)) return 'open';
     const first = own.find((one) => one.phase === 'starting' && pass.isHeardFrom(one));
     if (first === undefined) return 'one';

@@ -11,7 +11,7 @@ import { isActive, type Pass, type ServiceMember } from './pass.js';
 import type { Instance, ServiceStatusRecord, VersionRecord } from './records.js';
 import type { Rollout } from './rollout.js';
 
-/** Most programs listen within this time, so nothing is said about them. */
+/** A closed port appears in the service's notes only after this long, since most programs listen by then. */
 const QUIET_MS = 10_000;
 /** While nothing serves, a new instance gets `factor` times the working version's time to listen, and at least `least` seconds. */
 const DOWNTIME = { least: 60, factor: 3, unknownStart: 60 } as const;
@@ -23,7 +23,10 @@ export function routedPorts({ ports }: ServiceSpec): string[] {
     .map(({ name }) => name);
 }
 
-/** The agent reports those that have only loopback listeners, unless its own address is on loopback. */
+/**
+ * Returns the TCP ports without a route, for the agent to check for loopback-only listeners.
+ * None if the agent itself is on loopback.
+ */
 export function unroutedPorts(spec: ServiceSpec, agent: Pick<EngineAgent, 'protocol' | 'ip'>): string[] {
   if ((agent.protocol ?? 0) < PROTOCOL_OF.portChecks || /^(?:127\.|::1$)/.test(agent.ip)) return [];
   const routed = routedPorts(spec);
@@ -40,8 +43,9 @@ export function checksPorts(spec: ServiceSpec, agent: Pick<EngineAgent, 'protoco
 }
 
 /**
- * Images often leave some of their published ports unused, so one open port is enough. But a new version must also
- * listen wherever the working version does. A version that ran well without this check stays without it.
+ * Returns the port check of a new instance, if it gets one. Images often leave published
+ * ports unused, so one open port is enough, but a new version must also listen wherever the
+ * working version does. A version that ran well without the check stays without it.
  */
 export function portCheckFor(
   rollout: Rollout,
@@ -57,7 +61,10 @@ export function portCheckFor(
   return { ports, required: required.filter((name) => ports.includes(name)) };
 }
 
-/** The routed ports of a version that has yet to run well. A version that has run well keeps passing its checks. */
+/**
+ * Returns the routed ports that must not be loopback-only. None for a version that has run
+ * well, so that it keeps passing its checks.
+ */
 export function unprovenPorts(rollout: Rollout, { spec, hash }: VersionRecord): string[] {
   return hash === rollout.status.stable?.hash || rollout.ranWell(hash) ? [] : routedPorts(spec);
 }
@@ -66,12 +73,15 @@ function openPortsOf({ tasks, instance }: ServiceMember): readonly string[] | un
   return tasks.find(({ id }) => id === instance.taskIds[0])?.openPorts;
 }
 
-/** The status keeps these ports, because an update may stop the old instances before it starts a new one. */
+/**
+ * Returns the ports on which the deployed version listens. The status keeps them, since an
+ * update may stop all old instances first.
+ */
 export function listeningOf(
   { members }: Pass,
   { stable, listening, deployment }: ServiceStatusRecord,
 ): ServiceStatusRecord['listening'] {
-  // What is asked of a new version must not grow as the old instances leave.
+  // Keep the old value during an update, so that the ports required of the new version do not grow as old instances leave.
   if (stable?.hash !== deployment.hash) return listening;
   const passing = members.filter((one) => one.passing && one.instance.hash === stable.hash);
   const [first, ...others] = passing.map(openPortsOf).filter((ports) => ports !== undefined);
@@ -87,7 +97,7 @@ export function listeningOf(
   };
 }
 
-/** Why an update fails before its deadline: it has stopped the working version, and a new instance does not listen. */
+/** Returns a reason to fail an update before its deadline: it has stopped the working version, and a new instance does not listen. */
 export function closedPortsFault(rollout: Rollout): string | null {
   const { pass, spec, desired, status } = rollout;
   const { stable, listening, deployment } = status;
@@ -109,7 +119,7 @@ export function closedPortsFault(rollout: Rollout): string | null {
   return pass.members.some(isOverdue) ? `the service has been down for ${seconds} s` : null;
 }
 
-/** Notes the ports that the first waiting instance has not opened. */
+/** Adds a note that names the ports which the first waiting instance has not opened. */
 export function noteClosedPorts({ pass, spec }: Rollout): void {
   for (const member of pass.members) {
     const { portCheck, launchedMs } = member.instance;

@@ -15,7 +15,7 @@ export function codeHash(hash: string): string {
   return hash.split('.')[0]!;
 }
 
-/** Whether a version starts without its jobs: its code is deployed, or had them before and is not being applied anew. */
+/** Whether a version may start without running its jobs: its code is deployed now, or the jobs ran for it and this is no new apply. */
 export function jobsDone(
   { hash, cause }: Pick<DesiredService, 'hash' | 'cause'>,
   status: ServiceStatusRecord | null,

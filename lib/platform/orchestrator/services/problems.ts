@@ -10,7 +10,7 @@ import type { Retry } from './records.js';
 import { copiedVolumeOf } from '../volumes/core/copies/members.js';
 import { unreachablePolicy } from '../../../workloads/spec/index.js';
 
-/** So many failures in a row are a crash loop. */
+/** This many failures in a row count as a crash loop. */
 const CRASH_LOOP_STREAK = 3;
 const NAMES_SHOWN = 3;
 const DRAINS_SHOWN = 100;
@@ -23,13 +23,13 @@ export interface ProblemEvidence {
 }
 
 export interface DiagnosedProblem extends api.ServiceProblem {
-  /** What the text in `remedy` is made from. */
+  /** The structured remedy from which the text in `remedy` is made. */
   readonly options: Remedy;
 }
 
 type Instances = readonly api.InstanceStatus[];
 
-/** The most important first. Why instances are not placed is in `waiting`. */
+/** Returns the service's problems, the most important first. Why instances are not placed is reported in `waiting` instead. */
 export function serviceProblems(world: World, evidence: ProblemEvidence): DiagnosedProblem[] {
   const { instances, ready, desired } = evidence.status;
   const staying = instances.filter(({ draining }) => !draining);
@@ -38,7 +38,7 @@ export function serviceProblems(world: World, evidence: ProblemEvidence): Diagno
     failedDeployment(evidence),
     exited(evidence),
     crashes({ ...evidence, retries: evidence.retries.filter(({ final }) => !final) }, staying),
-    // Once they are replaced, they are no problem of this service.
+    // Unreachable instances are no problem of this service once they are replaced.
     ready < desired ? unreachable(world, evidence, inState('unreachable')) : [],
     unknown(world, inState('unknown')),
     unready(world, inState('running'), evidence),
@@ -58,7 +58,10 @@ export function serviceProblems(world: World, evidence: ProblemEvidence): Diagno
   return [...problems, ...replacedVariables(world, evidence, inState('running'))];
 }
 
-/** The message of a failure has the same note. An instance that passes a check has shown that the values suit it. */
+/**
+ * Warns that port variables override the image's own, unless a passing check shows that this
+ * is harmless. A failure's message has the same note.
+ */
 function replacedVariables(world: World, { spec }: ProblemEvidence, running: Instances): DiagnosedProblem[] {
   const isChecked = (spec.health ?? spec.ready) !== undefined;
   const doubtful = running.find(({ current, ready }) => current && !(isChecked && ready));
@@ -66,7 +69,7 @@ function replacedVariables(world: World, { spec }: ProblemEvidence, running: Ins
   return names.size === 0 ? [] : [problem('replaced-variables', replacedVariablesNote([...names]))];
 }
 
-/** Docker would give each VOLUME of an image a directory that outlives the container. */
+/** Warns of an image's VOLUME with nothing mounted on it. Docker would give it a directory that outlives the container. */
 function unkeptData(world: World, instances: Instances): DiagnosedProblem[] {
   const taskIds = instances.find(({ current }) => current)?.task_ids ?? [];
   const paths = [...new Set(taskIds.flatMap((id) => world.task(id)?.unkeptVolumes ?? []))];
@@ -100,7 +103,7 @@ function agents(world: World, instances: Instances): string {
   return `agent${names.length === 1 ? '' : 's'} ${names.slice(0, NAMES_SHOWN).join(', ')}${more}`;
 }
 
-/** As `tepui agents` shows it; empty if the agent was removed. */
+/** Returns the agent's name as `tepui agents` shows it, or an empty string if the agent was removed. */
 export function agentName(world: World, agentId: string): string {
   const agent = world.agent(agentId);
   return agent?.attributes['name'] ?? agent?.hostname ?? '';
@@ -128,7 +131,7 @@ function failedDeployment({ status }: ProblemEvidence): DiagnosedProblem[] {
   ];
 }
 
-/** The spec is not the only thing that can make a deployment fail. */
+/** Returns the remedy for a failed deployment, whose cause may be in the cluster and not in the spec. */
 function deploymentRemedy({
   name,
   version,
@@ -177,7 +180,7 @@ function crashes({ spec, status, retries }: ProblemEvidence, staying: Instances)
   const unplaced = status.waiting.find(
     (one) => one.since_ms > 0 && one.count >= status.desired - heard.length,
   );
-  // The cause of the failures may be gone, and no instance can start to show that.
+  // Report the wait instead of the crashes: their cause may be gone, but no instance can start to show that.
   if (unplaced !== undefined && down === retries.length && heard.every((one) => one.failures_in_a_row === 0))
     return [
       problem(
@@ -216,7 +219,7 @@ function unreachable(world: World, { spec }: ProblemEvidence, instances: Instanc
   const sooner = replaceWhenGone === false ? '' : ', or within seconds if its host alone is gone';
   const message = `${counted(instances.length, 'is', 'are')} unreachable, on ${agents(world, instances)}`;
   const [start, remove] = agentOptions(world, instances);
-  // Only the doctor asks the agents and reads the backups.
+  // Refer to the doctor for volumes, since only it asks the agents and reads the backups.
   if (spec.stateful || spec.sharedVolumes.length > 0) {
     const elsewhere =
       spec.volumes.length + spec.sharedVolumes.length > 0
@@ -234,7 +237,7 @@ function unreachable(world: World, { spec }: ProblemEvidence, instances: Instanc
   return [problem('unreachable', message, [start, otherwise], 'tepui agents')];
 }
 
-/** For the agent of the first instance. */
+/** Returns the options to start or to remove the agent of the first instance. */
 function agentOptions(world: World, [first]: Instances): [start: RemedyOption, remove: RemedyOption] {
   const agent = { id: first!.agent_id, name: agentName(world, first!.agent_id) || first!.host };
   return [
@@ -275,7 +278,10 @@ function unready(world: World, running: Instances, { spec, status }: ProblemEvid
   ];
 }
 
-/** The agent's reason, such as `: it timed out`, which the task's log does not have. Empty if a later status has replaced it. */
+/**
+ * Returns the agent's reason for a failed health check, such as `: it timed out`, which the
+ * task's log lacks. Empty after a later status.
+ */
 function healthFailure(world: World, taskIds: readonly string[]): string {
   const task = taskIds.map((id) => world.task(id)).find((one) => one?.healthy === false);
   return /^The health check failed \(\d+ in a row\)(: .*)/.exec(task?.message ?? '')?.[1] ?? '';
@@ -323,7 +329,7 @@ function stopping(world: World, instances: Instances): DiagnosedProblem[] {
     : [problem('stopping', `${counted(instances.length, 'is', 'are')} stopping`)];
 }
 
-/** One for each draining agent that the service has not begun to leave. */
+/** Returns one problem for each draining agent that the service has not begun to leave. */
 function drains(world: World, evidence: ProblemEvidence, staying: Instances): DiagnosedProblem[] {
   const held = new Map<string, api.InstanceStatus[]>();
   for (const one of staying) {

@@ -8,12 +8,12 @@ import type { Rebalancing } from './records.js';
 import type { Rollout } from './rollout.js';
 
 const TIMING = {
-  /** Before each move. It doubles with each move that had no lasting effect. */
+  /** The wait before each move. It doubles with each move that had no lasting effect. */
   waitMs: 30_000,
   mostDoublings: 6,
   /** An earlier move no longer counts after this long. */
   memoryMs: 3_600_000,
-  /** For the new instance to be placed, and to become ready if the spec has no deadline. */
+  /** The time for the new instance to be placed, and in `startingMs` to become ready if the spec has no deadline. */
   placingMs: 10_000,
   startingMs: 600_000,
 } as const;
@@ -33,7 +33,7 @@ export function settleMove(rollout: Rollout, current: readonly ServiceMember[]):
     return others;
   }
   pass.update(added, { relieves: undefined });
-  // Otherwise it is an instance like any other, and the least useful one stops.
+  // Stop the relieved instance if all others serve. If not, the new one is an ordinary instance, and the least useful one stops.
   if (isOnTop && others.every((one) => rollout.isServing(one))) rollout.stop(relieved);
   return current.filter(isActive);
 }
@@ -78,7 +78,7 @@ function waiting({ pass }: Rollout, state: Rebalancing, { agents }: Relief, pair
   const { nowMs, world } = pass;
   const { requested, last, fault, due } = state;
   const isRecent = last?.agents === agents && world.ageMs(last.atMs, nowMs) < TIMING.memoryMs;
-  // The last move found no space, its instance failed, or its host was lost again.
+  // A setback means that the last move found no space, its instance failed, or its host was lost again.
   const isSetback = isRecent && pairs >= last.crowding;
   if (requested && isSetback) return givenUp(state, 'the new instance did not become ready');
   const setbacks = (isRecent ? last.setbacks : 0) + Number(isSetback);

@@ -18,7 +18,7 @@ import { evictSoleUser, lacksAgentForSuccessor, placesForSoleUser } from './sole
 export const PLACEMENT_MS = 3_000;
 /** An instance on a stopping host waits this long for a slow replacement. It must still leave the routes before its agent stops it. */
 const SHUTDOWN_WAIT_MS = 10_000;
-/** How long an instance that makes way waits for a replacement that is stuck or slow, and is then left alone. */
+/** How long an instance that makes way waits for a `stuck` or `slow` replacement, and for how long (`rest`) it is then left alone. */
 const YIELD_MS = { stuck: 15_000, slow: 600_000, rest: 3_600_000 } as const;
 
 export function stepReplicas(rollout: Rollout): void {
@@ -64,7 +64,8 @@ function endYields({ pass, retries }: Rollout): void {
 }
 
 /**
- * An instance on a draining agent stops once its replacement is available, or within the budget if that fits nowhere.
+ * Stops the instances on draining agents: once their replacements are available, or within
+ * the disruption budget if those fit nowhere.
  */
 function evict(rollout: Rollout, active: readonly ServiceMember[], serving: number): void {
   const { pass, count, retries } = rollout;
@@ -76,13 +77,13 @@ function evict(rollout: Rollout, active: readonly ServiceMember[], serving: numb
     (pass.wants.length > 0 || evicted.some(({ instance }) => instance.shares !== undefined)) &&
     !retries.arePending &&
     drained.some(({ instance }) => pass.hasLasted(instance.evictedMs ?? pass.nowMs, PLACEMENT_MS));
-  // One that only makes way never uses the budget.
+  // An instance that only makes way for a volume's users never uses the budget.
   const leaving = overdue ? drained.filter(({ instance }) => instance.evictedMs !== undefined) : evicted;
   rollout.stopWithin(leaving, serving - (count - retries.givenUp) + (overdue ? rollout.drainBudget : 0));
   leaveStoppingHosts(rollout, evicted, pass.wants.length > 0 ? PLACEMENT_MS : SHUTDOWN_WAIT_MS);
 }
 
-/** No replacement stops for an instance that is in doubt. */
+/** Stops the instances beyond the quota, but keeps one more for each instance that is in doubt. */
 function stopSurplus(rollout: Rollout, current: readonly ServiceMember[]): void {
   const spare = new Set(surplus(rollout, current, rollout.quota));
   if (spare.size === 0) return;
@@ -90,15 +91,18 @@ function stopSurplus(rollout: Rollout, current: readonly ServiceMember[]): void 
   for (const member of [...spare].slice(0, Math.max(0, spare.size - doubtful.length))) rollout.stop(member);
 }
 
-/** An instance that has just come back may have died with its host, which its agent has yet to report. */
+/** Whether the instance has only just come back. It may have died with its host, which its agent has yet to report. */
 function isInDoubt(rollout: Rollout, member: ServiceMember): boolean {
   return member.passing && member.instance.recoveredMs !== undefined && !rollout.isAvailable(member);
 }
 
-/** Those beyond `keep` that are least missed: first what serves nobody, then versions that never ran well, then the most crowded. */
+/**
+ * Returns the members beyond `keep`, in stopping order: those that serve nobody, versions
+ * that never ran well, then the most crowded.
+ */
 function surplus(rollout: Rollout, members: readonly ServiceMember[], keep: number): ServiceMember[] {
   if (members.length <= keep) return [];
-  // The doubt, from 0 to 1, is the greater the later it has recovered.
+  // The doubt about an instance, from 0 to 1, is greater the more recently it has recovered.
   const { world, nowMs } = rollout.pass;
   const doubt = (one: ServiceMember): number =>
     isInDoubt(rollout, one)
@@ -153,7 +157,7 @@ function headroom(rollout: Rollout): number {
 function spawn(rollout: Rollout, version: VersionRecord, vacant: number, most: number): void {
   const { pass, retries, fallback, pins } = rollout;
   if (rollout.obstacleTo(version) !== null) return;
-  // The back-off of one that is failing begins when it has ended.
+  // Do not replace a failing instance yet, since its back-off begins when it has ended.
   const failing = pass.members.filter((one) => one.instance.hash === version.hash && isFailing(one));
   const exceptAgentId = pass.members.find((one) => one.instance.yieldsMs !== undefined)?.instance.agentId;
   const launch = (more: Partial<Instance>): Want => {

@@ -22,7 +22,7 @@ import type { DesiredService, Prerequisites, RequiredRun } from './records.js';
 const REASON_REFRESH_MS = 2_000;
 const RETRY = 'apply the service again to retry';
 
-/** The obstacle is null once all of the jobs have succeeded. */
+/** Advances the service's jobs. Returns the obstacle, which is null once all jobs have succeeded, and the updated prerequisites. */
 export function runJobs(
   pass: Pass,
   service: DesiredService,
@@ -83,7 +83,7 @@ function advanceJob(
   return [{ message: `waiting for run ${number} of job ${name}`, fails: false }, noted(number)];
 }
 
-/** The services of one apply have the same `updatedMs`. */
+/** Returns the job's run that another service of the same apply has opened. The services of one apply have the same `updatedMs`. */
 function sharedRun(
   { world }: Pass,
   { spec, version }: DesiredJob,
@@ -99,7 +99,7 @@ function sharedRun(
   );
 }
 
-/** A run that someone started after the failed one does the same work, so the retry takes its result. */
+/** Returns a run that a user started after the failed one. It does the same work, so the retry takes its result. */
 function repairOf({ world }: Pass, { spec, version }: DesiredJob, failed: number): RunRecord | undefined {
   const run = runsOf(world, spec.name).findLast(({ trigger }) => trigger === 'manual' || trigger === 'once');
   const counts = run !== undefined && run.number > failed && run.version === version && run.stop === null;
@@ -122,7 +122,7 @@ function followRun(pass: Pass, { spec }: DesiredService, noted: RequiredRun): [O
   const waiting = world.record<WaitingRecord>(partKey(ownerOf('job', job), WAITING_PART))?.value.reasons[0];
   const isLive = tasksOf(world, job, number).some(({ taskIds }) => taskIds.length > 0);
   const message = `waiting for ${title}`;
-  // A job that works takes as long as its own `timeLimit` and `retries` allow.
+  // The deadline does not apply to a job that is working. Its own `timeLimit` and `retries` bound it.
   if (isLive || (run.startedMs !== null && waiting === undefined))
     return [
       { message, fails: false },
@@ -133,7 +133,7 @@ function followRun(pass: Pass, { spec }: DesiredService, noted: RequiredRun): [O
   const why = waiting?.reason ?? `see \`tepui jobs explain ${job}\``;
   if (deadline > 0 && pass.hasAged(idleMs, deadline * 1000))
     return [failure(`${title} could not start a task for ${deadline} s: ${why}; ${RETRY}`), noted];
-  // The engine's record of why tasks wait steps no core.
+  // Ask for another step to refresh the reason, since a change of `#waiting` causes none.
   pass.hasAged(nowMs, REASON_REFRESH_MS);
   return [
     { message: waiting ? `${message}: ${why}` : message, fails: false },

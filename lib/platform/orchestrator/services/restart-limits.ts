@@ -3,7 +3,7 @@ import type { ServiceSpec } from '../../../workloads/spec/index.js';
 import type { Pass } from './pass.js';
 import type { Instance } from './records.js';
 
-/** `restart` changes in place, so an instance of the current hash goes by the current spec. */
+/** Returns the instance's `restart` settings. They change in place, so an instance of the current hash follows the current spec. */
 export function restartKeysOf({ records }: Pass, instance: Instance): ServiceSpec['restart'] | undefined {
   const desired = records.desired();
   return (desired?.hash === instance.hash ? desired : records.version(instance.version))?.spec.restart;
@@ -14,7 +14,10 @@ export function isOutOfRestarts(pass: Pass, instance: Instance, exits: number): 
   return exits > (restartKeysOf(pass, instance)?.maxRestarts ?? Infinity);
 }
 
-/** A new task would have neither the container's files nor its count of restarts. */
+/**
+ * Whether a failing instance must be restarted in place. A new task would have neither the
+ * container's files nor its count of restarts.
+ */
 export function keepsItsTask(pass: Pass, instance: Instance): boolean {
   const { keepFiles = false, maxRestarts } = restartKeysOf(pass, instance) ?? {};
   return keepFiles || maxRestarts !== undefined;

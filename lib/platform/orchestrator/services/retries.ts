@@ -11,10 +11,13 @@ import { keepsItsTask } from './restart-limits.js';
 
 /** From this many failures in a row on, an instance that can run elsewhere is no longer restarted in place. */
 const MOVE_AFTER = 3;
-/** From this many on, one that must stay gets a new task: what it left in its sandbox, or an old secret, may be the cause. */
+/**
+ * From this many failures in a row on, an instance bound to its agent gets a new task, since
+ * its sandbox or an old secret may be the cause.
+ */
 const RENEW_AFTER = 5;
 
-/** Makes the want for one instance, whose record gets the fields `more`. */
+/** Returns the want for one instance, whose record gets the fields in `more`. */
 export type InstanceLauncher = (more: Partial<Instance>) => Want;
 
 /** The retries of one step. Those that no vacant place claims lose their delay, and are deleted once no instance is missing. */
@@ -25,7 +28,7 @@ export class Retries {
   private readonly unclaimed: Map<string, Retry[]> = new Map();
   private readonly claimed: Set<Retry> = new Set();
 
-  /** A new version begins without the earlier retries. Any new deployment must fill all places, so it drops the final ones. */
+  /** Loads the retries. A new version drops the earlier ones. Any new deployment must fill all places, so it drops the final ones. */
   constructor(pass: Pass, fresh: readonly Retry[], isNewVersion: boolean, isNewDeployment: boolean) {
     this.pass = pass;
     this.isNewVersion = isNewVersion;
@@ -50,7 +53,7 @@ export class Retries {
   }
 
   /**
-   * One want for each of `vacant` places whose back-off is over. Places without a failure come first. The last of those
+   * Returns one want for each of `vacant` places whose back-off is over. Places without a failure come first. The last of those
    * inherit the streaks of `leaving`, so that a streak is handed on only once if the places are filled over several steps.
    */
   wants(
@@ -117,7 +120,7 @@ export class Retries {
   }
 }
 
-/** The retries for instances that have ended. It also stops those that keep failing in place, so that they move. */
+/** Returns the retries for failed instances. It also stops instances that keep failing in place, so that they get a new task. */
 export function retriesAfter(pass: Pass, spec: ServiceSpec, failed: readonly Failed[]): Retry[] {
   return failed.flatMap(({ instance, member, failure: { final } }) => {
     const { id, hash, streak = 1, lastUpMs = 0 } = instance;
@@ -156,7 +159,7 @@ export function retriesAfterStops(
   if (ended.length === 0) return [];
   const others = [...pass.records.retries(), ...[...failed, ...pass.members].map(({ instance }) => instance)];
   const taken = new Set(others.map(({ id }) => id));
-  // Outdated inputs may have caused the failures.
+  // Hand on no streak if the inputs have changed, since the outdated inputs may have caused the failures.
   return ended
     .filter((one) => !taken.has(one.instance.id) && inputs.areThoseOf(one))
     .map(({ instance }) => ({
@@ -175,7 +178,7 @@ function placeOf({ ordinal, agentId }: Instance, spec: ServiceSpec): Retry['plac
   return ordinal ?? (spec.instances === 'per-agent' ? agentId : null);
 }
 
-/** An agent cannot be told to restart a process sooner, but the task can be replaced. */
+/** Stops the instances that wait for a restart in place. An agent cannot be told to restart sooner, but the task can be replaced. */
 function endAgentsBackOffs(pass: Pass): void {
   for (const member of pass.members) {
     const backsOff = member.tasks.some(({ restarts }) => restarts?.dueMs !== undefined);
@@ -183,7 +186,7 @@ function endAgentsBackOffs(pass: Pass): void {
   }
 }
 
-/** The first failure is made up for at once. */
+/** Returns the delay before the retry that follows `streak` failures in a row. The first failure is retried at once. */
 function delayMsAfter(streak: number, { restart }: ServiceSpec): number {
   const growth = Math.min(restart.factor ** (streak - 2), Number.MAX_SAFE_INTEGER);
   return streak === 1 ? 0 : Math.round(Math.min(restart.delay * growth, restart.maxDelay) * 1000);

@@ -23,7 +23,7 @@ interface Facts {
   readonly queueState: QueueState;
   /** How many members quota allows now. */
   readonly allowed: number;
-  /** Tasks that it would preempt if they had a retry left. */
+  /** How many tasks the gang could preempt if their jobs had a retry left. */
   readonly lastAttempts: number;
 }
 
@@ -46,13 +46,13 @@ export function queueEntry(facts: Facts, position: number): QueueEntry {
   };
 }
 
-/** Such as `within one rack, constraint hostname UNIQUE`; empty if members may be anywhere. */
+/** Describes a gang's placement rules, as in `within one rack, constraint hostname UNIQUE`. Empty if it has none. */
 export function describeRules({ request: { constraints = [] }, within }: GangShape): string {
   const counting = constraints.filter(countsTasks).map((one) => `constraint ${describeConstraint(one)}`);
   return [...(within === undefined ? [] : [`within one ${within}`]), ...counting].join(', ');
 }
 
-/** Such as `cpus 2, mem 512 MB`. */
+/** Formats amounts of resources, as in `cpus 2, mem 512 MB`. */
 export function describeAmounts(amounts: Readonly<Record<string, number>>): string {
   return Object.entries(amounts)
     .map(([name, value]) => `${name} ${value}${name === 'mem' || name === 'disk' ? ' MB' : ''}`)
@@ -75,7 +75,7 @@ function reasonOf(facts: Facts): string {
   return keep!.isStalled ? `${obstacles}; it waits for long-running tasks` : obstacles;
 }
 
-/** Each agent counts once, for what keeps the next member off it. */
+/** Describes why the gang does not fit. Each agent counts once, under the reason that keeps the next member off it. */
 function obstaclesOf({ want, prospect, fit, excluded, free }: Facts): string {
   const { need, suited, left } = prospect;
   const rules = describeRules(want);
@@ -107,7 +107,7 @@ function obstaclesOf({ want, prospect, fit, excluded, free }: Facts): string {
   return reasons.length === 0 ? 'no agent is registered' : describeWait({ reasons });
 }
 
-/** What is free of the gang's places. */
+/** Returns how much of the resources that are kept for the gang is already free. */
 function keptNow({ keep, prospect: { sites, need, left } }: Facts): Record<string, number> {
   const kept: Record<string, number> = {};
   for (const name of Object.keys(scalarsFor(need, 1))) {

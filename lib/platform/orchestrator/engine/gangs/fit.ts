@@ -1,4 +1,4 @@
-// Seats a gang in what is free now, by the preferences of its spec.
+// Chooses agents for a gang among the resources that are free now, following the preferences of its spec.
 import { fieldOf, valueTest } from '../../../../client/placement/index.js';
 import type { Owner } from '../records.js';
 import type { RecordClaim, World } from '../world.js';
@@ -6,7 +6,7 @@ import type { Prospect } from './outlook.js';
 import { openingsOn, packWithMasterPort, type Opening, type Seats } from './packing.js';
 
 const DEFAULT_WEIGHT = 50;
-/** Below the default of an affinity, as in the placer. */
+/** The penalty for one failure on an agent. As in the placer, it is below the default weight of an affinity. */
 const ONE_FAILURE = 10;
 const MORE_FAILURES = 1e9;
 
@@ -15,14 +15,14 @@ interface Scored extends Opening {
 }
 
 export interface Fit {
-  /** Rank 0 is on the first. Null unless all members fit. */
+  /** The members on each site, or null unless all members fit. Rank 0 is on the first site. */
   readonly seats: Seats | null;
   readonly fitting: number;
-  /** How many members there is space for, before the constraints that count tasks, and in all domains together. */
+  /** How many members there is space for in all domains together, ignoring the constraints that count tasks. */
   readonly slots: number;
 }
 
-/** `avoid`: by agent id, how often tasks have failed there. */
+/** Returns the best placement of the gang in what is free now. `avoid` has the number of failures by agent id. */
 export function fitNow(
   world: World,
   owner: Owner,
@@ -39,7 +39,7 @@ export function fitNow(
     const penalty = failures > 1 ? MORE_FAILURES : failures * ONE_FAILURE;
     return { at, slots: space, score: affinityAt(at) - penalty, isLastResort: failures > 1 };
   });
-  // The largest first, for few agents. Of those that take the whole gang, the smallest.
+  // Prefer large openings, to use few agents. Among those that take the whole gang, prefer the smallest.
   const order = (a: Scored, b: Scored): number =>
     b.score - a.score || Math.min(b.slots, count) - Math.min(a.slots, count) || a.slots - b.slots;
   const running = agentsOf(world, owner).flatMap((id) => sites.agents[sites.indexOf(id) ?? -1] ?? []);
@@ -71,7 +71,7 @@ function affinities(world: World, { sites, shape }: Prospect): (at: number) => n
   return (at) => tests.reduce((sum, test) => sum + test(at), 0);
 }
 
-/** The agent of each instance or task that the owner has. */
+/** Returns the agent id of each of the owner's instances or tasks. */
 function agentsOf(world: World, owner: Owner): string[] {
   return world.parts<RecordClaim>(owner, '').flatMap(({ value: { agentId, taskIds } }) => {
     if (taskIds === undefined) return agentId ?? [];

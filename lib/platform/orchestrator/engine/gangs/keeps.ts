@@ -1,15 +1,15 @@
-// What is kept for gangs, and who may use it all the same.
+// A keep sets resources aside for a queued gang. This file decides who may use those resources all the same.
 import { scalars, add, type ResourceRequest, type RoleAllowance } from '../../../../base/resources/index.js';
 import type { Want } from '../core.js';
 import type { Owner } from '../records.js';
 import { portResources } from '../amounts.js';
 import { scalarsFor, type Need } from './sites.js';
 
-/** These name no job, since other teams read them. */
+/** Reasons for a wait. They name no job, since other teams read them. */
 export const KEPT = 'kept for a gang in the queue';
 export const QUOTA_KEPT = 'the quota of its role is kept for a gang in the queue';
 
-/** Members by agent id. */
+/** The number of a gang's members on each agent, by agent id. */
 export type Places = ReadonlyMap<string, number>;
 
 export interface Keep {
@@ -18,32 +18,32 @@ export interface Keep {
   readonly queuedMs: number;
   readonly need: Need;
   readonly count: number;
-  /** Kept from the gang's own role. */
+  /** The places that are kept from other work of the gang's own role. */
   readonly places: Places;
-  /** The part that is kept from other roles and frameworks too. */
+  /** The part of `places` that is also kept from other roles and frameworks. */
   readonly shared: Places;
-  /** A task that will have ended by then may use it. */
+  /** A task that will have ended by this time may use the kept resources. */
   readonly backfillUntilMs: number;
-  /** It waits for an old task, which may never end. */
+  /** Whether the gang waits for a long-running task, which may never end. */
   readonly isStalled: boolean;
-  /** It kills tasks for these places, so their replacements must not take them. */
+  /** Whether the gang kills tasks for these places. The victims' replacements must then not take the places. */
   readonly preempts: boolean;
-  /** It kept nothing in the last round, so other roles have had no turn since it came up. */
+  /** Whether the gang kept nothing in the last round, so that other roles have not yet had a turn beside it. */
   readonly isNew: boolean;
 }
 
-/** Who wants to use what may be kept. */
+/** A task that wants resources which may be kept for a gang. */
 export interface KeepClaimant {
   readonly role: string;
   readonly priority: number;
   readonly preempt: boolean;
   readonly isService: boolean;
-  /** When its task would have ended at the latest. */
+  /** The latest time at which the task would end if it started now. */
   readonly endsMs: number;
   readonly queuedMs: number | undefined;
-  /** Its role's quota guarantee is not met. */
+  /** Whether the quota guarantee of the task's role is unmet. */
   readonly isOwed: boolean;
-  /** Whether its role comes after that one in the fair order. */
+  /** Whether the task's role comes after `role` in the fair order. */
   isBehind(role: string): boolean;
 }
 
@@ -54,7 +54,10 @@ export function isOwed(need: Need, allowances: ReadonlyMap<string, RoleAllowance
   return [...need.keys()].some((name) => (allowances.get(name)?.guaranteed ?? 0) > 0);
 }
 
-/** Anyone may write a high priority, but `preempt` needs a right. So between roles, only that lifts it above the default. */
+/**
+ * Returns the priority that counts between roles. Anyone may write a high one, so it exceeds
+ * the default only with `preempt`, which needs a right.
+ */
 export function priorityAmongRoles({
   priority = 0,
   preempt,
@@ -79,7 +82,7 @@ export function outranks(claimant: KeepClaimant, keep: Keep): boolean {
   return claimant.isService && keep.isStalled;
 }
 
-/** What a claimant that does not outrank the gang must leave to it. */
+/** Returns the places that a claimant must leave to the gang, if the claimant does not outrank the gang. */
 export function placesAgainst(
   { role, endsMs, isOwed: owed }: Pick<KeepClaimant, 'role' | 'endsMs' | 'isOwed'>,
   keep: Keep,
@@ -89,7 +92,7 @@ export function placesAgainst(
   return owed && !keep.preempts ? NOWHERE : keep.shared;
 }
 
-/** The keeps that bind one want. */
+/** Checks one want against the keeps that it must respect. */
 export class KeepBarrier {
   /** The gangs that have kept the want from an agent, or from its quota. */
   readonly met: Set<Owner> = new Set();
@@ -123,7 +126,7 @@ export class KeepBarrier {
     return this.kept.some(({ places }) => places.has(agentId));
   }
 
-  /** Whether the role's limit allows the want, but not beside its gangs. Backfill is no exception. */
+  /** Whether the role's quota limit allows the want alone, but not together with the role's gangs. This binds backfill too. */
   barsQuota(role: string, allowances: ReadonlyMap<string, RoleAllowance>): boolean {
     const own = this.kept.map(({ keep }) => keep).filter(({ request }) => request.role === role);
     const isBarred = [...this.need].some(([name, wanted]) => {
@@ -136,7 +139,7 @@ export class KeepBarrier {
   }
 }
 
-/** What the allocator is to leave out of its offers. */
+/** Returns the kept resources, which the allocator must leave out of its offers. */
 export function keptFromOffers(keeps: readonly Keep[]): ResourceRequest['parts'] {
   return keeps.flatMap(({ shared, need, request: { ports = [] } }) => {
     const fixed = portResources(ports.filter((port) => port !== 0));

@@ -7,7 +7,7 @@ import type { Pool } from '../capacities.js';
 import type { Decision } from './queue.js';
 import { measure, needOf } from './sites.js';
 
-/** Null if a task that goes before the gang has taken some of it in this round. Otherwise it changes the pools. */
+/** Takes the gang's resources out of the pools. Returns null, and takes nothing, if an earlier task of this round has used some. */
 export function matchGang(
   { owner, role, want, places }: Decision,
   poolOf: (agentId: string) => Pool,

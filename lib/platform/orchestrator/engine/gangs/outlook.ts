@@ -5,7 +5,7 @@ import { openingsOn, pack, type Opening, type Seats, type GangShape } from './pa
 import { measure, slotsIn, type Need, type Sites, type Supply } from './sites.js';
 import type { Tenancy } from './tenants.js';
 
-/** A gang, and what is left for it on each site. That is below zero where gangs ahead of it keep more than is free. */
+/** A gang, with the resources left for it on each site. An amount is negative where gangs ahead keep more than is free. */
 export interface Prospect {
   readonly sites: Sites;
   readonly shape: GangShape;
@@ -15,27 +15,27 @@ export interface Prospect {
 }
 
 export interface GangTarget {
-  /** The site whose first slot is free soonest comes first. */
+  /** The members on each site, ordered by when the site's first slot becomes free. */
   readonly seats: Seats;
-  /** When the last of the awaited tasks that have a time limit reaches it. */
+  /** When the last of the awaited tasks with a time limit reaches its limit. */
   readonly knownMs: number;
-  /** One of them has no time limit. */
+  /** Whether an awaited task has no time limit. */
   readonly isOpenEnded: boolean;
-  /** One of them is old. */
+  /** Whether an awaited task is long-running. */
   readonly isStalled: boolean;
 }
 
-/** Something that will give resources back. */
+/** A task, or the other frameworks' tasks on one agent, expected to end and free resources. */
 interface Leaver {
   readonly endsMs: number;
   readonly isOld: boolean;
   amountOf(name: string): number;
 }
 
-/** Slots that are free once some leavers are gone. */
+/** Slots on one site that become free once some leavers have ended. */
 interface Later extends Opening, Omit<Leaver, 'amountOf'> {
   readonly knownMs: number;
-  /** How much of the first slot leavers without a time limit hold, from 0 to 1. */
+  /** The fraction of the first slot that is held by leavers without a time limit, from 0 to 1. */
   readonly missing: number;
 }
 
@@ -45,7 +45,7 @@ export class Outlook {
   private readonly tenancy: Tenancy;
   private readonly capacities: AgentCapacities;
   private readonly nowMs: number;
-  /** What is in use, but not by services that stay. */
+  /** The resources in use on each site, except by services that keep running. */
   private readonly leaving: Supply;
 
   /** `tenancy` has the tasks that are expected to end. */
@@ -62,10 +62,13 @@ export class Outlook {
     });
   }
 
-  /** Null if it would not fit even then, or waits for no task. Tasks that were launched before `oldMs` are old. */
+  /**
+   * Returns where the gang will fit soonest, or null if it will not fit or need not wait.
+   * Tasks launched before `oldMs` are long-running.
+   */
   target({ sites, shape, need, suited, left }: Prospect, oldMs: number): GangTarget | null {
     const { role } = shape.request;
-    // The spreads apply when it is launched. Here they would only make it wait for more tasks.
+    // Ignore spreads until the launch. Here they would only make the gang wait for more tasks.
     const packed = { ...shape, request: { ...shape.request, spread: [] } };
     const atLast = openingsOn(suited, need, (name) => {
       const leaving = this.leaving(role, name);
@@ -104,7 +107,7 @@ export class Outlook {
     for (const { task, unit, endsMs } of this.tenancy.bySite[at]!) {
       leavers.push({
         endsMs: unit.isStopping ? this.nowMs : endsMs,
-        // A task that is about to reach its time limit is no reason to give up.
+        // A task that is about to reach its time limit does not count as long-running.
         isOld: !unit.isStopping && task.launchedMs < oldMs && endsMs - this.nowMs > this.nowMs - oldMs,
         amountOf: (name) => measure(task.resources, role, name),
       });
@@ -119,7 +122,7 @@ export class Outlook {
     return leavers.sort(byEnd);
   }
 
-  /** What other frameworks use. */
+  /** Returns how much of the resource other frameworks use on the site. */
   private foreign(at: number, role: string, name: string): number {
     const { id, resources } = this.sites.facts[at]!;
     const space = this.capacities.of(id);
@@ -130,7 +133,7 @@ export class Outlook {
   }
 }
 
-/** `free` is in the order of `need`, and is used up. */
+/** Returns the slots that open on a site as its leavers end. `free` is in the order of `need`, and is modified. */
 function laterOn(at: number, need: Need, free: number[], leavers: readonly Leaver[]): Later[] {
   const [names, amounts] = [[...need.keys()], [...need.values()]];
   const openings: Later[] = [];
@@ -156,7 +159,10 @@ function byEnd(a: Omit<Leaver, 'amountOf'>, b: Omit<Leaver, 'amountOf'>): number
   return Number(a.isOld) - Number(b.isOld) || (a.endsMs === b.endsMs ? 0 : a.endsMs - b.endsMs);
 }
 
-/** Nothing without a time limit joins a kept slot, so it only moves up in this order, and the choice is stable. */
+/**
+ * Orders openings, soonest first. No task without a time limit enters a kept slot, so that
+ * slot only moves up and the choice is stable.
+ */
 function bySoonest(a: Later, b: Later): number {
   return byEnd(a, b) || a.missing - b.missing;
 }

@@ -1,4 +1,4 @@
-// Seats all members of a gang, in time that grows with the agents and not with agents times members.
+// Assigns all members of a gang to agents, in time that grows with the agents and not with agents times members.
 import { appendAt } from '../../../../base/primitives/index.js';
 import {
   Tallies,
@@ -18,11 +18,11 @@ export type GangShape = Pick<GangWant, 'request' | 'count' | 'within'>;
 export interface Opening {
   readonly at: number;
   readonly slots: number;
-  /** Used only when no other is left, whatever the spreads prefer. */
+  /** Whether to use this opening only when no other is left, whatever the spreads prefer. */
   readonly isLastResort?: boolean;
 }
 
-/** Members by site. */
+/** The number of members on each site, by the site's index. */
 export type Seats = ReadonlyMap<number, number>;
 
 export interface GangPacking<O extends Opening> {
@@ -32,14 +32,14 @@ export interface GangPacking<O extends Opening> {
 }
 
 export interface GangPackings<O extends Opening> {
-  /** One for each domain that takes the whole gang. */
+  /** One packing for each domain, such as a rack, that can take the whole gang. */
   readonly whole: readonly GangPacking<O>[];
   /** The most members that one domain takes. */
   readonly fitting: number;
 }
 
 export interface PackRules<O extends Opening> {
-  /** The better opening first. Absent: only the numbers matter. */
+  /** Sorts the better opening first. Omit it if only the number of members that fit matters. */
   readonly order?: (a: O, b: O) => number;
   /** The agent of each task that constraints and spreads count already. */
   readonly running?: readonly Agent[];
@@ -47,7 +47,7 @@ export interface PackRules<O extends Opening> {
 
 const GROUP = 'gang';
 
-/** Tries each domain of `within`, or the whole cluster. */
+/** Tries to fit the gang into the openings of each domain of `within`, or of the whole cluster. */
 export function pack<O extends Opening>(
   sites: Sites,
   shape: GangShape,
@@ -67,7 +67,7 @@ export function pack<O extends Opening>(
   return { whole, fitting };
 }
 
-/** One for each of these sites that has space. `amountOf` has a function of the site for each name. */
+/** Returns an opening for each of these sites that has space. `amountOf` returns a resource's free amount on each site. */
 export function openingsOn(
   suited: readonly number[],
   need: Need,
@@ -84,7 +84,7 @@ export function openingsOn(
   return openings;
 }
 
-/** As `pack`, with a further port for rank 0, whose site is the first of each packing's seats. */
+/** Works like `pack`, but also finds an extra port for rank 0, whose site comes first in each packing's seats. */
 export function packWithMasterPort<O extends Opening>(
   sites: Sites,
   shape: GangShape,
@@ -129,7 +129,7 @@ function domainsOf<O extends Opening>(
   return domains.values();
 }
 
-/** Without a spread, one pass fills opening after opening. With one, each pass allows the next number of neighbours. */
+/** Assigns members to the openings in order. Without a spread that takes one pass; with one, each pass allows more neighbours. */
 function fill<O extends Opening>(
   { agents }: Sites,
   { request: { constraints = [], spread = [] }, count }: GangShape,
@@ -152,7 +152,7 @@ function fill<O extends Opening>(
   const taken = new Int32Array(openings.length);
   const seats = new Map<number, number>();
   let seated = 0;
-  /** Returns the next number of neighbours that is worth a pass. */
+  /** Assigns members where they have at most `neighbours` neighbours. Returns the limit for the next pass, or Infinity if done. */
   const pass = (neighbours: number, withLastResorts: boolean): number => {
     const before = seated;
     let next = Infinity;
@@ -172,7 +172,7 @@ function fill<O extends Opening>(
       }
     }
     if (seated === count) return Infinity;
-    // GROUP_BY may now allow what it has just refused.
+    // Repeat the pass, since GROUP_BY may now allow an opening that it has just refused.
     return grouped.length > 0 && seated > before ? neighbours : next;
   };
   for (const withLastResorts of openings.some((one) => one.isLastResort) ? [false, true] : [true])

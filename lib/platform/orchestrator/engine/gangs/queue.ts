@@ -1,4 +1,4 @@
-// One round of the queue of gangs: which fit now, what is kept for the others, and whom they preempt.
+// One round of the queue of gangs: which gangs fit now, what is kept for the others, and which tasks they preempt.
 import { quantityOf, quotaShortage, scalars, type Resources } from '../../../../base/resources/index.js';
 import type { GangWant, QueueEntry } from '../core.js';
 import type { Owner } from '../records.js';
@@ -15,13 +15,13 @@ import { countLastAttempts, longestRunMs, tenancyOf, type Tenancy } from './tena
 import { evictionFor } from './victims.js';
 
 const RULES = {
-  /** Gangs that wait and keep resources at one time. Each costs a pass over the tasks of jobs, so a large cluster has fewer. */
+  /** How many waiting gangs may keep resources at once. Each costs a pass over the jobs' tasks, so a large cluster allows fewer. */
   reservingGangs: { most: 8, fewest: 2, timesAgents: 16_000 },
-  /** Gangs for which one round looks for victims. */
+  /** The most gangs for which one round looks for victims. */
   preemptors: 8,
   /** The longest time limit that may backfill while the gang waits for a task without one. */
   backfillMs: 600_000,
-  /** A task is old after this long, or after half of the gang's wait if that is more. */
+  /** A task counts as long-running ("old") after this long, or after half of the gang's wait if that is more. */
   oldMs: 300_000,
 } as const;
 
@@ -34,11 +34,11 @@ export interface GangCandidate {
 
 /** What a round has decided for one gang. */
 export interface Decision extends GangCandidate {
-  /** Null unless all members fit now. */
+  /** Where the members go, or null unless all of them fit now. */
   readonly places: Places | null;
   /** Tasks to kill. */
   readonly victims: readonly string[];
-  /** It looks at the agents again, so it is for reviews. */
+  /** Builds the gang's entry for `#waiting`. It scans the agents again, so only reviews call it. */
   readonly entry: (position: number) => QueueEntry;
 }
 
@@ -46,13 +46,13 @@ export function gangKey({ owner, want }: GangCandidate): string {
   return `${owner} ${want.run}`;
 }
 
-/** It changes nothing outside itself, and the same cluster and demands give the same result. */
+/** Decides for each queued gang whether it starts, preempts or waits. It has no side effects, and is deterministic. */
 export class GangQueueRound {
-  /** In the order of the queue. */
+  /** One decision for each gang, in the order of the queue. */
   readonly decisions: Decision[] = [];
-  /** Also for the gangs that fit, until they have their resources. */
+  /** The resources kept for gangs. A gang that fits also has a keep, until it has obtained its resources. */
   readonly keeps: Keep[] = [];
-  /** The gangs of the keeps, by `gangKey`. */
+  /** The `gangKey` of each gang that has a keep. */
   readonly reservingGangs: Set<string> = new Set();
   private readonly cluster: RoundCluster;
   private readonly sites: Sites;
@@ -60,12 +60,12 @@ export class GangQueueRound {
   private readonly turns: RoleTurns<GangCandidate>;
   private readonly fitted: Set<Keep> = new Set();
   private readonly evicted: Set<string> = new Set();
-  /** By shape: the smallest gang that found nothing to keep. What is left only shrinks in a round. */
+  /** The size of the smallest gang of each shape that found nothing to keep. Free space only shrinks, so larger ones are skipped. */
   private readonly hopeless: Map<string, number> = new Map();
   private readonly foundNoVictims: Set<GangCandidate> = new Set();
   private preemptors = 0;
   private everyone: Tenancy | null = null;
-  /** Of the tasks that are expected to end. */
+  /** A cache of the tasks that are expected to end, and of the outlook that follows from them. */
   private known: { readonly tenancy: Tenancy; readonly outlook: Outlook } | null = null;
 
   constructor(cluster: RoundCluster, demands: readonly OwnerDemand[], pools: readonly Pool[]) {
@@ -93,7 +93,7 @@ export class GangQueueRound {
     while (waiting.length > 0) this.decide(this.takeNext(waiting));
   }
 
-  /** Each role's first gang competes: by its priority among roles, then by the fair order, then by age. */
+  /** Removes and returns the next gang. Each role's first gang competes by priority among roles, then fair order, then age. */
   private takeNext(waiting: GangCandidate[]): GangCandidate {
     const firsts = new Map<string, GangCandidate>();
     for (const gang of waiting) if (!firsts.has(gang.role)) firsts.set(gang.role, gang);
@@ -138,7 +138,7 @@ export class GangQueueRound {
     this.decisions.push({ ...gang, places, victims, entry });
   }
 
-  /** Null unless the gang exceeds a limit by itself, as it may after that was lowered. */
+  /** Returns a reason if the gang alone exceeds a quota limit, as it may after the limit was lowered. Otherwise null. */
   private beyondWholeLimit(role: string, governed: Resources): string | null {
     for (const { role: bound, name, milli } of this.cluster.capacities.shares.get(role)!.limits ?? []) {
       const wanted = quantityOf(governed, name);
@@ -169,7 +169,7 @@ export class GangQueueRound {
       return {
         queueState: beyondQuota === null ? { kind: 'behind' } : { kind: 'quota', reason: beyondQuota },
       };
-    // What it may backfill is not its to keep.
+    // A gang may backfill other gangs' places, but not keep them, so leave those places out.
     const prospect = this.prospectOf(gang, Infinity);
     const victims = want.request.preempt === true ? this.preempt(gang, prospect) : null;
     if (victims !== null) return { queueState: { kind: 'preempts' }, victims };
@@ -212,7 +212,7 @@ export class GangQueueRound {
     return { queueState: { kind: 'keeps', expectedMs: isOpenEnded ? undefined : knownMs } };
   }
 
-  /** Null if preemption does not help. */
+  /** Keeps places for the gang and returns the tasks to kill for them, or null if preemption does not help. */
   private preempt(gang: GangCandidate, prospect: Prospect): string[] | null {
     if (this.preemptors++ >= RULES.preemptors) return null;
     const eviction = evictionFor(gang.owner, prospect, this.allTenants(), this.turns.allowances(gang.role));
@@ -248,7 +248,7 @@ export class GangQueueRound {
     return keep;
   }
 
-  /** `endsMs`: when the gang would have ended, if it started now. */
+  /** Works out what the gangs ahead leave for this gang. `endsMs` is when the gang would end if it started now. */
   private prospectOf({ want, role }: GangCandidate, endsMs: number): Prospect {
     const { sites } = this;
     const need = needOf(want.request);
@@ -272,7 +272,7 @@ export class GangQueueRound {
     return { sites, shape: want, need, suited: sites.suitedTo(want.request, want.within).sites, left };
   }
 
-  /** How many members' resources the role may keep from other roles. */
+  /** Returns for how many members the gang may keep resources from other roles. */
   private membersWithinShare({ shape, need }: Prospect, isStalled: boolean): number {
     const { total, shares } = this.cluster.capacities;
     const { path, fairShare = 1 } = shares.get(shape.request.role)!;
@@ -284,7 +284,7 @@ export class GangQueueRound {
     return Math.floor(unused / each + 1e-9);
   }
 
-  /** What the role's jobs hold, without old tasks. */
+  /** Returns how much of the resource the role's jobs hold and will soon free, which leaves out long-running tasks. */
   private returning(role: string, name: string, oldMs: number): number {
     let sum = 0;
     for (const tenants of this.look().tenancy.bySite)
@@ -294,7 +294,7 @@ export class GangQueueRound {
     return sum;
   }
 
-  /** What quota governs of the gang: all but what it would draw from its role's reservations. */
+  /** Returns the gang's resources that count against quota: all but those that it would draw from its role's reservations. */
   private unreserved({ shape, need }: Prospect, seats: Seats | null): Resources {
     const amounts = scalarsFor(need, shape.count);
     for (const name of seats === null ? [] : Object.keys(amounts)) {
@@ -324,7 +324,7 @@ export class GangQueueRound {
     return (this.known = { tenancy, outlook: new Outlook(this.sites, tenancy, this.cluster) });
   }
 
-  /** It reads every task, so it is only for gangs that preempt. */
+  /** Returns all tasks by site. It reads every task, so only gangs that preempt call it. */
   private allTenants(): Tenancy {
     const { world, nowMs } = this.cluster;
     return (this.everyone ??= tenancyOf(world, world.tasks(), this.sites, nowMs));

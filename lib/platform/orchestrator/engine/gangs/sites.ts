@@ -1,4 +1,5 @@
-// The agents as columns of numbers. The members of a gang are equal, so it is enough to know how many fit on each agent.
+// A site is an agent, identified by its index in arrays of numbers. A gang's members are
+// equal, so it is enough to count how many fit on each site.
 import {
   describeConstraint,
   fieldOf,
@@ -15,16 +16,16 @@ export const MEMBERS_PER_AGENT = 500;
 
 const FIXED_PORT = 'port ';
 
-/** By name: thousandths of a scalar, the number of `ports`, and 1 for a fixed one such as `port 80`. */
+/** What one member needs, by name: thousandths of each scalar, the number of `ports`, and 1 for a fixed port such as `port 80`. */
 export type Need = ReadonlyMap<string, number>;
 
-/** For each site: how much of a resource a role may use there. */
+/** Returns how much of the named resource the role may use on each site. */
 export type Supply = (role: string, name: string) => Float64Array;
 
 export interface Suited {
   /** Indexes of sites. */
   readonly sites: readonly number[];
-  /** By reason: how many agents are ruled out. */
+  /** How many agents each reason rules out. */
   readonly excluded: ReadonlyMap<string, number>;
 }
 
@@ -40,13 +41,13 @@ export function isFixedPort(name: string): boolean {
   return name.startsWith(FIXED_PORT);
 }
 
-/** The scalars of so many members, in whole units. */
+/** Returns the scalars that this many members need, in whole units instead of thousandths. */
 export function scalarsFor(need: Need, members: number): Record<string, number> {
   const scalars = members === 0 ? [] : [...need].filter(([name]) => name !== 'ports' && !isFixedPort(name));
   return Object.fromEntries(scalars.map(([name, milli]) => [name, (milli * members) / 1000]));
 }
 
-/** In the units of `Need`. */
+/** Returns how much of the named resource in `resources` the role may use, in the units of `Need`. */
 export function measure(resources: Resources, role: string, name: string): number {
   const port = isFixedPort(name) ? Number(name.slice(FIXED_PORT.length)) : null;
   let sum = 0;
@@ -61,14 +62,14 @@ export function measure(resources: Resources, role: string, name: string): numbe
   return sum;
 }
 
-/** How many members fit. `amounts` are in the order of `need`. */
+/** Returns how many members fit. `amountOf(i)` is the free amount of the resource that `need[i]` refers to. */
 export function slotsIn(need: readonly number[], amountOf: (i: number) => number): number {
   let slots = MEMBERS_PER_AGENT;
   for (let i = 0; i < need.length; i++) slots = Math.min(slots, Math.floor(amountOf(i) / need[i]!));
   return Math.max(0, slots);
 }
 
-/** It remembers what it has worked out, so many gangs cost little more than one. */
+/** The agents of one round. Results are cached, so many gangs cost little more than one. */
 export class Sites {
   readonly facts: readonly EngineAgent[];
   readonly agents: readonly HostCapacity['agent'][];
@@ -77,7 +78,7 @@ export class Sites {
   private readonly reservedRoles: string[];
   private readonly suits: Map<string, Suited> = new Map();
 
-  /** `closed`: why a site takes no task of a priority; null if it does. */
+  /** `closed` returns why a site accepts no task of a priority, or null if it accepts one. */
   constructor(facts: readonly EngineAgent[], closed: Sites['closed'] = () => null) {
     this.facts = facts;
     this.agents = facts.map(placerFacts);
@@ -107,7 +108,7 @@ export class Sites {
     };
   }
 
-  /** The sites that may take a member, whatever runs on them. */
+  /** Returns the sites that could take a member if nothing else ran on them, and why the others could not. */
   suitedTo(request: Want['request'], within: string | undefined): Suited {
     const { constraints = [], priority = 0, agentId, needs, clusterNetwork } = request;
     const key = JSON.stringify([constraints, priority, agentId, needs, clusterNetwork, within]);

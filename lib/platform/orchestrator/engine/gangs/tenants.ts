@@ -10,7 +10,7 @@ export interface PreemptionUnit {
   readonly key: string;
   readonly owner: Owner;
   readonly tasks: TaskFacts[];
-  /** Infinity: it is never preempted. */
+  /** The highest priority of the tasks, or Infinity if they are never preempted. */
   priority: number;
   isStopping: boolean;
 }
@@ -18,9 +18,9 @@ export interface PreemptionUnit {
 export interface GangTenant {
   readonly task: TaskFacts;
   readonly unit: PreemptionUnit;
-  /** It is not expected to end, unless it is stopping. */
+  /** Whether the task belongs to a service, and so is not expected to end unless it is stopping. */
   readonly isService: boolean;
-  /** Infinity without a time limit. */
+  /** When the task reaches its time limit, or Infinity if it has none. */
   readonly endsMs: number;
 }
 
@@ -55,7 +55,7 @@ export function unitKey({ key, value: { gang } }: StoredRecord<RecordClaim>): st
   return gang === undefined ? key : `${ownerOfKey(key)} ${gang}`;
 }
 
-/** Orders victims: by priority, and within one by how many tasks end with them. */
+/** Ranks a victim of preemption: by priority, and then by how many tasks end with it. The lowest rank is killed first. */
 export function victimRank(priority: number, tasks: number): number {
   return priority + (1 - 1 / tasks) / 2;
 }

@@ -6,12 +6,15 @@ import { measure, slotsIn } from './sites.js';
 import { victimRank, type Tenancy, type PreemptionUnit } from './tenants.js';
 import type { Owner } from '../records.js';
 
-/** Each looks at all agents with space, so after this many no further victim is spared that frees a slot. */
+/**
+ * The most failed attempts to spare a victim, since each scans all agents with space. After
+ * that, only victims that free no slot are spared.
+ */
 const FAILED_SEATINGS = 20;
 
 export interface Eviction {
   readonly seats: Seats;
-  /** Without those that are stopping. */
+  /** The units to kill, without those that are already stopping. */
   readonly victims: readonly PreemptionUnit[];
 }
 
@@ -21,7 +24,7 @@ interface Cleared extends Opening {
   readonly rank: number;
 }
 
-/** Null if no choice of victims makes the whole gang fit, within its quota. */
+/** Returns the gang's places and the victims to kill, or null if no victims make the whole gang fit within its quota. */
 export function evictionFor(
   owner: Owner,
   prospect: Prospect,
@@ -87,7 +90,10 @@ function clearedOn(
   return openings;
 }
 
-/** Removes the victims that are not needed, the most important first: a gang also frees agents that nobody counted on. */
+/**
+ * Removes needless victims, the most important first, and returns the gang's seats. A killed
+ * gang also frees other agents, so some are needless.
+ */
 function spare(prospect: Prospect, tenancy: Tenancy, victims: Set<PreemptionUnit>): Seats | null {
   const { sites, suited, shape } = prospect;
   const packed = { ...shape, request: { ...shape.request, spread: [] } };
@@ -127,7 +133,7 @@ function spare(prospect: Prospect, tenancy: Tenancy, victims: Set<PreemptionUnit
   return seating();
 }
 
-/** Adds victims of the gang's own role until its limit allows the gang. Null if that is not enough. */
+/** Returns the victims, plus enough of the gang's own role for its quota limit to allow the gang. Null if there are too few. */
 function withinQuota(
   { need, shape: { request, count } }: Prospect,
   allowances: ReadonlyMap<string, RoleAllowance>,
