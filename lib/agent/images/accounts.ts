@@ -1,10 +1,13 @@
 import { rowsOf } from './user.js';
 
-/** Below them are `daemon` and `bin`, and above them people and `nobody`: the users of teams on the host. */
+/**
+ * The uids of service accounts. `daemon` and `bin` are below the range. Above it are `nobody` and the host's people and
+ * teams.
+ */
 const [FIRST_UID, LAST_UID] = [10, 999];
 const MAX_ACCOUNTS = 64;
 
-/** The uids of an image's service accounts, such as `nginx` or `postgres`, to which its entry point may switch. */
+/** Returns the uids of an image's service accounts, such as `nginx`, to which its entry point may switch. */
 export function serviceAccounts(rootfs: string): number[] {
   try {
     const uids = rowsOf(rootfs, '/etc/passwd').map(([, , uid]) => Number(uid));

@@ -11,11 +11,14 @@ import { dropStartFailures, takeStartFailure } from './runtime/start-failure.js'
 
 const REMOVALS_AT_ONCE = 8;
 
-/** The bundles of an agent's containers. As an isolator, it removes those that the supervisor has not. */
+/** Creates the OCI bundle (directory) of each container, and removes those that the task supervisor left behind. */
 export class Bundles implements Isolator {
   private readonly root: string;
   private readonly logger: Logger;
-  /** By bundle. A launch that is prepared again has the same bundle as its interrupted attempt. */
+  /**
+   * The removals in progress, by bundle path. A launch that is prepared again reuses the path of its interrupted
+   * attempt.
+   */
   private readonly removals: Map<string, Promise<void>> = new Map();
   /** The removals of containers that have published ports. */
   private readonly portRemovals: Set<Promise<void>> = new Set();
@@ -35,12 +38,15 @@ export class Bundles implements Isolator {
     return this.inUse.has(container);
   }
 
-  /** Until the rules of an ended container are deleted, they take the traffic of its host ports from any new task. */
+  /**
+   * Delays a launch until the port rules of exited containers are deleted, since they would take the new task's
+   * traffic.
+   */
   prepare(_: Container, order: SpawnOrder): SpawnOrder | Promise<SpawnOrder> {
     return this.portRemovals.size === 0 ? order : Promise.all(this.portRemovals).then(() => order);
   }
 
-  /** Makes the container's bundle unless it has one, and orders its removal after the exit. */
+  /** Creates the container's bundle if it has none, and adds the command that removes it after the exit to the order. */
   async open(container: Container, order: SpawnOrder): Promise<SpawnOrder> {
     if (this.has(container)) return order;
     const bundle = this.pathOf(container);

@@ -10,7 +10,7 @@ type Answer = Partial<api.ImageVolumes>;
 
 const LIMITS = { lookups: 16, lookupMs: 30_000, paths: 32, characters: 1000, startSeconds: 86_400 } as const;
 
-/** Answers which paths an image declares with VOLUME, and its start period. A lookup can outlast the call that began it. */
+/** Looks up an image's VOLUME paths and its health check's start period. A lookup can outlast the call that began it. */
 export class DeclaredVolumes {
   private readonly store: ImageStore;
   private readonly settings: ContainerSettings;
@@ -21,7 +21,7 @@ export class DeclaredVolumes {
     this.settings = settings;
   }
 
-  /** The answer is not `done` if the signal aborts first. */
+  /** Starts or joins the lookup of the image. If the signal aborts first, the answer is not `done`. */
   async list(image: string, role: string | undefined, signal: AbortSignal): Promise<Answer> {
     const key = `${image} ${role ?? ''}`;
     if (!this.lookups.has(key)) {

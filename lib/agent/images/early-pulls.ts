@@ -6,7 +6,7 @@ import type { ContainerSettings } from '../common/container-settings.js';
 import { sourceOf } from './store/source.js';
 import type { ImageStore } from './store/store.js';
 
-/** A pull that the masters have not asked about for this long is given up. A finished one no longer holds its image. */
+/** A pull is dropped if the masters have not asked about it for this long. Its image may then be pruned. */
 const IDLE_MS = 60_000;
 
 interface EarlyPull {
@@ -28,7 +28,10 @@ export class EarlyPulls {
     this.timers = timers;
   }
 
-  /** Returns false if the signal aborts before the pull has ended. The pull goes on. */
+  /**
+   * Starts or joins the pull, and returns true once it is done. If the signal aborts first, returns false and keeps
+   * pulling.
+   */
   async pull(taskId: string, wanted: api.RewriteCallPull, signal: AbortSignal): Promise<boolean> {
     const key = `${taskId} ${wanted.image} ${wanted.role} ${wanted.force}`;
     const pull = this.pulls.get(key) ?? this.start(key, wanted);

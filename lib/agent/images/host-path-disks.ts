@@ -14,17 +14,19 @@ import {
   type ExpectedMount,
 } from '../common/platform/mounts.js';
 
-/** From the agent's start. It is twice what systemd gives a disk, and a disk with `nofail` may never come. */
+/**
+ * How long after the agent's start a launch waits for a disk: twice systemd's limit. A `nofail` disk may never appear.
+ */
 const LATE_MOUNTS_MS = 180_000;
 const POLL_MS = 500;
 
-/** The disks above and below the host paths of containers. */
+/** Checks that the disks above and below a container's host paths are mounted. */
 export class HostPathDisks {
   private readonly memo: string;
   private readonly findAbsent: () => readonly ExpectedMount[];
   private readonly agentAgeMs: () => number;
 
-  /** The file `memo` lists the disks that containers have had, so those that a script or ZFS mounts are known too. */
+  /** The file `memo` lists the disks that containers have used, which covers disks that a script or ZFS mounts. */
   constructor(
     memo: string,
     findAbsent: () => readonly ExpectedMount[] = absentMounts,
@@ -35,12 +37,12 @@ export class HostPathDisks {
     this.agentAgeMs = agentAgeMs;
   }
 
-  /** Waits for missing disks during the agent's first minutes, and then rejects. */
+  /** Rejects if a disk of these paths is not mounted. In the agent's first minutes, it first waits for the disk. */
   async require(hostPaths: readonly string[], signal: AbortSignal): Promise<void> {
     const isLate = (one: string): boolean => this.missingFor(one).some(({ isManual }) => isManual !== true);
     while (this.agentAgeMs() < LATE_MOUNTS_MS && hostPaths.some(isLate))
       await pause(POLL_MS, undefined, { signal });
-    // The host's root is bound for monitoring, which must go on when a disk has failed.
+    // Skip `/`: monitoring tools mount the host's root, and must keep running when a disk has failed.
     const withData = hostPaths.filter((one) => path.resolve(one) !== '/');
     for (const hostPath of withData) {
       const [missing] = this.missingFor(hostPath);
@@ -57,7 +59,8 @@ export class HostPathDisks {
       (mount) => isOnMount(hostPath, mount) || (mount.isManual !== true && isBelow(hostPath, mount)),
     );
     const mounted = new Set(mountPoints());
-    // The mount point of a removable disk is deleted when the disk is ejected.
+    // Ejecting a removable disk deletes its mount point, so a disk below the path counts only while its mount point
+    // exists.
     const remembered = readLines(this.memo)
       .flatMap((point) => (mounted.has(point) ? [] : { point, origin: this.memo }))
       .filter(

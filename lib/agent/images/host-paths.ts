@@ -1,4 +1,4 @@
-/** Which paths of the host a container may mount. */
+/** The host's side of a bind mount. */
 import fs from 'node:fs';
 import path from 'node:path';
 import { isCommonHostPath, isPathWithin, type HostAccess } from '../../base/primitives/index.js';
@@ -9,7 +9,7 @@ import { mountableShareTypes } from './runtime/shares.js';
 
 type Source = Omit<BindMount, 'target'>;
 
-/** A configured path that is a link allows its target too. */
+/** Returns what the agent's configuration lets containers use on the host. An allowed symlink allows its target too. */
 export function allowedHostAccess(settings: Partial<ContainerSettings> | undefined): HostAccess {
   const { hostPaths, readOnlyHostPaths, allowedCapabilities, allowPrivileged, devices } = {
     ...CONTAINER_SETTINGS,
@@ -28,7 +28,7 @@ export function allowedHostAccess(settings: Partial<ContainerSettings> | undefin
   };
 }
 
-/** Those of the mounts' sources that are host paths which the agent's configuration allows. */
+/** Returns the mount sources that are host paths allowed by the agent's configuration. */
 export function allowedHostPaths(mounts: readonly Source[], settings: ContainerSettings): string[] {
   const { hostPaths, readOnlyHostPaths } = allowedHostAccess(settings);
   return mounts
@@ -37,7 +37,10 @@ export function allowedHostPaths(mounts: readonly Source[], settings: ContainerS
     .filter((source) => [...hostPaths, ...readOnlyHostPaths].some((one) => isPathWithin(one, source)));
 }
 
-/** Throws if the path is not allowed. Returns null for a common path that this host lacks, as many lack /etc/timezone. */
+/**
+ * Resolves a mount's host path, and creates it for an admin if it is missing. Throws if the path is not allowed.
+ * Returns null for a common path that this host lacks, such as /etc/timezone.
+ */
 export function prepareHostPath(
   { source: written, readOnly }: Source,
   settings: ContainerSettings,
@@ -58,7 +61,7 @@ export function prepareHostPath(
   if (!exists) {
     if (!byAdmin || !isUnder(hostPaths))
       throw new Error(`the host path ${written} does not exist; create it on the agent's host`);
-    // It follows no link, which a running container could have put there since the check.
+    // `makeDirectories` follows no symlink, since a running container could have added one after the check.
     makeDirectories('/', path.relative('/', source), { uid: 0, gid: 0 });
   }
   return { source, readOnly };

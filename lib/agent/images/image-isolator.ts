@@ -31,7 +31,7 @@ export interface Provision {
   readonly image: Image;
 }
 
-/** Pulls a container's image and settles its user, whom later isolators give the volumes. */
+/** Pulls a container's image and determines its user, so that later isolators can make that user the volumes' owner. */
 export class ImageIsolator implements Isolator {
   private readonly settings: ContainerSettings;
   private readonly store: ImageStore;
@@ -55,7 +55,10 @@ export class ImageIsolator implements Isolator {
     this.secrets = secrets;
   }
 
-  /** For a container that this agent process has prepared, if it has an image. */
+  /**
+   * Returns the container's image, spec and command. Undefined without an image, or if an earlier agent process
+   * prepared it.
+   */
   provisionOf(container: Container): Provision | undefined {
     return this.provisions.get(container);
   }
@@ -75,12 +78,12 @@ export class ImageIsolator implements Isolator {
     const command = must((container.task ?? container.executor)?.command, 'what is started has a command');
     checkPrivileges(spec, this.settings, container.launch.by_admin === true);
     this.refuseEarly(spec);
-    // A user of the host could otherwise link any file of root's into the sandbox.
+    // Without the sysctl, a user of the host could hard-link any of root's files into the sandbox.
     if (order.imageOnly === true && !protectsHardLinks())
       throw new Error(
         "rootInImages needs the sysctl fs.protected_hardlinks; set it to 1 on the agent's host",
       );
-    // The masters have authorized that user, with the groups that it has on the host.
+    // The masters authorized `command.user` only with the groups that it has on the host.
     if (command.user !== undefined && (spec.imageUser ?? spec.extraGroups) !== undefined)
       throw new Error('the parameters user and group-add do not go with command.user');
     this.awaitingMounts.add(container.id);
@@ -96,7 +99,7 @@ export class ImageIsolator implements Isolator {
       signal,
     );
     this.provisions.set(container, { spec, command, image });
-    // The order has the user of the command, or else of the framework.
+    // The order already has the command's user, or else the framework's.
     const keepsUser = command.user !== undefined || (image.config.user === '' && spec.type === 'MESOS');
     if (keepsUser) return order;
     const user = spec.imageUser ?? (image.config.user || '0');
@@ -136,7 +139,7 @@ export class ImageIsolator implements Isolator {
     this.store.release(id);
   }
 
-  /** What can be refused without the image is refused before the pull. */
+  /** Runs the checks that do not need the image, so that a launch fails before the pull. */
   private refuseEarly(spec: ValidatedContainer): void {
     const obstacle = imageObstacle(this.settings);
     if (obstacle !== undefined) throw new Error(obstacle);

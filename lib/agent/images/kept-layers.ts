@@ -8,14 +8,15 @@ import type { Isolator } from '../tasks/isolation/types.js';
 const SWEEP_MS = 30_000;
 
 /**
- * The writable layers of ended containers, each in `FILES/BUILD` below the root. `removeBundle` puts them there, and the
- * masters say which of them a successor may still want. See `TaskLaunch.Restart.files_id` in launch.proto.
+ * Keeps the writable layers of exited containers for their successors, each in `FILES_ID/IMAGE_DIGEST` (both hashed).
+ * `removeBundle` moves them there, and the masters say which are still wanted. See `TaskLaunch.Restart.files_id` in
+ * launch.proto.
  */
 export class KeptLayers implements Isolator {
   private readonly root: string;
   private readonly timers: Timers;
   private readonly logger: Logger;
-  /** Directories. Undefined while no master says. */
+  /** The directories to keep. Undefined while no master provides the list. */
   private wanted: ReadonlySet<string> | undefined;
   private timer: TimerHandle | undefined;
 
@@ -25,12 +26,15 @@ export class KeptLayers implements Isolator {
     this.logger = logger;
   }
 
-  /** A layer fits only the build of the image that it was written over. */
+  /**
+   * Returns where a layer is kept. The path includes the digest, since a layer fits only the image build it was written
+   * on.
+   */
   pathOf(filesId: string, imageDigest: string): string {
     return path.join(this.directoryOf(filesId), shortHash(imageDigest));
   }
 
-  /** Keeps only these. With undefined, keeps all. */
+  /** Sets the layers to keep, so that the others are deleted. With undefined, all layers are kept. */
   want(filesIds: readonly string[] | undefined): void {
     this.wanted = filesIds && new Set(filesIds.map((id) => this.directoryOf(id)));
     if (filesIds === undefined) this.close();
@@ -47,7 +51,7 @@ export class KeptLayers implements Isolator {
     this.timer = undefined;
   }
 
-  /** A master may lag behind the others, so only what two sweeps in a row find unwanted is deleted. */
+  /** Deletes the layers that two sweeps in a row find unwanted. One is not enough, since a master's list may be stale. */
   private sweep(suspects: readonly string[]): void {
     const unwanted = this.unwanted();
     for (const directory of unwanted) if (suspects.includes(directory)) void this.remove(directory);

@@ -99,14 +99,15 @@ export class NetworkIsolator implements Isolator {
     const isClusterWide = wanted.name === CLUSTER_NETWORK && this.cluster.isOn;
     const joined = isClusterWide ? await this.cluster.admit(container, wanted.ports.length > 0) : undefined;
     const network = joined?.network ?? networkFor(wanted, this.settings);
-    // runc leaves loopback down in a namespace that it did not make. Images have always started without that plug-in.
+    // runc leaves loopback down in a namespace that it did not create, so the `loopback` plug-in is added. A container
+    // with an image still starts if the host lacks that plug-in.
     const lacksLoopback = hasImage(info) && findTool('loopback', this.settings.cniPluginDirs) === undefined;
     const planned: CniAttachment = {
       ...joined,
       containerId: container.id,
       name: wanted.name,
       netns: path.join(bundle, 'net'),
-      // The plug-in passes the others' result on.
+      // `loopback` can come last, since it passes on the result of the other plug-ins.
       network: lacksLoopback ? network : { ...network, plugins: [...network.plugins, { type: 'loopback' }] },
       pluginDirs: this.settings.cniPluginDirs,
       ports: wanted.ports,
@@ -136,7 +137,9 @@ export class NetworkIsolator implements Isolator {
     return listener ?? (lacksResolver(attachment) ? this.bridgeResolver.admit(attachment) : undefined);
   }
 
-  /** The router sees the container as the instance whose namespace it joins. */
+  /**
+   * Joins the container to another instance's network namespace. The router then treats the container as that instance.
+   */
   private async share(container: Container, given: SpawnOrder, instanceId: string): Promise<SpawnOrder> {
     const owner = this.cluster.findInstance(instanceId);
     const shared = owner && this.attachmentOf(owner);
@@ -179,7 +182,10 @@ export class NetworkIsolator implements Isolator {
     this.bridgeResolver.close();
   }
 
-  /** What a command has over the host's /etc. A pod's task shares its executor's resolv.conf. An image gets its files from the runtime. */
+  /**
+   * Returns the mounts over the host's /etc, such as resolv.conf, for a container without an image. A pod's task shares
+   * its executor's resolv.conf. A container with an image gets these files from the OCI runtime.
+   */
   nameMountsOf(container: Container): BindMount[] {
     if (hasImage(infoOf(container))) return [];
     if (this.attachmentOf(container) !== undefined) return nameMounts(this.bundles.pathOf(container));
@@ -198,7 +204,7 @@ export class NetworkIsolator implements Isolator {
     return [{ name: attachment.name, ip_addresses, port_mappings: attachment.ports }];
   }
 
-  /** The network of a task's pod, if the agent is its resolver. */
+  /** Returns the network attachment of the task's pod, if the agent is that network's DNS resolver. */
   podAttachmentOf(container: Container): CniAttachment | undefined {
     const executor = this.podExecutorOf(container);
     const attachment = executor && this.attachmentOf(executor);
@@ -216,7 +222,7 @@ export class NetworkIsolator implements Isolator {
   }
 }
 
-/** A custom executor must subscribe at the agent's HTTP listener. */
+/** Throws if a custom executor on this network could not reach the agent's HTTP listener, where it must subscribe. */
 function checkReach({ executor }: Container, { env }: SpawnOrder, kind: 'none' | 'cni'): void {
   if (executor === undefined || executor.type === 'DEFAULT') return;
   if (kind === 'none' || /^(127\.|localhost:|\[::1\])/.test(env['MESOS_AGENT_ENDPOINT'] ?? ''))

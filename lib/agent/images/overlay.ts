@@ -1,19 +1,23 @@
-// An image's directory has `rootfs`, and above it `layers/0`, `layers/1`, …, which are links into a layer storage.
-// Release 0.2.0 unpacked all files into `rootfs`. An image with layers leaves it empty.
+// Mounts images with overlayfs. An image's directory has an empty `rootfs` as the lowest layer, and above it
+// `layers/0`, `layers/1`, …, which are symlinks into a layer storage. An image from release 0.2.0 has all its files in
+// `rootfs`.
 import fs from 'node:fs';
 import path from 'node:path';
 import { libc } from '../common/platform/libc.js';
 
 const MS = { RDONLY: 1, NOSUID: 2, NODEV: 4, NOEXEC: 8 };
 const MNT_DETACH = 2;
-/** The kernel reads 4 KiB of a mount's options. Docker allows 125. */
+/** The most layers that fit into the 4 KiB of mount options that the kernel reads. Docker allows 125. */
 const MAX_LAYERS = 160;
 const WRITABLE = ['upperdir=upper', 'workdir=work'];
 
 export const OVERLAY_REMEDY =
   "the agent's data directory must be on a file system that overlayfs can write to, such as ext4";
 
-/** `layers` are directories, the lowest first. The links are made for the image's `finalDirectory`. */
+/**
+ * Creates an image's symlinks to its `layers`, lowest first. They resolve once `directory` is renamed to
+ * `finalDirectory`.
+ */
 export function linkLayers(directory: string, finalDirectory: string, layers: readonly string[]): void {
   if (layers.length > MAX_LAYERS)
     throw new Error(`it has ${layers.length} layers; build it with at most ${MAX_LAYERS}`);
@@ -25,12 +29,15 @@ export function linkLayers(directory: string, finalDirectory: string, layers: re
     );
 }
 
-/** Mounts the image on `rootfs` of the working directory, below its `upper`. */
+/** Mounts the image on `./rootfs`, with `./upper` as its writable layer. */
 export function mountWritable(rootfs: string): void {
   mountOverlay(rootfs, 'rootfs', MS.NODEV, WRITABLE);
 }
 
-/** The options with which `mount` does the same in a bundle. Its link `lower` keeps the paths short and free of commas. */
+/**
+ * Returns the `mount` options that equal `mountWritable` in a bundle. The symlink `lower` keeps paths short and free of
+ * commas.
+ */
 export function writableOptions(bundle: string): string {
   const count = countLayers(fs.readlinkSync(path.join(bundle, 'lower')));
   const layers = Array.from({ length: count }, (_, i) => `lower/../layers/${i}`).toReversed();
@@ -48,7 +55,7 @@ export function openMerged(rootfs: string): number {
   }
 }
 
-/** Cleans up after an agent that died within `openMerged`. */
+/** Unmounts the overlay that remains if an agent died inside `openMerged`. */
 export function detachLeftMount(rootfs: string): void {
   if (countLayers(rootfs) > 0 && fs.statSync(rootfs).dev !== fs.statSync(path.dirname(rootfs)).dev)
     libc('umount2', rootfs, MNT_DETACH);
@@ -62,7 +69,7 @@ function countLayers(rootfs: string): number {
 function mountOverlay(rootfs: string, target: string, flags: number, options: readonly string[]): void {
   const descriptors: number[] = [];
   try {
-    // Their paths are short, and have no comma or colon, which would end an option.
+    // Layers are named by descriptor: such paths are short, and have no comma or colon that would end an option.
     for (let i = countLayers(rootfs) - 1; i >= 0; i--)
       descriptors.push(fs.openSync(path.join(rootfs, `../layers/${i}`), 'r'));
     descriptors.push(fs.openSync(rootfs, 'r'));

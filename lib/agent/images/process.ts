@@ -3,7 +3,7 @@ import type { ValidatedContainer, mesos } from '../../protocol/wire/index.js';
 import { SANDBOX } from '../common/names.js';
 import type { ImageConfig } from './store/pull.js';
 
-/** How a command combines with its image, by the rules of Mesos's two containerizers. */
+// Combines a task's command with its image's configuration, by the rules of Mesos's two containerizers.
 
 type Environment = Readonly<Record<string, string>>;
 
@@ -30,7 +30,7 @@ export function workingDirOf(type: ValidatedContainer['type'], workingDir: strin
   return workingDir === '' && type === 'MESOS' ? SANDBOX : path.resolve('/', workingDir);
 }
 
-/** The variables of an order that describe the host, and so mean nothing in an image. */
+/** Returns the variables of `env` that describe the host, such as PATH, and so mean nothing in an image. */
 export function hostVariables(env: Environment, command: mesos.CommandInfo): Environment {
   const declared = new Set(command.environment?.variables?.map(({ name }) => name));
   return Object.fromEntries(
@@ -38,7 +38,10 @@ export function hostVariables(env: Environment, command: mesos.CommandInfo): Env
   );
 }
 
-/** `NAME=value` for each variable. The order's win over the image's. The runtime adds the user's HOME. */
+/**
+ * Merges the image's and the order's variables into `NAME=value` entries. The order's win, except those in `ofHost`.
+ * The runtime adds HOME.
+ */
 export function environmentOf(image: readonly string[], order: Environment, ofHost: Environment): string[] {
   const all = new Map([['PATH', DEFAULT_PATH]]);
   for (const entry of image) {
@@ -50,7 +53,7 @@ export function environmentOf(image: readonly string[], order: Environment, ofHo
   return [...all].map(([name, value]) => `${name}=${value}`);
 }
 
-/** Those of `names` that have another value in the container than in its image. */
+/** Returns the variables among `names` whose value in the image is overridden in the container. */
 export function replacedVariables(
   image: readonly string[],
   container: readonly string[],

@@ -60,11 +60,14 @@ export interface RuntimeOptions {
   readonly podExecutorOf: (container: Container) => Container | undefined;
   readonly devicesOf: (container: Container) => readonly string[];
   readonly cdiEditsOf: (container: Container) => Edits;
-  /** The directory in memory of a container with secrets. */
+  /** Returns the container's in-memory directory, which exists only if the container has secrets. */
   readonly memoryOf: (container: Container) => string | undefined;
 }
 
-/** Turns the order of a container with an image into a call of the OCI runtime. No later isolator may change the command. */
+/**
+ * Rewrites the spawn order of a container with an image to run the OCI runtime. No later isolator may change the
+ * command.
+ */
 export class RuntimeIsolator implements Isolator {
   private readonly options: RuntimeOptions;
 
@@ -97,7 +100,7 @@ export class RuntimeIsolator implements Isolator {
     hooks.push(visibleLimitsHook(given, container.id, container.launch.max_pids), openStreamsHook());
     const memory = this.options.memoryOf(container);
     if (memory !== undefined) keepInMemory(bundle, memory);
-    // A further command brings its own environment.
+    // The record omits the environment, since each command that enters the container brings its own.
     writeRecord(bundle, { ...record, process: { ...record.process, env: [] } });
     if (keptLayer) {
       await bundles.awaitKeptLayer(path.dirname(keptLayer));
@@ -122,7 +125,10 @@ export class RuntimeIsolator implements Isolator {
     return { ...order, ...prepareStart(bundle, must(readRecord(bundle), 'the bundle has its record')) };
   }
 
-  /** A deployment counts the time for which a service has run. The runtime writes the file once the program has started. */
+  /**
+   * Returns whether a service's program has yet to start, so that a deployment does not count the setup as running
+   * time. The runtime writes the pid file once the program has started.
+   */
   isSettingUp(container: Container): boolean {
     if (container.launch.service === undefined || !hasImage(infoOf(container))) return false;
     return !fs.existsSync(path.join(this.options.bundles.pathOf(container), 'pid'));
@@ -217,7 +223,7 @@ export class RuntimeIsolator implements Isolator {
     { spec, process, binds, hooks, cdi }: Pick<OciInput, 'spec' | 'process' | 'binds' | 'hooks' | 'cdi'>,
   ): void {
     const bundle = this.options.bundles.pathOf(container);
-    // Each file has the name that its kind has in /proc/PID/ns.
+    // Each namespace file is named after its type, as in /proc/PID/ns.
     const joined = Object.fromEntries(
       (order.namespaces ?? []).map((file) => [path.basename(file).replace(/^net$/, 'network'), file]),
     );
@@ -254,7 +260,8 @@ export class RuntimeIsolator implements Isolator {
       refusesSetId: order.imageOnly === true,
       hostname: container.launch.use_agent_hostname === true ? hostName() : hostname,
       binds: [
-        // Entrypoints add to /etc/hosts. The disk limit does not count these files.
+        // Entry points append to /etc/hosts, so these files are writable, except in a restricted container: the disk
+        // limit does not count them.
         ...nameMounts(bundle).map((one) => ({ ...one, readOnly: spec.readOnlyRoot || isRestricted(order) })),
         ...[...binds, ...tmpfs, ...shares].map((bind, i) => ({
           ...bind,
@@ -267,7 +274,7 @@ export class RuntimeIsolator implements Isolator {
       joined,
       oomScoreAdj: container.launch.oom_score_adj,
       devices: this.options.devicesOf(container),
-      // Relative, and so below the cgroups that have the container's limits.
+      // The path is relative, so the runtime's cgroup is below those that have the container's limits.
       cgroupsPath: runtimeCgroup(container.id),
     };
     fs.writeFileSync(path.join(bundle, 'config.json'), ociConfig(input, order.rlimits));
@@ -282,7 +289,10 @@ function containerHostname({ id }: Container, order: SpawnOrder, spec: Validated
   return spec.hostname ?? (isOnHostNetwork(order, spec) ? hostName() : ownHostname({ id }));
 }
 
-/** The runtime gives the container its user, working directory, no_new_privs, rlimits, namespaces and mounts. */
+/**
+ * Returns an order that runs the runtime as root, without the settings that the runtime applies itself, such as the
+ * user.
+ */
 function asRoot(order: SpawnOrder, command: ProcessCommand): SpawnOrder {
   const { uid: _uid, gid: _gid, noNewPrivs: _noNewPrivs, workingDir: _workingDir, ...rest } = order;
   return { ...rest, ...command, groups: [], rlimits: [], namespaces: [], mounts: [], relaysSignals: true };

@@ -5,7 +5,10 @@ export function findRuntime({ runtime }: ContainerSettings): string | undefined 
   return runtime === undefined ? (findTool('runc') ?? findTool('crun')) : findTool(runtime);
 }
 
-/** Why this agent cannot run images, with the remedy. Tools may be installed while the agent runs. */
+/**
+ * Returns why this agent cannot run images, with the remedy. It is not cached, since tools may be installed at any
+ * time.
+ */
 export function imageObstacle(settings: ContainerSettings): string | undefined {
   if (process.platform !== 'linux') return 'images need an agent on Linux';
   const missing = findTool('skopeo') === undefined ? ['skopeo'] : [];

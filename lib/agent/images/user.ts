@@ -58,7 +58,7 @@ export function rowsOf(rootfs: string, name: string): string[][] {
     .filter((fields) => fields.length >= 3);
 }
 
-/** Follows links as the container would, so that none leads to a file of the host. */
+/** Resolves a path in the image, following symlinks as the container would, so that none leads to a file of the host. */
 export function resolveIn(rootfs: string, name: string): string {
   const parts = name.split('/');
   let inside = '/';

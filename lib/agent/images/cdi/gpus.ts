@@ -5,7 +5,7 @@ import { readSpecs, type CdiDevice, type CdiSpecs, type Edits } from './specs.js
 
 const GENERATE = 'for NVIDIA, with `nvidia-ctk cdi generate --output=/etc/cdi/nvidia.yaml`';
 
-/** What the host's CDI specs add to a container with these GPUs. Throws if it could not use one of them. */
+/** Returns what the host's CDI specs add to a container with these GPUs. Throws if the container could not use a GPU. */
 export function gpuEdits({ own, others, hasFiles }: GivenGpus, directories: readonly string[]): Edits {
   const specs = readSpecs(own.length === 0 ? [] : directories);
   const devices = own.flatMap((gpu) => {
@@ -13,7 +13,7 @@ export function gpuEdits({ own, others, hasFiles }: GivenGpus, directories: read
     if (device !== undefined) return checked(device);
     const suspect = specs.invalid.find(({ text }) => text.includes(path.isAbsolute(gpu) ? gpu : '/gpu'));
     if (suspect !== undefined) throw new Error(`${suspect.fault}; correct it on the agent's host`);
-    // The operator may mount the driver's libraries instead.
+    // The GPU can do without a spec: the operator may mount the driver's libraries instead.
     if (hasFiles) return [];
     throw new Error(
       `an image cannot get GPU ${gpu}, since no CDI spec in containers.cdiSpecDirs describes it; generate one on the agent's host (${GENERATE})`,
@@ -29,7 +29,7 @@ export function gpuEdits({ own, others, hasFiles }: GivenGpus, directories: read
   };
 }
 
-/** The smallest one, since `all` has the file too. */
+/** Finds the smallest CDI device that has this device file and none of `others`. The device `all` has the file too. */
 function byFile({ devices }: CdiSpecs, file: string, others: readonly string[]): CdiDevice | undefined {
   return devices
     .filter(({ own }) => deviceFiles(own).includes(file))
@@ -46,12 +46,15 @@ function byNumber({ devices }: CdiSpecs, number: string): CdiDevice | undefined 
   return found[0];
 }
 
-/** A spec names the driver's files with their version, so it is out of date after an update of the driver. */
+/**
+ * Returns the device, or throws if the host lacks one of its files. A spec names the driver's files with their version,
+ * so a driver update outdates it.
+ */
 function checked(device: CdiDevice): CdiDevice {
   const needed = [device.shared, device.own].flatMap((edits) => [
     ...deviceFiles(edits),
     ...edits.mounts.map(({ hostPath }) => hostPath).filter((source) => path.isAbsolute(source)),
-    // That hook's program is in the container.
+    // The program of a `startContainer` hook is in the container, not on the host.
     ...edits.hooks.flatMap((hook) => (hook.hookName === 'startContainer' ? [] : hook.path)),
   ]);
   const missing = needed.find((file) => !fs.existsSync(file));

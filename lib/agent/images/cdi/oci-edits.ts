@@ -1,10 +1,13 @@
-// CDI's edits, as parts of an OCI runtime's `config.json`.
+// Translates the edits of the Container Device Interface (CDI) into parts of an OCI runtime's `config.json`.
 import { toolPath } from '../../../base/tools/index.js';
 import type { BindMount, ProcessUser } from '../../tasks/supervisor/port.js';
 import { deviceOf, type OciDevice } from '../runtime/devices.js';
 import type { Edits } from './specs.js';
 
-/** A hook always gets variables of its own. Without any, runc passes it the container's, such as LD_PRELOAD, and it runs as root. */
+/**
+ * Adds the CDI hooks to the container's own. Each hook gets an environment, because runc would otherwise run it as root
+ * with the container's variables, such as LD_PRELOAD.
+ */
 export function withCdiHooks(own: Readonly<Record<string, readonly object[]>>, { hooks }: Edits): object {
   const all = { ...own };
   for (const { hookName, path, args, env, timeout } of hooks) {
@@ -19,7 +22,7 @@ export function withCdiHooks(own: Readonly<Record<string, readonly object[]>>, {
   return all;
 }
 
-/** A container's own mount of the same path stays. */
+/** Returns the CDI mounts, parents first, except those at a path where the container has its own mount. */
 export function cdiMounts({ mounts }: Edits, binds: readonly BindMount[]): object[] {
   return mounts
     .filter(({ containerPath }) => !binds.some(({ target }) => target === containerPath))
@@ -32,7 +35,7 @@ export function cdiMounts({ mounts }: Edits, binds: readonly BindMount[]): objec
     }));
 }
 
-/** As under Docker, a device file belongs to the container's user unless the spec names an owner. */
+/** Adds the CDI devices. As in Docker, a device file belongs to the container's user unless the spec names an owner. */
 export function withCdiDevices(
   own: readonly OciDevice[],
   { deviceNodes }: Edits,

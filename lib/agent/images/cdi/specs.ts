@@ -1,4 +1,4 @@
-// The files of the Container Device Interface, in which a vendor says what a container needs to use a device.
+// Reads Container Device Interface (CDI) specs, in which a vendor says what a container needs to use a device.
 import fs from 'node:fs';
 import path from 'node:path';
 import { parse } from 'yaml';
@@ -14,7 +14,7 @@ export interface DeviceNode {
   readonly gid?: number | undefined;
 }
 
-/** `containerEdits` */
+/** A spec's `containerEdits`: what to add to a container's configuration. */
 export interface Edits {
   readonly env: readonly string[];
   readonly deviceNodes: readonly DeviceNode[];
@@ -36,11 +36,11 @@ export interface Edits {
 
 export interface CdiDevice {
   readonly file: string;
-  /** Such as `nvidia.com/gpu`. */
+  /** The vendor and class, such as `nvidia.com/gpu`. */
   readonly kind: string;
   readonly name: string;
   readonly own: Edits;
-  /** The same object for all devices of a file. */
+  /** The edits that apply to all devices of the spec file. Those devices share this object. */
   readonly shared: Edits;
 }
 
@@ -107,7 +107,10 @@ const specSchema = z.object({
   containerEdits: edits,
 });
 
-/** A device in a later directory replaces one of the same name in an earlier directory, and comes first. */
+/**
+ * Reads all specs. A device in a later directory is listed first, and replaces an earlier directory's device of the
+ * same name.
+ */
 export function readSpecs(directories: readonly string[]): CdiSpecs {
   const devices = new Map<string, CdiDevice>();
   const invalid: CdiSpecs['invalid'][number][] = [];

@@ -9,8 +9,8 @@ import { SANDBOX } from '../../common/names.js';
 import type { ContainerSettings } from '../../common/container-settings.js';
 
 /**
- * What a container sees of the host: its sandbox, the mounts of other isolators, and its volumes. Each source is a path
- * without links, and each target is a path in the container. Parents come before what is mounted in them.
+ * Returns a container's bind mounts: its sandbox, the mounts of other isolators, and its volumes. Each source is a host
+ * path without symlinks, and each target is a path in the container. Parents come before what is mounted in them.
  */
 export function bindsOf(
   spec: ValidatedContainer,
@@ -20,7 +20,7 @@ export function bindsOf(
   byAdmin: boolean,
 ): BindMount[] {
   const sandbox = fs.realpathSync(order.sandbox);
-  // A mount of a path over itself hides a device, and a container has no devices of the host to hide.
+  // Skip mounts of a path over itself. They hide a host's device, which a container with an image does not see anyway.
   const given = (order.mounts ?? [])
     .filter(({ source, target }) => source !== target)
     .map(({ source, target, readOnly }) => ({
@@ -46,7 +46,10 @@ export function hasFixedSources(binds: readonly BindMount[], { sandbox, mounts =
   return binds.every(({ source }) => fixed.has(source));
 }
 
-/** Files are fetched before the image names its user. No process has run in the sandbox yet, and `chown` follows no link. */
+/**
+ * Makes the container's user the owner of fetched files, which were fetched before the image's user was known. This is
+ * safe because no process has run in the sandbox yet, and `chown -h` follows no symlink.
+ */
 export async function giveFetchedFiles(
   binds: readonly BindMount[],
   sandbox: string,
@@ -65,7 +68,7 @@ export async function giveFetchedFiles(
 
 type Source = Omit<BindMount, 'target'>;
 
-/** A path in a persistent volume counts as one in the sandbox. Missing directories are made. */
+/** Resolves a volume's path in the sandbox, or in a persistent volume mounted there, and creates missing directories. */
 function inSandbox(
   written: string,
   readOnly: boolean,

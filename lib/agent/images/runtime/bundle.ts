@@ -21,22 +21,22 @@ import type { ShareMount } from './shares.js';
  *     rootfs, binds   mount points, used only in the runtime's own mount namespace
  *     start.sh        makes those mounts: see `start.ts`
  *     stdin           a named pipe, if the input stays open
- *     state, pid      the runtime's
+ *     state, pid      the runtime's state and pid file
  */
 export interface BundleRecord {
   readonly id: string;
-  /** The runtime with its global options. */
+  /** The OCI runtime's program and its global options. */
   readonly runtime: readonly [string, ...string[]];
   readonly runOptions: readonly string[];
-  /** What is mounted at `binds/0`, `binds/1`, …. */
+  /** The host paths that are mounted at `binds/0`, `binds/1`, …. */
   readonly sources: readonly string[];
   /** Whether no task can replace any of `sources`. */
   readonly hasFixedSources?: boolean;
-  /** The options of each tmpfs. They are mounted at the `binds` after those. */
+  /** The options of each tmpfs. They are mounted in `binds`, numbered after `sources`. */
   readonly tmpfs?: readonly string[];
-  /** Mounted at the last `binds`. Absent if there are none. */
+  /** The network shares. They are mounted in `binds`, numbered after `tmpfs`. */
   readonly shares?: readonly ShareMount[];
-  /** Of the image. */
+  /** The image's digest. */
   readonly digest?: string | undefined;
   readonly dockerFiles?: DockerFiles;
   /** The path to which the writable layer moves when the container ends, for its successor. See `kept-layers.ts`. */
@@ -45,9 +45,9 @@ export interface BundleRecord {
   readonly replacedVariables?: readonly string[];
   readonly healthcheck?: ImageHealthcheck | undefined;
   readonly process: OciProcess;
-  /** What the container's program reads. Absent: its input ends at once. */
+  /** The program's standard input. If absent, the program reads end-of-file at once. */
   readonly input?: 'terminal' | 'pipe' | undefined;
-  /** What goes before each further command. */
+  /** The words that are put before each command that is run in an idle container. */
   readonly entrypoint?: readonly string[];
   readonly imageEnv: readonly string[];
   readonly hostVariables: Readonly<Record<string, string>>;
@@ -79,7 +79,10 @@ export function readAttachment(bundle: string): CniAttachment | undefined {
   return read(path.join(bundle, 'network.json')) as CniAttachment | undefined;
 }
 
-/** The runtime's configuration has the container's environment, and crun copies it into its state. */
+/**
+ * Keeps the runtime's configuration and state off the disk. Both can hold secrets: the configuration has the
+ * container's environment, and crun copies it into its state.
+ */
 export function keepInMemory(bundle: string, memory: string): void {
   const directory = path.join(memory, 'runtime');
   fs.mkdirSync(path.join(directory, 'state'), { recursive: true, mode: 0o700 });
@@ -124,7 +127,7 @@ function makeWritableLayer(bundle: string, dockerFiles: DockerFiles | undefined)
   if (dockerFiles !== undefined) addDockerFiles(path.join(bundle, 'upper'), dockerFiles);
 }
 
-/** The files of the container's image; undefined for a container without a bundle. */
+/** Returns the `rootfs` path of the bundle's image, or undefined if the bundle is missing or has no image. */
 export function imageOfBundle(bundle: string): string | undefined {
   const link = path.join(bundle, 'lower');
   return fs.existsSync(link) ? fs.readlinkSync(link) : undefined;
@@ -139,7 +142,10 @@ export async function removeBundle(bundle: string): Promise<void> {
   await removeTree(bundle);
 }
 
-/** Makes way for another start with the same network. It empties the writable layer unless `keepsFiles`. May be repeated. */
+/**
+ * Prepares the bundle for a restart with the same network. Empties the writable layer unless `keepsFiles`. May be
+ * repeated.
+ */
 export async function resetBundle(bundle: string, keepsFiles: boolean): Promise<void> {
   await deleteContainer(bundle);
   for (const name of ['pid', 'work', 'binds']) await removeTree(path.join(bundle, name));
@@ -160,7 +166,7 @@ function write(file: string, value: object): void {
   swapFileSync(file, JSON.stringify(value));
 }
 
-/** Undefined if it is missing, or a power failure has left it empty. */
+/** Parses a JSON file. Returns undefined if the file is missing, or a power failure has left it empty. */
 function read(file: string): unknown {
   return orElse(undefined, () => JSON.parse(fs.readFileSync(file, 'utf8')));
 }

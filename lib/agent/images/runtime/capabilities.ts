@@ -4,13 +4,13 @@ import type { ValidatedContainer } from '../../../protocol/wire/index.js';
 import type { SpawnOrder } from '../../tasks/supervisor/port.js';
 import type { ContainerSettings } from '../../common/container-settings.js';
 
-/** Names without `CAP_`. */
+/** A container's capability sets. The names have no `CAP_` prefix. */
 export interface Capabilities {
   readonly effective: readonly string[];
   readonly bounding: readonly string[];
 }
 
-/** In the order of their numbers in linux/capability.h. */
+/** All Linux capabilities, in the order of their numbers in linux/capability.h. */
 export const CAPABILITIES: readonly string[] =
   `CHOWN DAC_OVERRIDE DAC_READ_SEARCH FOWNER FSETID KILL SETGID SETUID
   SETPCAP LINUX_IMMUTABLE NET_BIND_SERVICE NET_BROADCAST NET_ADMIN NET_RAW IPC_LOCK IPC_OWNER SYS_MODULE SYS_RAWIO
@@ -42,7 +42,7 @@ export function checkPrivileges(
   }
 }
 
-/** A user other than root has only the effective capabilities that were asked for. */
+/** Returns the container's capabilities. A user other than root gets only the effective ones that the spec asks for. */
 export function capabilitiesOf(
   spec: ValidatedContainer,
   { uid = 0, imageOnly }: SpawnOrder,
@@ -56,7 +56,7 @@ export function capabilitiesOf(
   return { bounding, effective: spec.effectiveCapabilities ?? (uid === 0 ? bounding : []) };
 }
 
-/** The default capabilities that leave privileges in the host's files, or take the host's ports below 1024. */
+/** Returns the default capabilities that can leave privileged files on the host, or bind the host's ports below 1024. */
 function reachingHost(onHostNetwork: boolean): string[] {
   return ['SETFCAP', 'FSETID', ...(onHostNetwork ? ['NET_BIND_SERVICE'] : [])];
 }

@@ -4,13 +4,13 @@ import { toolPath } from '../../../base/tools/index.js';
 import type { ProcessCommand, SpawnOrder } from '../../tasks/supervisor/port.js';
 import type { BundleRecord } from './bundle.js';
 
-/** These run as root on the host, so they get none of a framework's variables. */
+/** Returns the command that removes a bundle. It runs as root on the host, so it gets none of a framework's variables. */
 
 export function removeCommand(bundle: string): ProcessCommand {
   return nodeCommand('./remove-main.js', bundle);
 }
 
-/** How to call the runtime so that the container stays below the cgroups that have its limits. */
+/** Returns the runtime's options that keep the container below the cgroups that have its limits. */
 export function runtimeCall(
   file: string,
   bundle: string,
@@ -19,7 +19,7 @@ export function runtimeCall(
   const root = `--root=${path.join(bundle, 'state')}`;
   // Without --keep, runc removes its cgroup before the supervisor has read the OOM kills in it.
   if (path.basename(file) === 'runc') return { runtime: [file, root], runOptions: ['--keep'] };
-  // crun takes a relative cgroup path from the root of the hierarchy.
+  // crun resolves a relative cgroup path from the hierarchy's root, so it must not manage cgroups if there are limits.
   return {
     runtime: [file, root, ...(cgroups.length > 0 ? ['--cgroup-manager=disabled'] : [])],
     runOptions: [],
@@ -27,8 +27,8 @@ export function runtimeCall(
 }
 
 /**
- * Go preempts goroutines with SIGURG, which runc 1.1 would pass on to the container. And runc does nothing in parallel, so
- * further threads only cost CPU time.
+ * Returns the runtime's environment. Go's preemption is off, because runc 1.1 would pass its SIGURG on to the
+ * container. GOMAXPROCS is 1, because runc does nothing in parallel, so more threads only cost CPU time.
  */
 export function runtimeEnv(): Record<string, string> {
   return { PATH: toolPath(), GODEBUG: 'asyncpreemptoff=1', GOMAXPROCS: '1' };

@@ -10,7 +10,7 @@ export interface OciDevice {
   readonly major: number;
   readonly minor: number;
   readonly fileMode: number;
-  /** What the cgroup allows. Absent: `rw`. */
+  /** The access that the device cgroup allows. The default is `rw`. */
   readonly access?: string;
 }
 

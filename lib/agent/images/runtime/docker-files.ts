@@ -7,7 +7,10 @@ type Permissions = Readonly<Record<'mode' | 'uid' | 'gid', number>>;
 const USUAL: Permissions = { mode: 0o755, uid: 0, gid: 0 };
 
 export interface DockerFiles {
-  /** Of the image's /etc, since the writable layer's directory hides them. Null if /etc is no directory. */
+  /**
+   * The permissions of the image's /etc, to be copied to the writable layer's /etc, which hides them. Null if it is no
+   * directory.
+   */
   readonly etc: Permissions | null;
 }
 
@@ -17,7 +20,9 @@ export function planDockerFiles(rootfs: string): DockerFiles {
   return { etc: etc.isDirectory() ? { mode: etc.mode & 0o7777, uid: etc.uid, gid: etc.gid } : null };
 }
 
-/** `layer` must be empty and not mounted yet, so that it has no link of a task. */
+/**
+ * Writes /.dockerenv and /etc/mtab. `layer` must be empty and not mounted yet, so that no task has put a symlink in it.
+ */
 export function addDockerFiles(layer: string, { etc }: DockerFiles): void {
   const marker = path.join(layer, '.dockerenv');
   fs.writeFileSync(marker, '');

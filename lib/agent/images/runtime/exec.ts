@@ -1,4 +1,4 @@
-// Further commands in a running container: checks, dumps and `tepui exec`.
+// Runs commands in a running container: checks, dumps and `tepui exec`.
 import fs from 'node:fs';
 import path from 'node:path';
 import { orElse } from '../../../base/primitives/index.js';
@@ -9,7 +9,10 @@ import { killGroup, killProcess } from '../../tasks/supervisor/signals.js';
 import type { BundleRecord } from './bundle.js';
 import { runtimeEnv } from './commands.js';
 
-/** The task counts as running a moment before the runtime has written the pid file. */
+/**
+ * The script that calls the runtime's `exec`. It first waits for the pid file, which appears just after the task counts
+ * as running.
+ */
 const EXEC = `
 until [ -e "$BUNDLE/pid" ] || [ ! -d "$BUNDLE" ]; do sleep 0.1; done
 if [ -t 0 ]; then terminal=true; else terminal=false; fi
@@ -17,7 +20,10 @@ exec "$@" --pid-file="$BUNDLE/exec-$$" --process=/dev/fd/3 "$ID" 3<<END
 {"terminal":$terminal,$FIELDS
 END`;
 
-/** `processJson` reaches the runtime through a pipe, since all users of the host could read it in an argument. */
+/**
+ * Returns the command that runs a process in the container. `processJson` is piped, since any user could read an
+ * argument.
+ */
 export function execCommand(
   bundle: string,
   { runtime, id }: BundleRecord,
@@ -30,7 +36,10 @@ export function execCommand(
   };
 }
 
-/** Signals the command's process group, where the runtime would signal only its leader. False unless that leader is in the container. */
+/**
+ * Signals the command's whole process group; the runtime would signal only its leader. Returns false if that leader is
+ * not in the container.
+ */
 export function signalExec(bundle: string, runtimePid: number, signal: NodeJS.Signals | number): boolean {
   // The runtime writes the pid file only after the command has started, so the command may already have printed a prompt.
   const leader = readPid(bundle, `exec-${runtimePid}`) || childWithOwnGroup(runtimePid);
@@ -54,14 +63,20 @@ function signalInContainer(
   return true;
 }
 
-/** To be called after the runtime's exit, since a runtime cannot pass SIGKILL on. */
+/**
+ * Kills the command's process group and deletes its pid file. Call it after the runtime exits, which cannot pass
+ * SIGKILL on.
+ */
 export function finishExec(bundle: string, runtimePid: number): void {
   const name = `exec-${runtimePid}`;
   signalInContainer(bundle, readPid(bundle, name), 'SIGKILL');
   if (fs.existsSync(path.join(bundle, name))) removeFile(bundle, name);
 }
 
-/** runc waits for the end of its command's output. Once the command has exited, this kills the processes that keep the output open. */
+/**
+ * Once the command has exited, kills the processes that keep its output open, since runc waits for the end of that
+ * output.
+ */
 export function releaseExec(bundle: string, runtimePid: number): void {
   const pid = readPid(bundle, `exec-${runtimePid}`);
   if (pid === undefined || fs.existsSync(`/proc/${pid}`)) return;
@@ -74,7 +89,7 @@ export function releaseExec(bundle: string, runtimePid: number): void {
   }
 }
 
-/** Empty unless that descriptor is open, and a pipe. */
+/** Returns the name of the pipe that a process has open as `fd`, or an empty list if `fd` is closed or no pipe. */
 function pipeAt(pid: number, fd: string): string[] {
   return orElse([], () =>
     [fs.readlinkSync(`/proc/${pid}/fd/${fd}`)].filter((target) => target.startsWith('pipe:')),

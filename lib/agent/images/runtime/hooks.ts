@@ -6,13 +6,20 @@ import { LEAF, copiedSettings, runtimeCgroup } from '../../tasks/isolation/cgrou
 
 const QUOTA_FILES = new Set(['cpu.cfs_quota_us', 'cpu.max']);
 
-/** It drains the runtime's message, and leaves a quota that the agent has set meanwhile for a grown executor. */
+/**
+ * The script that sets the CPU quota, after draining its input. It keeps a quota that the agent has set meanwhile for a
+ * grown executor.
+ */
 const SET_QUOTA = `
 while read -r _; do :; done
 read -r now < "$1" || exit
 case $now in -1 | max*) echo "$2" > "$1" ;; esac`;
 
-/** It reads each limit anew, since an executor may have grown. crun makes no cgroup, and enables no controller for the leaf. */
+/**
+ * The script that copies limits into the container's own cgroup. It reads each limit anew, since an executor may have
+ * grown. crun creates no cgroup and enables no controller, so the script then uses the leaf cgroup and enables the
+ * controller.
+ */
 const COPY_LIMITS = `
 while read -r _; do :; done
 child=$1; pids=$2; shift 2
@@ -25,7 +32,10 @@ for control; do
   echo "$value" > "$inner/$file"
 done`;
 
-/** The runtime's message has the pid of the container's process, whose pipes runc makes itself. */
+/**
+ * The script that opens the container's standard pipes, which runc creates, to all users. Its input has the container's
+ * pid.
+ */
 const OPEN_STREAMS = `
 pid=$(sed -n 's/.*"pid": *\\([0-9]*\\).*/\\1/p')
 for fd in 0 1 2; do [ ! -p "/proc/$pid/fd/$fd" ] || set -- "$@" "/proc/$pid/fd/$fd"; done
@@ -65,7 +75,10 @@ export function visibleLimitsHook(
   return shellHook(COPY_LIMITS, runtimeCgroup(containerId), String(maxPids ?? ''), ...controls);
 }
 
-/** Lets a program that has dropped root open /dev/stdout. Only a process that has one of the pipes has a path to it. */
+/**
+ * Returns a hook that lets a program open /dev/stdout after dropping root. Only a process that holds a pipe has a path
+ * to it.
+ */
 export function openStreamsHook(): OciHook {
   return shellHook(OPEN_STREAMS);
 }

@@ -9,7 +9,7 @@ import { deviceOf, hostDevices } from './devices.js';
 import type { OciHook } from './hooks.js';
 import { seccompProfile } from './seccomp.js';
 
-/** The `config.json` of the OCI runtime specification. */
+/** The `process` object of the OCI runtime specification's `config.json`. */
 
 export interface OciProcess {
   readonly args: readonly string[];
@@ -27,9 +27,9 @@ export interface OciInput {
   /** Whether the container is kept from making set-user-id and set-group-id files. */
   readonly refusesSetId: boolean;
   readonly hostname: string;
-  /** No task can replace their sources. */
+  /** The bind mounts. No task may be able to replace their sources. */
   readonly binds: readonly (BindMount & { readonly noExec?: boolean })[];
-  /** They run on the host, before any code of the container. */
+  /** The `createRuntime` hooks, which run on the host before any code of the container. */
   readonly hooks: readonly OciHook[];
   /** Files of namespaces to join, by OCI type. */
   readonly joined: Readonly<Partial<Record<string, string>>>;
@@ -40,7 +40,7 @@ export interface OciInput {
 }
 
 const SAFE = ['nosuid', 'noexec', 'nodev'];
-/** These show or change the host, whatever the namespaces. */
+/** The paths that are hidden from a container, because they expose or change the host despite the namespaces. */
 const MASKED =
   `/proc/acpi /proc/asound /proc/kcore /proc/keys /proc/latency_stats /proc/sched_debug /proc/scsi
   /proc/timer_list /proc/timer_stats /sys/firmware /sys/devices/virtual/powercap`.split(/\s+/);
@@ -58,14 +58,18 @@ export function ociProcess(
   const ambient = uid === 0 ? [] : effective;
   return {
     ...command,
-    // runc looks further groups up in the container's /etc/group, where a group named `1` may have the gid 0.
+    // A limited caller gets no supplementary groups: runc looks them up in the container's /etc/group, where a group
+    // named `1` may have gid 0.
     user: { uid, gid, additionalGids: limited === true && imageOnly !== true ? [] : groups },
     capabilities: { bounding, effective, permitted: effective, inheritable: ambient, ambient },
     noNewPrivileges,
   };
 }
 
-/** As text, since an rlimit may be too large for a number of JavaScript. */
+/**
+ * Serializes the process with its rlimits. They are written by hand, since one may be too large for a JavaScript
+ * number.
+ */
 export function processJson(process: object, rlimits: readonly Rlimit[] = []): string {
   const unlimited = 2n ** 64n - 1n;
   const entries = rlimits.map(
@@ -106,7 +110,7 @@ export function ociConfig(input: OciInput, rlimits: readonly Rlimit[] | undefine
   return `{"process":${processJson({ ...input.process, oomScoreAdj: input.oomScoreAdj }, rlimits)},${rest.slice(1)}`;
 }
 
-/** As in a CNI network, any user may listen on a low port and ping. */
+/** Returns the sysctls that let any user listen on a low port and ping, as in a CNI network. */
 function openToUsers(): Record<string, string> {
   // The kernel refuses groups that the agent's user namespace lacks.
   const map = '/proc/self/gid_map';
@@ -149,7 +153,7 @@ function mountsOf({ spec, binds }: OciInput): object[] {
     mount('/dev/mqueue', 'mqueue', SAFE),
     mount('/sys', 'sysfs', system),
     mount('/sys/fs/cgroup', 'cgroup', system),
-    // Not recursive: a mount below a read-only one would stay writable.
+    // A read-only mount is not recursive, since the mounts below it would stay writable.
     ...binds.map(({ source, target, readOnly, noExec = false }) =>
       mount(
         target,

@@ -1,4 +1,4 @@
-// What the options of `docker run` make of a container.
+// Implements options of `docker run`: the init process, sysctls, the stop signal, tmpfs and /dev/shm.
 import { ORCHESTRATOR_ID, isOptionFault, parseSignal, type Tmpfs } from '../../../base/primitives/index.js';
 import { findTool, toolPath } from '../../../base/tools/index.js';
 import type { ValidatedContainer } from '../../../protocol/wire/index.js';
@@ -8,17 +8,23 @@ import type { Container } from '../../tasks/isolation/types.js';
 /** Where a container sees its init. `/dev` is its own, so the image gets no mount point. */
 export const INIT_PATH = '/dev/init';
 
-/** Each is linked statically, and so runs in any image. Docker's is tini; catatonit leaves the signals of job control blocked. */
+/**
+ * The usable init programs. Each is static, so it runs in any image. tini, which Docker uses, is preferred, because
+ * catatonit leaves job control signals blocked.
+ */
 export const INITS: readonly string[] = ['tini-static', 'docker-init', 'catatonit'];
-/** Only these can wait without a program of the image. */
+/** The init programs that can idle without running a program from the image. */
 const WAITING_INITS: readonly string[] = ['catatonit'];
-/** Where the packages of Docker and Podman keep theirs. */
+/** The directories in which Docker's and Podman's packages install their init programs. */
 export const INIT_DIRECTORIES: readonly string[] = ['/usr/libexec/docker', '/usr/libexec/podman'];
 const SIGTERM = 15;
 const MEGABYTE = 2 ** 20;
-/** Every container may have so much of /dev/shm. */
+/** The size of /dev/shm that any container may have, whatever its memory limit. */
 const LEAST_SHM_MB = 64;
-/** Others, such as the sizes of socket buffers, can take kernel memory that no limit counts. */
+/**
+ * The network sysctls that any caller may set. Others, such as socket buffer sizes, can take kernel memory that no
+ * limit counts.
+ */
 const HARMLESS_NETWORK_SYSCTL =
   /^net\.(?:core\.somaxconn|ipv4\.(?:ip_local_port_range|ip_local_reserved_ports|ip_unprivileged_port_start|ping_group_range|tcp_(?:syncookies|fin_timeout|tw_reuse|keepalive_(?:time|intvl|probes)))|ipv6\.conf\.\w+\.disable_ipv6)$/;
 
@@ -29,14 +35,14 @@ export function installedInit(names: readonly string[] = INITS): string | undefi
   return names.map((name) => findTool(name, directories)).find((one) => one !== undefined);
 }
 
-/** Throws if the host has none. */
+/** Returns the path of an init program, or throws if the host has none. */
 export function findInit(isIdle: boolean = false): string {
   const file = installedInit(isIdle ? [...WAITING_INITS, ...INITS] : INITS);
   if (file === undefined) throw new Error(NO_INIT);
   return file;
 }
 
-/** The process of an idle container. */
+/** Returns the command line that keeps an idle container alive. */
 export function idleArgs(): string[] {
   return installedInit(WAITING_INITS) !== undefined ? [INIT_PATH, '-P'] : ['sleep', '2147483647'];
 }
@@ -45,7 +51,7 @@ export function initObstacle(): string | undefined {
   return installedInit() === undefined ? NO_INIT : undefined;
 }
 
-/** Whether its caller must gain no rights on the host. */
+/** Returns whether the caller who launched the container must gain no rights on the host. */
 export function isRestricted({ limited, imageOnly }: SpawnOrder): boolean {
   return limited === true || imageOnly === true;
 }
@@ -74,9 +80,9 @@ export function checkSysctls(
 }
 
 /**
- * How the supervisor stops the container, if not by SIGTERM to all its processes. As under Docker only process 1 gets the
- * signal, unless that is a shell, which would not pass it on. The type MESOS and the command lines of frameworks keep
- * Mesos's rule, by which the whole process tree gets it.
+ * Returns how the supervisor stops the container, or undefined for SIGTERM to all its processes. As in Docker, only
+ * process 1 gets the signal, unless it is a shell, which would not pass it on. Frameworks' shell commands and MESOS
+ * containers keep Mesos's rule, by which the whole process tree gets the signal.
  */
 export function stopOf(
   { frameworkId }: Container,
@@ -97,7 +103,7 @@ export function stopOf(
   };
 }
 
-/** The data of its mount(2). No tmpfs is larger than the memory limit, which counts its files where limits are enforced. */
+/** Returns a tmpfs's mount options. Its size is capped at the memory limit, since its files count towards that limit. */
 export function tmpfsData({ bytes = Infinity, options }: Tmpfs, memoryMb: number): string {
   const size = Math.min(bytes, Math.max(1, Math.ceil(memoryMb)) * MEGABYTE);
   return ['mode=1777', ...options, ...(Number.isSafeInteger(size) ? [`size=${size}`] : [])].join();

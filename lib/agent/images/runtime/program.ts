@@ -4,7 +4,7 @@ import { resolveIn } from '../user.js';
 import type { OciProcess } from './oci-config.js';
 
 const RUNTIME_MOUNTS = ['/dev', '/proc'];
-/** The kernel reads so much of a script's first line. */
+/** How many bytes of a script's first line the kernel reads. */
 const SHEBANG_BYTES = 256;
 
 /**
@@ -49,7 +49,10 @@ function checkInterpreter(rootfs: string, file: string, mountPoints: readonly st
   );
 }
 
-/** Empty for anything but a regular file, since opening a pipe or a device may block. */
+/**
+ * Returns the first bytes of an executable regular file, and '' for anything else: opening a pipe or a device may
+ * block.
+ */
 function headOfExecutable(file: string): string {
   const stats = fs.lstatSync(file);
   if (!stats.isFile() || (stats.mode & 0o111) === 0) return '';
@@ -74,7 +77,7 @@ function mayBeMounted(rootfs: string, file: string, mountPoints: readonly string
     const steps = names.map((_, i) => path.join(resolveIn(rootfs, names.slice(0, i + 1).join('/')), '/'));
     return steps.some((step) => mounted.some((one) => step.startsWith(one)));
   } catch {
-    // A loop of links, or a file in place of a directory. A mount may hide either.
+    // The path has a symlink loop, or a file in place of a directory. A mount may hide either.
     return true;
   }
 }

@@ -1,5 +1,5 @@
 import { removeBundle } from './bundle.js';
 
-/** The supervisor runs this after a container's exit. */
+/** This program removes a bundle. The task supervisor runs it after the container's exit. */
 
 await removeBundle(process.argv[2]!);

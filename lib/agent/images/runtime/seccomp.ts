@@ -58,14 +58,14 @@ const ALLOWED_BY_CAPABILITY: Readonly<Partial<Record<string, string>>> = {
   DAC_READ_SEARCH: 'open_by_handle_at',
 };
 
-/** CLONE_NEWNS and CLONE_NEWCGROUP to CLONE_NEWNET. */
+/** The `clone` flags that create namespaces: CLONE_NEWNS, and CLONE_NEWCGROUP to CLONE_NEWNET. */
 const NAMESPACE_FLAGS = 0x7e020000;
 /** AF_UNIX, AF_INET, AF_INET6, AF_NETLINK, and AF_PACKET, which needs NET_RAW too. */
 const SOCKET_FAMILIES = [1, 2, 10, 16, 17];
-/** PER_LINUX and PER_LINUX32, each also with UNAME26, and the value that only asks. */
+/** The allowed arguments of `personality`: PER_LINUX and PER_LINUX32, each also with UNAME26, and the query value. */
 const PERSONALITIES = [0, 8, 0x20000, 0x20008, 0xffffffff];
 
-/** `linux.seccomp` of the OCI runtime specification, for the host's own architecture. */
+/** Returns the OCI configuration's `linux.seccomp`, for the host's own architecture. */
 export function seccompProfile(capabilities: readonly string[], refusesSetId: boolean): object {
   const lists = [
     ...Object.values(ALLOWED),

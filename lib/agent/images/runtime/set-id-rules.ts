@@ -18,13 +18,13 @@ function allowWithout(bits: number, index: number, names: readonly string[]): Se
   return { names, action: 'SCMP_ACT_ALLOW', args };
 }
 
-/** They replace the usual rules for these calls. `mkdir` needs none, since it ignores both bits. */
+/** These rules replace the usual rules for their system calls. `mkdir` needs none, since it ignores both bits. */
 export const SET_ID_RULES: readonly SeccompRule[] = [
   allowWithout(SET_ID_BITS, 1, ['chmod', 'fchmod', 'creat', 'mknod']),
   allowWithout(SET_ID_BITS, 2, ['fchmodat', 'fchmodat2', 'mknodat', 'open']),
   allowWithout(SET_ID_BITS, 3, ['openat']),
   allowWithout(CREATING_FLAGS, 1, ['open']),
   allowWithout(CREATING_FLAGS, 2, ['openat']),
-  // A filter cannot read its mode. After ENOSYS, programs fall back to openat.
+  // A filter cannot read the mode of openat2. After ENOSYS, programs fall back to openat.
   { names: ['openat2'], action: 'SCMP_ACT_ERRNO', errnoRet: constants.errno.ENOSYS },
 ];

@@ -9,13 +9,16 @@ import type { SpawnOrder } from '../../tasks/supervisor/port.js';
 import { resolveIn } from '../user.js';
 
 export interface ShareMount extends api.TaskLaunchNetworkShare {
-  /** In the container's directory of secrets. */
+  /** The file with the share's password, in the container's directory of secrets. */
   readonly passwordFile?: string | undefined;
 }
 
 const MOUNT_LIMIT_MS = 30_000;
 const STAGING_PREFIX = '.tepui-fill-';
-/** ENODEV. "No such device or address" is about the server's share. */
+/**
+ * Matches the error for a missing kernel module (ENODEV). "No such device or address" is about the server's share
+ * instead.
+ */
 const NO_FILE_SYSTEM = /No such device(?! or address)|unknown filesystem type/;
 
 export function mountableShareTypes(): string[] {
@@ -37,7 +40,10 @@ export function takeShares(
   return [shares, { ...order, mounts: others }];
 }
 
-/** Only the main thread is in the new mount namespace, so all file operations here are synchronous. */
+/**
+ * Mounts a share, and fills it from the image if it is empty. File operations are synchronous, since only the main
+ * thread is in the new mount namespace.
+ */
 export async function mountShare(share: ShareMount, mountPoint: string, rootfs: string): Promise<void> {
   const top = share.subpath === '' ? mountPoint : `${mountPoint}.share`;
   fs.mkdirSync(top);
@@ -50,13 +56,13 @@ async function runMount(
   { type, source, options, read_only, passwordFile }: ShareMount,
   top: string,
 ): Promise<void> {
-  // The agent repeats a failed start. mount.nfs would keep the reason to itself for two minutes.
+  // With `retry=0`, mount.nfs reports a failure at once instead of after two minutes. The agent retries the start.
   const all = [type === 'nfs' && 'retry=0', options, read_only && 'ro', 'nosuid', 'nodev'].filter(Boolean);
   const password =
     passwordFile === undefined ? '' : fs.readFileSync(passwordFile, 'utf8').replace(/\r?\n$/, '');
   try {
     await runTool('mount', ['-n', '-t', type, '-o', all.join(), source, top], {
-      // Also without a password, or mount.cifs would prompt for one.
+      // PASSWD_FD is set even without a password, or mount.cifs would prompt for one.
       env: { PASSWD_FD: '0' },
       input: password,
       timeoutMs: MOUNT_LIMIT_MS,
@@ -89,7 +95,10 @@ function mountSubpath({ source, subpath }: ShareMount, top: string, mountPoint: 
   }
 }
 
-/** As Docker does. Replicas may do this at the same time, so each copies into a directory of its own, and then renames. */
+/**
+ * Copies the image's files into an empty share, as Docker does. Replicas may race, so each copies into its own
+ * directory and then renames.
+ */
 async function fillIfEmpty(share: string, ofImage: string): Promise<void> {
   if (!fs.existsSync(ofImage) || !fs.lstatSync(ofImage).isDirectory() || isEmpty(ofImage)) return;
   let staging: string;
@@ -97,13 +106,13 @@ async function fillIfEmpty(share: string, ofImage: string): Promise<void> {
     if (!isEmpty(share)) return;
     staging = fs.mkdtempSync(path.join(share, STAGING_PREFIX));
   } catch (error) {
-    // A server that squashes root may still admit the container's user.
+    // Leave the share empty: a server that squashes root may still admit the container's user.
     if (['EACCES', 'EPERM', 'EROFS', 'ENOTDIR'].includes((error as NodeJS.ErrnoException).code ?? '')) return;
     throw error;
   }
   const copy = (flags: string): Promise<Buffer> => runTool('cp', [flags, `${ofImage}/.`, staging], DISK_WORK);
   try {
-    // Such a server also refuses to keep the owners.
+    // A server that squashes root refuses to preserve owners, so retry without `-p`.
     await copy('-RPp').catch(async () => {
       await runTool('rm', ['-rf', staging], DISK_WORK);
       await copy('-RP');

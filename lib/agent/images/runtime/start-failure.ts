@@ -1,5 +1,6 @@
-// Why a container could not be set up. The file is beside the bundle, which the supervisor may remove before it reports the exit.
-// The task's stderr has the same text, but a program could write that, and not all who see a status may read logs.
+// Stores why a container could not be set up. The file is beside the bundle, since the supervisor may remove the bundle
+// before it reports the exit. The task's stderr has the same text, but a program could fake it there, and not everyone
+// who sees a status may read logs.
 import fs from 'node:fs';
 import path from 'node:path';
 
@@ -21,7 +22,7 @@ export function takeStartFailure(bundle: string): string | undefined {
   }
 }
 
-/** Deletes the reasons of the exits that no agent saw. `root` has the bundles. */
+/** Deletes the failure files of exits that no agent saw. `root` is the directory of the bundles. */
 export function dropStartFailures(root: string): void {
   for (const name of fs.existsSync(root) ? fs.readdirSync(root) : [])
     if (name.endsWith(SUFFIX)) takeStartFailure(path.join(root, name.slice(0, -SUFFIX.length)));

@@ -8,12 +8,16 @@ import { CANNOT_START, NOT_STARTED, readRecord, runWords } from './bundle.js';
 import { mountShare } from './shares.js';
 import { startFailureFile } from './start-failure.js';
 
-/** Starts a container that the script of `start.ts` cannot. It follows no link in the source of a mount. */
+// This program mounts a container's file systems and then becomes its OCI runtime. `start.ts` uses it where its shell
+// script will not do. Unlike that script, it follows no symlink in a mount's source.
 
 const MS_NODEV = 4;
 const SIG_DFL = 0;
 
-/** Not left to the runtime: runc 1.1.5 replaces the mode with that of the image's directory. */
+/**
+ * Mounts a tmpfs. The runtime is not used for this, since runc 1.1.5 replaces the mode with that of the image's
+ * directory.
+ */
 function mountTmpfs(mountPoint: string, options: string): void {
   fs.mkdirSync(mountPoint);
   libc('mount', 'tmpfs', mountPoint, 'tmpfs', MS_NODEV, Buffer.from(`${options}\0`));
@@ -33,7 +37,7 @@ async function start(bundle: string): Promise<void> {
       path.resolve(`binds/${sources.length + tmpfs.length + i}`),
       path.resolve('rootfs'),
     );
-  // Node ignores these signals and closes these files on exec.
+  // Node ignores these signals and closes the standard streams on exec. Undo both for the runtime.
   for (const name of ['SIGPIPE', 'SIGXFSZ'] as const) libc('signal', constants.signals[name], SIG_DFL);
   for (const fd of [0, 1, 2]) closeOnExec(fd, false);
   libc('execvp', runtime[0], [...runWords(bundle, record), null]);

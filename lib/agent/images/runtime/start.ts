@@ -11,17 +11,20 @@ import { CANNOT_START, NOT_STARTED, runWords, type BundleRecord } from './bundle
 import { nodeCommand, runtimeEnv } from './commands.js';
 import { startFailureFile } from './start-failure.js';
 
-/** From util-linux 2.39, `mount` prefers system calls that take only 255 bytes for all layers of an image. */
+/**
+ * Makes `mount` use mount(2). From util-linux 2.39 it prefers system calls that allow only 255 bytes for all layers'
+ * paths.
+ */
 const MOUNT_ENV = { LIBMOUNT_FORCE_MOUNT2: 'always' };
 
 /** Returns the command that starts the container of a new or reset bundle. */
 export function prepareStart(bundle: string, record: BundleRecord): ProcessCommand {
-  // `mount` follows links, so it must not get a source that a task could replace by one.
+  // `mount` follows symlinks, so the script is used only if no task can replace a source with a symlink.
   const { argv, env } =
     record.hasFixedSources === true && record.shares === undefined && hasSystemTools()
       ? prepareMountScript(bundle, record)
       : nodeCommand('./start-main.js', bundle);
-  // A shell enters cgroups at a fraction of the cost of the supervisor's helper.
+  // The command starts with a shell, which enters cgroups far more cheaply than the supervisor's helper does.
   return {
     file: '/bin/sh',
     argv: ['sh', '-c', `exec "$@"${prepareInput(bundle, record)}`, 'sh', ...argv],
@@ -29,10 +32,14 @@ export function prepareStart(bundle: string, record: BundleRecord): ProcessComma
   };
 }
 
-/** Returns the redirection of the runtime's input. The runtime alone holds it open, so it outlasts the agent and the supervisor. */
+/**
+ * Returns the shell redirection of the runtime's input. Only the runtime holds it open, so it survives agent and
+ * supervisor restarts.
+ */
 function prepareInput(bundle: string, { input }: BundleRecord): string {
   if (input === undefined) return '';
-  // runc gives a container a terminal only if it has one itself. The other side of this one stays locked, so nothing arrives.
+  // runc gives a container a terminal only if runc has one itself. This terminal's other side stays locked, so no input
+  // arrives.
   if (input === 'terminal') return ' <>/dev/ptmx';
   const pipe = path.join(bundle, 'stdin');
   if (!fs.existsSync(pipe)) libc('mkfifo', pipe, 0o600);
@@ -64,7 +71,7 @@ function prepareMountScript(bundle: string, record: BundleRecord): Omit<ProcessC
     `PATH=${shellWord(env['PATH']!)}`,
     `exec ${shellLine(runWords(bundle, record))}`,
   ];
-  // In a file, since an argument holds only 128 KiB.
+  // The script goes into a file, since an argument holds only 128 KiB.
   const script = path.join(bundle, 'start.sh');
   fs.writeFileSync(script, lines.join('\n'));
   return {

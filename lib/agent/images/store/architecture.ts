@@ -1,7 +1,10 @@
-/** By Node's name, where images use another. */
+/** Maps Node's names of architectures to OCI's, where they differ. */
 const OCI_NAMES: Readonly<Record<string, string>> = { x64: 'amd64', ia32: '386', ppc64: 'ppc64le' };
 
-/** As in Docker, such an image is still started, since the host may emulate its processor. */
+/**
+ * Returns a warning if the image is for another processor. As in Docker, it still starts, since the host may emulate
+ * that one.
+ */
 export function architectureWarning(ofImage: string | undefined): string | undefined {
   const ofHost = OCI_NAMES[process.arch] ?? process.arch;
   if (ofImage === undefined || ofImage === ofHost) return undefined;

@@ -1,4 +1,4 @@
-// A power failure may leave the files of a directory empty, unless it has a file `synced`.
+// Returns whether the directory is marked as synced. If it is not, a power failure may have left its files empty.
 import { randomUUID } from 'node:crypto';
 import fs from 'node:fs';
 import path from 'node:path';
@@ -8,9 +8,9 @@ export function isSynced(directory: string): boolean {
   return fs.existsSync(path.join(directory, 'synced'));
 }
 
-/** Marks the directories, in order, once their files are on the disk. That takes long on a busy disk, so no task waits for it. */
+/** Syncs the file system, then marks the directories in order. That is slow on a busy disk, so no task waits for it. */
 export async function syncAndMark(directories: readonly string[]): Promise<void> {
-  // A directory that is removed and made again meanwhile loses this file.
+  // A directory that is recreated during the sync loses this file, and so is not marked.
   const pending = `syncing-${randomUUID()}`;
   const unsynced = directories.filter((directory) => !isSynced(directory));
   if (unsynced.length === 0) return;

@@ -5,14 +5,14 @@ export interface CachedImage {
   readonly facts: ImageFacts;
   readonly usedMs: number;
   readonly isUsed: boolean;
-  /** For a service that this agent could take over. */
+  /** Whether the image is kept for a service that this agent could take over. */
   readonly isKept: boolean;
 }
 
-/** Long enough for a weekly job. */
+/** How long an unused image that is larger than the whole cache stays: long enough for a weekly job. */
 const OVERSIZED_MS = 8 * 86_400_000;
 
-/** A shared layer counts once. */
+/** Returns the images' total size, counting each shared layer once. */
 export function totalBytes(images: readonly CachedImage[]): number {
   const parts = images.flatMap(({ directory, facts }) =>
     Object.entries(facts.layers ?? { [directory]: facts.bytes }),
@@ -21,8 +21,9 @@ export function totalBytes(images: readonly CachedImage[]): number {
 }
 
 /**
- * The images to remove from a cache that is too large. `images` has the least recently used first. So that a job does
- * not pull for each run, the last image to fall out of use stays, as does each repository's latest image above the limit.
+ * Returns the images to remove from a cache that is too large. `images` has the least recently used first. So that a
+ * job does not pull for each run, the last image to fall out of use stays, as does each repository's latest oversized
+ * image.
  */
 export function excessImages(
   images: readonly CachedImage[],

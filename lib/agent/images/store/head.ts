@@ -16,7 +16,10 @@ const ACCEPT = [
 const LIMIT_MS = 5000;
 const MAX_TOKEN_BYTES = 1 << 16;
 
-/** The digest of the image. Undefined after any failure, since skopeo knows more logins and CAs, and explains errors. */
+/**
+ * Resolves the image's digest with a HEAD request. Returns undefined on any failure; the caller then asks skopeo, which
+ * knows more logins and CAs, and explains errors.
+ */
 export async function headDigest(source: ImageSource, signal: AbortSignal): Promise<string | undefined> {
   const late = new AbortController();
   const timer = setTimeout(() => late.abort(), LIMIT_MS);

@@ -17,7 +17,7 @@ const FORMATS = [FLAT, LAYERED];
  * The files of the image cache. Each change is one rename.
  *
  *     layered/ID           an image: see `overlay.ts` and `durable.ts`. ID is a hash of its repository and digest.
- *     layered/ID/facts.json   its time is the image's last use
+ *     layered/ID/facts.json   its mtime is the image's last use
  *     layered-names/KEY    a link to the image that a name stood for at the last pull
  *     images, names        the same for the images that release 0.2.0 unpacked
  *     storage/SCOPE        skopeo's layers
@@ -27,7 +27,7 @@ export class ImageDirectories {
   private readonly root: string;
   private readonly logger: Logger;
   private readonly opened: Map<string, LayerStorage> = new Map();
-  /** The descriptor of each image's merged files, by directory. */
+  /** An open descriptor of each image's merged files, by the image's directory. */
   private readonly merged: Map<string, number> = new Map();
 
   constructor(root: string, logger: Logger) {
@@ -46,13 +46,13 @@ export class ImageDirectories {
     return byTag === this.directoryOf(source, source.pinned.digest) ? byTag : undefined;
   }
 
-  /** Where the image is, or else will be. */
+  /** Returns the directory in which the image is stored, or will be once it is pulled. */
   directoryOf({ repository }: ImageSource, digest: string): string {
     const id = sha256(`${repository}@${digest}`);
     return findFlatImage(this.root, id) ?? path.join(this.root, LAYERED.images, id);
   }
 
-  /** The image's merged files. The path is valid only in this process, and until the image is removed. */
+  /** Returns a path to the image's merged files. It is valid only in this process, and until the image is removed. */
   filesOf(directory: string): string {
     const fd = this.merged.get(directory) ?? openMerged(path.join(directory, 'rootfs'));
     this.merged.set(directory, fd);
@@ -80,7 +80,7 @@ export class ImageDirectories {
     return storage;
   }
 
-  /** Resolves with whether any layer was deleted. */
+  /** Deletes the layers that no image needs, in all storages. Resolves with whether any layer was deleted. */
   async collectLayers(leftovers: 'keep' | 'delete'): Promise<boolean> {
     const storages = directoriesIn(path.join(this.root, 'storage')).map((one) =>
       this.storage(path.basename(one)),
@@ -88,7 +88,10 @@ export class ImageDirectories {
     return (await Promise.all(storages.map((storage) => storage.collect(leftovers)))).includes(true);
   }
 
-  /** The image is gone at once. Its layers stay until they are collected. */
+  /**
+   * Removes the image and its names at once, and resolves when its directory is deleted. `collectLayers` deletes its
+   * layers.
+   */
   remove(directory: string): Promise<void> {
     const removal = this.moveAndDiscard(directory);
     const fd = this.merged.get(directory);
@@ -100,7 +103,7 @@ export class ImageDirectories {
     return removal;
   }
 
-  /** A new directory that only root can enter. */
+  /** Creates a scratch directory that only root can enter. */
   makeScratch(): string {
     for (const name of [LAYERED.images, LAYERED.names, 'scratch'])
       fs.mkdirSync(path.join(this.root, name), { recursive: true, mode: 0o700 });
@@ -118,7 +121,7 @@ export class ImageDirectories {
   }
 
   private moveAndDiscard(directory: string): Promise<void> {
-    // Creating a directory fails on a disk without a free block or inode.
+    // The directory is renamed to a new path, not moved into a new directory, which a full disk could not create.
     const aside = this.scratchPath();
     fs.mkdirSync(path.dirname(aside), { recursive: true, mode: 0o700 });
     fs.renameSync(directory, aside);

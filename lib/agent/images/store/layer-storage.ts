@@ -9,25 +9,28 @@ import { StorageIndex, writePlaceholder, type Layer } from './storage-files.js';
 
 export interface LayerStorageOptions {
   readonly root: string;
-  /** The ids of the images that the agent has. */
+  /** Returns the ids of the images in the agent's cache. */
   readonly imageIds: () => ReadonlySet<string>;
   /** Renames a directory at once, and then deletes it. */
   readonly remove: (directory: string) => Promise<void>;
   readonly logger: Logger;
 }
 
-/** How long the layers of a failed pull wait for the next attempt. */
+/** How long the layers of a failed pull are kept for the next attempt. */
 const LEFTOVER_MS = 86_400_000;
 const TOOL_LIMIT_MS = 600_000;
 
-/** One `containers-storage` of skopeo. Pulls use it together, and layers are deleted only between them. */
+/** One `containers-storage` of skopeo. Several pulls may use it at once, and layers are deleted only while none does. */
 export class LayerStorage {
-  /** Rises while a pull unpacks a layer, which makes all other pulls wait for skopeo's lock. */
+  /**
+   * A counter that rises while any pull unpacks a layer. The other pulls wait for skopeo's lock then, and count this as
+   * progress.
+   */
   unpackSteps = 0;
   private readonly options: LayerStorageOptions;
   private users = 0;
   private collection: Promise<unknown> = Promise.resolve();
-  /** No layer is damaged by a power failure, or half deleted. skopeo would reuse such a layer. */
+  /** Whether it is known that no layer is half deleted or damaged by a power failure. skopeo would reuse such a layer. */
   private isSound = false;
   private keepsLeftovers = true;
 
@@ -43,7 +46,7 @@ export class LayerStorage {
     return path.join(this.directoryOf(layer), 'diff');
   }
 
-  /** The name of an image for skopeo. */
+  /** Returns the name by which skopeo addresses an image in this storage. */
   reference(imageId: string): string {
     const root = withoutSeparators(this.options.root);
     return `containers-storage:[overlay@${root}+${root}/run:overlay.skip_mount_home=true]@${imageId}`;
@@ -63,7 +66,10 @@ export class LayerStorage {
     }
   }
 
-  /** Lets the finished layers, and then the directories of these images, outlast a restart. Only within `use`. */
+  /**
+   * Syncs the finished layers and then these image directories, so that they survive a restart. Call it only within
+   * `use`.
+   */
   async sync(...images: string[]): Promise<void> {
     try {
       await syncAndMark([...this.index().layers.map((layer) => this.directoryOf(layer)), ...images]);
@@ -72,7 +78,10 @@ export class LayerStorage {
     }
   }
 
-  /** Deletes the layers that no image needs, now or after the last pull. Resolves with whether it deleted any now. */
+  /**
+   * Deletes the layers that no image needs, now or when the running pulls have ended. Resolves with whether it deleted
+   * any now.
+   */
   collect(leftovers: 'keep' | 'delete' = 'keep'): Promise<boolean> {
     if (leftovers === 'delete') this.keepsLeftovers = false;
     return this.inTurn(async () => this.users === 0 && (await this.deleteUnneeded())).catch(
@@ -98,7 +107,8 @@ export class LayerStorage {
     this.keepsLeftovers = true;
     this.isSound = false;
     if (needed.size + leftovers.size > 0) {
-      // skopeo needs free space to delete anything. It drops incomplete layers from its list at its next start.
+      // Delete the files first, since skopeo needs free space to delete anything. It drops incomplete layers from its
+      // list at its next start.
       await this.empty([...unneeded, ...index.incomplete]);
       await this.addPlaceholders(index, unneeded, leftovers);
       const spared = new Set([...ids, ...[...leftovers].map(({ id }) => id)]);
@@ -109,7 +119,7 @@ export class LayerStorage {
     return unneeded.length > 0;
   }
 
-  /** The layers of recent pulls that did not finish. */
+  /** Returns the intact layers of recent pulls that did not finish. */
   private findLeftovers(index: StorageIndex, needed: ReadonlySet<Layer>): Set<Layer> {
     const ofImages = new Set(
       index.entries.flatMap(({ id, layer }) => (id === layer ? [] : index.chain(layer))),
@@ -125,15 +135,16 @@ export class LayerStorage {
     for (const layer of layers) unmark(this.directoryOf(layer));
     for (const layer of layers) {
       await removeTree(this.filesOf(layer));
-      // If a power failure has emptied this file, skopeo deletes the links of all layers.
+      // If a power failure has emptied this file, skopeo would delete the links of all layers.
       const link = path.join(this.directoryOf(layer), 'link');
       if (fs.statSync(link, { throwIfNoEntry: false })?.size === 0) fs.unlinkSync(link);
     }
   }
 
   /**
-   * skopeo deletes only images, each with the layers that nothing else is built on. So the top layers of what goes, and
-   * of the leftovers below that, get an image with the layer's id.
+   * Creates placeholder images, each with its top layer's id. skopeo deletes only images, each with the layers that
+   * nothing else uses. So each topmost unneeded layer gets an image to delete, and each leftover below one gets an
+   * image that protects it.
    */
   private async addPlaceholders(
     index: StorageIndex,
@@ -168,7 +179,10 @@ export class LayerStorage {
   }
 }
 
-/** skopeo cannot quote these characters in the name of a storage, so it gets such a directory through a link. */
+/**
+ * Returns a path to `root` that skopeo can parse. It cannot quote `:`, `+`, `]` or `,`, so such a path goes through a
+ * symlink.
+ */
 function withoutSeparators(root: string): string {
   if (!/[:+\],]/.test(root)) return root;
   const link = `/run/tepui-layers-${sha256(path.dirname(root))}`;

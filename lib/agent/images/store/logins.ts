@@ -2,13 +2,16 @@ import { ownCodec, type api } from '../../../protocol/wire/index.js';
 import type { Questions } from '../../common/questions.js';
 
 const LOGIN = ownCodec<api.RegistryLogin>('tepui.v1.RegistryLogin');
-/** Long enough for an election. Other registries must not depend on the masters. */
+/**
+ * How long a pull waits for the masters: enough for an election, but finite, since public registries must work without
+ * them.
+ */
 const TIMEOUT_MS = 15_000;
 
-/** The cluster's logins for registries. Each use asks anew, so a change needs no restart. */
+/** Fetches the cluster's registry logins from the masters. Nothing is cached, so a change needs no restart. */
 export class RegistryLogins {
   private readonly questions: Questions;
-  /** Until then, a pull does not wait for the masters. */
+  /** Whether the agent has registered since its start. Until then, a pull does not wait for the masters. */
   private hasRegistered = false;
 
   constructor(questions: Questions) {
@@ -19,13 +22,13 @@ export class RegistryLogins {
     this.hasRegistered = true;
   }
 
-  /** The login for the cluster's own registry. */
+  /** Returns the login if `address` is the cluster's own registry. */
   async find(address: string, signal: AbortSignal): Promise<api.RegistryLogin | undefined> {
     const login = await this.ask(address, '', signal);
     return login?.cache_id === undefined ? login : undefined;
   }
 
-  /** The login of `tepui registries add`. It has no user name if only other roles have one. */
+  /** Returns the role's login from `tepui registries add`. Its user name is empty if only other roles have a login. */
   async findForRole(
     address: string,
     role: string,
@@ -35,7 +38,7 @@ export class RegistryLogins {
     return login?.cache_id === undefined ? undefined : login;
   }
 
-  /** Undefined if the cluster has none, or no master says. */
+  /** Asks the masters for a login. Returns undefined if the cluster has none, or no master answers in time. */
   private async ask(
     address: string,
     role: string,
@@ -53,7 +56,7 @@ export class RegistryLogins {
       signal.throwIfAborted();
       return undefined;
     } finally {
-      // Node 20 collects a timeout's signal that only `any` refers to.
+      // Keep `deadline` referenced: Node 20 garbage-collects a timeout signal that only `AbortSignal.any` refers to.
       void deadline.aborted;
     }
   }

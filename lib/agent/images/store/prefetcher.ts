@@ -17,11 +17,13 @@ export interface PrefetcherOptions {
   readonly store: Pick<ImageStore, 'keep' | 'has' | 'hasSpace' | 'prefetch'>;
   readonly settings: ContainerSettings;
   readonly questions: Pick<Questions, 'ask'>;
-  /** Why this host should fetch nothing now, such as a low disk. Never rejects. */
+  /**
+   * Resolves with why this host should prefetch nothing now, such as low disk space, or with undefined. Never rejects.
+   */
   readonly obstacle: () => Promise<string | undefined>;
-  /** With the `imageKey` of each wanted image that is stored. */
+  /** Called with the `imageKey` of each wanted image that is in the cache. */
   readonly onStored: (keys: string[]) => void;
-  /** With `StandbyImages.kept_files`, which come with the images. With undefined while no master is connected. */
+  /** Called with `StandbyImages.kept_files` of each answer, and with undefined when the master disconnects. */
   readonly onKeptFiles: (filesIds: readonly string[] | undefined) => void;
   readonly clock: Clock;
   readonly timers: Timers;
@@ -32,13 +34,13 @@ const REVIEW_MS = 10_000;
 const DISK_CHECK_MS = 500;
 const ASK_AGAIN_MS = 2000;
 const RETRY = { firstMs: REVIEW_MS, maxMs: 600_000 };
-/** After a pull that filled the disk, since the next would do so again. */
+/** The delay before retrying a pull that filled the disk, since the retry would probably fill it again. */
 const REST_MS = 3_600_000;
 
 /** Fetches the images of the services that this agent is a standby of, one at a time. */
 export class ImagePrefetcher {
   private readonly options: PrefetcherOptions;
-  /** By image, the most important first. */
+  /** The images to prefetch, by name, the most important first. */
   private wanted: ReadonlyMap<string, ImageSource> = new Map();
   private readonly retries: Map<string, { readonly dueMs: number; readonly delayMs: number }> = new Map();
   private pull: { readonly image: string; readonly abort: AbortController } | undefined;
@@ -67,7 +69,7 @@ export class ImagePrefetcher {
   }
 
   private async follow(signal: AbortSignal): Promise<void> {
-    // No list has this digest, so even an empty one is sent at once.
+    // No list has this digest, so the master answers the first request at once, even with an empty list.
     let known = 'unknown';
     while (!signal.aborted) {
       try {
@@ -127,7 +129,7 @@ export class ImagePrefetcher {
   private async fetch(image: string, source: ImageSource, abort: AbortController): Promise<void> {
     const { store, obstacle, clock, timers, logger } = this.options;
     let delayMs = nextBackoffMs(RETRY, this.retries.get(image)?.delayMs);
-    // The size of an image is known only once it is unpacked.
+    // Watch the disk during the pull, since an image's size is known only once it is unpacked.
     const checkDisk = async (): Promise<void> => {
       const why = await obstacle();
       if (abort.signal.aborted) return;
@@ -142,12 +144,15 @@ export class ImagePrefetcher {
     });
     abort.abort();
     check.cancel();
-    // Also after a success, so that an image which is collected at once is not fetched in a loop.
+    // Back off after a success too, so that an image that is evicted at once is not fetched in a loop.
     this.retries.set(image, { delayMs, dueMs: clock.monotonicMs() + delayMs });
   }
 }
 
-/** None for a name that a launch would refuse too, so that it does not hold up the others. */
+/**
+ * Returns the image's entry for `wanted`, or none if its name is invalid, so that one bad name does not block the
+ * others.
+ */
 function sourceEntry(
   image: string,
   settings: ContainerSettings,

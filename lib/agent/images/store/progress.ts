@@ -5,14 +5,14 @@ import { directoriesIn } from '../../common/names.js';
 import type { LayerStorage } from './layer-storage.js';
 
 const SAMPLE_MS = 500;
-/** An idle skopeo writes a few bytes too, to wake its threads. */
+/** The fewest bytes per sample that count as progress. An idle skopeo writes a few bytes too, to wake its threads. */
 const MIN_WRITE_BYTES = 16_384;
 const SAMPLES_PER_SYNC = 20;
 
 /** Watches one pull. skopeo prints its progress only on a terminal, so this looks at what skopeo writes. */
 export class PullProgress {
   steps = 0;
-  /** skopeo downloads into subdirectories of this. */
+  /** skopeo downloads into subdirectories of this directory. */
   readonly directory: string;
   private readonly stall: AbortController = new AbortController();
   private readonly limitMs: number;
@@ -27,7 +27,7 @@ export class PullProgress {
     this.limitMs = limitMs;
   }
 
-  /** The work's signal is aborted when it has made no progress for the limit. */
+  /** Runs `work`, and aborts its signal if the pull makes no progress for `limitMs`. */
   async watch<T>(signal: AbortSignal, work: (signal: AbortSignal) => Promise<T>): Promise<T> {
     this.idleMs = 0;
     const timer = setInterval(() => this.sample(), SAMPLE_MS);

@@ -7,12 +7,12 @@ const PULLS_PER_REGISTRY = 3;
 
 interface Line {
   readonly permits: Semaphore;
-  /** With the key of each pull's source. */
+  /** The running pulls, each with its source's cache key. */
   readonly active: Map<PullProgress, string>;
   pulls: number;
 }
 
-/** Each registry has its own queue, so one that hangs holds up no other. */
+/** Limits concurrent pulls. Each registry has its own queue, so a registry that hangs blocks no other. */
 export class PullQueue {
   private readonly lines: Map<string, Line> = new Map();
 
@@ -43,7 +43,7 @@ export class PullQueue {
     return this.lines.size === 0;
   }
 
-  /** Whether a pull from the registry is within its time. One that a dead disk keeps from ending is not. */
+  /** Returns whether any pull from the registry has not timed out. A timed-out pull can stay active on a dead disk. */
   isMoving({ registry }: ImageSource): boolean {
     return [...(this.lines.get(registry)?.active.keys() ?? [])].some((progress) => !progress.hasStalled());
   }

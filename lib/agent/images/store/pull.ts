@@ -26,9 +26,9 @@ export interface ImageConfig {
 
 export interface ImageFacts {
   readonly config: ImageConfig;
-  /** Unpacked. */
+  /** The image's unpacked size. */
   readonly bytes: number;
-  /** An earlier release recorded neither this nor the stop signal. */
+  /** The manifest's digest. An image that an earlier release stored has neither this nor its stop signal. */
   readonly digest?: string;
   /** The bytes of each layer, by scope and id. An image of release 0.2.0 has neither this nor the repository. */
   readonly layers?: Readonly<Record<string, number>>;
@@ -60,7 +60,7 @@ const configSchema = z.object({
     .nullish(),
 });
 
-/** One pull, in an empty directory that only root can read. */
+/** One pull of an image with skopeo. It works in an empty directory that only root can read. */
 export class Pull {
   private readonly source: ImageSource;
   private readonly cwd: string;
@@ -87,7 +87,7 @@ export class Pull {
     return pinned?.digest ?? found;
   }
 
-  /** Asks for the configuration alone, for an image whose files are there. */
+  /** Fetches only the image's configuration from the registry, without its layers. */
   describe(digest: string): Promise<ImageConfig> {
     return this.config(...this.access('--'), `docker://${this.source.repository}@${digest}`);
   }
@@ -118,7 +118,7 @@ export class Pull {
     void storage.sync(directory);
   }
 
-  /** Tries again after each failure that left the storage with more layers. */
+  /** Copies the image into the storage, and retries after each failure that at least added a layer. */
   private async copyWhileProgressing(digest: string, storage: LayerStorage, id: string): Promise<Layer[]> {
     for (;;) {
       const before = storage.index().layers.length;
@@ -142,13 +142,13 @@ export class Pull {
     const index = storage.index();
     const top = index.entries.find((entry) => entry.id === id)!.layer;
     const layers = index.chain(top);
-    // skopeo 1.9 builds on the incomplete layer of a pull that is killed beside it, until its next start.
+    // Check that the chain is whole: skopeo 1.9 may build on the incomplete layer of a concurrent pull that was killed.
     if (layers.at(-1)?.id === top && layers[0]?.parent === undefined) return layers;
     if (isRepeat) throw new Error('skopeo left one of its layers incomplete');
     return this.copy(digest, storage, id, true);
   }
 
-  /** Raw, since the conversion to OCI's format loses the health check. */
+  /** Reads the image's configuration. It uses `--raw`, since the conversion to OCI's format loses the health check. */
   private async config(...image: string[]): Promise<ImageConfig> {
     const json = await this.skopeo(['inspect', '--config', '--raw', ...image]);
     const { data } = configSchema.safeParse(JSON.parse(json.toString() || 'null'));
@@ -160,9 +160,10 @@ export class Pull {
   private access(prefix: string): string[] {
     const { registry, auth, ca, insecure } = this.source;
     const options = insecure ? ['tls-verify=false'] : [];
-    // Even an empty file would keep skopeo 1.18 from using `docker login` and credential helpers.
+    // Pass no auth file without a login: even an empty one keeps skopeo 1.18 from using `docker login` and credential
+    // helpers.
     if (auth !== undefined) {
-      // In a file, since every user of the host can read the arguments of a process.
+      // The login goes into a file, since every user of the host can read the arguments of a process.
       const auths = { [registry]: { auth } };
       fs.writeFileSync(path.join(this.cwd, 'auth.json'), JSON.stringify({ auths }), { mode: 0o600 });
       options.push('authfile=auth.json');

@@ -4,7 +4,9 @@ interface Job<T> {
   waiters: number;
 }
 
-/** Callers with the same key wait for the same work. It is aborted when the last of them has given up. */
+/**
+ * Lets callers with the same key share one run of some work. The work is aborted when all of its callers have given up.
+ */
 export class SharedWork<T> {
   private readonly jobs: Map<string, Job<T>> = new Map();
 

@@ -6,7 +6,7 @@ import type { ContainerSettings } from '../../common/container-settings.js';
 /** Where and how an image is pulled. */
 export interface ImageSource {
   readonly registry: string;
-  /** With the registry. */
+  /** The repository's name, including the registry. */
   readonly repository: string;
   /** The repository with a tag or a digest. */
   readonly name: string;
@@ -14,23 +14,29 @@ export interface ImageSource {
   readonly auth: string | undefined;
   /** The role that wants the image. Without one, it gets no login of `tepui registries add`. */
   readonly role?: string | undefined;
-  /** The user of that login, if it is used. */
+  /** The user name of the role's login from `tepui registries add`, if the pull uses that login. */
   readonly loginUser?: string;
-  /** If that login is a token: its expiry. A token that states no time may have expired at any time, so this is long past. */
+  /**
+   * When the role's login expires, if it is a token. A token that states no expiry counts as long expired, since it may
+   * be.
+   */
   readonly loginExpiresMs?: number | null;
   readonly insecure: boolean;
-  /** Trusted for this pull besides the host's CAs, as PEM. */
+  /** A CA certificate, as PEM, that this pull trusts besides the host's CAs. */
   readonly ca?: string;
-  /** Its key in the cache. What one framework's password pulled is not found without that password. */
+  /**
+   * The image's key in the cache. It includes a framework's password, so a private image is not found without that
+   * password.
+   */
   readonly key: string;
   /**
-   * The images with which it shares layers. Any manifest that names a stored layer gets that layer, so what a
-   * framework's password pulled is shared only within its repository, to which the registry controls access.
+   * The name of the layer storage to use. Any manifest that names a stored layer gets that layer, so layers pulled with
+   * a framework's password are shared only within their repository, to which the registry controls access.
    */
   readonly scope: string;
-  /** Its key, had it been named by this digest. */
+  /** Returns the cache key that the image would have if it were named by this digest. */
   keyOf(digest: string): string;
-  /** For a name with a digest: that, and the key of its tag, which may have brought the same image. */
+  /** Set if the name has a digest. `tagKey` is the cache key of its tag, whose pull may have stored the same image. */
   readonly pinned?: { readonly digest: string; readonly tagKey: string };
 }
 
@@ -69,12 +75,17 @@ export function sourceOf(
   };
 }
 
-/** The agent's own entry for a registry goes before the cluster's. */
+/**
+ * Returns whether the agent's configuration has an entry for the registry. Such an entry overrides the cluster's login.
+ */
 export function isConfigured({ registry }: ImageSource, { registries }: ContainerSettings): boolean {
   return registries.some(({ host }) => canonical(host) === registry);
 }
 
-/** The login of a registry that has moved has its present address. The keys in the cache stay those of the image's name. */
+/**
+ * Adds a login to the source, and uses the login's address, in case the registry has moved. The cache keys do not
+ * change.
+ */
 function withLogin(source: ImageSource, login: api.RegistryLogin | undefined): ImageSource {
   if (login === undefined) return source;
   const { address, ca, username, password } = login;
@@ -90,7 +101,7 @@ function withLogin(source: ImageSource, login: api.RegistryLogin | undefined): I
   };
 }
 
-/** The cluster's own registry has the images of all teams, so only images that one role runs share their layers. */
+/** Adds the login for the cluster's own registry. That has all teams' images, so layers are shared only within a role. */
 export function withClusterLogin(source: ImageSource, login: api.RegistryLogin | undefined): ImageSource {
   if (login === undefined) return source;
   const scope = sha256(source.role ? `role\0${source.role}` : source.repository);
@@ -98,8 +109,8 @@ export function withClusterLogin(source: ImageSource, login: api.RegistryLogin |
 }
 
 /**
- * Each login of `tepui registries add` has its own names and layers in the cache. Roles without a login have their own
- * names too, since the cache may have images from a time when the host itself had a login.
+ * Adds a role's login from `tepui registries add`. Each login has its own keys and layers in the cache. Roles without a
+ * login have their own keys too, since the cache may have images from a time when the host itself had a login.
  */
 export function withRoleLogin(source: ImageSource, login: api.RegistryLogin | undefined): ImageSource {
   if (login === undefined) return source;
@@ -128,7 +139,7 @@ export function sha256(data: string | Buffer): string {
   return createHash('sha256').update(data).digest('hex');
 }
 
-/** The keys of a Docker `config.json` may be URLs, and Docker Hub has three names. */
+/** Returns a registry's host name. The keys of a Docker `config.json` may be URLs, and Docker Hub has three names. */
 function canonical(registry: string): string {
   const [host = ''] = registry.replace(/^https?:\/\//, '').split('/');
   return host.replace(/^(index|registry-1)\.docker\.io$/, DOCKER_HUB);

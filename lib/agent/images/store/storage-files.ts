@@ -21,7 +21,7 @@ export type StoredImageEntry = z.output<typeof entrySchema>;
 
 /** What a `containers-storage` of skopeo holds at one moment. Only skopeo writes these lists, each with one rename. */
 export class StorageIndex {
-  /** Those that are completely unpacked. */
+  /** The layers that are completely unpacked. */
   readonly layers: readonly Layer[];
   readonly entries: readonly StoredImageEntry[];
   readonly incomplete: readonly Layer[];
@@ -35,7 +35,7 @@ export class StorageIndex {
     this.byId = new Map(this.layers.map((layer) => [layer.id, layer]));
   }
 
-  /** A layer and those below it, the lowest first. It lacks all from a missing layer down. */
+  /** Returns a layer and those below it, lowest first. If a layer is missing, only the layers above it are returned. */
   chain(top: string | undefined): Layer[] {
     const layer = this.byId.get(top);
     return layer === undefined ? [] : [...this.chain(layer.parent), layer];

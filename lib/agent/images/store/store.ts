@@ -16,9 +16,9 @@ import { SharedWork } from './shared-work.js';
 import { isConfigured, mayHaveExpired, withClusterLogin, withRoleLogin, type ImageSource } from './source.js';
 
 export interface Image extends ImageFacts {
-  /** Its merged files, which only this process can read. */
+  /** The path of the image's merged files, which only this process can read. */
   readonly rootfs: string;
-  /** What a bundle links to: see `overlay.ts`. */
+  /** The path that a bundle's symlink `lower` points to. See `overlay.ts`. */
   readonly lower: string;
 }
 
@@ -30,7 +30,7 @@ const REPORT_MS = 3000;
 const REFUSAL =
   /unauthorized|authentication required|resource is denied|invalid username|403 \(?Forbidden|token has expired/i;
 
-/** The agent's images: which are pulled, used and removed. */
+/** The agent's image cache. It pulls images, tracks which containers use them, and evicts unused ones. */
 export class ImageStore {
   private readonly directories: ImageDirectories;
   private readonly settings: ContainerSettings;
@@ -41,15 +41,18 @@ export class ImageStore {
   private readonly queue: PullQueue = new PullQueue();
   /** The directory of the image that each container uses, by container id. */
   private readonly used: Map<string, string> = new Map();
-  /** By the id of the container that waits for the pull. */
+  /** The image that each container is waiting for, by container id. */
   private readonly waiting: Map<string, ImageSource> = new Map();
-  /** The images of an earlier release that this process has asked the registry about. */
+  /**
+   * The directories of images stored without a digest by an earlier release, for which this process has asked the
+   * registry.
+   */
   private readonly askedAbout: Set<string> = new Set();
   /** A power failure may have left these images with empty files. Each is removed once it is unused. */
   private readonly unsynced: Set<string> = new Set();
   /** The images of the services that this agent could take over. */
   private kept: readonly ImageSource[] = [];
-  /** For the key of each kept image, the directory that its role's login led to. */
+  /** The directory of each prefetched image, by the key that the image has before its role's login is added. */
   private readonly prefetched: Map<string, string> = new Map();
   private recovered = false;
 
@@ -67,7 +70,7 @@ export class ImageStore {
     this.onPull = onPull;
   }
 
-  /** To be called before any pull. */
+  /** Records the images of recovered containers, and cleans up the cache. Call it before any pull. */
   recover(used: readonly (readonly [containerId: string, lower: string])[]): void {
     for (const [id, lower] of used) this.used.set(id, path.dirname(lower));
     this.directories.clearScratch();
@@ -75,7 +78,10 @@ export class ImageStore {
     this.recovered = true;
   }
 
-  /** The image is not pruned until the container is released. */
+  /**
+   * Returns the image, and pulls it if it is missing or `force` is set. It is not pruned until the container is
+   * released.
+   */
   async acquire(
     containerId: string,
     wanted: ImageSource,
@@ -86,7 +92,8 @@ export class ImageStore {
     let directory = force ? undefined : this.findAllowed(source, wanted);
     if (directory === undefined) directory = await this.awaitPull(containerId, source, signal);
     else if (factsOf(directory).digest === undefined && !this.askedAbout.has(directory)) {
-      // Only the registry knows its digest and stop signal. If that does not answer, the image runs without them.
+      // An earlier release stored the image without digest and stop signal. Ask the registry, and do without them if
+      // that fails.
       const known = directory;
       this.used.set(containerId, known);
       directory = await this.awaitPull(containerId, source, signal).catch(() => known);
@@ -102,7 +109,7 @@ export class ImageStore {
     };
   }
 
-  /** Downloads no layer, and stores nothing. */
+  /** Returns the image's configuration from the cache or the registry. Downloads no layer, and stores nothing. */
   async describe(wanted: ImageSource, signal: AbortSignal): Promise<ImageConfig> {
     const source = await this.forRole(wanted, signal);
     const directory = this.findAllowed(source, wanted);
@@ -132,7 +139,10 @@ export class ImageStore {
     return directory && this.directories.filesOf(directory);
   }
 
-  /** Only a low disk removes these images, and only after all others. */
+  /**
+   * Sets the images to keep for failovers. They are removed only when disk space is low, and after all other unused
+   * images.
+   */
   keep(sources: readonly ImageSource[]): void {
     this.kept = sources;
     for (const key of this.prefetched.keys())
@@ -143,7 +153,7 @@ export class ImageStore {
     return this.findKept(source) !== undefined;
   }
 
-  /** Whether the used and the kept images leave some of the cache's size. False if the cache cannot be read. */
+  /** Returns whether the used and kept images together are below the cache's limit. False if the cache cannot be read. */
   hasSpace(): boolean {
     try {
       const needed = this.byLastUse().filter(({ isUsed, isKept }) => isKept || isUsed);
@@ -153,7 +163,7 @@ export class ImageStore {
     }
   }
 
-  /** A container that needs the image meanwhile shares the pull. */
+  /** Pulls an image that no container needs yet. A container that needs it meanwhile shares the pull. */
   async prefetch(wanted: ImageSource, signal: AbortSignal): Promise<void> {
     const source = await this.forRole(wanted, signal);
     try {
@@ -162,20 +172,20 @@ export class ImageStore {
         (await this.pulls.run(source.key, signal, (own) => this.pullInTurn(source, own)));
       this.prefetched.set(wanted.key, directory);
     } finally {
-      // The image is no longer wanted, or it fills the disk.
+      // An abort means that the image is no longer wanted or fills the disk, so delete its layers.
       if (signal.aborted) void this.directories.collectLayers('delete');
     }
   }
 
-  /** Whether the container waits for a pull that is within its time, its own or one ahead of it. */
+  /** Returns whether the container waits for a pull that has not timed out: its own, or one ahead of it in the queue. */
   isPulling(containerId: string): boolean {
     const source = this.waiting.get(containerId);
     return source !== undefined && this.queue.isMoving(source);
   }
 
   /**
-   * Deletes the layers of failed pulls, or else the least recently used image. False if none is unused, or a pull may
-   * be about to use one.
+   * Frees disk space: deletes the layers of failed pulls, or else the least recently used image. Returns false if no
+   * image is unused, or a pull may be about to use one.
    */
   async reclaim(): Promise<boolean> {
     if (!this.recovered || !this.queue.isEmpty()) return false;
@@ -204,13 +214,15 @@ export class ImageStore {
     }
   }
 
-  /** A password of the task, or in the agent's configuration, goes before the role's. */
+  /**
+   * Adds the role's login to the source, unless the task or the agent's configuration has a password for the registry.
+   */
   private async forRole(source: ImageSource, signal: AbortSignal): Promise<ImageSource> {
     if (source.auth !== undefined || !source.role) return source;
     return withRoleLogin(source, await this.logins?.findForRole(source.registry, source.role, signal));
   }
 
-  /** A role with a login may also use what was pulled before the login was added. */
+  /** Finds the image in the cache. A role with a login may also use what was pulled before the login was added. */
   private findAllowed(source: ImageSource, withoutLogin: ImageSource): string | undefined {
     const { directories } = this;
     return (
@@ -229,7 +241,10 @@ export class ImageStore {
     return withClusterLogin(source, await this.logins?.find(source.registry, signal));
   }
 
-  /** A role's expired token gives way to the host's own login or credential helper, which roles without a login use too. */
+  /**
+   * Creates a pull and resolves its digest. If a role's expired token is refused, retries with the host's own login or
+   * credential helper, which roles without a login use too.
+   */
   private async beginPull(
     source: ImageSource,
     scratch: string,
@@ -262,7 +277,7 @@ export class ImageStore {
     } finally {
       void this.directories.discard(scratch);
     }
-    // After those who waited have marked the image as used.
+    // Prune only after the waiting callers have marked the image as used.
     setImmediate(() => this.prune());
     return directory;
   }
@@ -310,7 +325,7 @@ export class ImageStore {
     }
   }
 
-  /** The kept images come last. */
+  /** Returns all cached images, least recently used first, with the kept images at the end. */
   private byLastUse(): CachedImage[] {
     const kept = new Set(this.kept.map((source) => this.findKept(source)));
     return this.directories
