@@ -7,7 +7,7 @@ import type { ObservedMaster } from './source.js';
 const MOST_ASKED = 20;
 const ANSWER_MS = 2000;
 
-/** Whether services with images can run in the cluster network. In doubt it finds no fault. */
+/** Reports whether services with images can run in the cluster network. A fault counts only if every agent reports one. */
 export async function containerSupport(
   { replica, agents }: ObservedMaster,
   { init }: api.ContainerSupportRequest,
@@ -32,7 +32,7 @@ export async function containerSupport(
     known.every(({ protocol }) => protocol >= PROTOCOL_OF.restartOptions);
   return {
     cluster_network: networkSettings(stateMachine) !== null,
-    // The CLI of release 0.5.0 leaves out many of Compose's keys unless these two are true.
+    // The CLI of release 0.5.0 leaves out many of Compose's keys unless these two fields are true.
     knows_level_14: true,
     knows_level_15: true,
     knows_level_17: knowsRestartOptions,

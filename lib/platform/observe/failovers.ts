@@ -1,4 +1,4 @@
-// A failover, as a notification and in the timeline.
+// Describes the failovers of volumes for notifications and for the timeline.
 import { formatDuration } from '../../base/primitives/index.js';
 import type { FindingNotice } from '../notify/index.js';
 import { WHY_DECLINED, lastFailovers, type CopySet, type OrchestratorView } from '../orchestrator/index.js';
@@ -15,7 +15,7 @@ function describeLoss(lossMs: number | undefined): string {
     : `up to ${formatDuration(Math.ceil(lossMs / 1000) * 1000)} of writes may be lost`;
 }
 
-/** One for the volumes that have switched together. */
+/** Returns a notice for the last failover of each set of volumes that switch together. */
 export function failoverNotices(stateMachine: StateMachine, view: OrchestratorView): FindingNotice[] {
   return lastFailovers(view).flatMap(
     ({ id, atMs, volumes: [name, ...others], isAutomatic, lossMs, ...ids }) => {
@@ -41,7 +41,7 @@ export function failoverNotices(stateMachine: StateMachine, view: OrchestratorVi
   );
 }
 
-/** Of the set's last failover, for each stateful service and shared volume in it. */
+/** Returns an event about the copy set's last failover for each stateful service and shared volume in the set. */
 export function failoverEvents(
   stateMachine: StateMachine,
   { lastFailover, members, role }: CopySet,

@@ -76,7 +76,10 @@ export class MasterObserver {
     this.timeline = new Timeline(options, this.recorder, this.peers);
   }
 
-  /** Call it before the replica starts, so that the history has what is replayed. Returns what stops it. */
+  /**
+   * Starts to observe, and returns a function that stops it. Call it before the replica starts, so that the timeline
+   * includes the replayed log entries.
+   */
   start(): () => Promise<void> {
     const stops = [
       this.recorder.start(),
@@ -96,7 +99,7 @@ export class MasterObserver {
     };
   }
 
-  /** Call it before the replica stops, so that the other masters do not record the stop as a failure. */
+  /** Announces this master's stop, so that the others record no failure. Call it before the replica stops. */
   announceStop(): void {
     this.recorder.masters.announceStop();
   }
@@ -211,7 +214,7 @@ export class MasterObserver {
     return this.peers.ask<Answer>(this.connectedMaster(master), question, PROCESS_MS);
   }
 
-  /** Throws UNKNOWN_MEMBER or UNREACHABLE. */
+  /** Returns the id of the named master. Throws UNKNOWN_MEMBER, or UNREACHABLE if that master is not connected. */
   private connectedMaster(master: string): MemberId {
     const { replica } = this.options;
     const member = replica.status().members.find(({ id }) => id === master);

@@ -12,7 +12,7 @@ interface Topics {
 
 const OBSERVERS: Topics = { question: PUSH_TOPICS.peerQuestion, answer: PUSH_TOPICS.peerAnswer };
 
-/** Asks other masters, or this one, over the connections of consensus. Questions and answers are JSON, and need no leader. */
+/** Sends questions to other masters over Raft's connections, or answers them locally. They are JSON, and need no leader. */
 export class PeerQueries<Question> {
   private readonly context: MasterContext;
   private readonly answer: (question: Question) => Promise<unknown>;
@@ -28,16 +28,16 @@ export class PeerQueries<Question> {
     this.topics = topics;
     this.context = context;
     this.answer = answer;
-    // A random start keeps a late answer to an earlier process from matching.
+    // Start at a random id, so that a late answer to this master's previous process matches no question.
     this.lastId = context.random.uint32() * 2 ** 20;
   }
 
-  /** Returns what stops it. */
+  /** Starts to receive questions and answers, and returns a function that stops it. */
   start(): () => void {
     return this.context.replica.listen({ push: (from, topic, body) => this.pushed(from, topic, body) });
   }
 
-  /** The other masters of the cluster that this one has a connection to. */
+  /** Returns the other masters that this master is connected to. */
   connected(): MemberId[] {
     const { replica } = this.context;
     return replica
@@ -45,7 +45,7 @@ export class PeerQueries<Question> {
       .members.flatMap(({ id, connected }) => (connected && id !== replica.memberId ? [id] : []));
   }
 
-  /** Rejects with DEADLINE, or with what the other master threw. */
+  /** Asks one master. Rejects with DEADLINE after `withinMs`, or with the error that the asked master threw. */
   ask<Answer>(member: MemberId, question: Question, withinMs: number): Promise<Answer> {
     const { replica, timers } = this.context;
     if (member === replica.memberId) return this.answer(question) as Promise<Answer>;

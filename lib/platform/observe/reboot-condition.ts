@@ -8,7 +8,10 @@ import { observedServices } from './services.js';
 import { volumeParts, type ObservedMaster } from './source.js';
 import type { ClusterCondition } from '../reboots/index.js';
 
-/** It needs a leader. The agents are read first, so that a new boot is never paired with the instances of the old one. */
+/**
+ * Reads the state of masters, agents, services and volumes, on which a reboot depends. Needs a leader. The agents are
+ * read first, so that a host's new boot is never paired with the instances of its previous boot.
+ */
 export async function readCondition(
   source: ObservedMaster,
   masters: readonly Surveyed[],

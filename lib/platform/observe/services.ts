@@ -4,7 +4,10 @@ import { readServices, type ApiParts, type ServiceView } from '../orchestrator/i
 
 const ANSWER_MS = 1500;
 
-/** As this master knows them. Without a leader's word on the agents, the state of every instance is unknown. */
+/**
+ * Lists the services as this master knows them. If the leader does not say which agents are silent, every instance's
+ * state is unknown.
+ */
 export async function observedServices(parts: ApiParts, access: Access): Promise<ServiceView[]> {
   const { replica, view, timers } = parts;
   if (view.world().owners().length === 0) return [];

@@ -1,4 +1,4 @@
-// What is about to run out on this master's host, and on the hosts of its agents.
+// Collects what is about to run out on this master's host, and on the hosts of its agents.
 import {
   SAMPLE_MS,
   everySample,
@@ -14,13 +14,16 @@ import { placeKey } from './volume-use.js';
 
 const MOST_REPORTED = 1000;
 
-/** Part of a master's report. The master that runs the doctor compares it with the specs. */
+/**
+ * The limits that tasks have hit and the volumes that are filling, for a master's report. The doctor compares them with
+ * the specs.
+ */
 export interface WorkloadShortages {
   readonly limits: readonly (api.ShortagesLimit & { readonly host: string })[];
   readonly volumes: readonly (api.ShortagesFilling & { readonly place: string })[];
 }
 
-/** Returns what stops it. */
+/** Samples the memory and disk of this master's host into `log`, and returns a function that stops it. */
 export function watchOwnHost(source: ObservedMaster, log: ShortageLog): () => void {
   log.load();
   const timer = everySample(source, async (timeMs) => {

@@ -10,9 +10,9 @@ import type { StoreDirectory } from './history/directory.js';
 import type { MasterTimings } from './metrics/timings.js';
 
 export interface BackupFacts {
-  /** Of the newest backup that this master took or served; null if there is none. */
+  /** The time of the newest backup that this master took or served, or null if there is none. */
   readonly newestMs: number | null;
-  /** Null without a schedule. */
+  /** The interval of scheduled backups, or null without a schedule. */
   readonly everyMs: number | null;
   readonly failures: readonly string[];
   /** The ids of the keys that the last `tepui keys export` on this master lacks. Absent without an export. */
@@ -34,20 +34,20 @@ export interface ObservedMaster extends MasterContext {
     readonly electionMs: number;
     readonly agentTimeoutMs: number;
   };
-  /** Of the master's fault domain. */
+  /** The region of the master's fault domain. */
   readonly region: string | null;
-  /** As `tepui volumes` lists them for the caller. */
+  /** Lists the volumes as `tepui volumes` shows them to the caller. */
   readonly volumes: (access: Access) => Promise<readonly api.VolumeStatus[]>;
   readonly registries: () => Promise<readonly api.RegistryInfo[]>;
   readonly pullLogins: () => Promise<readonly api.PullLoginInfo[]>;
   readonly diskIsFull: () => boolean;
   readonly duplicates: () => readonly Duplicate[];
   readonly backups: () => Promise<BackupFacts>;
-  /** Of the newest CA; 0 unless the cluster runs its own. */
+  /** Returns when the newest CA was created, or 0 unless the cluster runs its own CA. */
   readonly caCreatedMs: () => number;
   /** The ids of keys that secrets need, and that no master has. */
   readonly missingKeys: () => Promise<readonly string[]>;
-  /** Of the stored services and jobs that the caller may read. */
+  /** Returns the warnings about the stored services and jobs that the caller may read. */
   readonly specWarnings: (access: Access) => Promise<readonly api.SpecWarning[]>;
   readonly acmeHosts: (access: Access) => Promise<readonly api.AcmeHost[]>;
   readonly claimConflicts: (access: Access) => Promise<readonly api.SpecWarning[]>;

@@ -1,4 +1,4 @@
-// How full volumes are, from what their agents measure to enforce the sizes.
+// Computes how full volumes are, from the measurements with which agents enforce the volumes' sizes.
 import { mapInSlices } from '../../base/offload/index.js';
 import { holderNames, volumesUnder, type WorkloadVolume, type World } from '../orchestrator/index.js';
 import type { ObservedMaster } from './source.js';
@@ -6,7 +6,10 @@ import type { ObservedMaster } from './source.js';
 export const MEGABYTE: number = 2 ** 20;
 const MOST_MEASUREMENTS = 5000;
 
-/** Part of a master's report. `share` is of the size at the time of the measurement. */
+/**
+ * One volume's use, in a master's report. `share` is the used part of the size that the volume had when it was
+ * measured.
+ */
 export type Measurement = readonly [place: string, usedBytes: number, share: number];
 
 export interface UsedVolume {
@@ -15,7 +18,7 @@ export interface UsedVolume {
   readonly limitMb: number;
 }
 
-/** From the agents that are connected to this master; the fullest first. */
+/** Returns the measurements of the agents that are connected to this master, the fullest volume first. */
 export function ownMeasurements({ agents, replica }: ObservedMaster): Measurement[] {
   return agents
     .hosts()
@@ -39,7 +42,7 @@ export function placeKey(
   return `${place.agentId} ${place.role} ${place.id}`;
 }
 
-/** The measured volumes that a spec gives a size. */
+/** Joins the measurements with their volumes. Volumes that no spec gives a size are left out. */
 export async function usedVolumes(world: World, measurements: readonly Measurement[]): Promise<UsedVolume[]> {
   if (measurements.length === 0) return [];
   const byPlace = new Map(measurements.map(([place, usedBytes]) => [place, usedBytes]));

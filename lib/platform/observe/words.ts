@@ -4,7 +4,7 @@ export function counted(count: number, noun: string): string {
   return `${count} ${noun}${count === 1 ? '' : 's'}`;
 }
 
-/** The last argument of a `tepui` command. */
+/** Quotes text as the last argument of a `tepui` command, after `--` if the text looks like a flag. */
 export function argument(text: string): string {
   return `${text.startsWith('-') ? '-- ' : ''}${shellWord(text)}`;
 }

@@ -4,13 +4,13 @@ import { argument, counted } from '../words.js';
 import type { Finding } from './finding.js';
 
 const OVERDUE_MS = 60_000;
-/** Only so many of a framework's ended tasks are read. They are those that were launched first. */
+/** The check reads at most this many of a framework's ended tasks, starting with the earliest launched. */
 const SAMPLE = 100;
 
 /** Finds the connected frameworks that leave the ends of tasks unacknowledged, so that those tasks never complete. */
 export function acknowledgementFindings({ frameworks, tasks }: StateMachine, nowMs: number): Finding[] {
   return frameworks.list().flatMap(({ frameworkId, name, status, reregisteredMs }): Finding[] => {
-    // The remedy is for the author of a framework, and services and jobs have findings of their own.
+    // Skip the orchestrator: the remedy is for a framework's author, and services and jobs have their own findings.
     if (frameworkId === ORCHESTRATOR_ID) return [];
     if (status.kind !== 'connected' || nowMs - reregisteredMs < OVERDUE_MS) return [];
     const ended = tasks.namesOf(frameworkId, isTerminal);

@@ -9,7 +9,7 @@ export function acmeFindings(hosts: readonly api.AcmeHost[], nowMs: number): Fin
 }
 
 function leftRecordFindings({ host, service, state, cleanup_failure: failure }: api.AcmeHost): Finding[] {
-  // A command that cannot create a record cannot remove it either, and one finding is enough.
+  // A DNS command that cannot create a record cannot remove one either, and that failure has a finding already.
   if (failure === undefined || state === 'failing') return [];
   return [
     {
@@ -32,7 +32,7 @@ function certificateFindings(hosts: readonly api.AcmeHost[], nowMs: number): Fin
     ({ host, service, state, reason, issued_ms: issuedMs, expires_ms: expiresMs }): Finding[] => {
       const hasCertificate = expiresMs > 0;
       const isCritical = hasCertificate && expiresMs - nowMs < (expiresMs - issuedMs) * CRITICAL_SHARE;
-      // An order that the leader cannot even record has no failure to show.
+      // If the leader cannot record an order's failure, the state stays `ordering`. Report that state close to expiry.
       if (HARMLESS.has(state) && !(state === 'ordering' && isCritical)) return [];
       const expiry = `the certificate ${expiresMs < nowMs ? 'expired' : 'expires'} at ${new Date(expiresMs).toISOString()}`;
       return [

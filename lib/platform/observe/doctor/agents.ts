@@ -16,12 +16,12 @@ import { argument, counted } from '../words.js';
 import type { Finding } from './finding.js';
 
 export const FLAPPING = { losses: 3, withinMs: 10 * 60_000 } as const;
-/** For this long after a host's announcement, its master may stop and send its agents to another. */
+/** For this long after a host announces its shutdown, disconnections are expected, since a master there may stop. */
 const SHUTDOWN_MS = 2 * 60_000;
-/** A master that stops closes its agents' connections. Within this time, it has started again or another one leads. */
+/** A disconnection this shortly before a leader is elected is blamed on a master's stop, and is no flapping. */
 const RESTART_MS = 60_000;
 
-/** `events`: the recent ones, oldest first. */
+/** Finds agents that are unreachable, flapping, faulty or unhealthy. `events` are the recent events, oldest first. */
 export function agentFindings(
   stateMachine: StateMachine,
   events: readonly TimelineEntry[],

@@ -8,13 +8,13 @@ import type { Surveyed } from './survey.js';
 const DAY_MS = 86_400_000;
 const BUDGET_SHARE = { warning: 0.8, critical: 0.95 } as const;
 
-/** Null if no master that answered knows of one. */
+/** Returns the age of the newest backup, or null if no master that answered knows of a backup. */
 export function backupAgeMs(masters: readonly Surveyed[], nowMs: number): number | null {
   const times = masters.flatMap(({ report }) => report?.backups.newestMs ?? []);
   return times.length === 0 ? null : Math.max(0, nowMs - Math.max(...times));
 }
 
-/** A repository has findings of its own for a backup that is missing. */
+/** Reports an old or failed backup of the state. If backups go to a repository, its own findings cover their age. */
 export function backupFindings(
   masters: readonly Surveyed[],
   nowMs: number,
@@ -25,7 +25,7 @@ export function backupFindings(
   const failures = masters.flatMap(
     ({ id, report }) => report?.backups.failures.map((text) => `${id}: ${text}`) ?? [],
   );
-  // The hour is for a daily job that runs a little late.
+  // The extra hour allows for a daily backup that runs a little late.
   const isRecent = ageMs !== null && ageMs <= Math.max(DAY_MS + DAY_MS / 24, 2 * everyMs);
   if ((isRecent || hasRepository) && failures.length === 0) return [];
   const newest =
@@ -46,7 +46,7 @@ export function backupFindings(
   ];
 }
 
-/** Whoever has exported the keys relies on that file, unless a repository saves them. */
+/** Warns if the last export of the cluster's keys lacks a newer key, unless a backup repository saves the keys. */
 export function keyExportFindings(masters: readonly Surveyed[], hasRepository: boolean): Finding[] {
   const exports = masters.flatMap(({ id, report }) => {
     const lacking = report?.backups.unexportedKeys;
@@ -90,7 +90,10 @@ export function authFindings(masters: readonly Surveyed[]): Finding[] {
   ];
 }
 
-/** Where growth ends. A master whose disk is full announces no budget, and `low-disk` reports it. */
+/**
+ * Returns the size at which the state may no longer grow, the share of that size in use, and the master whose budget
+ * sets it. A master with a full disk announces no budget and is left out; `low-disk` reports that master.
+ */
 export function budgetOf(stateMachine: StateMachine): {
   readonly share: number;
   readonly bytes: number;

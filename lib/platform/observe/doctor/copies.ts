@@ -11,7 +11,7 @@ import { argument } from '../words.js';
 import { advising, type Finding } from './finding.js';
 import { recoveryOptions, reviveAgent, unblockCopy } from './recovery.js';
 
-/** At most one for the volumes that are copied together. */
+/** Finds volumes that lack working copies or need a failover. Volumes that are copied together share one finding. */
 export function copyFindings(volumes: readonly CopiedVolume[], facts: readonly VolumeFacts[]): Finding[] {
   const factsByName = new Map(facts.flatMap((one) => one.volumes.map((name) => [name, one])));
   const firstOfEach = new Map(volumes.toReversed().map((one) => [one.set_id || one.name, one]));

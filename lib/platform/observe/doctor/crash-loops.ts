@@ -10,10 +10,10 @@ import { argument } from '../words.js';
 import { advising, type Finding } from './finding.js';
 
 const CRASH_LOOP = { failures: 3, withinMs: 15 * 60_000, calmMs: 60_000 } as const;
-/** The task was lost with its host, through no fault of its own. */
+/** The reason of a task that was lost in its host's reboot. Such a failure is no part of a crash loop. */
 const REBOOTED = reasonNumber('REASON_AGENT_RESTARTED');
 
-/** Tasks of one name that fail one after the other. Many that fail side by side are no loop. */
+/** Finds crash loops: tasks of one name that fail one after the other. Tasks that fail in parallel are no loop. */
 export function crashLoopFindings(
   stateMachine: StateMachine,
   events: readonly TimelineEntry[],
@@ -38,7 +38,7 @@ export function crashLoopFindings(
   });
 }
 
-/** Whether nothing has failed for much longer than the last tasks of the loop ran. */
+/** Whether the crash loop is over: nothing has failed for much longer than the loop's last tasks ran. */
 export function hasOutlived(
   chain: readonly Pick<TimelineEntry, 'timeMs' | 'launchedMs'>[],
   nowMs: number,
@@ -53,7 +53,10 @@ function nameOf({ owner = '', name }: TimelineEntry): string {
   return owner === '' ? name : owner;
 }
 
-/** A new spec may be the cure, so only its tasks count. Null if nothing will launch the task again. */
+/**
+ * Returns the time from which launches count towards a crash loop. For a service or job, that is its last update, since
+ * a new spec may have fixed the crash. Returns null if nothing will launch the task again.
+ */
 function currentSinceMs(
   stateMachine: StateMachine,
   { owner = '', frameworkId }: TimelineEntry,

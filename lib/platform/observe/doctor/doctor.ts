@@ -65,7 +65,7 @@ import { loginFindings, tokenFindings } from './tokens.js';
 import { sharedUserFindings } from './users.js';
 import { examineWorkloads } from './workloads.js';
 
-/** The newest events in which loops and flapping are looked for. */
+/** The number of recent events in which the doctor looks for crash loops and flapping agents. */
 const EVENTS = 2000;
 
 /** Surveys the masters, and lists what is wrong as far as the caller may see it. */
@@ -85,7 +85,7 @@ export async function examine(
   return { findings: shown, measurements, master: source.replica.memberId };
 }
 
-/** All findings of all roles, for notifications. */
+/** Runs the doctor with full access for notifications, and leaves out what an announced reboot explains. */
 export async function observe(
   source: ObservedMaster,
   peers: PeerQueries<PeerQuestion>,
@@ -151,7 +151,7 @@ async function examineFully(
   const { events } = await timeline.gather({ of: 'cluster', notable: true }, EVENTS, visible, answering);
   const warnings = await source.specWarnings(access);
   const ofHistory = await historyFindings(source, access);
-  // A key that is missing has a finding of its own.
+  // Reading the logins fails if their encryption key is missing, which `key-missing` reports.
   const pullLogins = access.allows('cluster.read') ? await source.pullLogins().catch(() => []) : [];
   const conflicts = await source.claimConflicts(access);
   const acmeHosts = await source.acmeHosts(access);
@@ -252,7 +252,7 @@ async function examinePackages(
     zookeeper: voterAddresses(source.replica, 'zookeeper'),
     caCreatedMs: source.caCreatedMs(),
   };
-  // A rebuild gives packages the new addresses itself.
+  // A rebuild from a backup gives packages the masters' new addresses itself.
   if (isRebuilding(source.replica.stateMachine)) return [];
   const records = (name: string): ServiceRecords => new ServiceRecords(source.orchestrator.world(), name);
   const trusted = async (): Promise<readonly api.RegistryInfo[]> =>
@@ -268,7 +268,7 @@ async function examinePackages(
   ];
 }
 
-/** An agent that is refused tries every master, and each reports it. */
+/** Removes duplicate findings. An agent that is refused tries every master, and each master reports that agent. */
 function distinct(findings: readonly Finding[]): Finding[] {
   return [...new Map(findings.map((one) => [JSON.stringify(one), one])).values()];
 }
@@ -277,7 +277,7 @@ function measurement(name: string, value: number, unit = ''): api.DoctorMeasurem
   return { name, value: Math.round(value * 100) / 100, unit };
 }
 
-/** Each is that of the master where it is worst. */
+/** Returns the doctor's measurements. Where masters differ, a measurement has the worst value. */
 function measure(
   masters: readonly Surveyed[],
   stateMachine: StateMachine,

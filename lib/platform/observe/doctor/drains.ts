@@ -6,7 +6,7 @@ import { agentName } from '../names.js';
 import { argument, counted } from '../words.js';
 import type { Finding } from './finding.js';
 
-/** Counted from the drain's deadline. */
+/** A drain counts as stuck this long after its deadline. */
 const STUCK_MS = 60_000;
 
 interface Obstacle {

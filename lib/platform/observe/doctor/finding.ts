@@ -4,9 +4,9 @@ import { FINDING_CODES, type api } from '../../../protocol/wire/index.js';
 export interface Finding extends api.DoctorFinding {
   readonly code: (typeof FINDING_CODES)[number];
   readonly severity: 'critical' | 'warning';
-  /** What notifications recognise the problem by, together with its code. Default: the subject. */
+  /** Together with `code`, identifies the problem in notifications. The default is the subject. */
   readonly identity?: string;
-  /** For volumes and services: what the text in `remedy` is made from. */
+  /** The remedy as data, from which the text in `remedy` is made. Findings about volumes and services have it. */
   readonly options?: Remedy;
 }
 
@@ -18,7 +18,7 @@ export const CLUSTER = { subject_kind: 'cluster', subject: '' } as const;
 
 export const MOST_OF_A_CODE = 20;
 
-/** The most severe first, and a bounded number of each code. */
+/** Sorts the findings with the critical ones first, and keeps at most `MOST_OF_A_CODE` of each code. */
 export function ranked(findings: readonly Finding[]): Finding[] {
   const bySeverity = (a: Finding, b: Finding): number =>
     Number(b.severity === 'critical') - Number(a.severity === 'critical');

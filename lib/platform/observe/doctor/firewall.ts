@@ -2,7 +2,7 @@ import type { api } from '../../../protocol/wire/index.js';
 import type { Finding } from './finding.js';
 import type { DoctorHost } from './hosts.js';
 
-/** What an agent cannot repair in its host's firewall. */
+/** Reports the problems in a host's firewall that its agent cannot repair itself. */
 export function firewallFindings(
   { id, name }: DoctorHost,
   report: api.FirewallReport | undefined,
@@ -38,7 +38,7 @@ export function firewallFindings(
   return findings.filter(({ evidence }) => evidence.length > 0);
 }
 
-/** `device` may end in `*`. */
+/** Returns the evidence and remedy for nftables chains that drop the traffic of `device`, which may end in `*`. */
 export function droppingChainsAdvice(
   chains: readonly string[],
   device: string,

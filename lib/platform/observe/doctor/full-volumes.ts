@@ -47,7 +47,10 @@ export async function fullVolumeFindings(
   });
 }
 
-/** A service whose tasks are killed for a full volume gets that volume's remedy, since their output explains nothing. */
+/**
+ * If a service's tasks are killed because a volume is full, gives the service's finding that volume's remedy. The usual
+ * advice to read the tasks' output would not help.
+ */
 export function blameFullVolume(
   finding: Finding,
   services: readonly ServiceView[],

@@ -1,4 +1,5 @@
-// A finding also vanishes when a graver one replaces it, or when its host stops answering. Neither is the end of the problem.
+// Decides whether a problem whose finding has vanished may still exist. A finding also vanishes when a more severe
+// finding replaces it, or when its host stops answering. Notifications must not call such a problem resolved.
 import { HISTORY_ROLE } from '../../../protocol/auth/index.js';
 import type { Headline } from '../../notify/index.js';
 import type { LastRun, WorkloadVolume } from '../../orchestrator/index.js';
@@ -12,9 +13,9 @@ import type { DoctorWorkloads } from './workloads.js';
 /** What one run of the doctor has seen. */
 export interface DoctorObservation extends DoctorWorkloads {
   readonly masters: readonly Surveyed[];
-  /** The ids of the agents that the leader does not hear. */
+  /** The ids of the agents that are not connected, or that have stopped sending heartbeats. */
   readonly away: ReadonlySet<string>;
-  /** The ids of the connected agents that have not tried the cluster network. */
+  /** The ids of the connected agents without a conclusive probe of the cluster network. */
   readonly unprobed: ReadonlySet<string>;
   readonly lastRuns: readonly LastRun[];
   readonly acmeHosts: readonly api.AcmeHost[];
@@ -26,7 +27,7 @@ export interface DoctorObservation extends DoctorWorkloads {
 
 type Rule = (sight: DoctorObservation, problem: Headline) => boolean;
 
-/** The doctor reads it off the state, and nothing replaces it. */
+/** The rule for findings that cannot be hidden: they come straight from the state, and no finding replaces them. */
 const never: Rule = () => false;
 
 const anyMaster: Rule = ({ masters }) => masters.some(({ report }) => report === null);
@@ -36,7 +37,10 @@ const anyAgent: Rule = ({ away }) => away.size > 0;
 const ownHost: Rule = ({ masters, away }, { subject_kind: kind, subject }) =>
   kind === 'master' ? masters.some(({ id, report }) => id === subject && report === null) : away.has(subject);
 
-/** Only the master that an agent or a framework is connected to reports it, and a report has a limit. */
+/**
+ * Only the master that an agent or framework is connected to reports its findings. They may therefore be hidden if a
+ * connected master sends no report, or if a report has reached its limit for the code.
+ */
 const reporter: Rule = ({ masters }, { code, subject_kind: kind }) =>
   kind !== 'master' &&
   masters.some(({ connected, report }) =>
@@ -56,7 +60,10 @@ const hostReport = either(ownHost, reporter);
 
 const probe = either(ownHost, ({ unprobed }, { subject }) => unprobed.has(subject));
 
-/** A new deployment is only an attempt at a cure. A rollback is reported for a day, but lasts until the next version. */
+/**
+ * A service's problem lasts until the service is healthy, since a new deployment may not fix it. A rollback's finding
+ * ends after a day, but its problem lasts until the next version.
+ */
 const service: Rule = ({ services }, { code, subject }) => {
   const status = services.find((one) => one.status.name === subject)?.status;
   if (status === undefined || status.state === 'stopped') return false;
@@ -178,7 +185,7 @@ const RULES: Readonly<Record<Finding['code'], Rule>> = {
   'reboot-due': hostReport,
   'host-lock-held': never,
   'network-not-joined': ownHost,
-  // An agent tries only the peers that are connected.
+  // An agent probes only connected peers, so a peer that is away can hide this finding.
   'network-blocked': either(probe, anyAgent, reporter),
   'firewall-rules': hostReport,
   'network-mtu': either(probe, anyAgent, replacedBy('network-blocked')),
@@ -211,7 +218,7 @@ const RULES: Readonly<Record<Finding['code'], Rule>> = {
   'claim-conflict': never,
 };
 
-/** Whether a problem that is not among the findings may still go on. One that a newer release has found always may. */
+/** Whether a problem that is not among the findings may still exist. True for the unknown codes of a newer release. */
 export function isHidden(sight: DoctorObservation, problem: Headline): boolean {
   return (RULES as Partial<Record<string, Rule>>)[problem.code]?.(sight, problem) ?? true;
 }

@@ -13,7 +13,7 @@ import type { DoctorHost } from './hosts.js';
 const DROPS =
   '_time:15m dropped:* | stats by (source, kind, name, frameworkId, targets) sum(dropped) lines | limit 200';
 
-/** A full volume that grows by this factor is no longer throttled. */
+/** The doctor advises a volume this many times as large, which ends the throttling of a full store. */
 const GROWTH = 3;
 
 type Drop = SourceFields & { readonly lines: string };
@@ -24,7 +24,7 @@ export async function historyFindings(source: ObservedMaster, access: Access): P
   const logs = history.stores('logs');
   const drops = (await Promise.all(logs.map(recentDrops))).flat().filter((one) => maySee(access, one));
   const largestLast = drops.sort((a, b) => Number(a.lines) - Number(b.lines));
-  // If their deployment is stuck or fails, the service has a finding.
+  // Stores that are still starting are not reported as down. If their deployment fails, the service has a finding.
   const starting = [...history.services].flatMap((name) =>
     startingStores(new ServiceRecords(source.orchestrator.world(), name)),
   );
@@ -88,7 +88,7 @@ function storeFindings({ id, kind, host, state }: HistoryStore, installation: st
     ];
   const { isFull = false, sampleEveryMs = 0, usedBytes = 0, capacityBytes = Infinity } = state;
   if (!isFull && sampleEveryMs === 0) return [];
-  // A store also stops by itself, when its file system is full.
+  // A store also stops taking data when its host's file system is full, and a larger volume does not help then.
   const needsVolume = installation !== undefined && (!isFull || usedBytes >= capacityBytes * FULL_FROM);
   const advisedMb = Math.ceil((Math.max(capacityBytes, usedBytes) * GROWTH) / 2 ** 20);
   return [
@@ -112,7 +112,7 @@ function storeFindings({ id, kind, host, state }: HistoryStore, installation: st
 function singleStoreFindings({ orchestrator, replica }: ObservedMaster, name: string): Finding[] {
   const records = new ServiceRecords(orchestrator.world(), name);
   const spec = records.desired()?.spec;
-  // In the installation's record, only what the user has set is text.
+  // The installation's record has the text "1" only if the user has set `stores=1`. The default is not stored as text.
   const wantsMore = spec?.instances === 1 && !spec.annotations['tepui.package']?.includes('"stores":"1"');
   if (!wantsMore || records.slots().length === 0 || !hasSpareHost(replica.stateMachine, records)) return [];
   return [

@@ -2,11 +2,17 @@ import { formatDuration, shellWord } from '../../../base/primitives/index.js';
 import { recoveryGaps, type ClusterCondition, type HostLock } from '../../reboots/index.js';
 import { CLUSTER, type Finding } from './finding.js';
 
-/** Shorter than the default of `--wait`, so that the finding is there when another host gives up. */
+/**
+ * A lock that is held this long is reported. The default of `--wait` is longer, so a host that gives up sees the
+ * finding.
+ */
 const STUCK_MS = 20 * 60_000;
 const GAPS_SHOWN = 10;
 
-/** The lock never expires, so that a faulty kernel or release stops at one host. */
+/**
+ * Reports a host lock that is held too long. The lock never expires, so that a faulty kernel or release stops at one
+ * host.
+ */
 export async function hostLockFindings(
   lock: HostLock | null,
   nowMs: number,

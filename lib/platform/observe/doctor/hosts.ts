@@ -1,4 +1,4 @@
-// What can be wrong with the host of a master or an agent.
+// Findings about the host of a master or an agent: its disk, certificates, pending reboot and clock.
 import { formatDuration, formatSize, shellWord } from '../../../base/primitives/index.js';
 import { replacementDueMs, lifetimeMsOf, type HostMetrics } from '../../../cluster/metrics/index.js';
 import type { Finding } from './finding.js';
@@ -18,7 +18,10 @@ function about({ kind, id }: DoctorHost): Pick<Finding, 'subject_kind' | 'subjec
   return { subject_kind: kind, subject: id };
 }
 
-/** `dataDir` is known only for masters. `full`: the master has reported a low disk to the cluster. */
+/**
+ * Reports a nearly full disk. `dataDir` is null for agents. `full` means that a master has told the cluster of its low
+ * disk.
+ */
 export function diskFindings(
   host: DoctorHost,
   facts: HostMetrics,
@@ -99,7 +102,7 @@ export function rebootFindings(
   ];
 }
 
-/** `offsetMs`: the host's clock minus that of `reference`, give or take `errorMs`. */
+/** Reports clock skew. `offsetMs` is the host's clock minus the clock of the master `reference`, give or take `errorMs`. */
 export function clockFindings(
   host: DoctorHost,
   reference: string,

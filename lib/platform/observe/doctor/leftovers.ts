@@ -13,7 +13,7 @@ import { volumeId } from '../../../base/resources/index.js';
 import { agentName } from '../names.js';
 import { advising, type Finding } from './finding.js';
 
-/** The volumes that a move or a restore has left on an agent that can export them now. */
+/** Finds the volumes that a move or a restore has left behind on a connected agent, from which they can be exported. */
 export async function leftoverFindings({ view, replica }: VolumeParts, access: Access): Promise<Finding[]> {
   const world = view.world();
   const found = await mapInSlices(holderNames(world), (name) =>
@@ -45,7 +45,10 @@ export async function leftoverFindings({ view, replica }: VolumeParts, access: A
   return found.flat();
 }
 
-/** An orphan that an instance waits for has a path, and is in the remedy for that instance. */
+/**
+ * Finds orphaned volumes. An orphan with a path is left out: an instance waits for it, and that instance's remedy names
+ * it.
+ */
 export async function orphanFindings(parts: VolumeParts, access: Access): Promise<Finding[]> {
   return (await returnedOrphans(parts, access))
     .filter(({ path }) => path === '')

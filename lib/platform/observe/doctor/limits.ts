@@ -1,4 +1,4 @@
-// Services and jobs that keep meeting their limits, from what all agents report.
+// Findings about services and jobs that keep hitting their memory or CPU limits, from the reports of all agents.
 import type { Access } from '../../../protocol/auth/index.js';
 import { formatDuration, index } from '../../../base/primitives/index.js';
 import { ServiceRecords, desiredJob, type World } from '../../orchestrator/index.js';
@@ -47,7 +47,8 @@ function limitFinding(
   const ownLimit = container?.limits?.[resource];
   const limit = ownLimit ?? container?.[resource];
   if (typeof limit !== 'number') return undefined;
-  // What happened under a lower limit, or to an earlier service of this name, is over. Agents round to thousandths.
+  // Ignore what happened under a lower limit, or to an earlier service of this name. Agents round limits to
+  // thousandths.
   const current = group
     .filter((one) => one.limit + 0.001 > limit)
     .map((one) =>

@@ -13,7 +13,7 @@ export function isUp({ connected, probe }: Surveyed): boolean {
   return connected && probe !== null;
 }
 
-/** How many more voters may fail; negative without a quorum. */
+/** Returns how many more voters may fail before the quorum is lost. The result is negative without a quorum. */
 export function quorumMargin(masters: readonly Surveyed[]): number {
   const voters = masters.filter(({ voter }) => voter);
   return voters.filter(isUp).length - (Math.floor(voters.length / 2) + 1);
@@ -52,7 +52,7 @@ export function quorumFindings(masters: readonly Surveyed[], status: ReplicaStat
     const command = `tepui members remove ${argument(awaited)}`;
     return [{ ...common, code: 'writes-wait', severity: 'critical', summary, remedy, command }];
   }
-  // The new host has joined already, and with an even number of voters the dead one only raises the quorum.
+  // An even number of voters suggests that the replacement has joined, so the dead master only raises the quorum.
   const isSurplus = voters > 3 && voters % 2 === 0;
   const restart = `Start it again, or if it runs, check the firewalls between the masters. If its host is gone for good, ${isSurplus ? 'remove it' : 'this prints the command to run on a new one'}:`;
   const replaceCommand = ({ id }: Surveyed): string =>
@@ -112,7 +112,7 @@ export function peerFindings(masters: readonly Surveyed[], self: string, heartbe
   const leader = masters.find(({ report }) => report !== null && report.synced !== null)?.report;
   const isFar = ({ probe }: Surveyed): boolean => probe !== null && probe.roundTripMs > heartbeatMs;
   const others = masters.filter(({ id, probe }) => id !== self && probe !== null);
-  // A master that is far from all others is the slow one itself.
+  // If every other master is slow to reach, the master that runs the doctor is the slow one.
   const isolated = others.length > 1 && others.every(isFar);
   const trip = ({ id, probe }: Surveyed): string =>
     `a round trip between ${self} and ${id} takes at least ${formatDuration(probe!.roundTripMs)}; the heartbeat interval is ${formatDuration(heartbeatMs)}`;
@@ -143,7 +143,7 @@ export function peerFindings(masters: readonly Surveyed[], self: string, heartbe
   });
 }
 
-/** Against the median, so that the master that asks can be the one with the wrong clock. */
+/** Compares each master's clock with the median, since the master that runs the doctor may have the wrong clock. */
 export function skewFindings(masters: readonly Surveyed[]): Finding[] {
   const probed = masters
     .flatMap(({ id, probe }) => (probe === null ? [] : [{ id, ...probe }]))

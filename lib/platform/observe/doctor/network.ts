@@ -11,7 +11,7 @@ const MOST_PROBED = 100;
 const PROBE_MS = 2500;
 const PEERS_SHOWN = 5;
 
-/** Has the agents try each other. Nothing is wrong while nothing uses the cluster network. */
+/** Asks the agents to probe each other over the cluster network. Finds nothing while no workload uses that network. */
 export async function examineNetwork(
   stateMachine: StateMachine,
   relay: AgentService['relay'],
@@ -43,8 +43,9 @@ export async function examineNetwork(
 }
 
 /**
- * A lost host counts as connected for a while. A peer that does not answer the masters either says nothing about the
- * cluster network, so the probes that failed to reach it are `inconclusive`.
+ * Removes from the probes the peers that did not answer the master either. A lost host counts as connected for a while,
+ * and a failure to reach it says nothing about the network. `inconclusive` has the agents that failed to reach such a
+ * peer.
  */
 export function withoutLostPeers(
   answers: ReadonlyMap<string, NetworkProbe | null>,
@@ -161,7 +162,7 @@ function trafficFindings(
   return findings.filter(({ evidence }) => evidence.length > 0);
 }
 
-/** Null if the agent does not answer in time. */
+/** Asks an agent to probe the cluster network. Resolves with null if the call fails or times out. */
 function probeOf(relay: AgentService['relay'], agentId: string): Promise<NetworkProbe | null> {
   return new Promise<Uint8Array | TepuiError | null>((resolve) => {
     setTimeout(resolve, PROBE_MS, null).unref();

@@ -1,10 +1,10 @@
-// Which parameter of an installed package raises a limit.
+// Finds the parameter of an installed package that raises a container's memory or CPU limit.
 import { orElse } from '../../../base/primitives/index.js';
 import { ServiceRecords, splitOwner, type World } from '../../orchestrator/index.js';
 import { argument } from '../words.js';
 
 interface Container {
-  /** Of its service or job. */
+  /** The name of the container's service or job. */
   readonly name: string;
   readonly resource: 'mem' | 'cpus';
   readonly reserved: number;
@@ -13,8 +13,8 @@ interface Container {
 type Params = Readonly<Record<string, unknown>>;
 
 /**
- * `KEY=VALUE`, with twice the present value. The masters do not have the package, so this goes by the names of its
- * parameters: one that equals the reservation, or else a JVM's heap.
+ * Returns the `KEY=VALUE` that doubles the parameter which sizes the container. The masters do not have the package, so
+ * they guess from names: a parameter for the resource whose value equals the reservation, or else a JVM's `heap`.
  */
 export function largerSetting(params: Params, { name, resource, reserved }: Container): string | undefined {
   const own = `${name.split('/').at(-1)}${resource}`;
@@ -46,7 +46,7 @@ export function packageRemedy(
       };
 }
 
-/** The installation's first service has the record. Whoever applies a service can write any text there. */
+/** Returns an installation's parameters from an annotation of its first service. A user can write any text there. */
 function recordedParams(world: World, installation: string, role: string): Params {
   for (const { kind, name } of world.owners().map(splitOwner)) {
     if (kind !== 'service' || !name.startsWith(`${installation}/`)) continue;

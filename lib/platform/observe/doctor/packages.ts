@@ -1,4 +1,5 @@
-// Installed packages that keep the masters' addresses, the CA, the release or their own address from their start, or that lack a password.
+// Findings about installed packages that lack a password, or that still use what was true at their start: the masters'
+// addresses, the CA, Tepui's release or their own address.
 import { z } from 'zod';
 import { orElse } from '../../../base/primitives/index.js';
 import { parseAddress } from '../../../protocol/net/index.js';
@@ -11,11 +12,11 @@ import type { Finding } from './finding.js';
 export interface MasterAddressFacts {
   readonly grpc: readonly string[] | null;
   readonly zookeeper: readonly string[] | null;
-  /** Of the newest CA; 0 unless the cluster runs its own. */
+  /** When the newest CA was created, or 0 unless the cluster runs its own CA. */
   readonly caCreatedMs: number;
 }
 
-/** An upgrade makes these packages of the catalogue follow the masters. */
+/** After an upgrade, these packages of the catalogue pick up changes of the masters' addresses and CA by themselves. */
 const FOLLOWING_ORIGINS: readonly string[] = ['lb', 'postgres'];
 
 /** Installations of these packages from before the parameter `auth` have no password, also after an upgrade. */
@@ -32,7 +33,7 @@ const recordSchema = z.object({
 
 type Recorded = z.infer<typeof recordSchema>;
 
-/** `launchTimes` gives the start of each of a service's instances. */
+/** Finds packages that use the masters' old addresses or CA. `launchTimes` returns when a service's instances started. */
 export function packageFindings(
   services: readonly ServiceView[],
   masters: MasterAddressFacts,
@@ -62,7 +63,7 @@ export function packageFindings(
   });
 }
 
-/** Leaves out an installation whose operator has set `auth=false`. */
+/** Finds installations that predate their package's password, except where the operator has set `auth=false`. */
 export function passwordFindings(services: readonly ServiceView[]): Finding[] {
   return services.flatMap((holder): Finding[] => {
     const { origin = '', settings, params } = readRecord(holder) ?? {};
@@ -84,7 +85,7 @@ export function passwordFindings(services: readonly ServiceView[]): Finding[] {
   });
 }
 
-/** `outdated` has the principals of the load balancers that run another release than the cluster. */
+/** Finds load balancers that run another release than the cluster. `outdated` has their principals. */
 export function balancerFindings(services: readonly ServiceView[], outdated: ReadonlySet<string>): Finding[] {
   return services
     .filter(({ spec }) => outdated.has(`package-${spec.name.split('/')[0]}.api`))
@@ -105,7 +106,10 @@ export function balancerFindings(services: readonly ServiceView[], outdated: Rea
     }));
 }
 
-/** A registry with copies follows its volume by itself, and one with a `host` is reached there. */
+/**
+ * Finds image registries that have moved away from the address that agents know. A registry with copies updates its
+ * address by itself, and a registry with a `host` is reached under that name, so both are left out.
+ */
 export async function registryFindings(
   services: readonly ServiceView[],
   listTrusted: () => Promise<readonly api.RegistryInfo[]>,
@@ -136,7 +140,7 @@ export async function registryFindings(
   });
 }
 
-/** Whoever applies a service can write any text there. */
+/** Parses the installation's record in a service's annotation. A user can write any text there, so it is validated. */
 function readRecord({ spec, status }: ServiceView): Recorded | undefined {
   const text = spec.annotations['tepui.package'];
   if (text === undefined || status.manager !== `package:${spec.name.split('/')[0]}`) return undefined;
@@ -164,7 +168,7 @@ function addressFindings(
   command: string,
 ): Finding[] {
   const { name, env } = holder.spec;
-  // The user may have chosen other addresses.
+  // If `TEPUI_MASTERS` differs from the record, the user has chosen the addresses, and they are not checked.
   const grpc = env['TEPUI_MASTERS'] === api?.masters ? api?.masters : undefined;
   const lists = [
     { key: 'api-masters', known: grpc?.split(','), present: masters.grpc },

@@ -1,4 +1,5 @@
-// An announced reboot takes a master, copies and instances away for some minutes. The doctor shows that, but nobody is notified.
+// Recognises the findings that an announced reboot explains, since a reboot takes a master, copies and instances away
+// for some minutes. The doctor shows such findings, but no notification is sent.
 import { announcedShutdown, servicesAtShutdown } from '../../../cluster/master/health/index.js';
 import type { Headline } from '../../notify/index.js';
 import type { StateMachine } from '../../../consensus/state/index.js';
@@ -7,13 +8,16 @@ import type { Finding } from './finding.js';
 import type { DoctorObservation } from './hidden.js';
 import { isUp } from './masters.js';
 
-/** From the announcement. A host that takes longer is reported as usual. */
+/** A host may be away for this long after it announces a shutdown. After that, it is reported as usual. */
 const REBOOT_MS = 5 * 60_000;
 
 type ProblemTest = (problem: Pick<Headline, 'code' | 'subject'>) => boolean;
 type RebootSight = Pick<DoctorObservation, 'masters' | 'services' | 'copied' | 'volume'>;
 
-/** The usual remedies, such as a restore, would do harm to a host that is about to return. */
+/**
+ * Puts the advice to wait before a finding's remedy. A remedy such as a restore does harm if the host is about to
+ * return.
+ */
 export function adviseWaiting(finding: Finding): Finding {
   return {
     ...finding,
@@ -21,7 +25,10 @@ export function adviseWaiting(finding: Finding): Finding {
   };
 }
 
-/** Reboots hold no notification while an agent or a master is also away unannounced. */
+/**
+ * Returns a test for the problems whose notifications a reboot suppresses. Nothing is suppressed while any agent or
+ * master is away without an announcement.
+ */
 export function rebootExcuse(
   stateMachine: StateMachine,
   sight: DoctorObservation,
@@ -74,7 +81,7 @@ function isRecent(sinceMs: number | null | undefined, nowMs: number): boolean {
   return Math.abs(nowMs - (sinceMs ?? -Infinity)) < REBOOT_MS;
 }
 
-/** A service's checks may fail while a service that it depends on is away. */
+/** Returns a service and all that it depends on, since its checks may fail while one of those services is away. */
 function withPrerequisites({ services }: RebootSight, service: string): string[] {
   const names = new Set([service]);
   for (const name of names) {

@@ -1,4 +1,4 @@
-// The ways to get the data of a volume back to its users. None has a command that would be refused.
+// Lists the ways to get a volume's data back to its users. No option has a command that the masters would refuse.
 import {
   manualOption,
   option,
@@ -10,7 +10,7 @@ import {
   type VolumeFacts,
 } from '../../orchestrator/index.js';
 
-/** A copy or a backup. */
+/** A copy or a backup from which a volume can be recovered. */
 interface Source {
   readonly ageMs: number;
   readonly options: Remedy;
@@ -25,7 +25,7 @@ export function isAway(agent: VolumeAgentState | null): boolean {
   return agent === null || ['silent', 'lost', 'removed'].includes(agent.state);
 }
 
-/** What makes the agent take tasks again. */
+/** Returns the steps that make the agent take tasks again. */
 export function reviveAgent(agent: VolumeAgentState | null): Remedy {
   if (agent === null || agent.state === 'working') return [];
   if (isAway(agent)) return [option({ kind: 'start-agent', agent })];
@@ -34,7 +34,7 @@ export function reviveAgent(agent: VolumeAgentState | null): Remedy {
   return [option({ kind: agent.state === 'faulty' ? 'repair-agent' : 'reactivate-agent', agent })];
 }
 
-/** Empty if the volume is ready on a working agent. */
+/** Returns the ways to recover a volume, best first. The list is empty if the volume is ready on a working agent. */
 export function recoveryOptions(facts: VolumeFacts): Remedy {
   const { name: volume, agent, operation, orphanedOn, set } = facts;
   if (operation === 'restore') return [...unblockCopy(facts), waitFor('the restore')];
@@ -48,7 +48,7 @@ export function recoveryOptions(facts: VolumeFacts): Remedy {
     const advice = `Restore its connection to the masters. Its host still reaches the copies, so no automatic failover begins.`;
     return [...revival, manualOption(advice), ...newestFirst(copies)];
   }
-  // A restore is refused while another operation lasts, and while the agent may only be restarting.
+  // Offer no restore while another operation runs, or while the agent may only be restarting. It would be refused.
   if (operation !== null)
     return [...revival, ...newestFirst(copies), waitFor(`the ${operation}`), ...removal(agent)];
   if (agent?.state === 'silent') return [...revival, ...newestFirst(copies)];
@@ -65,13 +65,16 @@ export function recoveryOptions(facts: VolumeFacts): Remedy {
   return [...revival, ...sources, ...(hasData ? [] : [empty])];
 }
 
-/** No failover begins while a restore lasts. */
+/**
+ * Advises cancelling a restore if the volume's agent is away and a copy is newer than the backup. No failover to that
+ * copy can begin while the restore lasts.
+ */
 export function unblockCopy({ name: volume, agent, set, backup }: VolumeFacts): Remedy {
   const isNewer = (set?.blockedCopyAgeMs ?? Infinity) < (backup?.ageMs ?? Infinity);
   return isAway(agent) && isNewer ? [option({ kind: 'cancel-restore', volume })] : [];
 }
 
-/** For a volume whose agent answers and has the data. */
+/** Returns the recovery options of a volume whose agent answers and has the data. */
 function optionsInPlace(facts: VolumeFacts): Remedy {
   const { agent, set } = facts;
   if (set === null || set.isConfirmed) return reviveAgent(agent);
@@ -91,7 +94,7 @@ function removal(agent: VolumeAgentState | null): Remedy {
     : [];
 }
 
-/** The tasks of an agent that does not answer may still run. */
+/** Returns the precondition that an absent agent's host is off, since its tasks may still run. */
 function hostOff(agent: VolumeAgentState | null): Precondition[] {
   return agent !== null && isAway(agent) ? [{ kind: 'host-off', agent }] : [];
 }
@@ -100,7 +103,10 @@ function newestFirst(sources: readonly Source[]): Remedy {
   return sources.toSorted((a, b) => a.ageMs - b.ageMs).flatMap(({ options }) => options);
 }
 
-/** A copy that cannot take over is listed with its cure, unless a copy that can is as new. */
+/**
+ * Lists the copies from which a volume can be recovered. A copy that cannot take over yet is listed with the step that
+ * enables it, unless a copy that can take over is at least as new.
+ */
 function copySources({ name: volume, agent: primary, set, operation }: VolumeFacts): Source[] {
   if (set === null) return [];
   const chosen = set.copies.find(({ agent }) => agent.id === set.failoverTo);
@@ -120,7 +126,7 @@ function copySources({ name: volume, agent: primary, set, operation }: VolumeFac
   });
 }
 
-/** A restore that leaves some volumes empty comes after every copy. */
+/** Lists the backup as a source. If its restore would leave some volumes empty, the backup ranks after every copy. */
 function backupSources({ agent, backup, set }: VolumeFacts): Source[] {
   if (backup === null) return [];
   const { volume, ageMs, isPartial } = backup;

@@ -26,28 +26,28 @@ import { fillingDiskFindings, lowMemoryFindings } from './shortages.js';
 import { quantile, slowDiskFindings } from './slow-disk.js';
 import { isNearExpiry } from './tokens.js';
 
-/** Releases may differ, so fields are only ever added. */
+/** A master's report to the doctor. Masters of different releases exchange it, so fields are only ever added. */
 export interface MasterReport {
   readonly findings: readonly Finding[];
   readonly duplicates?: readonly Duplicate[];
-  /** Those that its clients use. */
+  /** The tokens near their expiry that this master's clients use. */
   readonly expiringTokens?: readonly api.TokenInfo[];
   readonly volumes?: readonly Measurement[];
   readonly shortages?: WorkloadShortages;
   readonly bootId?: string;
   readonly appliedIndex: number;
-  /** On the leader: the masters that keep up with its log. */
+  /** The masters that keep up with the leader's log. Null unless this master leads. */
   readonly synced: readonly string[] | null;
   readonly auth: AuthMode;
   readonly backups: BackupFacts;
   readonly syncMs: number;
   readonly diskFreeBytes: number;
-  /** How many of its agents run each release. */
+  /** How many of this master's agents run each release. */
   readonly agentReleases: readonly (readonly [release: string, agents: number])[];
 }
 
 const MOST_TOKENS = 100;
-/** A heartbeat's time on its way counts as skew. */
+/** The allowed error in an agent's clock offset, since a heartbeat's time in transit looks like skew. */
 const HEARTBEAT_ERROR_MS = 1000;
 
 export async function ownReport(

@@ -1,10 +1,10 @@
-// What a restore can leave undone.
+// Findings about the problems that a restore of the cluster's state can leave behind.
 import { agentName } from '../names.js';
 import type { ObservedMaster } from '../source.js';
 import { listed } from '../../../workloads/display/index.js';
 import { CLUSTER, type Finding } from './finding.js';
 
-/** Of the agents that have tried this master. */
+/** Finds the agents that this master has refused because they have seen a later revision than the restored state has. */
 export function agentAheadFindings({ agents, replica: { stateMachine } }: ObservedMaster): Finding[] {
   return agents.ahead.list().map(([id, revision]) => ({
     code: 'agent-ahead',

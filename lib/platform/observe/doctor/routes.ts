@@ -4,7 +4,10 @@ import type { ServiceView } from '../../orchestrator/index.js';
 import type { api } from '../../../protocol/wire/index.js';
 import type { Finding } from './finding.js';
 
-/** Errors in several periods of 10 s are more than the burst of one restart. */
+/**
+ * When a route counts as failing. Errors must fall in several periods of 10 s, so the burst of one restart does not
+ * count.
+ */
 const FAILING = { errors: 10, share: 0.2, periods: 3 };
 const MOST_EVIDENCE = 5;
 

@@ -12,10 +12,10 @@ import { argument } from '../words.js';
 import { advising, type Finding } from './finding.js';
 import { recoveryOptions, unblockCopy } from './recovery.js';
 
-/** Without progress, a deployment is stuck after this long: sooner if something is known to be in its way. */
+/** A deployment is stuck after this long without progress. The limit is shorter if an obstacle is known. */
 const STUCK_MS = { obstructed: 60_000, otherwise: 10 * 60_000 } as const;
 const ROLLBACK_SHOWN_MS = 86_400_000;
-/** Problems that a deployment has even when all goes well. */
+/** The kinds of problem that a healthy deployment has too, and that therefore are no obstacle. */
 const PASSING = [
   'starting',
   'pulling',
@@ -27,7 +27,7 @@ const PASSING = [
   'replaced-variables',
 ];
 
-/** At most one for each service. */
+/** Finds services that are failed, degraded, stuck, crashing or rolled back. A service gets at most one finding. */
 export function serviceFindings(
   services: readonly ServiceView[],
   nowMs: number,
@@ -58,13 +58,16 @@ export function serviceFindings(
   });
 }
 
-/** The names under which the volumes of a service with a finding are stored. */
+/** Returns the names under which a service's volumes are stored, or nothing if the service has no finding. */
 export function volumesInDoubt(view: ServiceView, nowMs: number): string[] {
   const { name, sharedVolumes } = view.spec;
   return diagnose(view, nowMs) === null ? [] : [name, ...sharedVolumes.map(({ from }) => from)];
 }
 
-/** No other remedy helps an instance that cannot reach its volumes. */
+/**
+ * Returns the remedy for a service. Its volumes come first, since nothing else helps an instance that cannot reach
+ * them.
+ */
 function serviceOptions({ spec, status, advice }: ServiceView, volumes: readonly VolumeFacts[]): Remedy {
   const { instances, desired, waiting, state } = status;
   const isUp = (ordinal: number): boolean =>
@@ -75,7 +78,7 @@ function serviceOptions({ spec, status, advice }: ServiceView, volumes: readonly
     return name === spec.name || (holder.ordinal < desired && !isUp(holder.ordinal));
   });
   const recovery = awaited.map(recoveryOptions).find((options) => options.length > 0);
-  // Only a wait for resources has a time.
+  // Only a wait for resources has `since_ms` set.
   const lacksCapacity = waiting.some(({ since_ms: sinceMs }) => sinceMs > 0);
   if (lacksCapacity && awaited.some(({ operation }) => operation === 'restore'))
     return [...awaited.flatMap(unblockCopy).slice(0, 1), option({ kind: 'add-agent' })];

@@ -1,4 +1,4 @@
-// Hosts that are short of memory, and disks and volumes that will soon be full.
+// Findings about hosts that are short of memory, and about disks and volumes that will soon be full.
 import type { Access } from '../../../protocol/auth/index.js';
 import { formatSize, shellWord } from '../../../base/primitives/index.js';
 import { manualOption, option, seesVolume, type World } from '../../orchestrator/index.js';
@@ -9,7 +9,7 @@ import { argument, counted } from '../words.js';
 import { advising, type Finding } from './finding.js';
 import type { DoctorHost } from './hosts.js';
 
-/** A volume of the advised size lasts this long, which is more than the forecast needs to end its warning. */
+/** The advised size holds this many days of growth, which is enough to end the forecast's warning. */
 const ADVISED_DAYS = 14;
 
 export function lowMemoryFindings(

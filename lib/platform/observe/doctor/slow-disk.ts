@@ -7,17 +7,20 @@ import type { Finding } from './finding.js';
 import type { ObservedMaster } from '../source.js';
 
 const SLOW_MS = 50;
-/** An idle master writes little, and its first writes compete with its start. With fewer than `sure`, a probe decides. */
+/**
+ * How many recent writes the check needs. Between `least` and `sure`, a probe must confirm that the disk is slow,
+ * because an idle master writes little, and its first writes compete with its start.
+ */
 const WRITES = { least: 3, sure: 32 } as const;
 const PROBES = 3;
-/** Stalls that have ended are reported from this sum in five minutes on. A write that hangs this long is critical. */
+/** Past stalls are reported if they add up to this much in five minutes. A write that hangs this long is critical. */
 const STALLED_MS = 10_000;
 
 export function quantile(sorted: readonly number[], share: number): number {
   return sorted[Math.floor((sorted.length - 1) * share)] ?? 0;
 }
 
-/** `syncs`: the durations of the recent writes of the log, in ascending order. */
+/** Reports a slow or hanging disk of this master. `syncs` has the durations of recent log writes, in ascending order. */
 export async function slowDiskFindings(source: ObservedMaster, syncs: readonly number[]): Promise<Finding[]> {
   const { replica, timing, host } = source;
   const median = quantile(syncs, 0.5);
@@ -25,7 +28,7 @@ export async function slowDiskFindings(source: ObservedMaster, syncs: readonly n
   const { diskHandOvers } = interruptions;
   const hung = describeHungWrite(diskStalls);
   const hasStalled = diskStalls.recentMs - diskStalls.hungMs >= STALLED_MS;
-  // A probe of a disk that hangs would only block another thread.
+  // Do not probe a disk that hangs, since the probe would only block another thread.
   const isSlow =
     syncs.length >= WRITES.sure
       ? median > SLOW_MS || quantile(syncs, 0.9) > timing.electionMs
@@ -63,10 +66,10 @@ export async function slowDiskFindings(source: ObservedMaster, syncs: readonly n
   ];
 }
 
-/** Doctors that run at once share one probe, since it takes a thread that the log needs too. */
+/** The running probe. Concurrent runs of the doctor share it, since a probe takes a thread that the Raft log needs too. */
 let probing: Promise<boolean> | null = null;
 
-/** A probe that fails, or outlasts the time for a report, confirms the suspicion. */
+/** Probes the disk with a few synced writes. A probe that fails or does not end in time counts as slow. */
 function isSlowNow(source: ObservedMaster): Promise<boolean> {
   probing ??= probe(source)
     .catch(() => true)

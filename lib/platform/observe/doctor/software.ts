@@ -1,4 +1,4 @@
-// Findings about the archives of packages.
+// Findings about packages' software archives that a master or the backups lack.
 import { connectedMasterIds, findSoftware, masterIds } from '../../uploads/index.js';
 import { softwareNamedBy, type ServiceView } from '../../orchestrator/index.js';
 import type { Replica } from '../../../consensus/replica/index.js';
@@ -7,7 +7,7 @@ import { argument } from '../words.js';
 import { listed } from '../../../workloads/display/index.js';
 import type { Finding } from './finding.js';
 
-/** The URIs in the record of an installation, which its first service has. Whoever applies a service can write any text there. */
+/** Returns the archives' URIs from the installation's record, an annotation in which a user can write any text. */
 function recordedUris({ spec, status }: ServiceView): string[] {
   const record = spec.annotations['tepui.package'];
   if (record === undefined || status.manager !== `package:${spec.name.split('/')[0]}`) return [];

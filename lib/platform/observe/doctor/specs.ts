@@ -3,7 +3,7 @@ import type { api } from '../../../protocol/wire/index.js';
 import { argument, counted } from '../words.js';
 import type { Finding } from './finding.js';
 
-/** One finding for each service or job. */
+/** Groups the warnings about specs into one finding for each service or job. */
 export function specFindings(warnings: readonly api.SpecWarning[]): Finding[] {
   const bySpec = new Map<string, api.SpecWarning[]>();
   for (const one of warnings) {

@@ -6,23 +6,23 @@ import type { MasterReport } from './report.js';
 
 export interface ClockProbe {
   readonly roundTripMs: number;
-  /** Its clock minus that of the master that asked. */
+  /** The probed master's clock minus the clock of the master that asked. */
   readonly offsetMs: number;
 }
 
-/** One master, as the master that runs the doctor finds it. */
+/** One master, as seen by the master that runs the doctor. */
 export interface Surveyed {
   readonly id: MemberId;
   readonly voter: boolean;
   readonly connected: boolean;
   readonly release: string | null;
-  /** Null if it did not answer. */
+  /** Null if the master did not answer. */
   readonly probe: ClockProbe | null;
   readonly report: MasterReport | null;
 }
 
 const ANSWER_MS = 1500;
-/** A slow round trip is tried again for this long, since one stall of an event loop says nothing about the network. */
+/** A slow round trip is repeated for up to this long, since one stall of an event loop says nothing about the network. */
 const PROBING_MS = 1000;
 const QUICK_MS = 20;
 const MOST_PROBES = 10;

@@ -5,10 +5,13 @@ import { CLUSTER, type Finding } from './finding.js';
 
 const DAY_MS = 86_400_000;
 const NOTICE_MS = 14 * DAY_MS;
-/** So that the expiry itself is not announced as the end of the problem. */
+/** A token is reported for this long after its expiry, so that notifications do not call the expiry a resolution. */
 const AFTER_EXPIRY_MS = 7 * DAY_MS;
 
-/** A token for a day or less is meant to run out. */
+/**
+ * Whether a token will expire soon or has just expired. Tokens made for a day or less are meant to expire, and never
+ * count.
+ */
 export function isNearExpiry(
   { created_ms, expires_ms, revoked_ms }: Pick<api.TokenInfo, 'created_ms' | 'expires_ms' | 'revoked_ms'>,
   nowMs: number,
@@ -22,7 +25,7 @@ export function isNearExpiry(
   );
 }
 
-/** Several masters may have reported the same token. */
+/** Returns one finding for each expiring token, even if several masters have reported the token. */
 export function tokenFindings(tokens: readonly api.TokenInfo[], nowMs: number): Finding[] {
   return [...new Map(tokens.map((one) => [one.id, one])).values()].map(
     ({ id, principal, policies, expires_ms }) => {
@@ -43,7 +46,7 @@ export function tokenFindings(tokens: readonly api.TokenInfo[], nowMs: number): 
   );
 }
 
-/** A short-lived login is reported only once it has expired, since a timer may renew it. */
+/** Finds registry logins near expiry. A short-lived login is reported only after it expires, since a timer may renew it. */
 export function loginFindings(logins: readonly api.PullLoginInfo[], nowMs: number): Finding[] {
   return logins
     .filter(

@@ -3,7 +3,10 @@ import type { SharedUser } from '../../orchestrator/index.js';
 import { argument } from '../words.js';
 import { MOST_OF_A_CODE, type Finding } from './finding.js';
 
-/** One finding for each service or job. The last one that the doctor shows also names all further ones. */
+/**
+ * Reports each service or job whose Unix user is shared. The last finding that is shown also names those over the
+ * limit.
+ */
 export function sharedUserFindings(found: readonly SharedUser[]): Finding[] {
   const further = found.slice(MOST_OF_A_CODE).map(({ kind, name }) => `${kind} ${name}`);
   return found.slice(0, MOST_OF_A_CODE).map((one, i) => {

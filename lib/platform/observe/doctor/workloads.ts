@@ -54,7 +54,7 @@ export async function examineWorkloads(parts: VolumeParts, access: Access): Prom
     ...copyFindings(copied, volumes),
     ...keptWritesFindings(kept),
     ...leftovers,
-    // A shared volume has the status of a service too.
+    // A shared volume also has a service's status. Do not report it again if the rebuild has a finding for it.
     ...serviceFindings(services, nowMs, volumes).filter(
       ({ subject }) => !ofRebuild.some((one) => one.subject === subject),
     ),

@@ -1,5 +1,5 @@
-// How a store's volume is shared. Anyone may fill the first 40 %. Above that, a further 30 % are spread over the days of the
-// retention, so that the store does not reach the 70 % at which it deletes everyone's oldest day.
+// Shares a store's volume among the owners of logs. Any owner may fill the first 40%. A further 30% is rationed over
+// the days of the retention, so that the store does not reach the 70% at which it deletes everyone's oldest day.
 import type { StoreState } from '../../../workloads/history/index.js';
 
 export interface Capacity {
@@ -9,9 +9,12 @@ export interface Capacity {
 
 const THROTTLE_FROM = 0.4;
 const RATIONED = 0.3;
-/** The rest is for merges. */
+/** A store counts as full from this share of its volume. The rest is kept for the store's merges. */
 export const FULL_FROM = 0.8;
-/** The agents together need at least this long to fill what is left, which is several probes. */
+/**
+ * Inserts are limited so that all agents together need at least this long, several probes, to fill the space that is
+ * left.
+ */
 const FILL_SECONDS = 30;
 const DAY_SECONDS = 86_400;
 
@@ -21,7 +24,7 @@ const THINNING = [
   { from: 0.5, everyMs: 120_000 },
 ] as const;
 
-/** Undefined while the store takes every sample. */
+/** Returns the least time between samples that a store of metrics takes, or undefined while it takes every sample. */
 export function sampleIntervalMs({ bytes }: Capacity, usedBytes: number): number | undefined {
   return THINNING.find(({ from }) => usedBytes >= bytes * from)?.everyMs;
 }
@@ -35,7 +38,7 @@ export function insertLimits(
   usedBytes: number,
   agents: number,
 ): Pick<StoreState, 'isFull' | 'bytesPerSecond'> {
-  // A flood slows down before it is throttled, so that it cannot run through the rationed part between two probes.
+  // Slow a flood before rationing begins, so that the flood cannot fill the rationed part between two probes.
   const ceiling = isRationed(capacity, usedBytes) ? FULL_FROM : THROTTLE_FROM + RATIONED / 3;
   const leftBytes = Math.max(0, capacity.bytes * ceiling - usedBytes);
   return {
@@ -45,12 +48,12 @@ export function insertLimits(
 }
 
 export interface DailyUse {
-  /** On disk, of the last 24 hours. */
+  /** The bytes on disk that the owner's lines of the last 24 hours take. */
   readonly bytes: number;
   readonly agents: number;
 }
 
-/** The owners that wrote more than their max-min fair share of a day, with the bytes a second that each agent may still send. */
+/** Returns the owners that exceed their max-min fair share of a day, with the bytes per second that each agent may send. */
 export function throttledOwners(
   { bytes, days }: Capacity,
   uses: ReadonlyMap<string, DailyUse>,

@@ -8,14 +8,14 @@ import { installedStores, isStoreService, type LocatedStore } from './installed.
 import { parseOutsideServers } from './outside-servers.js';
 import { StoreProbe } from './probe.js';
 
-/** All masters probe at the same instants, since a store keeps its costly answer for a second. */
+/** The interval of probes. All masters probe at the same instants, since a store caches its costly answer for a second. */
 const PROBE_MS = 10_000;
-/** A store of metrics fills slowly, so it gets every third probe while all is well. */
+/** While all stores are well, a store of metrics is probed only after this long, since it fills slowly. */
 const METRICS_FRESH_MS = 25_000;
-/** While a store does not answer, so that agents soon hear of its restart. */
+/** The interval of probes while a store does not answer. It is short, so that agents soon hear of the store's restart. */
 const RETRY_MS = 2000;
 
-/** Finds the stores in this master's state, and probes them. It has no timer while history is off. */
+/** Finds the history stores in this master's state, and probes them. No timer runs while history is off. */
 export class StoreDirectory extends StoreSet {
   /** The installed services that run stores. */
   readonly services: Set<string> = new Set();
@@ -36,7 +36,7 @@ export class StoreDirectory extends StoreSet {
     this.secrets = secrets;
   }
 
-  /** Returns its stop. */
+  /** Starts to follow the stores, and returns a function that stops it. */
   start(): () => void {
     const stops = [
       this.view.listen((owners) => this.noteServices([...owners].map(splitOwner))),

@@ -10,7 +10,7 @@ import { keyOf, type TimelineEntry } from '../timeline/event.js';
 
 const KEPT = { most: 35_000, least: 30_000 } as const;
 
-/** The timeline as a log in memory. Every master sends all events, so that none is lost with a master. */
+/** Presents the timeline as a log for the history stores. Every master ships all events, so a lost master loses none. */
 export class EventLog implements ShippedLog {
   readonly id: string = randomUUID();
   readonly owner = 'event';

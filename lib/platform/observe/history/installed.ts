@@ -1,4 +1,4 @@
-// The stores of the package `history`, as its service describes them.
+// Reads the addresses and capacities of the stores from the service of the package `history`.
 import { X509Certificate } from 'node:crypto';
 import { HISTORY_ROLE, UNRESTRICTED, isHistorySecret } from '../../../protocol/auth/index.js';
 import type { StoreAddress, StoreKind } from '../../../workloads/history/index.js';
@@ -8,11 +8,14 @@ import type { Capacity } from './budget.js';
 
 export interface LocatedStore {
   readonly address: StoreAddress;
-  /** Absent for an outside server. */
+  /** Absent for an outside server, whose capacity is unknown. */
   readonly capacity?: Capacity;
 }
 
-/** A name proves nothing. Only an admin can apply a service with this role, this grant and this secret. */
+/**
+ * Whether the service runs history stores. Any user can choose a name, so this checks the role, grant and secret
+ * instead, which only an admin can combine.
+ */
 export function isStoreService(records: ServiceRecords): boolean {
   const desired = records.desired();
   if (desired?.spec.role !== HISTORY_ROLE || desired.deleted === true) return false;
@@ -25,7 +28,7 @@ function storeId(kind: StoreKind, reservation: string): string {
   return `${kind} ${reservation}`;
 }
 
-/** The ids of the stores that a running deployment has yet to start, as while their images are pulled. */
+/** Returns the ids of the stores that a running deployment has yet to start, for example while their images are pulled. */
 export function startingStores(records: ServiceRecords): string[] {
   const [desired, deployment] = [records.desired(), records.status()?.deployment];
   if (desired === null || desired.stopped !== undefined) return [];
@@ -47,7 +50,7 @@ export async function installedStores(
   const slots = records.slots().filter(({ ordinal }) => ordinal < Number(spec.instances));
   const read = async (name: string = ''): Promise<string> => (await secrets.valueOf(name)).toString();
   const credentials = {
-    // The secret has the private key too.
+    // Keep only the certificate, since the secret has the private key too.
     ca: new X509Certificate(await read(spec.secretFiles?.['/tls.pem'])).toString(),
     isPinned: true,
     insertAuthorization: `Bearer ${await read(spec.secrets['INSERT_TOKEN'])}`,

@@ -31,12 +31,12 @@ export class HistoryPlanFeed {
     this.directory = directory;
   }
 
-  /** Returns its stop. */
+  /** Starts to follow the probes, and returns a function that stops it. */
   start(): () => void {
     return this.directory.listen(() => this.renew());
   }
 
-  /** Resolves with a `HistoryPlan` that has another digest. Each agent can wait with one call. */
+  /** Resolves with a `HistoryPlan` once its digest differs from `known`. An agent's new call rejects its waiting call. */
   async planAfter(agentId: string, known: string): Promise<Uint8Array> {
     while (known === this.digest || this.awaitsFirstProbe()) {
       this.waiting.get(agentId)?.(false);
@@ -52,7 +52,7 @@ export class HistoryPlanFeed {
     return utf8Encode(JSON.stringify(plan));
   }
 
-  /** A master that has just started must not tell agents that history is off. */
+  /** Whether the stores have yet to be probed. Until then, the plan would wrongly tell agents that history is off. */
   private awaitsFirstProbe(): boolean {
     return this.digest === '' && this.directory.stores('logs').length > 0;
   }

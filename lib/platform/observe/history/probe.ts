@@ -14,12 +14,12 @@ import {
 } from './budget.js';
 
 const TIMEOUT_MS = 4000;
-/** It reads only the headers of blocks. */
+/** The LogsQL query for each stream's bytes of the last day. It reads only the headers of blocks. */
 const DAILY_USE = [
   '_time:1d | block_stats | stats by (_stream) sum(values_bytes) v, sum(bloom_bytes) b',
   'math v + b as bytes | sort by (bytes desc) limit 2000',
 ].join(' | ');
-/** The owners are measured again after so long, or once the store has grown by this share of its volume. */
+/** Each owner's use is measured again after `everyMs`, or once the store has grown by `growth` of its volume. */
 const MEASURE = { everyMs: 300_000, growth: 0.005 } as const;
 
 /** Asks stores when they started and how full they are. */
@@ -27,7 +27,7 @@ export class StoreProbe {
   private readonly measured: WeakMap<HistoryStore, { readonly atMs: number; readonly usedBytes: number }> =
     new WeakMap();
 
-  /** Never rejects. */
+  /** Probes a store, and returns its state. Never rejects: a failure becomes the state's `problem`. */
   async stateOf(
     store: HistoryStore,
     capacity: Capacity | undefined,

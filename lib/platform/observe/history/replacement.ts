@@ -8,7 +8,10 @@ import { isOnlyStoreWithPast } from './ages.js';
 
 const DAY_MS = 86_400_000;
 
-/** On the leader, it gives up stores whose host is gone, so that empty ones start on another. Returns its stop. */
+/**
+ * On the leader, gives up stores whose host is gone, so that empty stores start elsewhere. Returns a function that
+ * stops it.
+ */
 export function replaceLostStores(source: ObservedMaster): () => void {
   let isBusy = false;
   return source.history.listen(() => {
@@ -33,7 +36,7 @@ async function replaceOnce(source: ObservedMaster): Promise<void> {
       const status = replica.stateMachine.agents.get(slot.agentId as AgentId)?.status;
       if (status === undefined || status.kind === 'removed') return true;
       const isOverdue = status.kind === 'unreachable' && clock.wallMs() - status.sinceMs >= minutes * 60_000;
-      // While another store is being replaced, this one may be the only one with a past.
+      // While another store is being replaced, this store may be the only one that has older lines.
       const isNeeded =
         slots.length < Number(records.desired()?.spec.instances) ||
         isOnlyStoreWithPast(slot, slots, keptSinceMs);

@@ -5,7 +5,7 @@ import type { ObservedMaster } from '../source.js';
 import type { Recorder } from '../timeline/recorder.js';
 import { EventLog } from './event-log.js';
 
-/** Ships the master's own log and the timeline. */
+/** Creates the shipper that sends the master's own log and the timeline to the history stores. */
 export function masterShipping(
   { replica, host, clock, timers, logger }: ObservedMaster,
   recorder: Recorder,

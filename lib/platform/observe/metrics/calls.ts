@@ -22,7 +22,7 @@ export function outcomeOf({ error, status = 200 }: CallOutcome): Outcome {
   return FAILURES.has(error.code) || CATALOGUE[error.code].certainty === 'unknown' ? 'failed' : 'refused';
 }
 
-/** Times every call that is no stream. Routes come from the route tables, so their number is bounded. */
+/** Times and counts every call except streams. The labels are bounded, since routes come from the route tables. */
 export class CallMetrics implements AccessHooks {
   readonly routes = new Map<string, RouteCounts>();
   private readonly clock: Clock;

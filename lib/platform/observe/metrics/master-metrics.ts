@@ -90,7 +90,7 @@ export class MasterMetrics {
     const saved = await backupStatus({ ...this.source, view: this.source.orchestrator }, FULL_ACCESS);
     const nowMs = this.source.clock.wallMs();
     const lastRuns = await readLastRuns(this.source.orchestrator, FULL_ACCESS, nowMs);
-    // Each of these reads a whole table.
+    // Each of the next two steps reads a whole table, so yield to the event loop after each.
     const tasks = tasksByState(replica.stateMachine);
     await nextSlice();
     const roles = roleTree(replica.stateMachine)
@@ -162,7 +162,7 @@ export class MasterMetrics {
   private updated(task: TaskView): void {
     const { state, reason, sequence, stateMs, launchedMs } = task;
     if (isTerminal(state)) this.ended.set(state, (this.ended.get(state) ?? 0) + 1);
-    // Later updates of a running task are the results of its checks, or its restarts.
+    // Time only the launch: later updates of a running task report its checks or its restarts.
     else if (
       state === TASK_STATE.RUNNING &&
       reason === NO_REASON &&
@@ -194,7 +194,7 @@ function byStatus(
   return states.map((state) => [{ state }, all.filter(({ status }) => status.kind === state).length]);
 }
 
-/** Thousandths by name, without revocable resources. */
+/** Adds the resources to `sums`, in thousandths by name. Revocable resources are left out. */
 function sumInto(sums: Map<string, number>, resources: Resources): Map<string, number> {
   for (const resource of resources) {
     const { name, amount } = resource;

@@ -10,7 +10,10 @@ interface RouteValues {
   readonly tepui_access_log_dropped_lines_total: MetricSample[];
 }
 
-/** Each host has series of its own, so that the restart of one load balancer is an ordinary reset of its counters. */
+/**
+ * Returns the metrics of routes. Each host has its own series, so a load balancer's restart is an ordinary counter
+ * reset.
+ */
 export function routeValues(reports: readonly HostReport[]): RouteValues {
   const series = new Map<
     string,

@@ -1,7 +1,7 @@
 import type { Clock } from '../../../base/primitives/index.js';
 import { Histogram, LONG_BUCKETS_MS, RecentHistogram } from '../../../cluster/metrics/index.js';
 
-/** The durations that the parts of a master report. It is made before them. */
+/** The histograms of durations that a master's parts fill. They are created before those parts. */
 export class MasterTimings {
   readonly sync: RecentHistogram;
   readonly commit: RecentHistogram;
@@ -17,7 +17,7 @@ export class MasterTimings {
     this.allocation = new RecentHistogram(clock);
   }
 
-  /** For `/metrics/snapshot`. */
+  /** Returns the timers that Mesos's `/metrics/snapshot` has. */
   mesosMetrics(): [name: string, value: number][] {
     return [
       ['allocator/mesos/allocation_runs', this.allocation.count],
@@ -29,7 +29,10 @@ export class MasterTimings {
 
 const QUANTILES = { min: 0, p50: 0.5, p90: 0.9, p95: 0.95, p99: 0.99, p999: 0.999, p9999: 0.9999, max: 1 };
 
-/** The last duration, and statistics of the recent ones. As in Mesos, a timer without samples has no keys. */
+/**
+ * Returns a Mesos timer's keys: the last duration and recent quantiles. As in Mesos, a timer without samples has no
+ * keys.
+ */
 function mesosTimer(name: string, histogram: RecentHistogram): [string, number][] {
   const sorted = histogram.recentMs();
   if (sorted.length === 0) return [];

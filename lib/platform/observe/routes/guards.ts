@@ -9,9 +9,12 @@ function guardNames({ rules }: BalancerRoute): string[] {
   return Object.entries(given).flatMap(([key, value]) => (value === undefined ? [] : key));
 }
 
-/** A route inherits rules only within its port. So one of another port or service can open a part of a guarded path. */
+/**
+ * Finds the routes that lack an access rule of the path that encloses them. A route inherits rules only from routes of
+ * its own service port, so a route of another port or service can expose a part of a guarded path.
+ */
 export class RouteGuards {
-  /** By port and host. */
+  /** The routes, keyed by port and host. */
   private readonly sites: Map<string, EnclosingRoutes<BalancerRoute>> = new Map();
 
   add(route: BalancerRoute): void {

@@ -17,7 +17,7 @@ import type { ServedRoute, TrafficSurvey } from './traffic-survey.js';
 
 const USUAL_PORTS: Readonly<Record<string, number>> = { http: 80, https: 443 };
 
-/** `only` is the name of a service, or empty for all that the caller may read. */
+/** Lists the routes that the caller may read, with their traffic. `only` names one service, or is empty for all. */
 export async function listRoutes(
   source: ObservedMaster,
   survey: TrafficSurvey,
@@ -34,7 +34,7 @@ export async function listRoutes(
   const acmeStates = new Map(acmeHosts.map(({ host, state }) => [host, state]));
   const served = new Map<string, Set<ServedRoute>>();
   for (const one of traffic.routes) index(served, `${one.owner} ${one.host} ${one.path}`, one);
-  // A fault may name another team's service.
+  // A fault may name another team's service, so only callers who may read every service see faults.
   const faults = new Map<string, Set<string>>();
   if (access.allowsAll('service.read'))
     for (const one of traffic.faults) index(faults, `${one.service} ${one.port_name}`, one.text);
@@ -51,7 +51,7 @@ export async function listRoutes(
         (one) => (route.isShared ? one.shared : one.port === route.port),
       );
       const url = routeUrl(route, reports[0]);
-      // Labels have an effect only on a load balancer with `--group`.
+      // Show a route from Marathon's labels only if it is served: only a load balancer with `--group` reads labels.
       if (byUrl.has(url) || (route.isLabelled && reports.length === 0)) continue;
       byUrl.set(url, {
         url,
@@ -85,7 +85,10 @@ function countBalancers(reports: readonly ServedRoute[]): number {
   return reports.reduce((sum, { balancers }) => sum + balancers, 0);
 }
 
-/** Only a load balancer knows the numbers of its shared ports, and whether it serves HTTPS. */
+/**
+ * Returns a route's URL. It needs a report, since only a load balancer knows its shared ports and whether it serves
+ * HTTPS.
+ */
 function routeUrl(
   { mode, tls, redirects, host, address, path, port: own }: BalancerRoute,
   report: ServedRoute | undefined,

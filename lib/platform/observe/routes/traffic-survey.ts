@@ -45,10 +45,10 @@ interface Watched {
 
 const PACKAGE_SERVICE = 'lb/proxy';
 const PEER_MS = ANSWER_MS + 1000;
-/** The pages of one master's load balancers share the first size. A page must hold the longest line. */
+/** The size of pages of access logs. One master's load balancers divide `shared`, and `least` holds the longest line. */
 const PAGE_BYTES = { shared: 256 << 10, least: 8 << 10 };
 
-/** Asks all load balancers, each through the master that it watches. It stores nothing, and needs no leader. */
+/** Queries all load balancers, each through the master that it watches. The survey stores nothing, and needs no leader. */
 export class TrafficSurvey {
   readonly links: BalancerLinks;
   private readonly source: ObservedMaster;
@@ -61,12 +61,12 @@ export class TrafficSurvey {
     this.peers = new PeerQueries(source, (question) => this.answerPeer(question), topics);
   }
 
-  /** Returns what stops it. */
+  /** Starts to answer the other masters, and returns a function that stops it. */
   start(): () => void {
     return this.peers.start();
   }
 
-  /** `service` is empty for all. */
+  /** Returns the traffic of a service's routes from all load balancers, or of all routes if `service` is empty. */
   async traffic(service: string): Promise<SurveyedTraffic> {
     const { parts, gaps } = await this.askMasters<SurveyedTraffic>({ kind: 'traffic', service });
     return {
@@ -78,24 +78,24 @@ export class TrafficSurvey {
 
   async log(owner: string, request: api.ReadAccessLogRequest): Promise<api.ReadAccessLogReply> {
     const { parts, gaps } = await this.askMasters<api.ReadAccessLogReply>({ kind: 'log', owner, request });
-    // A load balancer that changes its master may briefly watch both.
+    // Keep one page for each load balancer, since a load balancer that changes its master may briefly watch both.
     const byId = new Map(parts.flatMap(({ pages }) => pages).map((page) => [page.balancer!.id, page]));
     return { pages: [...byId.values()], gaps };
   }
 
-  /** The principals of the load balancers that run another release than their master. */
+  /** Returns the principals of the load balancers that run another release than their master. */
   async outdated(): Promise<Set<string>> {
     const { parts } = await this.askMasters<{ principals: string[]; gaps: [] }>({ kind: 'outdated' });
     return new Set(parts.flatMap(({ principals }) => principals));
   }
 
-  /** A load balancer may call another master than the one that it watches. */
+  /** Forwards a load balancer's answer to the master that asked, since the load balancer may have called another master. */
   async deliver(answer: api.BalancerAnswer): Promise<void> {
     const master = this.masters().find((id) => id === answer.master);
     if (master !== undefined) await this.peers.ask(master, { kind: 'answer', answer }, PEER_MS);
   }
 
-  /** From the load balancers that watch this master, without the routes of services that have gone. */
+  /** Returns the reports of the load balancers that watch this master, without the routes of deleted services. */
   async ownReports(only: string): Promise<{ reports: HostReport[]; gaps: string[] }> {
     const { services } = this.source.directory;
     const wanted = services.get(only);
@@ -138,7 +138,7 @@ export class TrafficSurvey {
         ),
       ),
     );
-    // A load balancer that is frozen or cut off has no watch, but goes on serving.
+    // A load balancer that is frozen or cut off watches no master, but goes on serving.
     const running =
       this.source.directory.services.get(PACKAGE_SERVICE)?.instances.filter(({ ready }) => ready) ?? [];
     if (parts.reduce((sum, { watchers }) => sum + watchers, 0) < running.length)

@@ -1,4 +1,4 @@
-// The agents' part of a search. The masters may have forgotten where a service ran, so every agent is asked.
+// Searches the logs on the agents. The masters may have forgotten where a service ran, so every agent is asked.
 import { setTimeout as delay } from 'node:timers/promises';
 import { TepuiError, utf8Decode } from '../../../base/primitives/index.js';
 import {
@@ -15,9 +15,12 @@ import type { Search } from './request.js';
 
 const MOST_AGENTS = 500;
 const CALLS_AT_ONCE = 50;
-/** An agent that hangs must leave the others time for their lines. */
+/**
+ * The timeout of a search's first step. It is short, so that a hanging agent leaves the others time to send their
+ * lines.
+ */
 const TARGETS_MS = 2500;
-/** The relay admits so much data in each 100 ms. */
+/** The wait before an overloaded call is repeated. The relay to the agents renews its budget every 100 ms. */
 const RETRY_MS = 100;
 const ANSWER_BYTES = { shared: 768 << 10, least: 8 << 10 };
 const MOST_NAMED = 5;
@@ -62,7 +65,10 @@ export class AgentSearch {
     );
   }
 
-  /** `isStored`: a store has answered, so it does not matter what the agents have deleted. */
+  /**
+   * Returns what the result may lack. If a store has answered (`isStored`), what the agents have deleted does not
+   * matter.
+   */
   gaps(isStored: boolean): api.LogGap[] {
     const { concernsMs, selector } = this.search;
     const { silent, removed, unasked } = this.faults;
@@ -73,7 +79,7 @@ export class AgentSearch {
     const begunMs = this.source.history
       .stores('logs')
       .map(({ address }) => address.addedMs ?? address.installedMs ?? 0);
-    // An agent that left well after the span, and after a store began, had sent all of it.
+    // An agent that left after this time had already sent all lines of the searched span to a store.
     const sentMs = Math.max(selector.untilMs, Math.min(...begunMs)) + 10 * MINUTE_MS;
     const matters = ({ status }: AgentView): boolean =>
       !isStored || status.kind === 'connected' || status.sinceMs < sentMs;

@@ -1,4 +1,4 @@
-// The load balancers' part of a search in access logs. They serve pages by offset, and the master filters them.
+// Searches the load balancers' access logs. The load balancers serve pages by offset, and the master filters the lines.
 import { lineTimeMs } from '../../../workloads/display/index.js';
 import { trafficOwner } from '../../discovery/index.js';
 import {
@@ -19,7 +19,10 @@ import { showsText } from './shown-text.js';
 import { rangeSpan } from './store-lines.js';
 
 const MOST_SERVICES = 30;
-/** What a page reads of each log, and at least of each service's. A millisecond's requests must fit. */
+/**
+ * The bytes that a page reads from each load balancer. The services divide `shared`, and each gets at least `least`,
+ * which must hold the requests of one millisecond.
+ */
 const READ_BYTES = { shared: 1 << 20, least: 128 << 10 };
 
 type Read = (request: Partial<api.ReadAccessLogRequest>) => Promise<readonly api.AccessLogPage[]>;

@@ -1,4 +1,4 @@
-// The timeline's events that the stores have.
+// Reads the timeline's events from the history stores.
 import type { Access } from '../../../protocol/auth/index.js';
 import type { HistoryStore } from '../../../workloads/history/index.js';
 import { eachInSlices } from '../../../base/offload/index.js';
@@ -17,11 +17,11 @@ import {
 } from './logsql.js';
 import { LAST_MS } from './request.js';
 
-/** Every master sends each event. */
+/** A store has several rows for one event, since every master sends each event. */
 const ROWS_PER_EVENT = 5;
 const LEAST_ROWS = 1000;
 const MOST_PAGES = 10;
-/** Beyond it, ids are compared on the master, since a query has at most 16 KiB. */
+/** With more ids than this, the master filters the events instead of the store, since a query has at most 16 KiB. */
 const MOST_IDS = 100;
 
 export interface EventSearch extends StoreWait {
@@ -32,7 +32,7 @@ export interface EventSearch extends StoreWait {
   readonly gaps: api.LogGap[];
 }
 
-/** The newest `limit` events of each store. A store that fails is taken out of `stores`. */
+/** Returns the newest `limit` matching events of each store. A store that fails is removed from `stores`. */
 export async function storedEvents(
   stores: Set<HistoryStore>,
   search: EventSearch,
@@ -85,7 +85,7 @@ async function readEvents(store: HistoryStore, search: EventSearch): Promise<Tim
   return [...events.values()].slice(0, limit).reverse();
 }
 
-/** It may select more than `matches` does. */
+/** Returns the LogsQL filter for a query. The filter may select more events than `matches` accepts. */
 function eventFilter(query: TimelineQuery): string {
   const routine =
     query.troubles === true

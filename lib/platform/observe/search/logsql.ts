@@ -1,4 +1,4 @@
-// Queries of VictoriaLogs. Every value enters one through `quote`.
+// Builds and runs LogsQL queries of VictoriaLogs. Every value must enter a query through `quote`.
 import type { Access } from '../../../protocol/auth/index.js';
 import type { HistoryStore } from '../../../workloads/history/index.js';
 import { inSlice } from '../../../base/offload/index.js';
@@ -6,10 +6,13 @@ import type { api } from '../../../protocol/wire/index.js';
 import { LONGEST_SEARCH_MS } from './turns.js';
 
 const ANSWER_BYTES = 4 << 20;
-/** For a store that failed its last probe. It may be back, but must not hold up every page. */
+/** The timeout for a store that failed its last probe. That store may be back, but must not hold up every page. */
 const DOUBTFUL_MS = 1000;
 
-/** LogsQL reads Go's string literals, which include JSON's but for lone surrogates. UTF-8 has none of those. */
+/**
+ * Quotes text for LogsQL, which reads Go's string literals. Those accept JSON strings except for lone surrogates, which
+ * the conversion to UTF-8 replaces.
+ */
 export function quote(text: string): string {
   return JSON.stringify(Buffer.from(text).toString());
 }
@@ -18,25 +21,28 @@ export function oneOf(field: string, values: readonly string[]): string {
   return `${field}:in(${values.map(quote).join(',')})`;
 }
 
-/** The end is exclusive. */
+/** Returns the LogsQL filter for the time from `fromMs` up to, but not including, `toMs`. */
 export function during(fromMs: number, toMs: number): string {
   return `_time:[${new Date(fromMs).toISOString()},${new Date(toMs).toISOString()})`;
 }
 
 export interface Rows<Row> {
   readonly rows: readonly Row[];
-  /** The answer was too large, and these are its first rows. */
+  /** The answer was too large, so `rows` has only its first rows. */
   readonly isTruncated: boolean;
 }
 
 /** How long a search waits for its stores. */
 export interface StoreWait {
   readonly signal: AbortSignal;
-  /** Stores that failed their last probe get all of that time too. */
+  /** Whether a store that failed its last probe gets the search's full time, instead of `DOUBTFUL_MS`. */
   readonly awaitsDoubtful: boolean;
 }
 
-/** A store that failed its probe may only be slow. It is worth a caller's own timeout if there is no better store. */
+/**
+ * Whether to wait fully for stores that failed their probe, since they may only be slow. A search does so if the caller
+ * has set a timeout and no store is healthy.
+ */
 export function awaitsDoubtful(stores: readonly HistoryStore[], timeoutMs: number = 0): boolean {
   return timeoutMs > 0 && stores.every(({ state }) => state.problem !== undefined);
 }
@@ -60,7 +66,10 @@ export async function queryRows<Row>(
   return { rows, isTruncated: false };
 }
 
-/** About where the store's record begins. A master's log file can be much older than the events in its memory. */
+/**
+ * Returns roughly when the store's data begins. For events, masters' log lines do not count, since a master's log file
+ * can be much older than the events in its memory.
+ */
 export async function historyStartMs(
   store: HistoryStore,
   of: 'events' | 'lines',
@@ -76,7 +85,7 @@ export interface StoreFailure {
   readonly error: unknown;
 }
 
-/** One gap for all stores that failed. An error may contain a store's address, so only admins see the errors. */
+/** Returns one gap for all stores that failed. An error may contain a store's address, so only admins see the errors. */
 export function storesGap(
   failures: readonly StoreFailure[],
   access: Access,

@@ -15,24 +15,24 @@ import { awaitsDoubtful, type StoreWait } from './logsql.js';
 const KINDS = ['output', 'access', 'system'] as const;
 const LINES = { usual: 200, most: 5000 };
 const LONGEST_TEXT = 1000;
-/** The year 2200. The stores count nanoseconds in 64 bits. */
+/** The latest time that a search may name, in the year 2200. The stores count nanoseconds in 64 bits. */
 export const LAST_MS = 7_258_118_400_000;
 
-/** A checked request, with what its sources need of the caller. */
+/** A validated search request, with the caller's rights, as the stores, agents and load balancers are searched with it. */
 export interface Search extends StoreWait {
   readonly kind: (typeof KINDS)[number];
   readonly selector: TaskSelector;
   readonly range: PageRange;
   readonly host: string;
-  /** Those that `host` names, or all. */
+  /** The agents that `host` names, or all agents if `host` is empty. */
   readonly agents: readonly AgentView[];
-  /** A loss of older lines does not concern this search. */
+  /** The earliest time that matters to this search. A loss of older lines is not reported as a gap. */
   readonly concernsMs: number;
   readonly isFirstPage: boolean;
   readonly access: Access;
-  /** Takes the `targets` of a line or sandbox. */
+  /** Whether the caller may read a line or sandbox. `targets` is the JSON of the authorization targets that it needs. */
   readonly mayRead: (targets: string) => boolean;
-  /** The sources add to them. */
+  /** What the result may lack. Each source adds its own gaps. */
   readonly gaps: api.LogGap[];
 }
 
@@ -99,7 +99,7 @@ function findProblem(request: api.SearchLogsRequest): string | null {
   return request.until_ms > 0 && request.until_ms < request.since_ms ? 'until_ms is before since_ms' : null;
 }
 
-/** Undefined unless the caller sees a service or job of that name. */
+/** Returns when the service or job of this name was created, or undefined if there is none that the caller may read. */
 function workloadCreatedMs(
   { orchestrator }: ObservedMaster,
   access: Access,

@@ -53,7 +53,7 @@ export async function searchLogs(
     });
   const agents = new AgentSearch(source, search);
   const gaps = (isStored: boolean): api.LogGap[] => {
-    // The stores have what rotation has deleted, or else say that they lack it.
+    // If a store has answered, drop the gaps from log rotation: the stores have those lines, or report their own gap.
     const isKept = isStored && stores.some(({ address }) => (address.installedMs ?? 0) <= search.concernsMs);
     const all = [...search.gaps, ...agents.gaps(isStored)].filter(
       ({ cause }) => !isStored || cause !== 'rotation',
@@ -92,7 +92,7 @@ export async function searchLogs(
   return { lines: found, next: reached, tasks: [], gaps: gaps(stored.length > 0), history };
 }
 
-/** The results of those that answer. */
+/** Asks all stores, and returns the results of those that answer. Failed, full and young stores add gaps to the search. */
 async function askStores<T>(
   stores: readonly HistoryStore[],
   search: Search,
@@ -110,7 +110,7 @@ async function askStores<T>(
   const troubles = failures.length > 0 ? [storesGap(failures, access, signal).message] : [];
   if (stores.length > 0 && stores.every(({ state }) => state.isFull === true))
     troubles.push('the log stores are full, so recent lines may be missing');
-  // A client reports only the first gap of this cause.
+  // Join the troubles into one gap, since a client reports only the first gap with the cause `store`.
   if (troubles.length > 0) gaps.push({ cause: 'store', message: troubles.join('; ') });
   const answers = all.flatMap((one) => (one.status === 'fulfilled' ? [one.value] : []));
   const answered = stores.flatMap(({ address }, i) => (all[i]!.status === 'fulfilled' ? address : []));
@@ -129,16 +129,20 @@ async function askStores<T>(
   return answers.map(([result]) => result);
 }
 
-/** A store with lines from before its installation has deleted none. The agents say what they had deleted by then. */
+/**
+ * Returns the time before which the store may have deleted lines, or 0. A store that still has lines from before its
+ * installation has deleted none, and the agents report what they had deleted by then.
+ */
 async function lossUntilMs(store: HistoryStore, search: Search): Promise<number> {
   const { kind, range } = search;
   const startMs = await historyStartMs(store, 'lines', search);
-  // Nothing reports the rotation of Tepui's own logs, which matters to a reader of their oldest lines.
+  // No source reports the rotation of Tepui's own logs, so a search from their oldest line always learns where they
+  // begin.
   if (kind === 'system' && !range.backward) return startMs;
   return startMs <= (store.address.installedMs ?? 0) ? 0 : startMs;
 }
 
-/** Of two tasks with one id, the first counts unless the second still runs. */
+/** Merges lists of tasks by id. Of two entries for one task, the first is kept, unless the second has `ends`. */
 async function mergeTasks(lists: readonly (readonly api.SearchedTask[])[]): Promise<api.SearchedTask[]> {
   const tasks = new Map<string, api.SearchedTask>();
   for (const list of lists)

@@ -1,4 +1,4 @@
-// A search matches a line as it is shown, which is not always as it is stored.
+// Matches a search's text against a line as it is shown, which can differ from how the line is stored.
 import { scrubbedJson } from '../../../base/primitives/index.js';
 import { formatRequest, parseAccessLine } from '../../../workloads/display/index.js';
 import { quote } from './logsql.js';
@@ -14,7 +14,7 @@ const LEVELS: Readonly<Record<string, string>> = {
 };
 const MOST_WORDS = 5;
 
-/** LogsQL for the stored lines that may show the text. `showsText` decides. */
+/** Returns a LogsQL filter for the stored lines that may show the text. `showsText` makes the exact check. */
 export function textFilter(kind: Search['kind'], text: string): string {
   if (text === '') return '';
   const has = (part: string): string => `_msg:*${quote(part)}*`;
@@ -23,7 +23,7 @@ export function textFilter(kind: Search['kind'], text: string): string {
     const levels = Object.keys(LEVELS).filter((level) => text.includes(LEVELS[level]!));
     return `(${[text, ...levels.map((level) => `"level":${level},`)].map(has).join(' or ')})`;
   }
-  // Showing a request reorders its fields, and adds only shorter words than these.
+  // A request is shown with its fields reordered and short words added, so filter only by the text's longer words.
   const words: string[] = text.replaceAll('%20', ' ').match(/[a-z]{3,}|\d{2,}/gi) ?? [];
   return words
     .sort((a, b) => b.length - a.length)
@@ -32,7 +32,7 @@ export function textFilter(kind: Search['kind'], text: string): string {
     .join(' ');
 }
 
-/** For a line that has passed `textFilter`, or any line of an access log. */
+/** Whether a line shows the text. The line must have passed `textFilter`, unless it is from an access log. */
 export function showsText(kind: Search['kind'], line: string, text: string): boolean {
   if (kind === 'output' || text === '') return true;
   if (kind === 'system') return line.includes(text);
@@ -40,7 +40,7 @@ export function showsText(kind: Search['kind'], line: string, text: string): boo
   return entry !== null && ` ${formatRequest(entry)}`.includes(text);
 }
 
-/** A line of a master or agent, with the name of its level, and without what a support bundle leaves out. */
+/** Formats a master's or agent's log line: names its level, and removes the secrets that a support bundle removes too. */
 export function shownSystemLine(line: string): string {
   try {
     const entry = JSON.parse(line) as { level?: number };

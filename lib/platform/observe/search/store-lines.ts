@@ -16,17 +16,23 @@ import type { Search } from './request.js';
 import { shownSystemLine, showsText, textFilter } from './shown-text.js';
 
 const FIELDS = '_time, _msg, base64, source, name, host, task, taskName, stream, origin, file, "offset"';
-/** A store sorts in a fifth of its memory, which may hold only so many of the longest lines. */
+/**
+ * A failed query is repeated with this limit. A store sorts in a fifth of its memory, which may hold only a few long
+ * lines.
+ */
 const FEW_ROWS = 50;
-/** Beyond the page, for repeats and for the millisecond in which the page begins. */
+/** Rows read beyond the page's limit, to allow for duplicates and for the millisecond in which the page begins. */
 const SPARE_ROWS = 200;
-/** A store reads all that it sorts, so a page looks at growing spans of time. */
+/** A page searches growing windows of time, since a store reads all rows that it sorts. */
 const WINDOW = { firstMs: 2000, growth: 6 };
-/** After this long, a page ends with what it has. */
+/** After this long, a page ends with the lines found so far. */
 const ENOUGH_MS = 1000;
 const ENOUGH_CHARACTERS = 1 << 20;
 
-/** Reads one page from one store. A store sorts fastest by time alone, so this reads whole milliseconds, which the merge sorts. */
+/**
+ * Reads one page from one store. A store sorts fastest by time alone, so whole milliseconds are read, and sorted in the
+ * merge.
+ */
 export class StoreLines {
   private readonly store: HistoryStore;
   private readonly kind: Search['kind'];
@@ -46,7 +52,7 @@ export class StoreLines {
     this.wait = search;
   }
 
-  /** The filter's lines lie in `[fromMs, toMs)`. */
+  /** Reads the page. All lines that match the filter lie in `[fromMs, toMs)`. */
   async read(fromMs: number, toMs: number): Promise<Matches> {
     const { lines, range } = this;
     const { backward } = range;
@@ -69,11 +75,14 @@ export class StoreLines {
     return { lines };
   }
 
-  /** One write can have more lines than a page. Returns where it stopped, if it did. */
+  /**
+   * Reads the lines of one millisecond, which can be more than a page. Returns the key at which it stopped early, if
+   * any.
+   */
   private async readMillisecond(timeMs: number, hasRequests: boolean): Promise<string | undefined> {
     const { above, below, backward } = this.range;
     const when = during(timeMs, timeMs + 1);
-    // The keys of requests are not in the store, but a millisecond has few of them.
+    // The store cannot sort requests by their keys, but a millisecond has few requests, so fetch them all.
     if (hasRequests) {
       this.keep((await this.fetch(when)).found);
       return undefined;
@@ -86,7 +95,7 @@ export class StoreLines {
         : '';
     const { found, isTruncated } = await this.sorted(`${when} ${rest}`, ['origin', 'file', '"offset"']);
     this.keep(found);
-    // The last line may have a longer repeat beyond the limit.
+    // Stop before the last line, since a longer copy of that line may lie beyond the limit.
     return isTruncated
       ? (found.findLast(({ key }) => key !== found.at(-1)!.key) ?? found[0]!).key
       : undefined;
@@ -154,7 +163,7 @@ export class StoreLines {
   }
 }
 
-/** The milliseconds in which a range has keys. The end is exclusive. */
+/** Returns the span of milliseconds in which a range can have keys. The end is exclusive. */
 export function rangeSpan({ above, below }: PageRange): [fromMs: number, toMs: number] {
   const [fromMs, toMs] = [keyTimeMs(above), keyTimeMs(below)];
   return [above === keyAfter(fromMs) ? fromMs + 1 : fromMs, below === keyBefore(toMs) ? toMs : toMs + 1];

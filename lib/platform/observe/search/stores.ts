@@ -1,4 +1,4 @@
-// The stores' part of a search. Each query is limited to the `targets` that the caller may read.
+// Searches the history stores. Each query is limited to the lines whose `targets` the caller may read.
 import {
   MOST_TASKS,
   type Matches,
@@ -11,7 +11,7 @@ import { during, oneOf, queryRows, quote } from './logsql.js';
 import { LAST_MS, type Search } from './request.js';
 import { StoreLines, rangeSpan } from './store-lines.js';
 
-/** A store takes queries of 16 KiB. */
+/** The most bytes of targets in one query. A store takes queries of at most 16 KiB. */
 const TARGETS_BYTES = 9000;
 const MOST_DROPS = 20;
 const DROP_REASONS: Readonly<Record<string, string>> = {
@@ -49,7 +49,10 @@ export async function storedTasks(store: HistoryStore, search: Search): Promise<
   }));
 }
 
-/** It ignores the text, so neither its cost nor its result says what others' lines contain. */
+/**
+ * Returns a filter and a time span for the lines that the caller may read, or null if there are none. The search text
+ * is ignored here, so that neither the cost nor the result reveals what other users' lines contain.
+ */
 async function findReadable(store: HistoryStore, search: Search): Promise<Readable | null> {
   const [fromMs, toMs] = rangeSpan(search.range);
   if (fromMs >= toMs) return null;
@@ -110,7 +113,7 @@ async function noteDrops(store: HistoryStore, search: Search): Promise<void> {
   const group = 'targets, source, name, taskName, reason';
   const query =
     `${subjectFilter(search)} dropped:* ${during(selector.sinceMs, LAST_MS + 1)} sinceMs:<${selector.untilMs}` +
-    // A marker may have been sent twice.
+    // A marker of dropped lines may have been sent twice, so merge the duplicates before summing.
     ` | stats by (${group}, origin, file, "offset") max(dropped) dropped, min(sinceMs) sinceMs, max(untilMs) untilMs, max(estimated) estimated` +
     ` | stats by (${group}) sum(dropped) dropped, min(sinceMs) sinceMs, max(untilMs) untilMs, max(estimated) estimated`;
   const { rows } = await queryRows<StoredLine>(store, query, search);

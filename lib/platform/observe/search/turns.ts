@@ -4,7 +4,7 @@ import type { Caller } from '../../../protocol/net/index.js';
 
 const LIMITS = { running: 6, runningPerPrincipal: 3, waiting: 200, waitingPerPrincipal: 20 } as const;
 const WATCH_MS = 100;
-/** However patient its caller is, since others wait for the turn. */
+/** The longest that a search may run, whatever its caller's timeout, since other searches wait for its turn. */
 export const LONGEST_SEARCH_MS = 120_000;
 
 interface Turn {
@@ -18,8 +18,8 @@ export class SearchTurns {
   private readonly waiting: Set<Turn> = new Set();
 
   /**
-   * The signal aborts when the time is up or the caller has left. `timeoutMs` is the caller's: it replaces `usualMs`, and includes
-   * the wait for the turn. Rejects with OVERLOADED.
+   * Runs `work` when its turn comes, or rejects with OVERLOADED. The signal aborts when the time is up or the caller
+   * has left. The caller's `timeoutMs` replaces `usualMs`, and includes the wait for the turn.
    */
   async run<T>(
     { access, isGone }: Pick<Caller, 'access' | 'isGone'>,
@@ -52,7 +52,7 @@ export class SearchTurns {
     }
   }
 
-  /** Those with the fewest running searches go first. */
+  /** Starts waiting searches, first those of the principals with the fewest running searches. */
   private admit(): void {
     for (let has = 0; has < LIMITS.runningPerPrincipal; has++)
       for (const turn of this.waiting) {

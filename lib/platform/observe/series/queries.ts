@@ -22,7 +22,7 @@ export const GROUP_LABELS: Readonly<Record<SeriesKind, readonly string[]>> = {
   route: ['name', 'route'],
 };
 
-/** Matches one stored series for each host of each subject that the request may mean. */
+/** Returns a selector that matches one stored series for each host of each subject that the request may mean. */
 export function listingSelector({ kind, name, project, host }: SeriesRequest, source: SampleSource): string {
   const filters = equalTo({ __name__: sampleName(source, SOURCES[source].listed), host });
   if (kind === 'host') filters.push(...equalTo({ host: name }));
@@ -34,7 +34,10 @@ export function listingSelector({ kind, name, project, host }: SeriesRequest, so
   return `{${filters.join()}}`;
 }
 
-/** Reads only `members`. Each result has the label `rollup`, which names one of three functions. */
+/**
+ * Returns the query for a metric of the series `members`. Each result's label `rollup` says if it is a sum, count or
+ * maximum.
+ */
 export function rangeQuery(
   { kind, host }: SeriesRequest,
   { name, source, combination }: Metric,
@@ -76,7 +79,7 @@ function memberSelector(
   return `{${Array.from(names, ([filters, own]) => `${filters},${label}=~${JSON.stringify([...own].join('|'))}`).join(' or ')}}`;
 }
 
-/** An empty value stands for any. */
+/** Returns a label filter for each label that has a value. An empty value matches anything. */
 function equalTo(labels: SampleLabels): string[] {
   return Object.entries(labels).flatMap(([name, value]) =>
     value === '' ? [] : `${name}=${JSON.stringify(value)}`,

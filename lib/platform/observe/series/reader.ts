@@ -10,37 +10,43 @@ import { divideSpan, type Metric, type SeriesRequest, type Steps } from './reque
 import type { SubjectNamer } from './subjects.js';
 
 const MOST = { listed: 5000, points: 20_000, subjectsPerQuery: 30, answerBytes: 4 << 20 } as const;
-/** A store needs 16 bytes for each, and gives all its queries a quarter of its memory. */
+/**
+ * The most samples that one query reads. A store needs 16 bytes for each, and gives all queries a quarter of its
+ * memory.
+ */
 const SAMPLES_PER_QUERY = 100_000;
 const TIMEOUT_MS = { listing: 5000, query: 8000 } as const;
 
 export interface SeriesWait {
   readonly signal: AbortSignal;
-  /** The caller's own. */
+  /** The timeout that the caller has set, if any. */
   readonly timeoutMs: number | undefined;
 }
 
 interface Subject {
   readonly name: string;
   readonly route: string;
-  /** Its stored series, by their JSON. */
+  /** The labels of the subject's stored series, keyed by their JSON. */
   readonly members: Map<string, SampleLabels>;
 }
 
 type Rollups = Record<'sum_over_time' | 'count_over_time' | 'max_over_time', number>;
-/** By the end of the step, in seconds. */
+/** The rollups of each step, keyed by the step's end in seconds. */
 type RollupsByTime = Map<number, Rollups>;
 
 interface Matrix {
   readonly result: readonly { readonly metric: SampleLabels; readonly values: readonly [number, string][] }[];
 }
 
-/** Answers one request from all stores. It lists the stored series first, and then reads those that the caller may see. */
+/**
+ * Answers one request for series from all stores. It lists the stored series, and then reads those that the caller may
+ * see.
+ */
 export class SeriesReader {
   private readonly request: SeriesRequest;
   private readonly nameSubject: SubjectNamer;
   private readonly wait: SeriesWait;
-  /** Those that have not failed. */
+  /** The stores that have not failed during this request. */
   private readonly stores: Set<HistoryStore>;
   private readonly gaps: Set<string> = new Set();
 
@@ -123,7 +129,10 @@ export class SeriesReader {
       .map((key) => subjects.get(key)!);
   }
 
-  /** While all stores are throttled, shorter steps would be empty, and look like an outage. */
+  /**
+   * Returns how many points to read. If all stores thin their samples, shorter steps would be empty and look like an
+   * outage.
+   */
   private usefulPoints(): number {
     const { points, sinceMs, untilMs } = this.request;
     const everyMs = Math.min(...Array.from(this.stores, ({ state }) => state.sampleEveryMs ?? 0));
@@ -176,14 +185,17 @@ export class SeriesReader {
     return series.filter(({ points }) => points.length > 0);
   }
 
-  /** A store that fails is named in the gaps, and not asked again. */
+  /**
+   * Sends a request to each store, and returns the answers. A store that fails is named in the gaps, and not asked
+   * again.
+   */
   private async askStores<Data>(
     path: string,
     params: Record<string, string>,
     usualMs: number = TIMEOUT_MS.query,
   ): Promise<Data[]> {
     const { signal, timeoutMs = 0 } = this.wait;
-    // A store that hangs must leave the others time for the further queries.
+    // Divide the caller's timeout among the stores, so that a hanging store leaves time for the further queries.
     const limitMs = Math.max(
       usualMs,
       Math.floor(Math.min(timeoutMs, LONGEST_SEARCH_MS) / (this.stores.size || 1)),
@@ -203,7 +215,7 @@ export class SeriesReader {
     return answers;
   }
 
-  /** The store's own words are left out, since they may quote the series of other teams. */
+  /** Stops asking a store, and adds a gap. The store's error is left out, since it may quote other teams' series. */
   private giveUp(store: HistoryStore): void {
     this.stores.delete(store);
     this.gaps.add(
@@ -214,7 +226,7 @@ export class SeriesReader {
   }
 }
 
-/** One step of a batch fits into a query. */
+/** Groups the subjects into batches so small that one step of a batch fits into one query. */
 function batches(subjects: readonly Subject[], { stepMs }: Steps, mostSubjects: number): Subject[][] {
   const all: Subject[][] = [];
   let samples = Infinity;
@@ -241,7 +253,10 @@ function rollupsByTime(results: Matrix['result']): RollupsByTime {
   return all;
 }
 
-/** Each step has the mean of the store that misses the least of it, and the highest peak of all stores. */
+/**
+ * Merges the stores' points. Each step gets the mean of the store with the most samples, and the highest peak of any
+ * store.
+ */
 function mergePoints(
   ofStores: readonly RollupsByTime[],
   { combination }: Metric,

@@ -1,4 +1,4 @@
-// What a request for series may ask, and the steps of its answer.
+// Validates a request for series, and divides its time span into steps.
 import { TepuiError } from '../../../base/primitives/index.js';
 import type { SampleSource, SampleValues } from '../../../workloads/history/index.js';
 import { SAMPLE_MS } from '../../../cluster/metrics/index.js';
@@ -42,7 +42,7 @@ const METRICS: Readonly<Record<SeriesKind, readonly Metric[]>> = {
   host: metrics('host', 'each', [...USE, ...DISK, 'cpus_total', 'memory_total_bytes']),
   service: [...WORKLOAD, ...TRAFFIC],
   job: WORKLOAD,
-  // Some services have no limit, so the sum of the others' would be no limit of the project.
+  // A project has no memory limit: some of its services may have none, so the sum of the others' limits would mislead.
   project: [...WORKLOAD.filter(({ name }) => name !== 'memory_limit_bytes'), ...TRAFFIC],
   volume: metrics('volume', 'each', DISK),
   route: TRAFFIC,
@@ -51,7 +51,7 @@ const METRICS: Readonly<Record<SeriesKind, readonly Metric[]>> = {
 const DAY_MS = 86_400_000;
 const MOST = { days: 31, points: 1000, nameLength: 1024 } as const;
 const USUAL_POINTS = 240;
-/** By then, a store shows the samples of all hosts. */
+/** The time within which the samples of all hosts reach a store. Newer samples are not read. */
 const ARRIVAL_MS = 8000;
 
 export type SeriesKind = 'host' | 'service' | 'job' | 'project' | 'volume' | 'route';
@@ -71,7 +71,7 @@ export interface SeriesRequest
   readonly metrics: readonly Metric[];
 }
 
-/** Throws INVALID_ARGUMENT. */
+/** Validates a request, and fills in its defaults. Throws INVALID_ARGUMENT. */
 export function parseRequest(request: api.QuerySeriesRequest, nowMs: number): SeriesRequest {
   const { since_ms: sinceMs, host, points } = request;
   if (!Object.hasOwn(METRICS, request.kind)) refuse(`kind must be one of ${Object.keys(METRICS).join(', ')}`);
@@ -86,7 +86,7 @@ export function parseRequest(request: api.QuerySeriesRequest, nowMs: number): Se
   if (points > MOST.points) refuse(`points must be at most ${MOST.points}`);
   const untilMs = Math.min(request.until_ms || nowMs, nowMs);
   if (sinceMs >= untilMs) refuse('the span must begin in the past, and before its end');
-  // The caller's clock may differ.
+  // Allow a tenth of a day more, since the caller's clock may differ.
   if (untilMs - sinceMs > (MOST.days + 0.1) * DAY_MS)
     refuse(`the span must be at most ${MOST.days} days long`);
   const arrivedMs = Math.min(untilMs, Math.floor((nowMs - ARRIVAL_MS) / SAMPLE_MS) * SAMPLE_MS);
@@ -103,7 +103,10 @@ export function parseRequest(request: api.QuerySeriesRequest, nowMs: number): Se
   };
 }
 
-/** The last step ends with the span. The first may begin before it, by less than a step. */
+/**
+ * Divides a span into at most `points` steps. The last step ends with the span, and the first may begin before the
+ * span.
+ */
 export function divideSpan(span: SeriesSpan, points: number): Steps {
   const [first, last] = [Math.floor(span.sinceMs / SAMPLE_MS), Math.ceil(span.untilMs / SAMPLE_MS)];
   const step = Math.ceil((last - first) / points);

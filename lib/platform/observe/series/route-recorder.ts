@@ -10,17 +10,20 @@ import type { ObservedMaster } from '../source.js';
 
 const MOST_ROUTES = 2000;
 
-/** Since the load balancer's start. */
+/** A route's counters since the load balancer started. */
 type Counts = Record<'requests' | 'clientErrors' | 'serverErrors' | 'durationMs', number>;
 
 const NO_COUNTS: Readonly<Counts> = { requests: 0, clientErrors: 0, serverErrors: 0, durationMs: 0 };
 
-/** Writes the traffic of the load balancers that watch this master to the history. It has no timer while history is off. */
+/**
+ * Writes the traffic of the load balancers that watch this master to the history stores. No timer runs while history is
+ * off.
+ */
 export class RouteRecorder {
   private readonly source: ObservedMaster;
   private readonly survey: TrafficSurvey;
   private readonly sender: SampleSender;
-  /** By the JSON of their labels. */
+  /** The counters at the last sample, keyed by the JSON of their labels. */
   private counts: ReadonlyMap<string, Counts> = new Map();
   private countedMs = 0;
   private timer: TimerHandle | undefined;
@@ -31,7 +34,7 @@ export class RouteRecorder {
     this.sender = new SampleSender(() => source.history.stores('metrics'), source);
   }
 
-  /** Returns what stops it. */
+  /** Starts to record, and returns a function that stops it. */
   start(): () => void {
     const { history } = this.source;
     const stopListening = history.listen(() => {

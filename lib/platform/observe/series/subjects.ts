@@ -11,7 +11,7 @@ import {
 } from '../../orchestrator/index.js';
 import type { SeriesRequest } from './request.js';
 
-/** Returns the subject's name; undefined if the series is not for this caller or this request. */
+/** Returns the name of a series' subject, or undefined if the caller may not read the series or did not ask for it. */
 export type SubjectNamer = (labels: SampleLabels) => string | undefined;
 
 export async function subjectNamer(
@@ -21,14 +21,14 @@ export async function subjectNamer(
 ): Promise<SubjectNamer> {
   if (request.kind === 'volume') return volumeNamer(request, access, world());
   if (request.kind === 'host') return ({ host }) => (access.allows('agent.read', {}) ? host : undefined);
-  // The role is that of the time of the sample, so a team that takes over a name does not get its past.
+  // Check the role that the sample was recorded with, so that a team that takes over a name cannot read its past.
   return ({ kind, role = '', name = '' }) => {
     if (!access.allows(kind === 'job' ? 'job.read' : 'service.read', { role, name })) return undefined;
     return request.kind === 'project' ? request.name || /^[^/]+(?=\/)/.exec(name)?.[0] : name;
   };
 }
 
-/** Agents know a volume only by its id. */
+/** Returns a namer that maps volumes' ids to their names, since agents label a volume's samples only with its id. */
 async function volumeNamer(
   { name, project }: SeriesRequest,
   access: Access,

@@ -29,7 +29,7 @@ function frameworkSubject(stateMachine: StateMachine, id: FrameworkId): Timeline
 }
 
 export class ClusterEvents {
-  /** Of the agents that were last seen in another mode than `active`. */
+  /** The last known mode of each agent that is not `active`. */
   private readonly modes = new Map<AgentId, string>();
   private readonly agentTimeoutMs: number;
 
@@ -37,7 +37,7 @@ export class ClusterEvents {
     this.agentTimeoutMs = agentTimeoutMs;
   }
 
-  /** Null for a change that is of no interest to people. */
+  /** Returns the timeline's event for a change of the state, or null if the change is of no interest to users. */
   changed(stateMachine: StateMachine, event: StateEvent): TimelineEntry | null {
     const found = this.describe(stateMachine, event);
     return found && eventOf(...found, stateMachine.clockMs, event.revision);
@@ -158,7 +158,7 @@ function fitness(stateMachine: StateMachine, agentId: AgentId): Happening {
     : ['unhealthy', `the agent cannot start tasks: ${fault.message}`, 'error'];
 }
 
-/** `agentTimeoutMs` is this master's present setting: the log does not record the leader's. */
+/** Describes the loss of an agent. `agentTimeoutMs` is this master's present setting, since the log lacks the leader's. */
 function agentStatus(agent: AgentView | null, agentTimeoutMs: number): Happening | null {
   const status = agent?.status;
   if (status?.kind === 'disconnected')
@@ -200,7 +200,7 @@ function stored(subject: TimelineSubject, all: readonly Dated[]): TimelineEntry[
   );
 }
 
-/** What the state still tells of an agent. */
+/** Reconstructs an agent's past events from the timestamps in the state. */
 export function storedAgentEvents(
   stateMachine: StateMachine,
   agent: AgentView,

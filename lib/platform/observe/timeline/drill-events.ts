@@ -3,7 +3,7 @@ import { DRILL_PREFIX, parseVolumeName, readDrill } from '../../orchestrator/ind
 import type { StateMachine } from '../../../consensus/state/index.js';
 import { eventOf, type TimelineEntry, type Happening } from './event.js';
 
-/** For a changed record of backups: the end of a drill, as an event of the volume's service. */
+/** If the changed record marks the end of a backup drill, returns that end as an event of the volume's service. */
 export function drillEvents(stateMachine: StateMachine, key: string): TimelineEntry[] {
   const record = key.startsWith(DRILL_PREFIX) ? readDrill(stateMachine, key) : undefined;
   const last = record?.obstacle ?? record?.failure ?? record?.proof;

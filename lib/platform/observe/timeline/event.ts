@@ -1,7 +1,7 @@
 export type TimelineKind = 'task' | 'service' | 'job' | 'agent' | 'framework' | 'cluster';
 export type Severity = 'info' | 'warning' | 'error';
 
-/** `TimelineEvent` in diagnostics.proto describes the fields. */
+/** One event of the timeline. `TimelineEvent` in diagnostics.proto describes the fields. */
 export interface TimelineEntry {
   readonly timeMs: number;
   readonly revision: number;
@@ -13,14 +13,14 @@ export interface TimelineEntry {
   readonly severity: Severity;
   readonly frameworkId?: string;
   readonly agentId?: string;
-  /** Of a task, service or job: it decides who may see the event. */
+  /** The role of the task, service or job, which decides who may see the event. */
   readonly role?: string;
   /** The service or job of a task. */
   readonly owner?: string;
   readonly launchedMs?: number;
-  /** Of the task's last update, as the state machine numbers it. */
+  /** The reason of the task's last status update, as the state machine numbers it. */
   readonly reason?: number;
-  /** Of an event about a master: how often that master had started. */
+  /** For an event about a master: how many times that master had started. */
   readonly boot?: number;
 }
 
@@ -40,7 +40,7 @@ export function eventOf(
 
 const DETAIL_LENGTH = 300;
 
-/** It copies, since a slice would keep the whole text in memory. */
+/** Truncates an event's detail. The result is a copy, since a slice would keep the whole text in memory. */
 export function shortened(text: string): string {
   return text.length <= DETAIL_LENGTH
     ? text
@@ -49,9 +49,12 @@ export function shortened(text: string): string {
         .join('')}…`;
 }
 
-/** Equal for the same event from two masters, or from the history and the state. */
+/**
+ * Returns a key that is equal for all reports of one event, whether from two masters, or from the timeline and the
+ * state.
+ */
 export function keyOf({ kind, id, frameworkId, event, detail, timeMs, revision }: TimelineEntry): string {
-  // Each master notes an election by its own clock.
+  // The key of an election has no time, since each master notes the election by its own clock.
   if (event === 'leader') return `leader ${detail}`;
   return JSON.stringify([kind, id, frameworkId, event, timeMs, kind === 'task' ? revision : 0]);
 }

@@ -1,6 +1,9 @@
 import type { TimelineEntry } from './event.js';
 
-/** Routine events of tasks have a ring of their own, so that a burst of launches does not push out the rarer ones. */
+/**
+ * The sizes of the ring buffers. Routine task events have their own, so that a burst of launches keeps the rarer
+ * events.
+ */
 export const KEPT = { routine: 20_000, failures: 5000, others: 5000 } as const;
 
 class Ring {
@@ -20,7 +23,7 @@ class Ring {
     this.next = (this.next + 1) % this.size;
   }
 
-  /** The newest that are wanted, oldest first. */
+  /** Returns the newest `limit` events that are wanted, oldest first. */
   newest(wanted: (event: TimelineEntry) => boolean, limit: number): TimelineEntry[] {
     const { events } = this;
     const found: TimelineEntry[] = [];
@@ -34,7 +37,7 @@ class Ring {
 
 /** The recent events, in this master's memory. */
 export class TimelineHistory {
-  /** It has every event from this time on, unless a ring has overflowed. */
+  /** The history has every event from this time on, unless a ring has overflowed. */
   readonly beganMs: number;
   private readonly routine = new Ring(KEPT.routine);
   private readonly failures = new Ring(KEPT.failures);

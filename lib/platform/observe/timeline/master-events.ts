@@ -1,9 +1,10 @@
-// Events of masters. The log does not record them, so each master notes what it sees of the others, by its own clock.
+// Records the failures and returns of masters. The Raft log has none, so each master notes what it sees, by its own
+// clock.
 import type { MemberId, TimerHandle } from '../../../base/primitives/index.js';
 import { PUSH_TOPICS, type MasterContext } from '../../../cluster/master/index.js';
 import { eventOf, type Happening, type TimelineEntry } from './event.js';
 
-/** A connection that comes back to the same process within this time was no failure. */
+/** A lost connection is no failure if it comes back to the same process within this time. */
 export const RECONNECT_MS = 2000;
 /** Two masters note the same event at most this far apart. */
 const SAME_EVENT_MS = 10_000;
@@ -23,7 +24,7 @@ export class MasterEvents {
     this.add = add;
   }
 
-  /** Returns what stops it. */
+  /** Starts to watch the other masters, and returns a function that stops it. */
   start(): () => void {
     const forget = this.context.replica.listen({
       peerUp: ({ memberId, boot }) => this.connected(memberId, boot),

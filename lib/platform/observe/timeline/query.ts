@@ -2,7 +2,7 @@ import type { TimelineEntry } from './event.js';
 
 /** Which events are wanted. It is plain data, so that other masters can be asked too. */
 export type TimelineQuery = Subjects & {
-  /** The end is exclusive. */
+  /** The time span of the events. `untilMs` is exclusive. */
   readonly sinceMs?: number | undefined;
   readonly untilMs?: number | undefined;
   readonly troubles?: boolean | undefined;
@@ -13,7 +13,7 @@ type Subjects =
   | { readonly of: 'task'; readonly name: string; readonly frameworkIds: readonly string[] | null }
   | { readonly of: 'service' | 'job' | 'group'; readonly name: string; readonly notable: boolean }
   | { readonly of: 'agent' | 'framework'; readonly ids: readonly string[]; readonly notable: boolean }
-  /** What happened around a subject: to the cluster, and to these agents and frameworks. */
+  /** The events around another subject's events: those of the cluster, and of the agents and frameworks in `ids`. */
   | {
       readonly of: 'context';
       readonly ids: readonly string[];

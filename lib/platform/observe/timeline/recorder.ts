@@ -10,7 +10,7 @@ import { MasterEvents } from './master-events.js';
 import { killEvent, launchEvent, updateEvent } from './task-events.js';
 import { WorkloadEvents } from './workload-events.js';
 
-/** Hears of each launch and status update, with the task as that left it. It must not keep the task's bytes. */
+/** Called after each launch and status update, with the task's new state. A listener must not keep the task's bytes. */
 export type TaskListener = (change: 'task-launched' | 'task-updated', task: TaskView) => void;
 
 /** Turns what this master applies into a history. Every master applies the same log, so they all record the same events. */
@@ -34,14 +34,14 @@ export class Recorder {
     this.history = new TimelineHistory(context.clock.wallMs());
   }
 
-  /** Returns what stops it. */
+  /** Starts to record, and returns a function that stops it. */
   start(): () => void {
     const { replica, clock } = this.context;
     return replica.listen({
       loaded: (stateMachine) => this.prime(stateMachine),
       changed: (event) => this.changed(event),
       leadership: (view) => this.leadership(view),
-      // What a snapshot skipped is a gap, which the other masters can fill.
+      // The entries that a snapshot skipped leave a gap in the history, which the other masters can fill.
       reset: (stateMachine) => {
         this.history = new TimelineHistory(clock.wallMs());
         [this.cluster, this.workloads] = [new ClusterEvents(this.agentTimeoutMs), new WorkloadEvents()];
@@ -63,7 +63,7 @@ export class Recorder {
     try {
       this.record(event);
     } catch (err) {
-      // Such as a record of a newer release. An exception here would end every master at the same entry.
+      // A newer release's record can throw here. An uncaught exception would crash every master at the same entry.
       this.context.logger.warn({ err, kind: event.kind }, 'an event is missing from the timeline');
     }
   }

@@ -15,14 +15,17 @@ import type { TimelineQuery } from './query.js';
 import { launchEvent, updateEvent } from './task-events.js';
 import { storedWorkloadEvents } from './workload-events.js';
 
-/** In the order in which a name without a kind is tried. A service comes before its tasks, which have its name. */
+/**
+ * The kinds of subject, in the order in which a bare name is looked up. A service precedes its tasks, which share its
+ * name.
+ */
 export const SUBJECT_KINDS = ['service', 'job', 'agent', 'task', 'framework'] as const;
 
 export type SubjectKind = (typeof SUBJECT_KINDS)[number];
 
 export interface TimelineLookup {
   readonly query: TimelineQuery;
-  /** What the replicated state tells, for the time before the history began. */
+  /** The events reconstructed from the replicated state, for the time before the history began. */
   readonly stored: readonly TimelineEntry[];
 }
 
@@ -70,7 +73,7 @@ export function lookUp(
   };
 }
 
-/** Reads every task, so it is the last resort. */
+/** Reconstructs the events of the tasks with this name from the state. It reads every task, so it is the last resort. */
 export async function storedEventsOfTasksNamed(
   stateMachine: StateMachine,
   { name, framework }: api.TimelineRequest,
@@ -89,7 +92,7 @@ export async function storedEventsOfTasksNamed(
   return events;
 }
 
-/** An empty name stands for all. */
+/** Returns the frameworks with this id or name, or all frameworks if `text` is empty. */
 function frameworksCalled(stateMachine: StateMachine, text: string): FrameworkView[] {
   return stateMachine.frameworks
     .list()

@@ -34,7 +34,7 @@ const STATE_WORDS = new Map(
   Object.values(TASK_STATE).map((state) => [state, wordsOf(taskStateName(state), '-')]),
 );
 
-/** `REASON_AGENT_REMOVED` as `agent removed`. */
+/** Turns an enum's name into words: `REASON_AGENT_REMOVED` becomes `agent removed`. */
 function wordsOf(name: string, separator: string): string {
   return name.toLowerCase().split('_').slice(1).join(separator);
 }
@@ -43,7 +43,7 @@ export function stateWord(state: TaskStateCode): string {
   return STATE_WORDS.get(state)!;
 }
 
-/** One shape for all of them: this runs three times for each task. */
+/** Builds a task's event. All such events have one object shape, since this runs three times for each task. */
 function taskEvent(
   task: TaskView,
   [event, detail, severity = 'info']: Happening,
@@ -69,13 +69,13 @@ function taskEvent(
   };
 }
 
-/** A sidecar is named `SERVICE.CONTAINER`. */
+/** Returns the service or job of a task, or an empty string. A sidecar's task is named `SERVICE.CONTAINER`. */
 function ownerOf({ frameworkId, name, group, taskId }: TaskView): string {
   if (frameworkId !== ORCHESTRATOR) return '';
   return group === null || group === taskId ? name : name.slice(0, name.lastIndexOf('.'));
 }
 
-/** Its detail is added when it is read. */
+/** Returns the event of a task's launch. Its detail is filled in only when the event is read. */
 export function launchEvent(task: TaskView): TimelineEntry {
   return taskEvent(task, ['launched', ''], task.launchedMs, task.launchedRevision);
 }
@@ -92,12 +92,15 @@ export function killEvent(stateMachine: StateMachine, task: TaskView): TimelineE
   return taskEvent(task, ['kill-requested', why], stateMachine.clockMs, stateMachine.revision);
 }
 
-/** The task's last status update. */
+/** Returns the event of the task's last status update. */
 export function updateEvent(task: TaskView): TimelineEntry {
   return taskEvent(task, happeningOf(task), task.stateMs, task.stateRevision);
 }
 
-/** What a running task's agent says of its restarts in place. The first update is the start, and is not decoded. */
+/**
+ * Returns the agent's report on a running task's restarts in place, or null. The first update is the start, and has
+ * none.
+ */
 export function restartReport({ frameworkId, state, sequence, status }: TaskView): RestartReport | null {
   if (frameworkId !== ORCHESTRATOR || state !== RUNNING || sequence < 2) return null;
   return restartReportOf(readStatusDetails(mesosCodecs.taskStatus.decode(status)));
@@ -107,7 +110,7 @@ function happeningOf(task: TaskView): Happening {
   const { state, reason, message, exit, status } = task;
   if (restartReport(task)?.down === true) return ['restarting', shortened(message), 'error'];
   const severity = SEVERITIES[state] ?? 'info';
-  // Mesos's reason for this state is AGENT_REMOVED, although nobody has removed the agent.
+  // Leave out the reason: Mesos gives AGENT_REMOVED for this state, although nobody has removed the agent.
   if (state === UNREACHABLE) return [stateWord(state), shortened(message), severity];
   if (reason === NO_REASON && severity === 'info') return [stateWord(state), shortened(message)];
   const name = reasonName(reason);

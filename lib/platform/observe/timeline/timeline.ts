@@ -32,11 +32,11 @@ const UNKNOWN = {
 } as const;
 const PEER_MS = 500;
 const CATCH_UP_MS = 1000;
-/** Events carry the leader's time, which may differ from this master's. */
+/** Other masters are asked for events up to this long after this master's start, since events carry the leader's time. */
 const OVERLAP_MS = 10_000;
 const ENDS: ReadonlySet<string> = new Set(Object.values(TASK_STATE).filter(isTerminal).map(stateWord));
 
-/** Answers from this master's history, from that of masters which have run for longer, from the log stores, and from the state. */
+/** Answers timeline requests from this master's history, masters that have run for longer, the log stores and the state. */
 export class Timeline {
   private readonly context: MasterContext;
   private readonly recorder: Recorder;
@@ -74,7 +74,8 @@ export class Timeline {
       let { events, completeSinceMs } = await this.gather(query, limit + 1, wanted);
       const neededMs =
         events.at(-limit - 1)?.timeMs ?? ('fromMs' in query ? query.fromMs : (query.sinceMs ?? 0));
-      // Other masters fill only the time before this one started, and not what its rings have lost since.
+      // Ask the stores too, since other masters fill only the time before this master started, and not what its rings
+      // have lost.
       if (history !== undefined && neededMs <= this.recorder.history.completeSinceMs) {
         const { storedEvents } = await import('../search/events.js');
         const kept = await storedEvents(stores, {
@@ -117,11 +118,11 @@ export class Timeline {
       let found = await find(query, stored);
       if (kind === 'task' && !found.events.some(({ event }) => event === 'launched'))
         found = await find(query, await storedEventsOfTasksNamed(stateMachine, request));
-      // The tasks of a job would also pass for those of a service with its name.
+      // Require an event of this kind itself, since a job's tasks would also match a query for a service of that name.
       if (!found.events.some((event) => event.kind === kind) && !stored.some(visible)) continue;
       return withContext(kind, found);
     }
-    // The name may be known only to a store that is down.
+    // The name may be known only to a store that is down, so report the gap instead of an unknown name.
     if (gaps.length > 0 && (filters.sinceMs ?? filters.untilMs) !== undefined)
       return reply('', { events: [], completeSinceMs: this.recorder.history.completeSinceMs });
     const what = kinds.length === 1 ? kinds[0] : 'task, service, job, agent or framework';
@@ -131,14 +132,14 @@ export class Timeline {
     );
   }
 
-  /** For another master. */
+  /** Answers another master's question for the events before `beforeMs`. */
   recall({ query, beforeMs, limit }: Extract<PeerQuestion, { kind: 'history' }>): Recollection {
     const { history } = this.recorder;
     const events = history.newest((event) => event.timeMs < beforeMs && matches(query, event), limit);
     return { events, completeSinceMs: history.completeSinceMs };
   }
 
-  /** The newest events that match, also from before this master started. */
+  /** Returns the newest matching events. The other masters supply those from before this master started. */
   async gather(
     query: TimelineQuery,
     limit: number,
@@ -170,7 +171,10 @@ export class Timeline {
     };
   }
 
-  /** A caller may have just seen a change at another master. Without a leader, this master's history has to do. */
+  /**
+   * Waits briefly until this master is current, since the caller may have seen a change at another master. Without a
+   * leader, it returns at once.
+   */
   private catchUp(): Promise<void> {
     const { replica, timers } = this.context;
     return new Promise((resolve) => {
@@ -190,7 +194,7 @@ function kindsOf({ kind }: api.TimelineRequest): readonly SubjectKind[] {
   throw new TepuiError('INVALID_ARGUMENT', `kind must be one of ${SUBJECT_KINDS.join(', ')}, or empty`);
 }
 
-/** Of two reports of one event, the earlier counts. */
+/** Merges two lists of events in order. Of two reports of one event, the earlier is kept. */
 function merged(some: readonly TimelineEntry[], others: readonly TimelineEntry[]): TimelineEntry[] {
   const byKey = new Map<string, TimelineEntry>();
   for (const event of inOrder([...some, ...others]))
@@ -198,7 +202,10 @@ function merged(some: readonly TimelineEntry[], others: readonly TimelineEntry[]
   return withoutRepeatedReports([...byKey.values()]);
 }
 
-/** Elections explain a pause, and the agents and frameworks of tasks often explain their end. */
+/**
+ * Returns the query for events that may explain a subject's events: elections, and those of its tasks' agents and
+ * frameworks.
+ */
 function contextOf(
   kind: SubjectKind | 'group',
   events: readonly TimelineEntry[],

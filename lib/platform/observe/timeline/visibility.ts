@@ -7,10 +7,16 @@ import { parseRolesDetail, rolesDetail } from './roles-detail.js';
 
 type Subject = Pick<TimelineEntry, 'kind' | 'id' | 'role' | 'frameworkId' | 'launchedMs'>;
 
-/** A task's user is in its spec, which is slow to decode. After so many refusals in one role of a framework, the rest is hidden. */
+/**
+ * After this many refusals in one role of a framework, its other tasks are hidden unchecked. A check decodes the task's
+ * spec for its user, which is slow.
+ */
 const MOST_REFUSALS = 200;
 
-/** Whether the caller may read the subject of an event. It is for one request, since it remembers verdicts. */
+/**
+ * Returns a test of whether the caller may read an event's subject. The test caches verdicts, so use it for one request
+ * only.
+ */
 export function visibleTo(access: Access, stateMachine: StateMachine): (event: Subject) => boolean {
   const roles = new Map<string, { readonly anyUser: boolean; refusals: number }>();
   const seesTaskEvent = ({ id, role = '', launchedMs, ...event }: Subject): boolean => {
@@ -43,7 +49,7 @@ export function visibleTo(access: Access, stateMachine: StateMachine): (event: S
   };
 }
 
-/** A visible event, without the roles of its framework that the caller may not see. */
+/** Returns the event without those roles of its framework that the caller may not see. */
 export function withVisibleRoles(
   access: Access,
   stateMachine: StateMachine,

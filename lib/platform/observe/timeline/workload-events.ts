@@ -21,7 +21,7 @@ import { declineEvents, failoverEvents } from '../failovers.js';
 import { agentName } from '../names.js';
 import { eventOf, shortened, type TimelineEntry, type Happening, type TimelineSubject } from './event.js';
 
-/** One thing that a record says. It is an event when it differs from what was last said of that topic. */
+/** One fact that a record states. It becomes an event when it differs from the last statement on that topic. */
 type Statement = readonly [topic: string, happening: Happening, timeMs: number];
 
 type Main = Desired<{
@@ -72,7 +72,7 @@ export class WorkloadEvents {
     this.said.set(key, new Map(statements.map(([topic, happening]) => [topic, happening.join()])));
     return (
       statements
-        // The first state that is seen is no change.
+        // For these topics, the first value that is seen is no change.
         .filter(
           ([topic, happening]) =>
             before?.get(topic) !== happening.join() &&
@@ -115,7 +115,7 @@ export class WorkloadEvents {
   }
 }
 
-/** What the records still tell of a service or job. Null if there is none. */
+/** Reconstructs the past events of a service or job from its records. Returns null if the service or job does not exist. */
 export function storedWorkloadEvents(stateMachine: StateMachine, owner: string): TimelineEntry[] | null {
   const subject = subjectOf(stateMachine, owner);
   if (subject === null) return null;
@@ -140,7 +140,10 @@ export function storedWorkloadEvents(stateMachine: StateMachine, owner: string):
     .concat(failovers);
 }
 
-/** Null unless a service or job has this name and is not being deleted. */
+/**
+ * Returns the kind and last update of the service or job with this name, or null if there is none or it is being
+ * deleted.
+ */
 export function workloadOf(
   stateMachine: StateMachine,
   name: string,
@@ -163,7 +166,7 @@ function subjectOf(stateMachine: StateMachine, owner: string): TimelineSubject |
   return main && { kind, id: name, name, role: main.spec.role };
 }
 
-/** `nowMs` is the time of what has none of its own. */
+/** Returns the statements of a record. A statement without a timestamp of its own gets `nowMs`. */
 function statementsOf(key: string, value: object, nowMs: number): Statement[] {
   if (key.endsWith('#status')) return statusStatements(value as ServiceStatusRecord, nowMs);
   if (key.endsWith('#inputs')) return inputStatements(value as InputsRecord);
@@ -196,7 +199,10 @@ function statementsOf(key: string, value: object, nowMs: number): Statement[] {
   return statements;
 }
 
-/** The topic has the time, so a second change of the same secret is an event too. */
+/**
+ * Returns the statement on a changed secret or lookup. Its topic includes the time, so that a repeated change is an
+ * event too.
+ */
 function inputStatements({ restartsFor, adoptedMs }: InputsRecord): Statement[] {
   if (restartsFor === undefined) return [];
   const happening: Happening =

@@ -13,14 +13,14 @@ export interface TraceSettings {
 export interface TraceProvider {
   readonly api: typeof Api;
   readonly tracer: Api.Tracer;
-  /** Sends what is left, for a moment at most. */
+  /** Sends the remaining spans, and waits for that at most `STOP_MS`. */
   readonly stop: () => Promise<void>;
 }
 
 const EXPORT = { scheduledDelayMillis: 1000, maxQueueSize: 8192, maxExportBatchSize: 256 } as const;
 const STOP_MS = 500;
 
-/** Loads OpenTelemetry, which is neither in the master's bundle nor in its memory until then. */
+/** Starts the export of traces. OpenTelemetry is loaded only here, so it is in no bundle and costs no memory otherwise. */
 export function startProvider(
   { endpoint, sampleRatio }: TraceSettings,
   master: string,

@@ -13,9 +13,9 @@ import { stateWord } from '../timeline/task-events.js';
 import type { TraceProvider } from './provider.js';
 
 const TRACEPARENT = /^00-([0-9a-f]{32})-([0-9a-f]{16})-([0-9a-f]{2})$/;
-/** Probes and scrapes would be most of the traces. */
+/** These actions are not traced, since probes and scrapes would be most of the traces. */
 const UNTRACED: ReadonlySet<string> = new Set(['health.read', 'metrics.read', 'ui.read']);
-/** Beyond this, the oldest launch that has not reported back is given up. */
+/** The most launches that are traced at once. Beyond that, the span of the oldest launch is given up. */
 const MOST_LAUNCHES = 20_000;
 
 interface Launch {
@@ -25,8 +25,8 @@ interface Launch {
 }
 
 /**
- * A span for each call. Below an ACCEPT there is a span `commit`, and below that a span `launch` for each task, which
- * ends when the task runs. The master that took the call applies all of that, so no context travels in the log.
+ * Records a span for each call. An ACCEPT has a child span `commit`, which has a span `launch` for each task until that
+ * task runs. The master that took the call applies all those entries too, so no trace context travels in the log.
  */
 export class Traces implements AccessHooks {
   private readonly provider: TraceProvider;

@@ -6,7 +6,10 @@ import { frameworkEffect, withEffects } from './effects.js';
 import { FORECAST_HOST_LOSS, type ForecastRequest } from './forecast.js';
 import { frameworkTasks, takeSnapshot } from './snapshot.js';
 
-/** Placement costs instances times agents, and runs the patterns of constraints, so a worker thread does it. */
+/**
+ * Forecasts the loss of hosts. A worker thread does it, since placement costs instances times agents, and runs
+ * constraints' patterns.
+ */
 export async function answerWhatIf(
   source: ObservedMaster,
   request: ForecastRequest,
@@ -23,7 +26,7 @@ export async function answerWhatIf(
   const client = { principal: access.principal.name, sizeBytes, isGone };
   const [forecast] = await parserThread.map(client, FORECAST_HOST_LOSS, [{ request, snapshot }]);
   const hosts: api.HostLoss[] = [];
-  // The frameworks' tasks are too many for the snapshot, and only the chosen hosts' matter.
+  // Count frameworks' tasks here: they are too many for the snapshot, and only those on the chosen hosts matter.
   for (const { loss, agentIds } of forecast!.hosts) {
     const tasks = await frameworkTasks(source.replica.stateMachine, access, agentIds);
     hosts.push(withEffects(loss, tasks.map(frameworkEffect)));

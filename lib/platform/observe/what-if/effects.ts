@@ -1,4 +1,4 @@
-// The words for what a host's loss does to the masters, volumes, registries and frameworks.
+// Describes what a host's loss would do to the masters, volumes, registries and frameworks.
 import { formatAge, formatSize, shellLine } from '../../../base/primitives/index.js';
 import { describeCopy, listed } from '../../../workloads/display/index.js';
 import type { api } from '../../../protocol/wire/index.js';
@@ -29,7 +29,7 @@ export interface FrameworkTasks {
 
 const MOST_OF_A_CODE = 50;
 
-/** Adds effects: the most severe first, and a bounded number of each code. */
+/** Adds effects to a host's loss, with the critical ones first, and keeps at most `MOST_OF_A_CODE` of each code. */
 export function withEffects(loss: api.HostLoss, more: readonly Effect[]): api.HostLoss {
   const all = [...loss.effects, ...more].sort(
     (a, b) => Number(b.severity === 'critical') - Number(a.severity === 'critical'),
@@ -83,14 +83,14 @@ export function failsOverByItself({ copies }: api.VolumeStatus, lostAgentIds: Re
   return copies?.automatic?.ready_agent_ids.some((id) => !lostAgentIds.has(id)) === true;
 }
 
-/** Why no failover of a volume with a complete copy would be possible. Null if one would. */
+/** Returns why a volume with a complete copy could not fail over, or null if it could. */
 export function failoverObstacle({ copies }: api.VolumeStatus, hasQuorum: boolean): string | null {
   if (!hasQuorum) return 'the masters would have no quorum';
   if (copies?.failover_agent_id !== '') return null;
   return copies.copies.find(({ fault }) => fault !== '')?.fault ?? 'no copy is usable';
 }
 
-/** Null unless another host has a complete copy. */
+/** Describes the loss of a volume that has a complete copy on another host. Returns null if it has no such copy. */
 export function copiedVolumeEffect(
   volume: api.VolumeStatus,
   lostAgentIds: ReadonlySet<string>,

@@ -1,4 +1,4 @@
-// What the loss of each host would do: a pure function of a snapshot.
+// Forecasts what the loss of each host would do, as a pure function of a snapshot of the state.
 import { appendAt } from '../../../base/primitives/index.js';
 import type { OffloadTask } from '../../../base/offload/index.js';
 import {
@@ -31,9 +31,9 @@ export interface SnapshotAgent extends AgentSpace {
 export interface Snapshot {
   readonly masters: readonly HostMaster[];
   readonly agents: readonly SnapshotAgent[];
-  /** `hidden`: the caller may not read it. It competes for resources all the same. */
+  /** A `hidden` workload is one that the caller may not read. It still competes for resources. */
   readonly workloads: readonly (ForecastWorkload & { readonly hidden: boolean })[];
-  /** Those that the caller may see. */
+  /** The volumes that the caller may see. */
   readonly volumes: readonly api.VolumeStatus[];
   readonly registries: readonly Pick<api.RegistryInfo, 'address' | 'manager'>[];
   readonly failovers?: readonly CapacityDemand[];
@@ -42,13 +42,13 @@ export interface Snapshot {
 }
 
 export interface ForecastRequest extends api.WhatIfRequest {
-  /** The host hands over before it goes. */
+  /** Forecasts an announced shutdown, in which the host hands over its work, instead of a failure. */
   readonly isShutdown?: boolean;
 }
 
 type LongList = 'agents' | 'workloads' | 'volumes' | 'failovers';
 
-/** Each item of a long list is JSON. */
+/** A snapshot as it is sent to the worker thread, with each item of a long list as JSON text. */
 export type PackedSnapshot = Omit<Snapshot, LongList> & Readonly<Record<LongList, readonly string[]>>;
 
 interface HostForecast {
@@ -98,7 +98,10 @@ export function forecastHosts({ host, offset, isShutdown }: ForecastRequest, pre
   return { hosts: chosen.map((one) => forecastHost(snapshot, one)), total: all.length };
 }
 
-/** Instances leave whatever `replaceAfter` says, and volumes go no further than to a copy. */
+/**
+ * Adapts a snapshot to an announced shutdown: instances move whatever `replaceAfter` says, and volumes move only to a
+ * copy.
+ */
 function atShutdown(snapshot: Snapshot): Snapshot {
   return {
     ...snapshot,
@@ -112,7 +115,7 @@ function atShutdown(snapshot: Snapshot): Snapshot {
   };
 }
 
-/** Names the failover as the way out for each lost instance whose volumes all have a copy elsewhere. */
+/** Refines a workload's outcome for the lost instances whose volumes all have a copy elsewhere, and so could fail over. */
 function withCopies(
   outcome: ForecastOutcome,
   { volumes, agents }: Snapshot,
@@ -199,7 +202,10 @@ function forecastHost(snapshot: Snapshot, host: WhatIfHost): HostForecast {
   return { loss: withEffects(loss, effects), agentIds: [...lostAgentIds] };
 }
 
-/** The users of each registry that has an address of the host, or whose package runs only there and does not fail over. */
+/**
+ * Returns each image registry that would be down, with its users. Such a registry has an address of the host, or its
+ * package runs only on that host. A registry that fails over automatically is left out.
+ */
 function lostRegistries(
   { registries, workloads, volumes }: Snapshot,
   host: WhatIfHost,
@@ -234,7 +240,7 @@ function lostRegistries(
   return users;
 }
 
-/** A first part without a dot or a port is a user of Docker Hub. */
+/** Returns an image's registry, or null for Docker Hub. A first part without a dot or a port is a user of Docker Hub. */
 function registryOf(image: string): string | null {
   const [first = '', ...rest] = image.split('/');
   return rest.length > 0 && /[.:]/.test(first) ? first : null;

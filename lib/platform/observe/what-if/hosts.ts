@@ -1,4 +1,4 @@
-// Which masters and agents share a host. Nothing records that, so it follows from their addresses and names.
+// Works out which masters and agents share a host. The state does not record that, so addresses and names are compared.
 import { isIP } from 'node:net';
 import { TepuiError } from '../../../base/primitives/index.js';
 import { listed } from '../../../workloads/display/index.js';
@@ -12,7 +12,7 @@ export interface HostAgent {
 
 export interface HostMaster {
   readonly id: string;
-  /** The address or name that it advertises; empty if it has not been heard since this master started. */
+  /** The address or name that the master advertises. Empty if it has not been heard since the local master started. */
   readonly address: string;
   readonly voter: boolean;
   readonly up: boolean;
@@ -24,7 +24,7 @@ export interface WhatIfHost {
   readonly masters: HostMaster[];
 }
 
-/** These say nothing about the host, so each process of `tepui dev` counts as a host of its own. */
+/** Addresses that do not identify a host. Ignoring them makes each process of `tepui dev` a host of its own. */
 const ANY_HOST: ReadonlySet<string> = new Set(['', 'localhost', '127.0.0.1', '::1', '0.0.0.0', '::']);
 
 /** The addresses and host names at which others may reach the host. */
@@ -36,7 +36,7 @@ export function addressesOf({ agents, masters }: WhatIfHost): string[] {
   return all.filter((one) => !ANY_HOST.has(one));
 }
 
-/** In order of names. */
+/** Groups the agents and masters into hosts, sorted by name. */
 export function groupHosts(agents: readonly HostAgent[], masters: readonly HostMaster[]): WhatIfHost[] {
   const byAddress = new Map<string, WhatIfHost>();
   for (const agent of agents) {
@@ -55,7 +55,10 @@ export function groupHosts(agents: readonly HostAgent[], masters: readonly HostM
   return hosts.sort((a, b) => compare(a.name, b.name));
 }
 
-/** A host may have several addresses. `init` and `join` name a master after its host. */
+/**
+ * Finds a master's host by name, since a host may have several addresses. `init` and `join` name a master after its
+ * host.
+ */
 function hostByName(hosts: readonly WhatIfHost[], { id, address }: HostMaster): WhatIfHost | undefined {
   const names = [id, shortName(address)].filter((one) => !ANY_HOST.has(one));
   const found = hosts.filter(({ agents }) =>
@@ -68,7 +71,7 @@ function shortName(hostname: string): string {
   return isIP(hostname) === 0 ? hostname.split('.')[0]! : hostname;
 }
 
-/** Throws unless the text names exactly one host. Ids go before names, and names before addresses. */
+/** Returns the one host that the text names, or throws. Ids are tried first, then names, and then addresses. */
 export function findHost(hosts: readonly WhatIfHost[], text: string): WhatIfHost {
   const tests: ((host: WhatIfHost) => boolean)[] = [
     ({ agents, masters }) => [...agents, ...masters].some(({ id }) => id === text),

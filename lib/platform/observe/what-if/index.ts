@@ -1,2 +1,2 @@
-/** For the worker thread. */
+/** The entry point of the forecast for the parser thread. */
 export { FORECAST_HOST_LOSS } from './forecast.js';

@@ -85,7 +85,7 @@ function quotaSpace(stateMachine: StateMachine): QuotaSpace[] {
   );
 }
 
-/** The live tasks of Mesos frameworks on these agents, as far as the caller may see them. */
+/** Counts, for each Mesos framework, the live tasks on these agents that the caller may see. */
 export async function frameworkTasks(
   stateMachine: StateMachine,
   access: Access,

@@ -1,13 +1,16 @@
-// The words for what a host's loss does to a service or a job.
+// Describes what a host's loss would do to a service or a job.
 import { shellWord } from '../../../base/primitives/index.js';
 import type { ForecastOutcome, ForecastWorkload } from '../../orchestrator/forecast/index.js';
 import { counted } from '../words.js';
 import type { Effect } from './effects.js';
 
 export interface Fate extends ForecastOutcome {
-  /** The name of the agent to which its volumes would move on, since it would not fit beside their copy. */
+  /**
+   * The agent to which the workload's volumes would move after the failover, because the workload would not fit beside
+   * their copy.
+   */
   readonly movesOnTo?: string | undefined;
-  /** The lost instances that would fail over automatically, if `workload.tie` keeps the others down. */
+  /** How many lost instances would fail over automatically, while `workload.tie` keeps the others down. */
   readonly failingOver?: number;
 }
 
@@ -53,7 +56,10 @@ const TIES: Readonly<
   'no-retries': { why: '`retries` is 0', remedy: 'Set `retries`, if a task may safely run twice.' },
 };
 
-/** None for a service that keeps a ready instance, and whose lost instances are replaced. */
+/**
+ * Returns the effects on a workload. There are none for a service that keeps a ready instance and gets all its
+ * replacements.
+ */
 export function workloadEffects(outcome: Fate, lostAgentIds: ReadonlySet<string>): Effect[] {
   const { kind, name, instances } = outcome.workload;
   const ready = instances.filter((one) => one.ready);
@@ -68,7 +74,7 @@ export function workloadEffects(outcome: Fate, lostAgentIds: ReadonlySet<string>
   }));
 }
 
-/** One instance that fails over ends the outage, even if the others stay down. */
+/** Describes a service's outage. One instance that fails over ends the outage, even if the others stay down. */
 function outageLines(fate: Fate): Line[] {
   if (!fate.failingOver) return [outageLine(fate)];
   const pause = outageLine({ ...fate, workload: { ...fate.workload, tie: 'automatic-failover' } });
