@@ -1,4 +1,4 @@
-// Reads the lines that lib/platform/discovery/balancer/traffic/log-format.ts has HAProxy write.
+// Parses the access log that HAProxy writes. lib/platform/discovery/balancer/traffic/log-format.ts sets the format.
 
 export interface AccessEntry {
   /** When the response ended. */
@@ -11,7 +11,7 @@ export interface AccessEntry {
   readonly status: number | null;
   readonly bytes: number;
   readonly durationMs: number;
-  /** Its address; null if the load balancer answered. */
+  /** The address of the instance that got the request, or null if the load balancer itself answered. */
   readonly instance: string | null;
   readonly userAgent: string;
 }
@@ -20,7 +20,7 @@ export function lineTimeMs(line: string): number {
   return Number(line.slice(line.lastIndexOf('\t') + 1));
 }
 
-/** Null for a line that a crash or a full disk has truncated. */
+/** Parses one line of an access log. Returns null for a line that a crash or a full disk has truncated. */
 export function parseAccessLine(line: string): AccessEntry | null {
   const fields = line.split('\t');
   const [tag = '', , headers = '', status, duration, path, method = '', client = '', server = '', bytes] =
@@ -41,7 +41,7 @@ export function parseAccessLine(line: string): AccessEntry | null {
   };
 }
 
-/** What the command line and the web UI show after the time and the service, and what a search matches. */
+/** Formats a request as the CLI and the web UI show it after the time and the service. Searches match this text. */
 export function formatRequest({
   client,
   method,

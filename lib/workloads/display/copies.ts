@@ -1,6 +1,6 @@
-// How the CLI, the web UI and the doctor word the copies of a volume.
+// Describes the copies of a volume for the CLI, the web UI and the doctor.
 
-/** Rounded up, since it bounds a loss. */
+/** Formats a copy's age. It rounds up, because the age is an upper bound on the writes that a failover loses. */
 export function describeCopyAge(ageMs: number): string {
   const seconds = Math.max(1, Math.ceil(ageMs / 1000));
   if (seconds < 120) return `${seconds} s`;

@@ -1,8 +1,11 @@
-/** Which values of a spec are shown only on request. A password looks like any other word, so its key or its place in a command decides. */
+/**
+ * Decides which values of a spec are hidden unless the user asks for them. A password looks like any other word, so the
+ * decision rests on the value's key or on its place in a command.
+ */
 
 const FREE_TEXT = /(?:^|\.)(?:env|envTemplates|labels|annotations|content|bundle\.data)(?:\.|$)/;
 const COMMAND = /(?:^|\.)(?:command|rankZeroCommand|args|dump|verify)(?:\.|$)/;
-/** A login, a query or inline data. */
+/** Matches a URL that may hold a secret: one with a login, a query or inline data. */
 const IN_URL = /:\/\/\S{0,1000}@|\?[\w.%-]{1,100}=|^data:[\w/;=+-]{0,100},/;
 
 /** The ways in which programs take a password on the command line. */
@@ -16,13 +19,16 @@ const PASSWORD_PLACES: readonly RegExp[] = [
   /\w[:/][^\s@]{1,200}@/,
   // A variable that is set to a literal, like those of `env`.
   /(?:^|[\s;&|(])[A-Z_][A-Z\d_]{0,100}=[^\s$]/,
-  // Standard input.
+  // Text that is piped to a program's standard input, or a here-document.
   /\b(?:echo|printf)\s[^|;&\n]{0,1000}\|(?!\|)|<</,
 ];
-/** The first word of each command of a script, as `python3` is. */
+/** Matches the program's name in each command of a script, so that `python3` is not taken for a password. */
 const PROGRAM = /(?:^|[;&|\n]) {0,100}(?:exec )?[\w./-]+(?=\s|$)/g;
 
-/** `key` is a dotted path, such as `sidecars.0.env.TOKEN`. The words of a command must be given together. */
+/**
+ * Returns whether a spec's value may hold a secret. `key` is a dotted path, such as `sidecars.0.env.TOKEN`. Pass all
+ * words of a command together.
+ */
 export function isHiddenValue(key: string, value: unknown): boolean {
   const texts = [value].flat().filter((one): one is string => typeof one === 'string' && one !== '');
   if (texts.length === 0) return false;
@@ -35,7 +41,7 @@ export function isHiddenValue(key: string, value: unknown): boolean {
 function mayHoldPassword(command: string): boolean {
   const text = command.replace(/\\\n|\t/g, ' ').replace(/["']/g, '');
   if (PASSWORD_PLACES.some((place) => place.test(text))) return true;
-  // Elsewhere, only an argument that mixes letters and digits stands out.
+  // Outside those places, only an argument that mixes letters and digits is taken for a password.
   const words = text.replace(PROGRAM, ' ').split(/[^\w+!@#%^*$]/);
   return words.some(
     (word) => word.length >= 6 && !word.startsWith('$') && /\d/.test(word) && /[a-z]/i.test(word),

@@ -6,7 +6,10 @@ interface HostLoss {
   readonly replaced: number;
 }
 
-/** What the CLI and the UI say around the effects of a host's loss: who runs on the host, and what would go on. */
+/**
+ * Returns the text that the CLI and the UI show with the forecast of a host's loss: the masters and agents on the host,
+ * and notes on what would keep working.
+ */
 export function describeHostLoss(
   { masters, agents, effects, omitted, replaced }: HostLoss,
   partial: boolean,

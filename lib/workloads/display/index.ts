@@ -1,4 +1,7 @@
-/** How the CLI, the web UI and the doctor show services, volumes, routes and checks. It runs in the browser too, so it imports only `base/text`. */
+/**
+ * Formats services, volumes, routes and checks for the CLI, the web UI and the doctor. This module also runs in the
+ * browser, so it imports only `base/text`.
+ */
 export { formatRequest, lineTimeMs, parseAccessLine, type AccessEntry } from './access-lines.js';
 export { describeBackup } from './backups.js';
 export { describeCopy, describeCopyAge } from './copies.js';

@@ -1,4 +1,4 @@
-/** The bits of `error_periods`. */
+/** Masks the bits of `error_periods` that cover the last two minutes. */
 const LAST_TWO_MINUTES = 0xfff;
 
 type RecentRequests = Readonly<
@@ -10,8 +10,8 @@ export function hasFailedLately({ error_periods: periods }: RecentRequests): boo
 }
 
 /**
- * Whether a route's requests mostly get 5xx, however few they are. Half is enough, and 4xx does not count, because the
- * load balancer itself redirects to HTTPS and asks for passwords.
+ * Returns whether at least half of a route's requests get 5xx, however few they are. Responses with 4xx are left out of
+ * the count, because the load balancer itself redirects to HTTPS and asks for passwords.
  */
 export function isRouteFailing(recent: RecentRequests | undefined): boolean {
   if (recent === undefined || recent.server_errors === 0) return false;

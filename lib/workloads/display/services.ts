@@ -7,8 +7,8 @@ interface ServiceCounts {
 }
 
 /**
- * The state of a service for people. The API and the metrics say `degraded` even if no instance is ready, and
- * `crash-looping` even if all are ready again.
+ * Returns the state of a service as the CLI and the UI show it. It is more precise than the API and the metrics, which
+ * say `degraded` even if no instance is ready, and `crash-looping` even if all are ready again.
  */
 export function shownServiceState({ state, desired, ready, unknown, finished }: ServiceCounts): string {
   if (state === 'stopped' && finished !== undefined) return 'finished';
@@ -17,14 +17,14 @@ export function shownServiceState({ state, desired, ready, unknown, finished }: 
   return unknown > 0 ? 'unknown' : 'down';
 }
 
-/** How many of the desired instances are ready. During a deployment, old and new ones together can be more. */
+/** Returns the number of ready instances, capped at the desired number. A deployment can run more for a while. */
 export function shownReady({ ready, desired }: Pick<ServiceCounts, 'ready' | 'desired'>): number {
   return Math.min(ready, desired);
 }
 
 /**
- * What to check if a task failed for lack of its image or of a file to fetch; null for other failures. Mesos has one
- * reason for every failed launch, so only the agent's message has the cause.
+ * Returns advice for a task that failed to pull its image or fetch a file, and null for other failures. Mesos has one
+ * reason code for every failed launch, so the cause is read from the agent's message.
  */
 export function downloadRemedy(message: string): string | null {
   if (/\bcannot pull \S+: /i.test(message))

@@ -11,19 +11,25 @@ type Upstream = ReturnType<typeof parseAddress>;
 
 const DNS_PORT = 53;
 const ATTEMPT_MS = 2000;
-/** Each holds a socket. The rest of the listener's queue stays free for the cluster's names. */
+/**
+ * The most queries that are forwarded at once, each with its own socket. The limit keeps the rest of the listener's
+ * queue free for the cluster's names.
+ */
 const IN_FLIGHT_LIMIT = 256;
 const REREAD_MS = 5000;
 const HEADER_BYTES = 12;
 const SERVFAIL = 2;
 const REFUSED = 5;
 
-/** A listener on these takes what is sent to any address of the host, and what is sent to these arrives on loopback. */
+/**
+ * Matches the wildcard addresses. A listener on one gets packets for any address of the host, and a packet that is sent
+ * to one arrives on loopback.
+ */
 const isUnspecified = subnetMatcher(['0.0.0.0', '::']);
 
 /**
- * The resolvers for a listener: the configured ones, or else those that `file` names at the time. The listener itself is left
- * out of the latter. Throws CONFIG if it is among the former.
+ * Returns a function that lists the resolvers to forward to: the configured ones, or else those that `file` currently
+ * names, without the listener itself. Throws CONFIG if a configured resolver is the listener itself.
  */
 export function upstreamsOf(
   listen: string,
@@ -68,11 +74,14 @@ function nameserversIn(file: string): string[] {
 export class Forwarder {
   private readonly upstreams: () => readonly Upstream[];
   private readonly skipsFailures: boolean;
-  /** The index of the one that answered last. */
+  /** The index of the resolver that answered last, which is asked first. */
   private preferred = 0;
   private inFlight = 0;
 
-  /** `skipsFailures`: a SERVFAIL leads to the next resolver. Not for a listener that others forward to, where that would multiply a query in a loop. */
+  /**
+   * With `skipsFailures`, a SERVFAIL sends the query on to the next resolver. Do not set it for a listener that other
+   * resolvers forward to, because it would multiply the queries in a forwarding loop.
+   */
   constructor(
     upstreams: () => readonly Upstream[],
     { skipsFailures = false }: { readonly skipsFailures?: boolean } = {},
@@ -81,7 +90,7 @@ export class Forwarder {
     this.upstreams = upstreams;
   }
 
-  /** Rejects with UNREACHABLE or OVERLOADED. */
+  /** Returns another resolver's answer to the query. Rejects with UNREACHABLE or OVERLOADED. */
   async forward(query: Buffer, transport: 'udp' | 'tcp'): Promise<Buffer> {
     if (this.inFlight >= IN_FLIGHT_LIMIT)
       throw new TepuiError(
@@ -106,7 +115,7 @@ export class Forwarder {
         const reply = await ask(all[at]!, query, transport);
         if (this.skipsFailures && (reply[3]! & 0x0f) === SERVFAIL) failed = reply;
         else {
-          // A failure for one name says nothing about the others.
+          // A SERVFAIL for one name says nothing about other names, so it does not change the preferred resolver.
           if (failed === undefined) this.preferred = at;
           return reply;
         }
@@ -121,7 +130,7 @@ export class Forwarder {
   }
 }
 
-/** Each query gets a random id and a port of its own, so that an answer is hard to forge. */
+/** Asks one resolver. Each query gets a random id and a port of its own, so that an answer is hard to forge. */
 async function ask(upstream: Upstream, query: Buffer, transport: 'udp' | 'tcp'): Promise<Buffer> {
   const sent = Buffer.from(query);
   const id = randomInt(0x10000);

@@ -3,8 +3,8 @@ import { lookup } from 'node:dns/promises';
 const KEEP_MS = 30_000;
 
 /**
- * Resolves the host names of masters and agents, and keeps the answers for a while. One lookup runs at a time: each takes a
- * thread of the pool that also syncs the log.
+ * Returns a caching resolver for the host names of masters and agents. It runs one lookup at a time, because each takes
+ * a thread of the pool that also syncs the Raft log.
  */
 export function hostNameResolver(): (host: string) => Promise<readonly string[]> {
   const known = new Map<string, Promise<readonly string[]>>();

@@ -5,15 +5,15 @@ import { Responder, type ResponderOptions } from './responder.js';
 import { DnsServer } from './server.js';
 
 export interface DnsListenerOptions extends Omit<ResponderOptions, 'resolve' | 'onError'> {
-  /** `host:port` */
+  /** The address to listen on, as `host:port`. */
   readonly listen: string;
   readonly logger: Pick<Logger, 'warn' | 'error'>;
 }
 
-/** Clients choose how often a query fails, so each kind of failure is logged once in this time. */
+/** Each kind of failure is logged at most once in this time, because clients could otherwise flood the log. */
 const LOG_INTERVAL_MS = 10_000;
 
-/** Serves DNS until the result is called. Rejects with PORT_IN_USE or CONFIG. */
+/** Starts a DNS listener, and returns a function that stops it. Rejects with PORT_IN_USE or CONFIG. */
 export async function listenForDns({ listen, ...options }: DnsListenerOptions): Promise<() => void> {
   const server = dnsServer(options);
   const { host, port } = parseAddress(listen);

@@ -8,7 +8,7 @@ const LABEL_LIMIT = 63;
 export const TASK_NAME: RegExp =
   /^(?:(?:_(?<port>[^._]+)\.)?_(?<srv>[^._]+)\._(?<protocol>tcp|udp)|(?<plain>[^._]+))\.(?<framework>[^_]+?)(?<agent>\.slave)?$/;
 
-/** As Mesos-DNS makes a label: dots and underscores become dashes, and other characters are dropped. */
+/** Makes a DNS label as Mesos-DNS does: dots and underscores become dashes, and other invalid characters are dropped. */
 export function mesosLabel(name: string): string {
   const kept = name
     .toLowerCase()
@@ -17,21 +17,21 @@ export function mesosLabel(name: string): string {
   return kept.replace(/^-+/, '').slice(0, LABEL_LIMIT).replace(/-+$/, '');
 }
 
-/** A framework's name keeps its dots. */
+/** Converts a framework's name to DNS labels. Unlike a task's name, it keeps its dots. */
 export function frameworkLabels(name: string): string {
   return name.split('.').map(mesosLabel).filter(Boolean).join('.');
 }
 
-/** Mesos-DNS also lists a Marathon app under its dotted name: `web.shop` in place of TASK. */
+/** Matches the names of a Marathon app in Mesos-DNS. Unlike in `TASK_NAME`, the app may be dotted, as in `web.shop`. */
 export const APP_NAME: RegExp =
   /^(?:(?:_(?<port>[^._]+)\.)?_(?<srv>[^_]+)\._(?<protocol>tcp|udp)|(?<plain>[^_]+))\.marathon(?:\.slave)?$/;
 
-/** `shop/web` is `web-shop`, as a Marathon app is in Mesos-DNS. */
+/** Returns a service's label as Mesos-DNS spells a Marathon app: `shop/web` becomes `web-shop`. */
 export function marathonLabel(name: string): string {
   return mesosLabel(serviceLabels(name));
 }
 
-/** The label under `addr` that stands for an IP address, such as `10-0-0-7`. Null for a host name. */
+/** Returns the label under `addr` that stands for an IP address, such as `10-0-0-7`, or null for a host name. */
 export function addressLabel(host: string): string | null {
   if (isIPv4(host)) return host.replaceAll('.', '-');
   if (!isIPv6(host) || host.includes('%')) return null;
@@ -45,7 +45,7 @@ export function addressOfLabel(label: string): string | null {
   return isIPv4(v4) ? v4 : isIPv6(v6) ? v6 : null;
 }
 
-/** `7.0.0.10.in-addr.arpa` is the name of 10.0.0.7. Null for any other name. */
+/** Returns the address of a reverse name, such as 10.0.0.7 for `7.0.0.10.in-addr.arpa`, or null for other names. */
 export function addressOfReverseName(name: string): string | null {
   const address = /^([\d.]+)\.in-addr\.arpa$/.exec(name)?.[1]!.split('.').reverse().join('.') ?? '';
   return isIPv4(address) ? address : null;

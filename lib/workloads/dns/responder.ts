@@ -9,17 +9,23 @@ export interface ResponderOptions {
   readonly domains: readonly string[];
   readonly ttlSeconds: number;
   readonly lookup: DnsLookup;
-  /** For a name outside the domains, in lower case, as this IP address means it. Null: it is forwarded. */
+  /**
+   * Looks up a lower-case name outside the domains, as the client at this IP address means it. If it returns null, the
+   * query is forwarded.
+   */
   readonly lookupShort?: (name: string, client: string) => readonly DnsEndpoint[] | null;
-  /** Whether no other resolver can know this IPv4 address, as the client means it. Its reverse lookup gives its name under `addr`. */
+  /**
+   * Returns whether an IPv4 address, as this client sees it, is known only to the cluster. A reverse lookup of such an
+   * address is answered with its name under `addr`.
+   */
   readonly ownsAddress?: (address: string, client: string) => boolean;
-  /** The IP addresses of a host name; none if it has none. */
+  /** Resolves a host name to its IP addresses. The list is empty if the name has none. */
   readonly resolve: (host: string) => Promise<readonly string[]>;
-  /** The query for `name` is answered with SERVFAIL. */
+  /** Called when the query for `name` has failed and is answered with SERVFAIL. */
   readonly onError: (error: unknown, name: string) => void;
-  /** Whether this IP address may ask. Absent: any. */
+  /** Returns whether a client at this IP address may send queries. If absent, every client may. */
   readonly admits?: (client: string) => boolean;
-  /** Answers queries outside the domains. Absent: they are refused. */
+  /** Answers queries outside the domains. If absent, such queries are refused. */
   readonly forward?: ((query: Buffer, transport: 'udp' | 'tcp') => Promise<Buffer>) | undefined;
 }
 
@@ -35,12 +41,12 @@ const RCODE = {
 const OPCODE_MASK = 0x7800;
 const HEADER_BYTES = 12;
 const PLAIN_UDP_BYTES = 512;
-/** Fits one packet on any IPv6 path. */
+/** The largest answer over UDP with EDNS. It fits in one packet on any IPv6 path. */
 const EDNS_UDP_BYTES = 1232;
 const TCP_BYTES = 65_535;
-/** No question of ours is longer, even with padding. */
+/** The largest query that is accepted. A query for one of the cluster's names is shorter, even with padding. */
 export const QUERY_LIMIT_BYTES = 1024;
-/** A name with more endpoints is answered with a random choice of them. */
+/** The most endpoints in one answer. A name with more is answered with a random choice of them. */
 const ENDPOINT_LIMIT = 1000;
 
 interface Found {
@@ -64,7 +70,7 @@ export class Responder {
     return this.options.admits?.(client) ?? true;
   }
 
-  /** Null for bytes that deserve no answer. Never rejects. */
+  /** Returns the reply to a query, or null if the bytes are too short or are themselves a reply. Never rejects. */
   async answer(bytes: Buffer, transport: 'udp' | 'tcp', client: string): Promise<Buffer | null> {
     if (bytes.length < HEADER_BYTES || (bytes[2]! & 0x80) !== 0) return null;
     const id = bytes.readUInt16BE(0);
@@ -103,7 +109,8 @@ export class Responder {
       if (address !== null && this.options.ownsAddress?.(address, client) === true)
         return reply({ rcode: RCODE.ok, answers: this.pointers(question, address) });
       const own = this.options.lookupShort?.(asked, client) ?? null;
-      // Other types get an empty answer at once. A resolver waits for AAAA even when it has an A record.
+      // Types other than addresses get an empty answer at once, and so does AAAA for an IPv4 name. A client waits for
+      // its AAAA answer even when it has an A record.
       if (own !== null)
         return reply({ rcode: RCODE.ok, ...(await this.addresses(question.name, question.type, own)) });
       const isTransfer = ['AXFR', 'IXFR'].includes(question.type);
@@ -208,7 +215,10 @@ function shuffled(endpoints: readonly DnsEndpoint[]): DnsEndpoint[] {
   return all.slice(0, count);
 }
 
-/** Leaves out additional records, then answers, until it fits. Over UDP, missing answers are flagged, so that the client asks over TCP. */
+/**
+ * Encodes a reply within `limitBytes`, by leaving out additional records and then answers. Over UDP, missing answers
+ * set the truncation flag, so that the client asks again over TCP.
+ */
 function fitted(packet: Packet, option: Answer[], limitBytes: number): Buffer {
   let spare = limitBytes - packets.encodingLength({ ...packet, answers: [], additionals: option });
   const fits = (record: Answer): boolean =>

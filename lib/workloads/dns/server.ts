@@ -6,9 +6,9 @@ import { LOOP_BUDGET } from '../../base/tools/system/index.js';
 import { listenError } from '../../protocol/net/index.js';
 import { QUERY_LIMIT_BYTES, type Responder } from './responder.js';
 
-/** Queries that wait for their turn. More are dropped over UDP, and end their connection over TCP. */
+/** The most queries that may be pending. A further query is dropped over UDP, and closes its connection over TCP. */
 const WAITING_LIMIT = 1000;
-/** Queries that are answered in one turn of the event loop, so that consensus goes on under a flood. */
+/** The most queries that are answered in one turn of the event loop, so that a flood does not starve Raft. */
 const QUERIES_PER_TURN = 8;
 const CONNECTION_LIMIT = 256;
 const IDLE_MS = 10_000;
@@ -34,7 +34,7 @@ export class DnsServer {
   constructor(responder: Responder) {
     this.responder = responder;
     this.tcp.maxConnections = CONNECTION_LIMIT;
-    // A failed accept concerns one client, as does a failed receive.
+    // A failed accept concerns only one client, so it is ignored, like a failed receive on UDP.
     this.tcp.on('error', () => {});
   }
 
@@ -43,7 +43,7 @@ export class DnsServer {
     return [...(this.tcp.listening ? [this.tcp] : []), ...(this.udp === null ? [] : [this.udp])];
   }
 
-  /** Resolves with the port. Rejects with PORT_IN_USE or CONFIG. */
+  /** Listens on TCP and UDP, and resolves with the port. Rejects with PORT_IN_USE or CONFIG. */
   async start(host: string, wanted: number): Promise<number> {
     const udp = createSocket(isIPv6(host) ? 'udp6' : 'udp4');
     this.adopt(udp);
@@ -74,7 +74,7 @@ export class DnsServer {
     else this.udp.send(reply, port, address, () => {});
   }
 
-  /** Leaves new clients to the process that has adopted its sockets, and resolves when its own are served. */
+  /** Stops listening after another process has adopted the sockets, and resolves when the remaining clients are served. */
   async finish(relay: SendReply): Promise<void> {
     let lastSent: Promise<unknown> | undefined;
     this.relay = (...reply) => void (lastSent = relay(...reply));
@@ -94,9 +94,9 @@ export class DnsServer {
     this.tcp.close();
   }
 
-  /** Each message has two bytes of length before it. One query is answered before the next is read. */
+  /** Serves one TCP connection, one query at a time. Each message is preceded by its length in two bytes. */
   private async converse(socket: Socket): Promise<void> {
-    // A stranger must not hold one of the few connections.
+    // A client that may not send queries must not hold one of the few connections.
     if (!this.responder.admits(socket.remoteAddress ?? '')) return void socket.destroy();
     this.sockets.add(socket);
     socket.once('close', () => this.sockets.delete(socket));

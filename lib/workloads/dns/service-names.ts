@@ -5,12 +5,12 @@ import type { DnsEndpoint } from './zone.js';
 
 type Service = api.DiscoveredService;
 type Port = api.DiscoveredServicePort;
-/** Chooses among the ports of one version. */
+/** Selects some of the ports of one version of a service. */
 type Choice = (ports: readonly Port[]) => readonly Port[];
 
-/** The names that the catalogue gives: see docs/reference/discovery.md. */
+/** Resolves the DNS names of the catalogue's services. docs/reference/discovery.md lists the names. */
 export class ServiceNames {
-  /** Each spelling of the services' names. Where two services share one, the first to claim it has it. */
+  /** The services by each spelling of their names. If two share a spelling, the first to claim it keeps it. */
   private readonly dotted: Map<string, Service>;
   private readonly dashed: Map<string, Service>;
 
@@ -20,7 +20,10 @@ export class ServiceNames {
     this.dashed = new Map(newestFirst.map((one) => [marathonLabel(one.name), one]));
   }
 
-  /** Takes a service's new state. False if its names may have another owner now, so that all must be read again. */
+  /**
+   * Replaces one service's entry. Returns false if the owner of its names may have changed; the caller must then build
+   * a new `ServiceNames`.
+   */
   update(service: Service): boolean {
     const [dotted, dashed] = [serviceLabels(service.name), marathonLabel(service.name)];
     const before = this.dotted.get(dotted);
@@ -31,14 +34,14 @@ export class ServiceNames {
     return true;
   }
 
-  /** As `DnsLookup`, for the names below `service` and `marathon`. */
+  /** Looks up a name below `service` or `marathon`. The result means the same as that of a `DnsLookup`. */
   lookup(name: string): DnsEndpoint[] | null {
     if (!name.endsWith('.service')) return this.marathon(name);
     const below = name.slice(0, -'.service'.length);
     return this.service(below) ?? (this.isInner(below) ? [] : null);
   }
 
-  /** Whether dotted names lie below it, as `web.shop.marathon` does below `shop.marathon`. */
+  /** Returns whether services have names below this name, as `web.shop.marathon` is below `shop.marathon`. */
   isMarathonGroup(name: string): boolean {
     const [, group] = /^([^_]+?)(?:\._(?:tcp|udp))?\.marathon(?:\.slave)?$/.exec(name) ?? [];
     return group !== undefined && this.isInner(group);
@@ -55,7 +58,7 @@ export class ServiceNames {
     return ready(service, (ports) => ports.filter((one) => one.name === first)) ?? numbered(service, first);
   }
 
-  /** `_PORT._PROTOCOL.SERVICE`, or Consul's `_SERVICE._PROTOCOL` and `_SERVICE._PORT`. */
+  /** Looks up an SRV name: `_PORT._PROTOCOL.SERVICE`, or Consul's `_SERVICE._PROTOCOL` and `_SERVICE._PORT`. */
   private underscored(name: string): DnsEndpoint[] | null {
     const [, portName, protocol, spelled = ''] = /^(?:_([^.]+)\.)?_(tcp|udp)\.([^_].*)$/.exec(name) ?? [];
     const named = this.dotted.get(spelled);
@@ -70,7 +73,10 @@ export class ServiceNames {
     return service === undefined ? null : ready(service, tagged(tag));
   }
 
-  /** Whether other names lie below it, as `web.shop` does below `shop`, and `_web.shop._tcp` below `shop._tcp` and `_tcp`. */
+  /**
+   * Returns whether other names lie below this name, as `web.shop` is below `shop`, and `_web.shop._tcp` is below
+   * `shop._tcp` and `_tcp`.
+   */
   private isInner(name: string): boolean {
     const [, group, tag] = /^(?:([^_]+)\.)?_([^.]+)$/.exec(name) ?? [name, name];
     for (const [spelled, service] of this.dotted) {
@@ -80,7 +86,7 @@ export class ServiceNames {
     return false;
   }
 
-  /** Every port of the ready instances, as Mesos-DNS lists a Marathon app. */
+  /** Looks up a Mesos-DNS name of a Marathon app. An SRV name gives every matching port of the ready instances. */
   private marathon(name: string): DnsEndpoint[] | null {
     const { port, srv, protocol, plain } = APP_NAME.exec(name)?.groups ?? {};
     const spelled = srv ?? plain ?? '';
@@ -94,7 +100,7 @@ export class ServiceNames {
   }
 }
 
-/** Negative if `a` claimed its name first. */
+/** Orders services by when they claimed their names. The result is negative if `a` was first. */
 function compareClaims(a: Service, b: Service): number {
   const orderOf = ({ claims }: Service): number => claims?.order[CLAIM_IDS.name] ?? 0;
   return orderOf(a) - orderOf(b) || a.created_ms - b.created_ms;
@@ -112,7 +118,7 @@ function hasPort(service: Service, choose: Choice): boolean {
   return [service, ...service.earlier].some(({ ports }) => choose(ports).length > 0);
 }
 
-/** The ready instances, each at the chosen ports of the version that it runs. Null if no version has such a port. */
+/** Returns the ready instances, each at the chosen ports of its own version, or null if no version has such a port. */
 function ready(service: Service, choose: Choice): DnsEndpoint[] | null {
   if (!hasPort(service, choose)) return null;
   return service.instances.flatMap(({ ready, address, ports, earlier = -1 }) => {
@@ -129,7 +135,10 @@ function atFirstPort(
   return address === '' ? [] : [{ host: address, port: first && ports[first.name] }];
 }
 
-/** Peers need each other's addresses before they are ready, and between two runs. */
+/**
+ * Looks up an instance by its ordinal, whether or not it is ready. Peers need each other's addresses before they are
+ * ready, and while an instance restarts.
+ */
 function numbered(service: Service, label: string): DnsEndpoint[] | null {
   const found = [...service.instances, ...service.vacancies].filter(
     ({ ordinal }) => ordinal !== undefined && String(ordinal) === label,

@@ -6,8 +6,8 @@ export interface DnsEndpoint {
 }
 
 /**
- * The endpoints of a name below the domain, in lower case. Null: there is no such name. Empty: it exists, but nothing
- * is ready, or it only has names below it.
+ * Returns the endpoints of a lower-case name below the domain, or null if there is no such name. An empty list means
+ * that the name exists, but has no ready endpoint or only has names below it.
  */
 export type DnsLookup = (
   name: string,

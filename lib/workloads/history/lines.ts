@@ -1,12 +1,12 @@
-// A line as the log stores keep it. They return every value as text, and leave out empty ones.
+// The fields of a line in the log stores. A store returns every value as text, and leaves out empty values.
 import { createHash } from 'node:crypto';
 
-/** What all lines of one log share. */
+/** The fields that all lines of one log share. */
 export interface SourceFields {
   readonly source: 'task' | 'access' | 'master' | 'agent' | 'event';
-  /** `service`, `job`, or `task` for a framework's. An event has its own kind. */
+  /** `service`, `job`, or `task` for a framework's task. For an event, it is the event's kind. */
   readonly kind?: string;
-  /** Of the service or job. */
+  /** The name of the service or job. */
   readonly name?: string;
   /** A list of `Target`s as JSON. A reader needs `sandbox.read` for all of them. */
   readonly targets?: string;
@@ -22,18 +22,21 @@ export interface SourceFields {
 
 export interface StoredLine extends SourceFields {
   readonly _time: string;
-  /** With its line feed, if it has one. */
+  /** The line's text, with its line feed if it has one. */
   readonly _msg: string;
-  /** For searches: a line with colours, without them. */
+  /** The text without its colour codes, for searches. Only a line with such codes has it. */
   readonly plain?: string;
   /** The exact bytes, if they are not UTF-8. */
   readonly base64?: string;
-  /** The `originOf` its log. Repeats have the same origin, file and offset. Keep the longest: an unfinished line is sent again once it is whole. */
+  /**
+   * The `originOf` number of the line's log. Repeats of a line have the same origin, file and offset. Readers keep the
+   * longest repeat, because an unfinished line is sent again once it is whole.
+   */
   readonly origin: string;
-  /** Where its first byte is. The files of one log sort by age. */
+  /** `file` and `offset` locate the line's first byte. The file numbers of one log rise with time. */
   readonly file: string;
   readonly offset: string;
-  /** Marks a gap of so many lines in this store. The fields below describe the gap. */
+  /** If set, the line is a marker for this many lines that the store missed. The fields below describe the gap. */
   readonly dropped?: string;
   readonly droppedBytes?: string;
   readonly estimated?: 'true';
@@ -42,15 +45,18 @@ export interface StoredLine extends SourceFields {
   readonly untilMs?: string;
 }
 
-/** The indexed fields. Task ids are not among them, so that a frequent job makes no new streams. */
+/** The fields that the store indexes. Task ids are left out, so that each run of a job does not create a new stream. */
 export const STREAM_FIELDS = ['source', 'kind', 'name', 'targets', 'frameworkId', 'agentId', 'host'] as const;
 
-/** A number for a log, since the stores sort and compare only numbers alike. */
+/** Hashes the names that identify a log to a number, because the stores sort and compare only numbers consistently. */
 export function originOf(...names: readonly string[]): number {
   return createHash('sha256').update(names.join('\0')).digest().readUIntBE(0, 6);
 }
 
-/** It survives a rotation, and rises from file to file. `firstMs` is the time of the first byte, or 0. */
+/**
+ * Returns a number for a log file that survives rotation and rises from file to file. `firstMs` is the time of the
+ * file's first byte, or 0 if that is unknown.
+ */
 export function fileNumber(firstMs: number, ino: number): number {
   return firstMs === 0 ? ino % 1e15 : (firstMs % 9e12) * 1000 + (ino % 1000);
 }
@@ -60,7 +66,7 @@ export function hasFirstTime(file: number): boolean {
   return file >= 1e15;
 }
 
-/** Who shares a rate and a part of the disk, such as `service shop/web`. */
+/** Returns a log's owner, such as `service shop/web`. An owner's logs share one rate limit and one disk budget. */
 export function ownerKey({ source, kind, name, frameworkId }: SourceFields): string {
   if (source === 'task') return name ? `${kind} ${name}` : `framework ${frameworkId}`;
   return source === 'access' ? `routes ${name}` : source;

@@ -5,11 +5,11 @@ export type RouteOwners = Readonly<Record<string, { readonly name: string; reado
 
 /** A master's answer to an agent's question `history`, as JSON. Its credentials allow only inserts. */
 export interface HistoryPlan {
-  /** Empty while history is off. */
+  /** Identifies the plan's content. It is empty while history is off. */
   readonly digest: string;
-  /** On the clock of `StoreState.seenMs`. */
+  /** The time of the answer on the master's monotonic clock, which `StoreState.seenMs` also uses. */
   readonly nowMs: number;
   readonly stores: readonly { readonly address: StoreAddress; readonly state: StoreState }[];
-  /** Absent if the agent has them already. */
+  /** The owners of the access logs. Absent if the agent has them already. */
   readonly routes?: RouteOwners;
 }

@@ -1,15 +1,15 @@
 import type { Clock, Logger } from '../../base/primitives/index.js';
 import type { HistoryStore } from './store.js';
 
-/** For each store. The queues share their texts. */
+/** The limits of each store's queue. The queues share the batches' strings, so more stores take little more memory. */
 const MOST = { batches: 720, characters: 4 << 20, sentBatches: 20 } as const;
 const REQUEST_CHARACTERS = 512 << 10;
-/** A store saves what it has acknowledged within this time. */
+/** A store writes acknowledged samples to its disk within this time. */
 const SAVED_AFTER_MS = 20_000;
 
 interface Queue {
   waiting: string[];
-  /** Acknowledged, but lost if the store has been killed since. */
+  /** The batches that the store has acknowledged but may not have saved. They are sent again if it restarts. */
   sent: { readonly text: string; readonly atMs: number }[];
   boot: string | undefined;
   isSending: boolean;
@@ -40,7 +40,7 @@ export class SampleSender {
     this.ports = ports;
   }
 
-  /** Without a batch, it only sends what is due. Never rejects. */
+  /** Queues the batch, if there is one, and sends each store what waits for it. Never rejects. */
   async send(batch?: SampleBatch): Promise<void> {
     const before = this.queues;
     this.queues = new Map();
@@ -100,7 +100,7 @@ function rewind(queue: Queue, failed: readonly string[]): void {
   queue.waiting.unshift(...queue.sent.splice(0).map(({ text }) => text), ...failed);
 }
 
-/** How many of the first texts fit; at least one. */
+/** Returns how many texts from the start of the list fit in `characters`, but at least 1. */
 function countWithin(texts: readonly string[], characters: number): number {
   let [count, total] = [0, 0];
   for (const text of texts) {

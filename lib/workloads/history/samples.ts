@@ -2,9 +2,9 @@
 
 export type SampleLabels = Readonly<Record<string, string>>;
 
-/** All are gauges: a rate or a count covers the time since the sample before. */
+/** The metrics of each source. All are gauges: a rate or a count covers the time since the previous sample. */
 interface SampleMetrics {
-  /** Label: host. */
+  /** The metrics of a host, with the label `host`. */
   readonly host:
     | 'cpus'
     | 'cpus_reserved'
@@ -14,16 +14,16 @@ interface SampleMetrics {
     | 'memory_total_bytes'
     | 'disk_bytes'
     | 'disk_total_bytes';
-  /** Labels: host, kind, role and name. */
+  /** The metrics of a workload, with the labels `host`, `kind`, `role` and `name`. */
   readonly workload:
     | `${'' | 'task_'}${'cpus' | 'cpus_reserved' | 'memory_bytes' | 'memory_reserved_bytes'}`
     | 'memory_limit_bytes'
     | 'tasks'
     | 'oom_kills'
     | 'throttled_share';
-  /** Labels: host, role and volume. */
+  /** The metrics of a volume, with the labels `host`, `role` and `volume`. */
   readonly volume: 'disk_bytes' | 'disk_total_bytes';
-  /** Labels: those of a workload, and route. The host is the load balancer's. */
+  /** The metrics of a route, with a workload's labels and `route`. `host` is the load balancer's host. */
   readonly route: `${'requests' | 'client_errors' | 'server_errors' | 'response_ms'}_per_second`;
 }
 
@@ -34,7 +34,7 @@ export function sampleName(source: SampleSource, metric: string): string {
   return `tepui_history_${source}_${metric}`;
 }
 
-/** In Prometheus's text format, without the values that are not finite. Four digits compress far better than all. */
+/** Formats the finite values in Prometheus's text format. Fractions keep four digits, which compress far better. */
 export function formatSamples<Source extends SampleSource>(
   source: Source,
   labels: SampleLabels,
@@ -53,7 +53,7 @@ export function formatSamples<Source extends SampleSource>(
     .join('');
 }
 
-/** A volume's id without the random part, which changes when the volume moves or is restored. */
+/** Returns a volume's id without the random part, which changes when the volume moves or is restored. */
 export function volumeLabel(volumeId: string): string {
   return volumeId.replace(/\.[0-9a-f]+-(\w+)$/, '.$1');
 }

@@ -1,6 +1,6 @@
-// A search's question as it travels from a master to an agent. Masters in between pass its bytes on unread.
+// Converts a log search to and from the message that a master sends to an agent. Other masters relay it unread.
 import { must } from '../../base/primitives/index.js';
-// Only types: the task supervisor loads this module, and must stay small.
+// Import only types here, because the task supervisor loads this module and must stay small.
 import type { api } from '../../protocol/wire/index.js';
 import type { SearchQuestion } from './search.js';
 
@@ -24,7 +24,7 @@ export function toSearchCall(question: SearchQuestion): api.SearchCall {
   };
   if (question.step !== 'lines') return call;
   const { range, maxBytes, skipsUntimed } = question;
-  // An agent's share of a page's bytes may be a fraction.
+  // Round up, because the master's division of a page's bytes among agents may give a fraction.
   return { ...call, range, max_bytes: Math.ceil(maxBytes), skips_untimed: skipsUntimed };
 }
 

@@ -1,11 +1,11 @@
-// What masters and agents share for a search: the order of lines, and the questions that an agent answers.
+// The parts of a log search that masters and agents share: the order of lines, and the questions to an agent.
 import { crc32c } from '../../base/primitives/index.js';
 import { hasFirstTime } from './lines.js';
 
 export interface LogMatch {
   readonly key: string;
   readonly timeMs: number;
-  /** With its line feed, if it has one. */
+  /** The line's text, with its line feed if it has one. */
   readonly text: string;
   /** The exact bytes, if they are not UTF-8. */
   readonly base64?: string | undefined;
@@ -15,7 +15,7 @@ export interface LogMatch {
   readonly host?: string;
 }
 
-/** The lines that a page may have: their keys lie strictly between `above` and `below`. */
+/** Selects one page of a search. The keys of its lines lie strictly between `above` and `below`. */
 export interface PageRange {
   readonly above: string;
   readonly below: string;
@@ -24,25 +24,28 @@ export interface PageRange {
   readonly limit: number;
 }
 
-/** What one store or agent has found. With `reached`, it has searched only up to and including that key. */
+/** The lines that one store or agent has found. If `reached` is set, it has searched only up to and including that key. */
 export interface Matches {
   readonly lines: readonly LogMatch[];
   readonly reached?: string | undefined;
 }
 
 export interface TaskSelector {
-  /** Empty for all. */
+  /** The name to select tasks by, or empty for all names. */
   readonly name: string;
-  /** The name is that of a service or job, so it selects no task of another framework. */
+  /** Whether `name` is that of a service or job, and so must not select other frameworks' tasks of that name. */
   readonly isWorkload: boolean;
-  /** Empty for all. */
+  /** The frameworks to search, or empty for all. */
   readonly frameworkIds: readonly string[];
   readonly stream: string;
   readonly sinceMs: number;
   readonly untilMs: number;
 }
 
-/** A master first asks for the `targets` of the selected tasks, and then names those that its caller may read. */
+/**
+ * One step of a search on an agent. A master first asks for the access-control `targets` of the selected tasks. In
+ * later steps it passes the targets that its caller may read.
+ */
 export type SearchQuestion = { readonly selector: TaskSelector } & (
   | { readonly step: 'targets' }
   | { readonly step: 'tasks'; readonly targets: readonly string[] }
@@ -51,14 +54,14 @@ export type SearchQuestion = { readonly selector: TaskSelector } & (
       readonly targets: readonly string[];
       readonly range: PageRange;
       readonly maxBytes: number;
-      /** The stores have such output under the time at which it was sent, so it would appear twice. */
+      /** Leaves out output without timestamps. The stores have it under another time, so it would appear twice. */
       readonly skipsUntimed: boolean;
     }
 );
 
 export interface TargetsAnswer {
   readonly targets: readonly string[];
-  /** Tasks that ended up to this time may have no searchable sandbox any more. */
+  /** Tasks that ended at or before this time may no longer have a sandbox to search. */
   readonly deletedUntilMs: number;
 }
 
@@ -69,7 +72,7 @@ function digits(value: number): string {
   return String(value).padStart(16, '0');
 }
 
-/** Sorts before the keys of all lines of that millisecond. */
+/** Returns a key that sorts before the keys of all lines of that millisecond. */
 export function keyBefore(timeMs: number): string {
   return digits(timeMs);
 }
@@ -82,17 +85,23 @@ export function keyTimeMs(key: string): number {
   return Number(key.slice(0, 16));
 }
 
-/** Keys sort as text, by time and then by place. A store and an agent give a line the same key. */
+/** Returns a line's key, which sorts as text by time and then by position. Stores and agents compute the same key. */
 export function sortKey(timeMs: number, origin: number, file: number, offset: number): string {
   return `${digits(timeMs)}.${digits(origin)}.${digits(file)}.${digits(offset)}`;
 }
 
-/** A load balancer and the agent that ships its log have no name in common, so a hash of the text tells logs apart. */
+/**
+ * Returns the key of a line of an access log. A load balancer and the agent that ships its log share no name for the
+ * log, so a hash of the text tells logs apart.
+ */
 export function requestKey(timeMs: number, text: string, offset: number): string {
   return sortKey(timeMs, 0, offset, crc32c(Buffer.from(text.trimEnd())));
 }
 
-/** Joins answers into one page, in the range's direction. It ends where the first of them ends, so that no line is skipped. */
+/**
+ * Merges the answers of stores and agents into one page, in the range's direction. The page ends at the nearest
+ * `reached` of the answers, so that no line is skipped.
+ */
 export function mergeMatches(parts: readonly Matches[], range: PageRange, maxBytes: number): Matches {
   const compare = (a: string, b: string): number => (a === b ? 0 : a < b === range.backward ? 1 : -1);
   const [reached] = parts.flatMap((part) => part.reached ?? []).sort(compare);
@@ -112,15 +121,19 @@ export function mergeMatches(parts: readonly Matches[], range: PageRange, maxByt
   return { lines, reached };
 }
 
-/** Of two copies of a line. An unfinished line is stored again once it is whole, and a power cut can turn its end into NULs. */
+/**
+ * Orders two copies of a line so that the more complete comes first. An unfinished line is stored again once it is
+ * whole, and a power cut can turn a line's end into NULs.
+ */
 function wholeFirst(a: LogMatch, b: LogMatch): number {
   const beforeNul = ({ text }: LogMatch): number => (text.indexOf('\0') + 1 || text.length + 1) - 1;
   return beforeNul(b) - beforeNul(a) || b.text.length - a.text.length;
 }
 
 /**
- * A power cut can lose the times of lines that a store already has. The agent then gives those lines an earlier time, and so
- * another key, but the same place. Output without times is left alone: its task may truncate the file, and write the same again.
+ * Drops the repeats of a line that have the same position but another time. A power cut can lose the times of lines
+ * that a store already has, and the agent then gives them earlier times. Output without times is left alone, because
+ * its task may truncate the file and write the same text again.
  */
 function withoutRetimedRepeats(lines: readonly LogMatch[]): readonly LogMatch[] {
   const byPlace = new Map<string, LogMatch>();
@@ -147,7 +160,7 @@ function withoutEndingNuls(text: string): string {
   return text.slice(0, end);
 }
 
-/** As JSON, in which a control character takes six bytes. */
+/** Estimates a line's size as JSON, in which a control character takes six bytes. */
 function sizeBytes({ text, base64 = '', name, source }: LogMatch): number {
   return Buffer.byteLength(JSON.stringify(text)) + base64.length + name.length + source.length + 140;
 }

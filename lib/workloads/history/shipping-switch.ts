@@ -4,11 +4,11 @@ import type { StoreSet } from './store-set.js';
 
 export interface Shipping {
   readonly shipper: Shipper;
-  /** Stops giving it logs. */
+  /** Stops adding logs to the shipper. */
   detach(): void;
 }
 
-/** Has a shipper while there are log stores, and loads its code only then. */
+/** Runs a shipper while there are log stores, and loads the shipper's code only then. */
 export class ShippingSwitch {
   private readonly set: StoreSet;
   private readonly load: () => Promise<() => Shipping>;

@@ -6,18 +6,18 @@ export class StoreSet {
   protected all: readonly HistoryStore[] = [];
   private readonly listeners: Set<() => void> = new Set();
 
-  /** Empty while history is off. A store that is down stays listed. */
+  /** Returns the stores of one kind, including those that are down. The list is empty while history is off. */
   stores(kind: StoreKind): HistoryStore[] {
     return this.all.filter((store) => store.kind === kind);
   }
 
-  /** Calls back when the stores or their states may have changed. Returns its removal. */
+  /** Calls `listener` whenever the stores or their states may have changed. Returns a function that removes it. */
   listen(listener: () => void): () => void {
     this.listeners.add(listener);
     return () => this.listeners.delete(listener);
   }
 
-  /** A store whose address is the same keeps its connections and its state. */
+  /** Replaces the list of stores. A store whose address is unchanged keeps its connections and its state. */
   protected setAddresses(addresses: readonly StoreAddress[]): void {
     const before = this.all;
     this.all = addresses.map(

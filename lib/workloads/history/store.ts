@@ -6,47 +6,47 @@ import { STREAM_FIELDS } from './lines.js';
 export type StoreKind = 'logs' | 'metrics';
 
 export interface StoreAddress {
-  /** A store that was replaced has another. */
+  /** Identifies the store. A replacement gets a new id. */
   readonly id: string;
   readonly kind: StoreKind;
-  /** For messages. */
+  /** The name of the store's host, as messages show it. */
   readonly host: string;
   readonly url: string;
   readonly ca?: string | undefined;
-  /** `ca` is the server's own certificate, which names no host. */
+  /** Whether `ca` is the server's own certificate. That names no host, so the host name is not checked. */
   readonly isPinned?: boolean;
-  /** When the package was installed. Absent for an outside server. */
+  /** When the store's package was installed. Absent for an external server. */
   readonly installedMs?: number;
-  /** When it began empty, if that was after the installation, as for a replacement. */
+  /** When the store began empty, if that was after the installation, as it is for a replacement. */
   readonly addedMs?: number | undefined;
-  /** Values of the header `Authorization`. Agents do not get the second. */
+  /** The `Authorization` headers for inserts and for reads. Agents do not get `readAuthorization`. */
   readonly insertAuthorization?: string | undefined;
   readonly readAuthorization?: string | undefined;
 }
 
-/** As a master last found it. */
+/** A store's state, as a master's last probe found it. */
 export interface StoreState {
-  /** Why it did not answer. */
+  /** Why the store did not answer the probe, if it did not. */
   readonly problem?: string;
-  /** Differs after each restart. */
+  /** Identifies the store's process, and so differs after each restart. */
   readonly boot?: string;
-  /** The monotonic time at which it still had that `boot`. */
+  /** The monotonic time of the last probe that found this `boot`. */
   readonly seenMs?: number;
   readonly usedBytes?: number;
-  /** Of its volume. Absent for an outside server. */
+  /** The size of the store's volume. Absent for an external server. */
   readonly capacityBytes?: number;
   readonly isFull?: boolean;
-  /** A store of metrics that is filling takes only the samples whose time is a multiple of this. */
+  /** Set while a metrics store is filling up. It then gets full samples only at multiples of this time. */
   readonly sampleEveryMs?: number | undefined;
-  /** What each agent may send in all. */
+  /** The total rate at which each agent may send to the store. */
   readonly bytesPerSecond?: number;
-  /** What each agent may send of these owners, by `ownerKey`. It drops the rest. */
+  /** The bytes per second that each agent may send for these owners, by `ownerKey`. Agents drop the excess. */
   readonly throttled?: Readonly<Record<string, number>>;
 }
 
 interface CallOptions {
   readonly signal?: AbortSignal | undefined;
-  /** For the whole call, with its answer. */
+  /** The time limit of the whole call, including the reading of the answer. */
   readonly timeoutMs?: number;
 }
 
@@ -57,10 +57,10 @@ const INSERTS = {
   metrics: { path: '/api/v1/import/prometheus', type: 'text/plain' },
 } as const;
 const TIMEOUT_MS = 15_000;
-/** Shorter than the servers' minute, so that no request meets a connection that is being closed. */
+/** How long an idle connection is kept. The servers close one after a minute, and a request must not race with that. */
 const IDLE_MS = 40_000;
 const COMPRESS_FROM_BYTES = 16 << 10;
-/** The stores usually get the same text within moments. */
+/** The limits of the cache of compressed bodies. The cache helps because all stores usually get the same text. */
 const SHARED = { bodies: 8, ms: 500 } as const;
 const compressed = new Map<string, Promise<Buffer>>();
 
@@ -80,7 +80,7 @@ export class HistoryStore {
     this.host = address.host;
   }
 
-  /** JSON lines, or samples in Prometheus's text format. The store answers before it has saved them. */
+  /** Inserts JSON lines, or samples in Prometheus's text format. The store answers before it has saved them. */
   async insert(text: string, options: CallOptions = {}): Promise<void> {
     if (this.state.isFull === true) throw this.failure('is full');
     const { path, type } = INSERTS[this.kind];
@@ -90,7 +90,7 @@ export class HistoryStore {
     await this.collect(await this.post(path, this.address.insertAuthorization, headers, body, options));
   }
 
-  /** The whole answer. Also rejects with TOO_LARGE. */
+  /** Sends a query, and returns the whole answer. Rejects with TOO_LARGE if the answer exceeds `maxBytes`. */
   async read(
     path: string,
     params: Params,
@@ -99,7 +99,7 @@ export class HistoryStore {
     return this.collect(await this.open(path, params, options), options.maxBytes);
   }
 
-  /** The answer as a stream, which the caller must read to its end or destroy. */
+  /** Sends a query, and returns the answer as a stream. The caller must read the stream to its end or destroy it. */
   open(path: string, params: Params, options: CallOptions = {}): Promise<IncomingMessage> {
     const headers = { 'content-type': 'application/x-www-form-urlencoded' };
     const body = new URLSearchParams(params).toString();

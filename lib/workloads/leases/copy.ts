@@ -1,6 +1,6 @@
-// The rules for an agent that has a copy. All times are from its monotonic clock.
+// The lease rules for an agent that holds a copy of a volume. All times are from that agent's monotonic clock.
 
-/** What the agent durably knows of a set. A fence raises the epoch. */
+/** The state that an agent has saved for a copy set. Fencing the old primary raises the epoch. */
 export interface CopyState {
   readonly epoch: number;
   readonly isPrimary: boolean;
@@ -15,23 +15,23 @@ export interface CopyRenewal {
 /** The last snapshot that the copy has completely received. */
 export interface SnapshotAge {
   readonly ageMs: number;
-  /** It comes from the wall clock. */
+  /** Whether the age was estimated from the wall clock. */
   readonly isEstimate: boolean;
 }
 
 export interface GrantReport {
-  /** The time since the last grant, at least. */
+  /** A lower bound on the time since this copy last granted a lease. */
   readonly silenceMs: number;
-  /** The copy's age at the last grant, at most. Absent if that is unknown, or if there is no complete snapshot. */
+  /** An upper bound on the copy's age at its last grant. Absent if it is unknown, or without a complete snapshot. */
   readonly lagMs?: number | undefined;
 }
 
-/** What one agent process has granted for one set. */
+/** Tracks the leases that one agent process has granted for one copy set. */
 export class CopyGrants {
   private grantedMs: number;
   private lagMs: number | undefined;
 
-  /** The previous process may have granted a lease just before `startedMs`. */
+  /** Assumes a grant at `startedMs`, because the previous agent process may have granted a lease just before. */
   constructor(startedMs: number) {
     this.grantedMs = startedMs;
   }

@@ -4,24 +4,27 @@ import type { ShutdownNotice } from './shutdown.js';
 import { OUTSTANDING_MS } from './timing.js';
 import { NO_TERMS, type LeaseTerms } from './writer.js';
 
-/** Committed before the writer learns of its terms. A set without grantors has none. */
+/**
+ * A lease's terms in the replicated state, committed before the writer learns them. A copy set without grantors has no
+ * record.
+ */
 export interface LeaseRecord extends LeaseTerms {
   readonly epoch: number;
-  /** The copies that are in all terms that the writer may still use. Only they can be promoted. */
+  /** The copies that are grantors in every version of the terms that the writer may use. Only they can be promoted. */
   readonly eligible: readonly string[];
   /** The version with which this record was created. Absent if release 0.3.0 has set the terms. */
   readonly firstVersion?: number;
 }
 
-/** The committed state of one copy set. */
+/** The committed state of one copy set: a volume's primary and its copies on other agents. */
 export interface LeasedSet {
   readonly epoch: number;
   readonly primary: string;
   readonly copies: readonly string[];
-  /** Null with manual failover. */
+  /** The most time of writes that an automatic failover may lose, or null if failover is manual. */
   readonly maxLossMs: number | null;
   readonly isFailingOver: boolean;
-  /** The masters know that the primary's host has announced a shutdown, and has not returned. */
+  /** Whether the primary's host has announced a shutdown to the masters, and has not returned. */
   readonly isShutDown: boolean;
   readonly record: LeaseRecord | undefined;
   /** The cluster's revision, which not even a restore lowers. */
@@ -42,7 +45,7 @@ export interface LeaderRenewal {
 
 export type RenewalStep =
   | { readonly kind: 'refuse' }
-  /** Commit this unless the record has changed, and then ask again. */
+  /** The caller must commit this record unless the stored one has changed, and then call `renew` again. */
   | { readonly kind: 'commit'; readonly record: LeaseRecord | undefined }
   | { readonly kind: 'grant'; readonly terms: LeaseTerms };
 
@@ -59,12 +62,12 @@ export type FailoverStep =
   | { readonly kind: 'decline'; readonly reason: DeclineReason }
   | { readonly kind: 'proceed'; readonly to: string };
 
-/** One set's lease, as one leader sees it. A new term or a restore needs a new one. */
+/** Tracks the leases that one leader has granted for one copy set. Create a new object after an election or a restore. */
 export class LeaderLease {
   private grantedMs: number;
   private readonly states: Map<string, CopyState> = new Map();
 
-  /** The previous leader may have granted a lease just before `startedMs`. */
+  /** Assumes a grant at `startedMs`, because the previous leader may have granted a lease just before. */
   constructor(startedMs: number) {
     this.grantedMs = startedMs;
   }
@@ -73,7 +76,10 @@ export class LeaderLease {
     this.states.set(agentId, copyState);
   }
 
-  /** Restored masters may have forgotten a promotion. It would have been of one of these grantors, so they must report first. */
+  /**
+   * Returns the grantors that must report that they were not promoted before the lease is renewed. The list is empty
+   * unless the writer's terms predate a restore of the masters, which may have lost a promotion.
+   */
   awaitedCopies(set: LeasedSet, { terms }: LeaderRenewal): string[] {
     if (terms.version >= set.restoredAt) return [];
     return terms.grantors.filter((agentId) => {
@@ -82,7 +88,7 @@ export class LeaderLease {
     });
   }
 
-  /** A quorum must have confirmed this leader after the request arrived. */
+  /** Decides on a writer's request for a lease. A quorum must have confirmed this leader after the request arrived. */
   renew(set: LeasedSet, request: LeaderRenewal, nowMs: number): RenewalStep {
     const isWriter = request.agentId === set.primary && request.epoch === set.epoch;
     if (!isWriter || set.isFailingOver) return { kind: 'refuse' };
@@ -98,7 +104,10 @@ export class LeaderLease {
     return nowMs - this.grantedMs < OUTSTANDING_MS;
   }
 
-  /** Whether to begin a failover. That ends the renewals, so it begins only when the writer has lost its lease anyway. */
+  /**
+   * Decides whether to begin a failover. A failover ends the renewals, so it begins only when the writer has lost its
+   * lease anyway.
+   */
   considerFailover(set: LeasedSet, reports: readonly CopyReport[], askedMs: number): FailoverStep {
     if (set.maxLossMs === null || this.isOutstanding(askedMs)) return { kind: 'wait' };
     const answered = reports.filter(({ agentId }) => eligibleCopies(set).includes(agentId));
@@ -109,7 +118,10 @@ export class LeaderLease {
     );
   }
 
-  /** Whether to promote. The failover is committed, and `fenced` is from after the copy's fence. To decline is to call it off. */
+  /**
+   * Decides whether to promote a copy once the failover is committed. `fenced` is the copy's report from after its
+   * fence. `decline` means that the failover is called off.
+   */
   considerPromotion(set: LeasedSet, fenced: CopyReport, askedMs: number): FailoverStep {
     const step = chooseCopy(set, [this.atLastGrant(fenced, askedMs)]);
     const mayBeWriting = this.isOutstanding(askedMs) || hasOutstandingGrant(fenced);
@@ -117,8 +129,9 @@ export class LeaderLease {
   }
 
   /**
-   * Ages a report, which was asked for at `askedMs`, to this leader's last grant if that came after the copy's.
-   * The writer gave an age with that request, but its clock stops while its host is frozen.
+   * Adjusts a report to the time of this leader's last grant, if that came after the copy's last grant. The age that
+   * the writer sent is not enough, because its clock stops while its host is frozen. `askedMs` is when the report was
+   * requested.
    */
   private atLastGrant(report: CopyReport, askedMs: number): CopyReport {
     const laterMs = report.silenceMs - (askedMs - this.grantedMs);
@@ -153,12 +166,18 @@ function currentRecord({ record, epoch, restoredAt }: RecordedSet): LeaseRecord 
   return record?.epoch === epoch && record.version >= restoredAt ? record : undefined;
 }
 
-/** A writer that is cut off right after a grant goes on for a whole lease. */
+/**
+ * Returns whether a copy with this lag satisfies `maxLoss`. A whole lease is added to the lag, because a writer that is
+ * cut off right after a grant keeps writing for that long.
+ */
 function isWithinMaxLoss({ maxLossMs }: LeasedSet, lagMs: number | undefined): boolean {
   return maxLossMs !== null && lagMs !== undefined && lagMs + OUTSTANDING_MS <= maxLossMs;
 }
 
-/** Returns `set.record` itself if it can stay. A copy that lags leaves it before the grant, so no later leader promotes that copy. */
+/**
+ * Returns the record that the request calls for, which is `set.record` itself if nothing changes. A lagging copy is
+ * removed from the record before the grant, so that no later leader promotes that copy.
+ */
 function nextRecord(set: LeasedSet, { terms, lagsMs }: LeaderRenewal): LeaseRecord | undefined {
   const grantors = set.copies.filter((agentId) => isWithinMaxLoss(set, lagsMs[agentId])).sort();
   if (grantors.length === 0) return undefined;
@@ -177,7 +196,7 @@ function chooseCopy(set: LeasedSet, reports: readonly CopyReport[]): FailoverSte
   const answered = reports.filter(({ agentId }) => eligible.includes(agentId));
   const sealed = answered.find(({ notice }) => isSealed(set, notice));
   if (sealed !== undefined) return { kind: 'proceed', to: sealed.agentId };
-  // The host is expected back, with all its writes.
+  // After an announced shutdown, promote only a sealed copy, because the host is expected back with all its writes.
   const isAnnounced = set.isShutDown || reports.some(({ notice }) => isNoticeInForce(set, notice));
   if (isAnnounced && answered.length > 0) return { kind: 'decline', reason: 'not-sealed' };
   const [newest] = answered

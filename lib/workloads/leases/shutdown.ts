@@ -1,34 +1,43 @@
 // The rules for a writer whose host shuts down, and for what its copies remember of that.
 import type { LeaseTerms } from './writer.js';
 
-/** The writer saves each stage before a copy hears of it. It saves `sealed` when its users have stopped, and before its last snapshot. */
+/**
+ * How far a writer's shutdown has got. The writer saves each stage before it tells a copy. It saves `sealed` after the
+ * tasks that use the volume have stopped, and before its last snapshot.
+ */
 export type ShutdownStage = 'announced' | 'sealed';
 
 export interface WriterShutdown {
   readonly stage: ShutdownStage | undefined;
-  /** False in the next agent process. */
+  /** Whether this agent process is shutting down. It is false if the stage was saved by an earlier process. */
   readonly isUnderWay: boolean;
 }
 
-/** What a writer tells a copy. It counts for as long as the leader has the record of these terms. */
+/** A writer's notice to a copy that its host shuts down. It is valid while the leader has the record of these terms. */
 export interface ShutdownNotice {
-  /** Of the writer's terms. */
+  /** The version of the writer's lease terms. */
   readonly version: number;
-  /** This copy has the last snapshot. */
+  /** Whether this copy has the writer's last snapshot, and so every write. */
   readonly isSealed: boolean;
 }
 
-/** A seal from the last shutdown may still count. */
+/** Returns the stage to save when a shutdown is announced. An earlier `sealed` stays, since it may still be valid. */
 export function stageAtAnnouncement(stage: ShutdownStage | undefined): ShutdownStage {
   return stage ?? 'announced';
 }
 
-/** Such a writer names no copy in its requests. The leader then deletes the lease's record, which voids every notice. */
+/**
+ * Returns whether the writer has restarted after a shutdown and must void its notices. It then names no copy in its
+ * requests, which makes the leader delete the lease's record.
+ */
 export function asksToUnseal({ stage, isUnderWay }: WriterShutdown): boolean {
   return stage !== undefined && !isUnderWay;
 }
 
-/** Terms without grantors show that the leader has deleted the record. */
+/**
+ * Returns the shutdown stage that still holds under these terms. After a restart, terms without grantors end the stage,
+ * because they show that the leader has deleted the lease's record.
+ */
 export function stageUnder({ grantors }: LeaseTerms, shutdown: WriterShutdown): ShutdownStage | undefined {
   return grantors.length === 0 && !shutdown.isUnderWay ? undefined : shutdown.stage;
 }
@@ -37,7 +46,7 @@ export function mayStartUser(terms: LeaseTerms, shutdown: WriterShutdown): boole
   return stageUnder(terms, shutdown) !== 'sealed';
 }
 
-/** Notices may arrive out of order. */
+/** Returns the newer of two notices, which may arrive out of order. */
 export function newerNotice(kept: ShutdownNotice | undefined, heard: ShutdownNotice): ShutdownNotice {
   if (kept === undefined || heard.version > kept.version) return heard;
   return heard.version === kept.version && heard.isSealed ? heard : kept;

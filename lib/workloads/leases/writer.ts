@@ -1,14 +1,17 @@
 // The rules for the host of a copy set's primary. All times are from that host's monotonic clock.
 import { LEASE_MS } from './timing.js';
 
-/** Which copies can renew a lease together. The host makes them durable before it names them in a request. */
+/**
+ * The terms of a lease name the copies that can renew it together, without the leader. The writer saves the terms
+ * before it uses them in a request.
+ */
 export interface LeaseTerms {
   readonly version: number;
-  /** Agent ids. Without any, no copy is promoted automatically, so the writer needs no lease. */
+  /** The agent ids of those copies. Without any, no copy is promoted automatically, so the writer needs no lease. */
   readonly grantors: readonly string[];
 }
 
-/** When each grantor's last grant runs out. A reboot forgets them. */
+/** The times at which the last grants of the leader and of each copy run out. They do not survive a reboot. */
 export interface HeldGrants {
   readonly leaderUntilMs: number;
   readonly copiesUntilMs: Readonly<Record<string, number>>;
@@ -16,7 +19,7 @@ export interface HeldGrants {
 
 export const NO_TERMS: LeaseTerms = { version: 0, grantors: [] };
 
-/** An answer may be of any age when it is read, so only the time of the request counts. */
+/** Returns when a grant runs out. It counts from the sending of the request, since the answer may be read late. */
 export function grantEndMs(sentMs: number): number {
   return sentMs + LEASE_MS;
 }

@@ -1,4 +1,4 @@
-// Words restic's failures. Releases before 0.17 exit with 1 for all of them, so the cause is read from the output.
+// Turns restic's failures into errors. Before 0.17 restic exits with 1 for all, so the cause is read from its output.
 import { TepuiError } from '../../base/primitives/index.js';
 import { namesDeadLock } from './locks.js';
 
@@ -22,10 +22,10 @@ const CAUSES = [
 
 export type ResticCause = (typeof CAUSES)[number][0] | 'other';
 
-/** BACKUP_FAILED, with the line of `stderr` that names the cause. */
+/** Returns a BACKUP_FAILED error with the cause, the remedy, and the line of `stderr` that shows the cause. */
 export function resticFailure(command: string, stderr: string): TepuiError {
   const lines = stderr.split('\n').filter((line) => line.trim() !== '');
-  // An address may contain any word.
+  // Match the lines without their paths and URLs, which may contain any word.
   const withoutPaths = lines.map((line) => line.replaceAll(/[^\s"]*\/[^\s"]*/g, ''));
   for (const [cause, pattern, what, remedy] of CAUSES) {
     const line = lines[withoutPaths.findLastIndex((one) => pattern.test(one))];
@@ -50,7 +50,7 @@ export function isDeadLock(error: unknown): boolean {
   return error instanceof TepuiError && error.fields['isDead'] === true;
 }
 
-/** With --json, later releases print errors as JSON too. */
+/** Shortens a line of restic's output for an error. It unwraps the JSON in which later releases print errors. */
 function quote(line: string): string {
   const message = /"message":"((?:[^"\\]|\\[^n])*)/.exec(line)?.[1] ?? line;
   return message

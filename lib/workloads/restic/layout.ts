@@ -4,7 +4,7 @@ import { scrypt } from 'node:crypto';
 import { promisify } from 'node:util';
 import type { api } from '../../protocol/wire/index.js';
 
-/** The name of the backups of the state and the keys. No volume can have it. */
+/** The name under which the masters' state and keys are backed up. No volume can have this name. */
 export const CLUSTER_SUBJECT = '@cluster';
 
 /** The only file in the backup of an empty volume, since restic saves no empty directory. */
@@ -13,10 +13,13 @@ export const EMPTY_MARKER = '.tepui-empty-volume';
 export const BACKUP_KINDS = ['consistent', 'inconsistent', 'dump'] as const;
 export type BackupKind = (typeof BACKUP_KINDS)[number];
 
-/** Archives have repositories of their own, so that the maintenance of backups never locks them. */
+/** Whether a repository holds backups or archives. They are apart, so that maintenance of backups never locks archives. */
 export type RepositoryArea = 'volumes' | 'archives';
 
-/** A backup needs only the files of `stream` that follow `after`. They belong in the volume's `directory`. */
+/**
+ * A base backup's position in its database's log. A recovery needs only the files of `stream` that follow `after`, and
+ * puts them in `directory` of the volume.
+ */
 export interface BasePosition {
   readonly directory: string;
   readonly stream: string;
@@ -27,24 +30,24 @@ export interface BasePosition {
 export interface Replay {
   readonly archive: string;
   readonly last: string;
-  /** Undefined for the end of `last`. */
+  /** The time to recover to, or undefined to replay to the end of the file `last`. */
   readonly targetMs: number | undefined;
-  /** The time that the database will have. */
+  /** The time of the database's state after the recovery. */
   readonly untilMs: number;
-  /** The base may be damaged, and no other leads as far. */
+  /** Set if the base backup may be damaged, and no other base leads as far. */
   readonly isInDoubt?: true;
 }
 
 export interface BackupLabels {
   readonly position?: BasePosition | undefined;
   readonly kind: BackupKind;
-  /** Backups of one run show one moment. */
+  /** The id of the backup run. The backups of one run show the same moment. */
   readonly run: string;
-  /** What the volume had reserved. */
+  /** The size that was reserved for the volume. */
   readonly sizeMb?: number | undefined;
-  /** Of the volume's own directory, which restic does not save. */
+  /** The owner and mode of the volume's root directory, which restic does not save. */
   readonly root?: { readonly uid: number; readonly gid: number; readonly mode: number } | undefined;
-  /** For the state: what a cluster shares with those that are rebuilt from it. */
+  /** In a backup of the state, the id that a cluster shares with all clusters that are rebuilt from its backups. */
   readonly lineage?: string | undefined;
 }
 
@@ -52,7 +55,7 @@ export interface StoredBackup extends BackupLabels {
   readonly id: string;
   readonly name: string;
   readonly timeMs: number;
-  /** Only in the plan of a recovery. */
+  /** The archived files to replay on top of the backup. Set only in the plan of a recovery. */
   readonly replay?: Replay;
 }
 
@@ -68,7 +71,10 @@ export function clusterAccess(storage: api.BackupStorage, password: string): api
   return { storage, path: 'cluster', password };
 }
 
-/** The repository of a role's volumes. Escaping keeps that of `a/data` out of that of `a`. */
+/**
+ * Returns the path and password of a role's repository. The role's name is escaped, so that the repository of `a/data`
+ * does not lie inside that of `a`.
+ */
 export async function roleAccess(
   cluster: api.RepositoryAccess,
   role: string,
@@ -78,12 +84,12 @@ export async function roleAccess(
     Buffer.from(text).toString('hex').replaceAll(/../g, '_$&'),
   );
   const path = `${area}/${directory}`;
-  // Agents learn this password. scrypt makes it slow to guess the operator's from it.
+  // Agents learn the derived password, so scrypt makes it slow to guess the operator's password from it.
   const key = (await promisify(scrypt)(cluster.password, `tepui/${path}`, 32)) as Buffer;
   return { ...cluster, path, password: key.toString('hex').toUpperCase() };
 }
 
-/** The repository to which each host writes a few bytes, to show that it can. It holds nothing secret. */
+/** Returns the repository to which each host writes a few bytes to test its access. It holds nothing secret. */
 export function probeAccess(storage: api.BackupStorage): api.RepositoryAccess {
   return { storage, path: 'probe', password: 'probe' };
 }
@@ -100,7 +106,7 @@ export function backupTags({ kind, run, sizeMb, root, lineage, position }: Backu
   return [kind, ...pairs.map(([key, value]) => `${key}=${value}`)];
 }
 
-/** Null for a snapshot that Tepui did not make, or did not finish. */
+/** Reads a backup from a restic snapshot. Returns null for a snapshot that Tepui did not make, or did not finish. */
 export function parseSnapshot({ id, time, hostname = '', tags = [] }: ResticSnapshot): StoredBackup | null {
   const valueOf = (key: string): string | undefined =>
     tags.find((tag) => tag.startsWith(`${key}=`))?.slice(key.length + 1);

@@ -1,9 +1,9 @@
-// Decides whether `restic unlock` may run. It probes the processes of this host's locks with SIGHUP, which ends
-// a stranger that has got the id since, and it takes the process of another user for dead.
+// Decides whether `restic unlock` may run. That command is unsafe on a live lock: it probes the lock's process with
+// SIGHUP, which ends an unrelated process that has reused the pid, and it takes another user's process for dead.
 import { hostname } from 'node:os';
 import { processExists } from '../../base/tools/index.js';
 
-/** restic renews a lock every five minutes, and takes one of this age for stale without probing. */
+/** The age at which restic treats a lock as stale without probing its process. It renews its locks every five minutes. */
 export const LOCK_EXPIRY_MS: number = 30 * 60_000;
 
 const HOLDER =

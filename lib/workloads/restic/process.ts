@@ -1,4 +1,4 @@
-// One restic process. Credentials reach it through its environment and private files, never through its arguments.
+// Runs one restic process. It gets credentials through its environment and private files, never through arguments.
 import fs from 'node:fs';
 import path from 'node:path';
 import type { Readable } from 'node:stream';
@@ -19,17 +19,17 @@ const running = new Set<Promise<unknown>>();
 export interface ResticRunOptions {
   readonly signal?: AbortSignal | undefined;
   readonly cwd?: string | undefined;
-  /** A command that is given restic's command line, and becomes restic. */
+  /** A command to put before restic's command line. It must exec restic. */
   readonly wrapper?: readonly string[] | undefined;
-  /** restic sees the end of its input only if this stream ends without an error. */
+  /** restic's standard input. restic sees the end of its input only if this stream ends without an error. */
   readonly input?: Readable | undefined;
   /** Consumes standard output. */
   readonly read?: (stdout: Readable) => Promise<void>;
-  /** While this grows, failing requests do not end the command. */
+  /** Returns the progress in bytes. While it grows, failing requests to the storage do not abort the command. */
   readonly doneBytes?: () => number;
   /** The most cores that restic keeps busy. Default: all. */
   readonly cores?: number | undefined;
-  /** For a command that reads little: how long the storage may take. */
+  /** The time limit of the command. Set it only for commands that read little from the storage. */
   readonly timeoutMs?: number;
 }
 
@@ -37,7 +37,10 @@ export function repositoryUrl({ storage, path: below }: api.RepositoryAccess): s
   return `${storage!.location.replace(/\/+$/, '')}/${below}`;
 }
 
-/** Resolves with restic's warnings if a backup has left out files, and otherwise with null. Throws BACKUP_FAILED. */
+/**
+ * Runs restic. Resolves with its warnings if a backup has left out files, and otherwise with null. Throws
+ * BACKUP_FAILED.
+ */
 export async function runRestic(
   access: api.RepositoryAccess,
   workDir: string,
@@ -69,7 +72,7 @@ export async function runRestic(
       RESTIC_PROGRESS_FPS: '1',
       ...(options.cores !== undefined && { GOMAXPROCS: String(options.cores) }),
     };
-    // If restic outlived this process, it would take the closed pipe for the end of a dump, and save it.
+    // Kill restic when this process dies. It would otherwise take the closed pipe for the end of a dump, and save it.
     const setpriv = findProgram('setpriv');
     const tether = setpriv === undefined ? [] : [setpriv, '--pdeathsig', 'KILL'];
     const [program, ...rest] = [...tether, ...yielding(args[0]!), ...(options.wrapper ?? []), restic];
@@ -83,12 +86,15 @@ export async function runRestic(
   }
 }
 
-/** This process awaits it before its exit, which would kill restic before that has removed its lock. */
+/** Resolves when all restic processes have ended. Await it before exiting, or restic is killed and leaves its lock. */
 export async function resticEnded(): Promise<void> {
   await Promise.allSettled(running);
 }
 
-/** At the usual priority, each of restic's threads weighs as much as ten tasks of the default size. A restore keeps that. */
+/**
+ * Returns the `nice` prefix for a command, unless it restores data. At normal priority, each of restic's threads gets
+ * as much CPU as ten tasks of the default size.
+ */
 function yielding(command: string): string[] {
   const nice = findProgram('nice');
   return nice !== undefined && !['restore', 'dump'].includes(command) ? [nice, '-n', '10'] : [];
@@ -113,7 +119,7 @@ async function supervise(
     child.kill('SIGINT');
     timers.kill ??= setTimeout(() => {
       tool.kill();
-      // A reader of lines never ends on a destroyed stream.
+      // Stop waiting for `read`, because a line reader never ends on a destroyed stream.
       abandon();
     }, LIMITS.interruptMs);
   };
@@ -157,7 +163,7 @@ function findProgram(name: string): string | undefined {
     .find((file) => fs.existsSync(file));
 }
 
-/** Also deletes what earlier processes have left, since that may include a key. */
+/** Creates a temporary directory for one run. It also deletes those of earlier processes, which may contain keys. */
 function makeScratch(workDir: string): string {
   const own = `run-${process.pid}-`;
   fs.mkdirSync(workDir, { recursive: true, mode: 0o700 });

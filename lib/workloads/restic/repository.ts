@@ -21,9 +21,9 @@ const IDS_PER_COMMAND = 1_000;
 
 export interface SaveOptions extends BackupLabels, Pick<ResticRunOptions, 'wrapper'> {
   readonly name: string;
-  /** A directory, whose entries go to the snapshot's root, or a stream, which becomes one file. */
+  /** What to save: a directory, whose entries go to the snapshot's root, or a stream, which becomes one file. */
   readonly from: string | Readable;
-  /** For a stream. Default: `dump`. */
+  /** The name of the file that a stream is saved as. Default: `dump`. */
   readonly fileName?: string;
   /** Further flags of `restic backup`. */
   readonly flags?: readonly string[];
@@ -31,7 +31,7 @@ export interface SaveOptions extends BackupLabels, Pick<ResticRunOptions, 'wrapp
 }
 
 export interface SavedSnapshot {
-  /** The first eight characters. */
+  /** The first eight characters of the snapshot's id. */
   readonly id: string;
   readonly bytes: number;
   /** restic's warnings, if it has left out files that it could not read. */
@@ -62,7 +62,10 @@ export class Repository {
     this.cores = cores;
   }
 
-  /** Any command. If a lock is in its way, it removes that of a dead process, unless `keepsLocks`, and tries once more. */
+  /**
+   * Runs any restic command. If the repository is locked, it removes a dead process's lock (unless `keepsLocks` is set)
+   * and tries once more.
+   */
   async run(
     args: readonly string[],
     options: ResticRunOptions & { readonly keepsLocks?: boolean } = {},
@@ -74,13 +77,13 @@ export class Repository {
     } catch (error) {
       if (resticCause(error) !== 'locked') throw error;
       if (isDeadLock(error) && options.keepsLocks !== true) await this.run(['unlock'], SHORT);
-      // A stream cannot be read twice.
+      // Do not retry with an input stream, which cannot be read twice.
       if (options.input !== undefined) throw error;
       return attempt();
     }
   }
 
-  /** A wrong password throws. */
+  /** Returns whether the repository exists. Throws if the password is wrong. */
   async exists(): Promise<boolean> {
     try {
       await this.run(['cat', 'config', '--no-lock', '--no-cache'], SHORT);
@@ -95,25 +98,25 @@ export class Repository {
     if (await this.exists()) return;
     await this.run(['init'], SHORT);
     const url = repositoryUrl(this.access);
-    // restic then lets the group read every new file, so that masters can read what agents write as root.
+    // If the group can read `config`, restic lets it read every new file. Masters can then read what root writes.
     if (url.startsWith('/')) await chmod(`${url}/config`, 0o440);
   }
 
-  /** Newest first. */
+  /** Lists the backups, newest first. */
   async list(): Promise<StoredBackup[]> {
     return (await this.query<ResticSnapshot>(['snapshots']))
       .flatMap((one) => parseSnapshot(one) ?? [])
       .sort((a, b) => b.timeMs - a.timeMs);
   }
 
-  /** For a repository of archives. */
+  /** Lists the batches in a repository of archives, or only those of `archive`. */
   async listBatches(archive?: string): Promise<ArchiveBatch[]> {
     return parseBatches(
       await this.query(['snapshots', ...(archive === undefined ? [] : [`--host=${archive}`])]),
     );
   }
 
-  /** A command that changes nothing, and prints a list. */
+  /** Runs a read-only command that prints a JSON list, and returns the list. */
   async query<Item>(args: readonly string[]): Promise<Item[]> {
     let output = '';
     const read = async (stdout: Readable): Promise<void> => void (output = await text(stdout));
@@ -148,7 +151,7 @@ export class Repository {
     return { id: summary.snapshot_id.slice(0, 8), bytes: summary.total_bytes_processed ?? 0, unread };
   }
 
-  /** Saves a few bytes as the run `id`. */
+  /** Tests write access by saving a few bytes as the run `id`. */
   async probe(id: string): Promise<void> {
     await this.save({
       name: PROBE,
@@ -159,7 +162,7 @@ export class Repository {
     });
   }
 
-  /** Takes no lock, so it works on a repository that is full, locked or read-only. */
+  /** Restores a snapshot to a directory. It takes no lock, so it works on a full, locked or read-only repository. */
   async restore(id: string, directory: string, options: ResticRunOptions = {}): Promise<void> {
     const args = ['--no-lock', `--target=${directory}`, '--', id];
     await this.run(['restore', '--sparse', ...args], options).catch((error: unknown) => {

@@ -17,7 +17,7 @@ export interface SshTarget {
   readonly port: string;
 }
 
-/** Undefined unless the location is on an SFTP server. */
+/** Returns the user, host and port of an SFTP location, or undefined for other locations. */
 export function sshTarget(location: string): SshTarget | undefined {
   const found = SFTP_FORMS.map((form) => form.exec(location)?.groups).find(Boolean);
   return (
@@ -29,7 +29,7 @@ export function sshTarget(location: string): SshTarget | undefined {
   );
 }
 
-/** Throws INVALID_ARGUMENT. */
+/** Throws INVALID_ARGUMENT if the storage's location is malformed, or its credentials are missing or invalid. */
 export function checkStorage(storage: api.BackupStorage): void {
   const fault = storageFault(storage);
   if (fault !== null) throw new TepuiError('INVALID_ARGUMENT', fault);
@@ -61,7 +61,7 @@ function storageFault({ location, ...credentials }: api.BackupStorage): string |
   }
 }
 
-/** restic's arguments and variables for a storage. `fileWith` writes text to a private file, and returns its path. */
+/** Returns restic's arguments and variables for a storage. `fileWith` writes a private file, and returns its path. */
 export function storageOptions(
   storage: api.BackupStorage,
   fileWith: (name: string, text: string) => string,
@@ -86,7 +86,7 @@ export function storageOptions(
     'ConnectTimeout 20',
     'ServerAliveInterval 20',
   ];
-  // restic may exit before it has passed on what ssh printed, and only ssh knows why a connection failed.
+  // Let ssh log to a file. Only ssh knows why a connection failed, and restic may exit before it passes that on.
   const sshLog = fileWith('ssh.log', '');
   const command = `ssh -E '${sshLog}' -F '${fileWith('config', config.join('\n'))}' -p ${target.port} -l ${target.user} ${target.host} -s sftp`;
   return { args: ['--option', `sftp.command=${command}`], env: {}, sshLog };

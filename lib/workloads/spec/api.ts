@@ -2,7 +2,7 @@
 import { z } from 'zod';
 import { line } from './fields.js';
 
-/** As many as a token may name. */
+/** The most policies in `api.policies`, which is as many as a token may name. */
 const MOST_POLICIES = 100;
 
 export const api = z

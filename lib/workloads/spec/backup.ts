@@ -1,4 +1,4 @@
-/** How a volume differs from the cluster's settings for backups. */
+/** The key `backup`, with which a volume overrides the cluster's settings for backups. */
 import { z } from 'zod';
 import { command, line, megabytes, seconds, serviceName } from './fields.js';
 import { normalizeSchedule, scheduleFault } from './schedules/schedule.js';

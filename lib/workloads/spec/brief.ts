@@ -1,19 +1,19 @@
 import { childOf, definedKeys, isRecord, type Shape } from '../../base/documents/index.js';
 import { checkSpec, shapeOfKind, type Spec } from './parse.js';
 
-/** The keys whose default depends on other keys, after the key of their section. */
+/** Matches the keys whose default depends on other keys. Each is written as `SECTION.KEY`, or `.KEY` at the top level. */
 const DERIVED =
   /^(?:\.(?:role|network|stateful|drainDelay)|(?:health|ready)\.(?:type|port)|unreachable\.replaceWhenGone)$/;
 
 /** Sections that are absent by default, and so mean something even when empty. */
 const OPTIONAL: ReadonlySet<string> = new Set(['health', 'ready', 'imageCheck', 'lb', 'gang']);
 
-/** Stands for a parse that fills in whatever may be a default. */
+/** Passed to `strip` as `filled` to make it drop every key that may have its default. */
 const GUESS = Symbol('guess');
 
 /**
- * The spec without the keys that have their defaults, in the order of the reference. It means the same. One parse
- * checks a guess at all the defaults; where the guess is wrong, it shows which keys must stay.
+ * Returns an equivalent spec without the keys that have their defaults, in the order of the reference. It first drops
+ * every key that may be a default, and then parses the result to see which of them must stay.
  */
 export function withoutDefaults(spec: Spec): object {
   const shape = shapeOfKind(spec.kind);
@@ -21,11 +21,11 @@ export function withoutDefaults(spec: Spec): object {
   const filled = checkSpec(guess).spec;
   if (isSame(filled, spec)) return guess;
   const brief = strip(spec, shape, filled) as object;
-  // Otherwise a newer release wrote it.
+  // If even this does not parse back to the spec, a newer release wrote the spec, so keep it whole.
   return isSame(checkSpec(brief).spec, spec) ? brief : spec;
 }
 
-/** Unlike `isDeepStrictEqual`, it takes an undefined key for an absent one, as JSON does. */
+/** Compares values deeply. Unlike `isDeepStrictEqual`, it treats an undefined key as absent, as JSON does. */
 function isSame(a: unknown, b: unknown): boolean {
   if (typeof a !== 'object' || typeof b !== 'object' || a === null || b === null) return a === b;
   const [one, other] = [a as Record<string, unknown>, b as Record<string, unknown>];
@@ -39,7 +39,7 @@ function isEmpty(value: unknown): boolean {
   return typeof value === 'object' && value !== null && Object.keys(value).length === 0;
 }
 
-/** `filled` is what the schema made of the guess at this place. */
+/** Removes the defaults from a value. `filled` is `GUESS`, or what the schema filled in at this place for the guess. */
 function strip(value: unknown, shape: Shape | undefined, filled: unknown, section = ''): unknown {
   const filledAt = (step: string | number): unknown =>
     filled === GUESS ? GUESS : (filled as Record<string, unknown> | undefined)?.[step];
@@ -50,7 +50,7 @@ function strip(value: unknown, shape: Shape | undefined, filled: unknown, sectio
   for (const key of definedKeys(shape)) {
     const full = value[key];
     const child = childOf(shape, key);
-    // Even with its default value, a written `replaceAfter` turns `replaceWhenGone` off.
+    // Keep a written `replaceAfter` even if it has its default value, because it turns `replaceWhenGone` off.
     const isWritten =
       key === 'replaceAfter' &&
       value['replaceWhenGone'] === undefined &&

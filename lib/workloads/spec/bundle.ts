@@ -1,11 +1,11 @@
-/** Local files that travel with a spec, as one archive. */
+/** The key `bundle`, which stores local files with a spec as one archive. */
 import { z } from 'zod';
 import { ARCHIVE_LIMITS } from '../../base/primitives/index.js';
 
-/** Where the archive's entries are in the sandbox. */
+/** The directory of the sandbox into which the archive is unpacked. */
 export const BUNDLE_DIRECTORY = 'bundle';
 
-/** In base64, this leaves 16 KiB of a spec for its other keys. */
+/** The largest compressed archive inside a spec. In base64, it leaves 16 KiB for the spec's other keys. */
 export const MAX_BUNDLE_BYTES = 180 * 1024;
 
 export const bundle = z

@@ -3,7 +3,7 @@ import { FILLED_LABEL } from '../../base/primitives/index.js';
 import type { ServiceSpec } from './service.js';
 import { withoutLaterDefaults } from './compat/defaults.js';
 
-/** JSON with sorted keys and no spaces, so that equal specs are equal texts. */
+/** Returns JSON with sorted keys and no spaces, so that equal specs are equal texts. */
 export function canonicalJson(value: unknown): string {
   return JSON.stringify(value, (_, one: unknown) =>
     typeof one === 'object' && one !== null && !Array.isArray(one)
@@ -12,7 +12,7 @@ export function canonicalJson(value: unknown): string {
   );
 }
 
-/** The keys that running instances do not depend on. */
+/** The keys that can change without replacing the running instances. */
 const CHANGED_IN_PLACE: ReadonlySet<string> = new Set<keyof ServiceSpec>([
   'instances',
   'description',
@@ -40,7 +40,7 @@ const CHANGED_IN_PLACE: ReadonlySet<string> = new Set<keyof ServiceSpec>([
   'preempt',
 ]);
 
-/** Equal for two specs if the instances of one can keep running under the other. */
+/** Hashes the keys that running instances depend on. An update that keeps the hash replaces no instance. */
 export function instanceHash(service: ServiceSpec): string {
   const spec = withoutLaterDefaults(service);
   const kept = Object.entries(spec).filter(([key]) => !CHANGED_IN_PLACE.has(key));
@@ -52,9 +52,9 @@ export function instanceHash(service: ServiceSpec): string {
     failover: undefined,
     maxLoss: undefined,
   }));
-  // The mark only says which labels readers do not see.
+  // Leave out this mark, which only says which labels are hidden from readers.
   const { [FILLED_LABEL]: _, ...labels } = spec.labels;
-  // Another version of zlib compresses the same files to other bytes.
+  // Use only the bundle's digest, because another version of zlib compresses the same files to other bytes.
   const bundle = spec.bundle?.sha256;
   return createHash('sha256')
     .update(canonicalJson({ ...Object.fromEntries(kept), ports, volumes, bundle, labels }))

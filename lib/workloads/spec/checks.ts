@@ -43,7 +43,10 @@ function withType<T extends Probe & { portNumber?: number | undefined }>(
   return { ...check, type, ...(isHttp ? { path: check.path ?? '/' } : {}) };
 }
 
-/** Other text is most likely a command, which may have a password, so the error does not quote it. */
+/**
+ * Expands the short form of a check, which is a path or a type. The error does not quote other text, since that is most
+ * likely a command and may have a password.
+ */
 function expand(short: string, refuse: (message: string) => void): object | undefined {
   if (short.startsWith('/')) return { path: short };
   if (probe.type.safeParse(short).success) return { type: short };

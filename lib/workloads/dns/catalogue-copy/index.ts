@@ -3,34 +3,34 @@ import path from 'node:path';
 import { swapFile } from '../../../base/tools/index.js';
 import { CATALOGUE_CHANGE, type api } from '../../../protocol/wire/index.js';
 
-/** The file is written at most this often. */
+/** The shortest time between two writes of the file. */
 const SAVE_INTERVAL_MS = 1000;
 
 type Change = Omit<api.CatalogueChange, 'tasks'> & Partial<api.CatalogueChange>;
 
-/** A copy of the catalogue of services that outlives its process, for the time in which no master answers. */
+/** A copy of the service catalogue that is saved in a file, so that a restarted process has it while no master answers. */
 export class CatalogueCopy {
   readonly services: Map<string, api.DiscoveredService> = new Map();
-  /** By key. Only an agent's copy has any. */
+  /** The tasks on the cluster's network, by key. Only an agent's copy has any. */
   readonly tasks: Map<string, api.NetworkTask> = new Map();
-  /** What the masters call this content. Empty if they did not say. */
+  /** The masters' digest of this content, or empty if they sent none. */
   digest = '';
   private readonly file: string;
   private readonly warn: (message: string) => void;
   private timer: NodeJS.Timeout | null = null;
   private saving: Promise<void> = Promise.resolve();
-  /** Only one save waits behind a slow disk. */
+  /** The save that waits for the running one. Later changes share it, so saves do not pile up behind a slow disk. */
   private nextSave: Promise<void> | undefined;
   private isSaved = true;
   private hasWarned = false;
 
-  /** A file that cannot be read or written costs only a warning. */
+  /** If `file` cannot be read or written, the copy calls `warn` and works from memory. */
   constructor(file: string, warn: (message: string) => void) {
     this.file = file;
     this.warn = warn;
   }
 
-  /** Whether there was a copy. */
+  /** Reads the saved copy. Returns whether there was a usable one. */
   async load(): Promise<boolean> {
     try {
       const saved = CATALOGUE_CHANGE.decode(await readFile(this.file));

@@ -1,32 +1,32 @@
 import type { StoreState } from '../store.js';
 import type { ShippedLog, ShippingPosition } from './log.js';
 
-/** How far one store has one log. */
+/** Records how much of one log has been sent to one store. */
 export interface Cursor {
   readonly log: ShippedLog;
   sent: ShippingPosition;
-  /** The store has this much on its disk. */
+  /** The position up to which the store has the log on its disk. */
   saved: ShippingPosition;
   /** The log's version when it was last read to its end. */
   version: number;
-  /** The log's version at which `saved` was its end. */
+  /** The log's version when it ended at `saved`. */
   savedVersion: number;
-  /** The number of the request that last had its lines. */
+  /** Rises each time the log is read for a request. The log with the lowest value is read next. */
   turn: number;
-  /** Since when a line without an end has been waiting. */
+  /** The time since which a line without a line feed has been waiting. */
   unfinishedMs?: number | undefined;
   skippedMs?: number;
 }
 
-/** By the ids of logs. */
+/** The saved position in each log, by the log's id. */
 export type SavedPositions = Record<string, ShippingPosition>;
 
-/** A store saves what it has acknowledged within about 10 s. */
+/** Sent lines count as saved after this time. A store writes acknowledged lines to its disk within about 10 s. */
 const SAVED_AFTER_MS = 15_000;
 
-/** The cursors of one store. What was sent counts as saved once the store is seen to have run on for a while. */
+/** The cursors of one store. Sent lines count as saved once the store has run for `SAVED_AFTER_MS` without a restart. */
 export class Cursors {
-  /** Rises when the cursors go back. */
+  /** Rises each time the cursors are rewound because the store has restarted. */
   generation = 0;
   private readonly cursors: Map<ShippedLog, Cursor> = new Map();
   private readonly inherited: SavedPositions;
@@ -38,7 +38,7 @@ export class Cursors {
     this.inherited = inherited;
   }
 
-  /** Undefined while the log is empty. */
+  /** Returns the log's cursor, and creates it at first use. Returns undefined while the log is empty. */
   of(log: ShippedLog): Cursor | undefined {
     const known = this.cursors.get(log);
     if (known !== undefined || log.start === undefined) return known;
@@ -52,7 +52,10 @@ export class Cursors {
     this.cursors.delete(log);
   }
 
-  /** True if a saved position has moved. */
+  /**
+   * Takes the result of a probe of the store. Rewinds the cursors if the store has restarted, and otherwise advances
+   * their saved positions. Returns true if a saved position has moved.
+   */
   review({ boot = this.boot, seenMs = -Infinity }: StoreState, nowMs: number): boolean {
     if (boot !== this.boot) this.rewind();
     this.boot = boot;

@@ -2,7 +2,10 @@ import { isUtf8 } from 'node:buffer';
 import { withoutEscapes } from '../../../base/primitives/index.js';
 import type { StoredLine } from '../lines.js';
 
-/** A store silently ignores an entry above 256 KiB, which a long line of control characters would be as JSON. */
+/**
+ * The longest text of a line as JSON. A store silently ignores an entry above 256 KiB, and a long line of control
+ * characters would exceed that.
+ */
 const LONGEST_JSON = 140_000;
 const ALWAYS_FITS_BYTES = 16 << 10;
 
@@ -12,7 +15,7 @@ const REASONS = {
   deleted: 'because the sandbox was deleted before they were sent to the history store',
 } as const;
 
-/** The fields `_msg`, `plain` and `base64` of a line, as JSON without braces. */
+/** Encodes the fields `_msg`, `plain` and `base64` of a line, as JSON without braces. */
 export function encodeMessage(text: string, data: Buffer, start: number, end: number): string {
   const json = JSON.stringify(text);
   const plain =
@@ -35,7 +38,7 @@ export interface ShippingGap {
   readonly untilMs: number;
 }
 
-/** `fields` are those of the first line that is missing. */
+/** Returns the JSON line that marks a gap in a log. `fields` are those of the first missing line. */
 export function dropMarker(fields: object, { isEstimated, ...gap }: ShippingGap): string {
   const count = `${isEstimated ? 'about ' : ''}${gap.dropped} ${gap.dropped === 1 ? 'line was' : 'lines were'}`;
   const line = { ...fields, ...gap, ...(isEstimated && { estimated: 'true' }) };

@@ -5,13 +5,19 @@ import type { HistoryStore } from '../store.js';
 import { Cursors, type Cursor, type SavedPositions } from './cursors.js';
 import type { ShipmentBatch, ShippedLog } from './log.js';
 
-/** Of one owner at one agent. It bounds the CPU time that a flood takes. */
+/** The rate at which one agent sends one owner's logs at most. It bounds the CPU time that a flood of lines takes. */
 const OWNER_BYTES_PER_SECOND = 4 << 20;
-/** A request is built in one turn of the event loop. After a failure it is small, since it will probably fail too. */
+/**
+ * The limits of one request, which is built in one turn of the event loop. After a failure the next request is small,
+ * since it will probably fail too.
+ */
 const REQUEST = { bytes: 512 << 10, bytesAfterFailure: 8 << 10, logs: 100 } as const;
 const BURST = { seconds: 2, leastBytes: 8 << 10 } as const;
 const SKIP_EVERY_MS = 10_000;
-/** A line without an end is sent after this long, and again when it has grown. A long one waits longer. */
+/**
+ * How long a line without a line feed waits before it is sent. It is sent again when it has grown, so a longer line
+ * waits longer.
+ */
 const UNFINISHED = { ms: 1500, msPerByte: 1 } as const;
 
 /** A token bucket that may go into debt by one line. */
@@ -30,7 +36,7 @@ class Allowance {
 interface Taken {
   readonly cursor: Cursor;
   readonly batch: ShipmentBatch;
-  /** For the cursor, once the store has the batch. */
+  /** The version that the cursor gets once the store has acknowledged the batch. */
   readonly version: number;
 }
 
@@ -45,9 +51,9 @@ export interface FeedPorts {
 export class LogFeed {
   store: HistoryStore;
   readonly cursors: Cursors;
-  /** `sinceMs` leaves out the time in which the masters did not reach the store either. */
+  /** Set while inserts fail. `sinceMs` starts again while the store is full or the masters cannot reach it either. */
   failure: { readonly sinceMs: number; readonly message: string } | undefined;
-  /** Lines without an end wait no longer. */
+  /** If set, lines without a line feed are sent at once. */
   isFlushing = false;
   isStopped = false;
   private readonly ports: FeedPorts;
@@ -62,13 +68,13 @@ export class LogFeed {
     this.ports = ports;
   }
 
-  /** Resolves when all is sent that may be sent now, or a request has failed. */
+  /** Sends the waiting lines. Resolves when all that the rate limits allow is sent, or when a request has failed. */
   run(): Promise<void> {
     const { store, total, owners } = this;
     const nowMs = this.ports.clock.monotonicMs();
     if (this.failure !== undefined && (store.state.problem !== undefined || store.state.isFull === true))
       this.failure = { ...this.failure, sinceMs: nowMs };
-    // Also while nothing can be sent, so that a log gets its cursor before its first file is rotated away.
+    // Call this even while nothing can be sent, so that a log gets its cursor before its first file is rotated away.
     const waiting = this.waiting();
     total.refill(store.state.bytesPerSecond ?? 2 * OWNER_BYTES_PER_SECOND, nowMs);
     for (const owner of waiting.keys()) if (!owners.has(owner)) owners.set(owner, new Allowance());
@@ -82,7 +88,7 @@ export class LogFeed {
   }
 
   private async sendAll(): Promise<void> {
-    // What has nothing more to give is not read again until its log changes.
+    // The logs that have nothing more to send, with their versions. Such a log is not read again until it changes.
     const done = new Map<Cursor, number>();
     while (!this.isStopped && this.store.state.isFull !== true) {
       const { generation } = this.cursors;
@@ -115,7 +121,7 @@ export class LogFeed {
     return this.failure === undefined;
   }
 
-  /** By owner. */
+  /** Returns the cursors of the logs that have unsent lines, grouped by owner. */
   private waiting(done?: ReadonlyMap<Cursor, number>): Map<string, Cursor[]> {
     const found = new Map<string, Cursor[]>();
     for (const log of this.ports.logs) {
@@ -164,7 +170,10 @@ export class LogFeed {
     return isThrottled && this.ports.clock.monotonicMs() - skippedMs >= SKIP_EVERY_MS;
   }
 
-  /** Without a share, it drops the log's waiting lines. Null if the files cannot be read now. */
+  /**
+   * Reads a log's next batch, or drops its waiting lines if `shareBytes` is not positive. Returns null if the log's
+   * files cannot be read now.
+   */
   private read(cursor: Cursor, shareBytes: number): Taken | null {
     const { log, sent } = cursor;
     const nowMs = this.ports.clock.monotonicMs();

@@ -13,15 +13,18 @@ export interface LogFiles {
   readonly fields: SourceFields;
   /** The size at which a file is rotated. */
   readonly fullBytes?: number | undefined;
-  /** `LogFileSegment.file` is the offset of the file in the whole log. */
+  /** Whether `LogFileSegment.file` is the file's offset in the whole log, rather than a file number. */
   readonly hasRunningOffsets?: boolean;
-  /** Cheap, since it is called every second. `newest` differs after a rotation, and `size` after a write. */
+  /**
+   * Detects changes: `newest` differs after a rotation, and `size` after a write. It runs every second, so keep it
+   * cheap.
+   */
   stamp(): { readonly newest: number; readonly size: number };
-  /** Nothing more will be written. */
+  /** Returns whether the log is complete, so that nothing more will be written. */
   hasEnded?(): boolean;
-  /** The oldest comes first. Throws if a rotation came between. */
+  /** Opens the log's files and passes them to `use`, oldest first. Throws if the log is rotated meanwhile. */
   withSegments<T>(use: (segments: readonly LogFileSegment[]) => T): T;
-  /** For lines that have their time in them. */
+  /** Returns the time that a line contains. Only logs with timestamps in their lines have this method. */
   timeOf?(line: string): number;
 }
 
@@ -35,7 +38,7 @@ export function fileStamp(file: string): ReturnType<LogFiles['stamp']> {
   return { newest: ino, size };
 }
 
-/** A log in rotating files. It remembers the sizes of those that are gone, to say how much a store has missed. */
+/** A log in rotating files. It remembers the sizes of deleted files, so that it can say how much a store has missed. */
 export class FileLog implements ShippedLog {
   readonly id: string;
   readonly owner: string;
@@ -43,11 +46,14 @@ export class FileLog implements ShippedLog {
   start: ShippingPosition | undefined;
   private readonly files: LogFiles;
   private readonly clock: Clock;
-  /** The oldest first. */
+  /** The size of each file that has been seen, by file number, oldest first. */
   private readonly sizes: Map<number, number> = new Map();
-  /** For output without marks: when each file was seen to have a size. So all stores get a line with the same time. */
+  /**
+   * Records when each file was first seen at a size. Lines without a timestamp take their time from here, so that all
+   * stores get the same time for a line.
+   */
   private readonly growth: ShippingPosition[] = [];
-  /** What was read since the last poll. Stores that keep up ask for the same. */
+  /** Caches the batches read since the last poll, because all stores that keep up ask for the same batch. */
   private readonly batches: Map<string, ShipmentBatch> = new Map();
   private stamp = { newest: 0, size: 0, hasEnded: false };
   private bytesPerLine = 100;
@@ -72,12 +78,12 @@ export class FileLog implements ShippedLog {
     this.version++;
   }
 
-  /** To be called while the files are still there. */
+  /** Records the files' final sizes, and marks the log as deleted. Call it before the files are deleted. */
   deleting(): void {
     try {
       this.open(() => {});
     } catch {
-      // The sizes that it knows must do.
+      // The sizes that were seen earlier serve as the estimate.
     }
     this.isDeleted = true;
     this.version++;
@@ -117,7 +123,7 @@ export class FileLog implements ShippedLog {
     return this.files.withSegments((segments) => {
       const { sizes } = this;
       const newest = [...sizes.keys()].at(-1);
-      // It was filled before it was rotated away.
+      // If the newest known file has been rotated away unseen, it must have been full by then.
       if (newest !== undefined && segments.length > 0 && !segments.some(({ file }) => file === newest))
         sizes.set(newest, Math.max(sizes.get(newest)!, this.files.fullBytes ?? 0));
       for (const { file, size } of segments) sizes.set(file, size);
@@ -134,7 +140,7 @@ export class FileLog implements ShippedLog {
     return this.open((segments) => {
       const index = segments.findIndex(({ file }) => file === from[0]);
       if (index < 0) return this.afterLoss(from, segments);
-      // A file that is shorter was truncated.
+      // A file that is shorter than the offset has been truncated, so read it from its start.
       return use(segments.slice(index), from[1] > segments[index]!.size ? 0 : from[1]);
     });
   }
@@ -187,7 +193,7 @@ export class FileLog implements ShippedLog {
     return this.growth.at(-1)![2];
   }
 
-  /** The file at `from` is gone. */
+  /** Returns the batch for a position whose file is gone: a marker for the lost lines, and the position to resume at. */
   private afterLoss(from: ShippingPosition, segments: readonly LogFileSegment[]): ShipmentBatch {
     const gone = [...this.sizes].filter(([file]) => !segments.some((one) => one.file === file));
     const index = gone.findIndex(([file]) => file === from[0]);
@@ -231,7 +237,10 @@ export class FileLog implements ShippedLog {
     return timeMs > 1e12 && timeMs <= this.latestMs() ? Math.floor(timeMs) : this.clock.wallMs();
   }
 
-  /** A task can forge its times, and lines of a future day would make a store delete today's first. */
+  /**
+   * Returns the latest time that a line may have. A task can forge its times, and lines of a future day would make a
+   * store delete today's lines first.
+   */
   private latestMs(): number {
     return this.clock.wallMs() + 60_000;
   }

@@ -1,33 +1,33 @@
-/** The first byte that is not sent yet. `timeMs` is that of the line before it. */
+/** The position of the first unsent byte of a log. `timeMs` is the time of the line before that byte. */
 export type ShippingPosition = readonly [file: number, offset: number, timeMs: number];
 
 export interface ShipmentBatch {
-  /** JSON lines. */
+  /** The request's body, with one JSON object for each line. */
   readonly text: string;
   readonly lines: number;
   readonly dropped: number;
-  /** What counts against rates: the lines' own bytes, and some for their fields. */
+  /** The bytes that count against rate limits: the lines' text, and a part of their other fields. */
   readonly costBytes: number;
   readonly next: ShippingPosition;
   readonly hasMore: boolean;
-  /** The line at `next`, whose end has not been written yet. */
+  /** The encoded line at `next`, if its line feed has not been written yet. */
   readonly unfinished?: string | undefined;
 }
 
-/** What is shipped. It is its own buffer: each store reads it from a position of its own. */
+/** A log that is sent to the stores. The log itself is the buffer: each store has its own position in it. */
 export interface ShippedLog {
-  /** The same in the next process, if positions stay valid. */
+  /** Identifies the log. The id is the same after a restart, provided that the saved positions are still valid. */
   readonly id: string;
-  /** An `ownerKey`. */
+  /** The log's owner, as `ownerKey` returns it. */
   readonly owner: string;
   /** Rises when there is more to read. */
   readonly version: number;
-  /** Of the oldest line, while there is one. */
+  /** The position of the oldest line, or undefined while the log is empty. */
   readonly start: ShippingPosition | undefined;
   /** Updates `version` and `start`. */
   poll(): void;
-  /** At least one line if there is one, and then no more than `maxCostBytes`. */
+  /** Reads lines until their cost reaches `maxCostBytes`. It returns at least one line if there is one. */
   read(from: ShippingPosition, maxCostBytes: number): ShipmentBatch;
-  /** Drops the lines from there on, and returns a marker for them. A log without it is never throttled. */
+  /** Drops the lines after `from`, and returns a marker for them. A log without this method never drops lines. */
   skip?(from: ShippingPosition): ShipmentBatch;
 }

@@ -3,7 +3,7 @@ import type { Clock } from '../../../base/primitives/index.js';
 import { fileNumber, originOf, type SourceFields } from '../lines.js';
 import { FileLog, fileStamp, type LogFileSegment } from './file-log.js';
 
-/** The log of this master or agent. Only this thread rotates it, so its files hold still during a call. */
+/** Returns the log of this master or agent. Only this thread rotates the files, so they do not change during a read. */
 export function processLog(file: string, fields: SourceFields, clock: Clock): FileLog {
   const withSegments = <T>(use: (segments: readonly LogFileSegment[]) => T): T => {
     const fds: number[] = [];

@@ -14,9 +14,9 @@ import { LogFeed } from './feed.js';
 import type { ShippedLog } from './log.js';
 
 export interface ShipperOptions {
-  /** Keeps the saved positions for the next process. If it is lost, lines are sent again. */
+  /** The file that keeps the saved positions across restarts. If it is lost, lines are sent again. */
   readonly positionsFile: string;
-  /** Called before each look at the logs. */
+  /** Called before each poll of the logs. */
   readonly onTick?: () => void;
   readonly clock: Clock;
   readonly timers: Timers;
@@ -25,21 +25,21 @@ export interface ShipperOptions {
 
 const TICK_MS = 1000;
 const FLUSH_MS = 1000;
-/** Opening the files of all kept sandboxes at once would stall the agent. */
+/** The most new logs that one tick opens. Opening the files of all kept sandboxes at once would stall the agent. */
 const NEW_LOGS_PER_TICK = 200;
-/** Of the logs that only wait to tell a store what it has missed. */
+/** The most retired logs that are kept until every store has got their last lines or a marker for them. */
 const MOST_RETIRED = 2000;
 const PROBLEM_AFTER_MS = 30_000;
 
 /** Sends logs to each store independently. */
 export class Shipper {
-  /** Lines, once for each store. */
+  /** The numbers of sent and dropped lines. A line counts once for each store. */
   readonly counts = { sent: 0, dropped: 0 };
   private readonly options: ShipperOptions;
   private readonly logs: Set<ShippedLog> = new Set();
   private readonly added: ShippedLog[] = [];
   private readonly retired: Set<ShippedLog> = new Set();
-  /** By the ids of stores. */
+  /** The feed of each store, by the store's id. */
   private readonly feeds: Map<string, LogFeed> = new Map();
   private timer: TimerHandle | undefined;
 
@@ -47,7 +47,7 @@ export class Shipper {
     this.options = options;
   }
 
-  /** Why inserts have been failing at a store that the masters reach. */
+  /** The error of inserts that have been failing for a while at a store that the masters can reach, if any. */
   get problem(): string | undefined {
     const untilMs = this.options.clock.monotonicMs() - PROBLEM_AFTER_MS;
     return [...this.feeds.values()].find(
@@ -56,17 +56,17 @@ export class Shipper {
     )?.failure?.message;
   }
 
-  /** The latest is looked at first. */
+  /** Adds a log to ship. If many logs wait to be opened, the most recently added go first. */
   add(log: ShippedLog): void {
     this.added.push(log);
   }
 
-  /** The log is forgotten once each store has heard its end. */
+  /** Marks a log as ended. The shipper forgets it once every store has got its end. */
   retire(log: ShippedLog): void {
     this.retired.add(log);
   }
 
-  /** To be called after each probe of the stores. The first call starts the shipper. */
+  /** Updates the stores and their states. Call it after each probe of the stores; the first call starts the shipper. */
   setStores(stores: readonly HistoryStore[]): void {
     const { feeds, logs, counts, options } = this;
     for (const [id, feed] of feeds)
@@ -97,7 +97,7 @@ export class Shipper {
     for (const feed of this.feeds.values()) feed.isStopped = true;
   }
 
-  /** Resolves when each store has what it may get now. */
+  /** Polls the logs and sends their new lines. Resolves when each store has got what its rate limits allow. */
   async tick(): Promise<void> {
     this.attempt(() => this.options.onTick?.());
     for (const log of this.added.splice(-NEW_LOGS_PER_TICK)) this.logs.add(log);
@@ -135,7 +135,7 @@ export class Shipper {
     });
   }
 
-  /** Nothing that runs depends on history. */
+  /** Runs a file operation and only logs its error, because a failure of history must not affect running work. */
   private attempt(action: () => void): void {
     try {
       action();

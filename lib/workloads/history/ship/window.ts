@@ -3,7 +3,7 @@ import type { ShippingPosition } from './log.js';
 
 export interface Mark {
   readonly offset: number;
-  /** 0 if it is not known. */
+  /** The time at which the bytes from `offset` on were written, or 0 if that is unknown. */
   readonly time_ms: number;
   readonly restart: boolean;
 }
@@ -13,16 +13,19 @@ export interface LogFileSegment {
   readonly file: number;
   readonly size: number;
   readonly changedMs: number;
-  /** It may return less. The offsets of marks count from `offset`. */
+  /** Reads up to `maxBytes`, and may return fewer. The offsets of the marks are relative to `offset`. */
   read(offset: number, maxBytes: number): { readonly data: Buffer; readonly marks?: readonly Mark[] };
 }
 
 export const LONGEST_LINE_BYTES: number = 64 << 10;
 export const LINE_FEED = 0x0a;
-/** A task can write its own index of times, and so make each read return one byte. */
+/** The most reads for one window. A task can forge its index of timestamps, and so make each read return one byte. */
 const MOST_READS = 40;
 
-/** Bytes from consecutive files, since a rotation may split a line. The indexes that it is asked for must not fall. */
+/**
+ * A stretch of bytes from consecutive files of a log, since a rotation may split a line. Callers must move through it
+ * forwards only.
+ */
 export class Window {
   readonly data: Buffer;
   readonly reachesEnd: boolean;
@@ -32,7 +35,7 @@ export class Window {
   private mark = -1;
   private restart = 0;
 
-  /** `offset` is in the first segment. */
+  /** Reads up to `maxBytes`, beginning at `offset` in the first segment. */
   constructor(segments: readonly LogFileSegment[], offset: number, maxBytes: number) {
     const chunks: Buffer[] = [];
     let [i, at] = [0, 0];
@@ -51,7 +54,7 @@ export class Window {
     this.restarts = this.marks.filter(({ restart }) => restart).map((mark) => mark.offset);
   }
 
-  /** 0 if the line goes on beyond the window. */
+  /** Returns the index just after the line that begins at `start`, or 0 if the line goes on beyond the window. */
   endOfLine(start: number): number {
     const { data, restarts } = this;
     while ((restarts[this.restart] ?? Infinity) <= start) this.restart++;
@@ -64,7 +67,7 @@ export class Window {
     return splitAt;
   }
 
-  /** With the time of the byte there, or 0. */
+  /** Returns the log position of the byte at `index`. The position's time is 0 if the byte has no timestamp. */
   positionAt(index: number): ShippingPosition {
     const { at, file, offset } = this.pieces.findLast((piece) => piece.at <= index)!;
     while ((this.marks[this.mark + 1]?.offset ?? Infinity) <= index) this.mark++;

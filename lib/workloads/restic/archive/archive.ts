@@ -1,4 +1,5 @@
-// What can be recovered from an archive's files and its bases. A base is a consistent backup that has a position.
+// Plans point-in-time recoveries from a database's archived log files and its bases. A base is a consistent backup with
+// a position in that log.
 import type { StoredBackup } from '../layout.js';
 import { Chains, type ChainEnd } from './chains.js';
 import {
@@ -15,7 +16,7 @@ export interface RecoverySpan {
   readonly untilMs: number;
 }
 
-/** Times that cannot be recovered. Without an end, no base has followed yet. */
+/** A period that cannot be recovered. `untilMs` is absent if no base backup has followed yet. */
 export interface RecoveryGap {
   readonly fromMs: number;
   readonly untilMs?: number;
@@ -34,7 +35,7 @@ export class RecoveryArchive {
   readonly name: string;
   private readonly batches: readonly ArchiveBatch[];
   private readonly chains: Chains;
-  /** Newest first. */
+  /** The archive's base backups, newest first. */
   private readonly bases: readonly Base[];
 
   private constructor(
@@ -52,7 +53,7 @@ export class RecoveryArchive {
       .sort((a, b) => b.backup.timeMs - a.backup.timeMs);
   }
 
-  /** `backups` and `batches` may include those of other archives. */
+  /** Builds the archive called `name`. It ignores the `backups` and `batches` that belong to other archives. */
   static async read(
     name: string,
     backups: readonly StoredBackup[],
@@ -63,7 +64,7 @@ export class RecoveryArchive {
     return new RecoveryArchive(name, backups, own, await Chains.build(own, marks));
   }
 
-  /** Oldest first. */
+  /** Returns the periods to which the database can be recovered, oldest first. */
   spans(): RecoverySpan[] {
     const spans: { fromMs: number; untilMs: number }[] = [];
     for (const { backup, end } of this.bases.toReversed()) {
@@ -75,7 +76,7 @@ export class RecoveryArchive {
     return spans;
   }
 
-  /** A base with its `replay`. Undefined if no span has the time. */
+  /** Returns the base backup and the `replay` that recover to `targetMs`, or undefined if no span contains that time. */
   recoveryAt(targetMs: number, doubts?: Doubts): StoredBackup | undefined {
     const bases = this.bases.filter(
       ({ backup, end }) => backup.timeMs <= targetMs && targetMs <= end.untilMs,
@@ -83,17 +84,17 @@ export class RecoveryArchive {
     return this.chooseRecovery(bases, targetMs, doubts);
   }
 
-  /** The latest state that is not later than the time. Undefined without a base. */
+  /** Returns the recovery to the latest state at or before `limitMs`, or undefined if there is no base by then. */
   latestRecovery(limitMs = Infinity, doubts?: Doubts): StoredBackup | undefined {
     const bases = this.bases.filter(({ backup }) => backup.timeMs <= limitMs);
     return this.chooseRecovery(bases, limitMs === Infinity ? undefined : limitMs, doubts);
   }
 
-  /** The last one of the present database. */
+  /** Returns the most recent period of the current database that cannot be recovered, if there is one. */
   lastGap(): RecoveryGap | undefined {
     const best = furthest(this.bases);
     if (best === undefined) return this.batches[0] && { fromMs: this.batches[0].timeMs };
-    // A former primary may go on writing to a branch or a stream that was given up.
+    // Ignore abandoned branches and streams, to which a former primary may go on writing.
     const streams = new Set(this.bases.map(({ position }) => position.stream));
     const isBeyond = ({ stream, rank, untilMs }: ArchivedFile): boolean =>
       untilMs > reachMs(best) &&
@@ -106,7 +107,7 @@ export class RecoveryArchive {
     return fromMs > 0 && fromMs < untilMs ? { fromMs, untilMs } : undefined;
   }
 
-  /** The bases that recoveries from this time on need, and the batches that they do not need. */
+  /** Returns the bases to keep for recoveries from `sinceMs` on, and the batches that no such recovery needs. */
   retain(sinceMs: number): { bases: StoredBackup[]; expired: ArchiveBatch[] } {
     const anchor = furthest(this.bases.filter(({ backup }) => backup.timeMs <= sinceMs));
     const kept = this.bases.filter((one) => one === anchor || one.backup.timeMs > sinceMs);
@@ -151,7 +152,10 @@ function reachMs({ backup, end }: Base): number {
   return Math.max(backup.timeMs, end.untilMs);
 }
 
-/** The newest of those whose chain leads furthest. A member that was cut off may have a new backup of an old state. */
+/**
+ * Returns the newest of the bases whose chains lead furthest. The newest base overall may not do, because a replica
+ * that was cut off may have made a new backup of an old state.
+ */
 function furthest(bases: readonly Base[]): Base | undefined {
   const lastBegun = [...new Set(bases.toReversed().map(({ position }) => position.stream))].at(-1);
   const own = bases.filter(({ position }) => position.stream === lastBegun);

@@ -1,4 +1,5 @@
-// Each archived file names its predecessor. After a failover two files may name the same one, so they form trees.
+// Links archived files into chains. Each file names its predecessor. After a failover two files may name the same
+// predecessor, so the files form trees.
 import { index } from '../../../base/primitives/index.js';
 import { mapInSlices } from '../../../base/offload/index.js';
 import {
@@ -9,18 +10,18 @@ import {
   type ArchivePosition,
 } from './files.js';
 
-/** Where the unbroken chain from a position leads. */
+/** The end of the unbroken chain of files that follows a position. */
 export interface ChainEnd {
   readonly key: string;
-  /** Undefined if the archive has neither the position's own file nor a successor. */
+  /** The rank of the last file. Undefined if the archive has neither the position's own file nor a successor. */
   readonly rank: number | undefined;
   readonly untilMs: number;
   readonly length: number;
-  /** The first file on the way. */
+  /** The first file after the position, if there is one. */
   readonly next?: ArchivedFile;
 }
 
-/** The files of one archive. */
+/** The files of one archive, linked into chains. */
 export class Chains {
   private readonly files: Map<string, ArchivedFile> = new Map();
   private readonly times: Map<string, number> = new Map();
@@ -39,7 +40,7 @@ export class Chains {
     return this.endAt(positionKey(position));
   }
 
-  /** The files after the position, up to the first that covers the time. */
+  /** Returns the files after the position, up to the first file that covers `untilMs`. */
   pathFrom(position: ArchivePosition, untilMs = Infinity): ArchivedFile[] {
     const path: ArchivedFile[] = [];
     for (let key = positionKey(position); (this.times.get(key) ?? 0) < untilMs;) {
@@ -51,7 +52,7 @@ export class Chains {
     return path;
   }
 
-  /** The files after the position, up to `last`. Null if one is missing. */
+  /** Returns the files after the position, up to the file `last`, or null if one of them is missing. */
   pathTo({ stream, after }: ArchivePosition, last: string): ArchivedFile[] | null {
     const path: ArchivedFile[] = [];
     for (let name = last; name !== after;) {
@@ -63,7 +64,7 @@ export class Chains {
     return path.reverse();
   }
 
-  /** The keys of the positions' own files, and of all on their chains. */
+  /** Returns the keys of the positions' own files, and of all files on the chains that follow them. */
   keysFrom(positions: readonly ArchivePosition[]): Set<string> {
     const keys = new Set<string>();
     for (const position of positions)
@@ -85,7 +86,7 @@ export class Chains {
     this.times.set(key, Math.max(untilMs, this.times.get(key) ?? 0));
   }
 
-  /** Files that name each other in a cycle descend from no root, and so are on no chain. */
+  /** Computes the end of each position's chain. Files that name each other in a cycle have no root, and join no chain. */
   private async link(): Promise<void> {
     const successors = new Map<string, Set<ArchivedFile>>();
     const ordered: ArchivedFile[] = [];

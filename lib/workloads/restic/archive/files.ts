@@ -10,38 +10,41 @@ const FILE_TAG = 'file=';
 
 export const ARCHIVE_WORD = new RegExp(`^${WORD}$`);
 
-/** The end of the file `after`, in the log of the database `stream`. */
+/** A position in a database's log: the end of the file `after`. `stream` identifies the database. */
 export interface ArchivePosition {
   readonly stream: string;
   readonly after: string;
 }
 
-/** A database has committed nothing between the position and the time. */
+/** Records that a database has committed nothing from the position until `untilMs`. */
 export interface IdleMark extends ArchivePosition {
   readonly untilMs: number;
 }
 
 export interface ArchivedFile extends ArchivePosition {
   readonly name: string;
-  /** Of two branches of a stream, that with the higher rank counts. */
+  /** Decides between two branches of a stream: the branch with the higher rank is used. */
   readonly rank: number;
   /** Every commit up to this time is in the file or its predecessors. */
   readonly untilMs: number;
 }
 
-/** An agent adds files to a batch, and each snapshot has all files of the batch so far. This is its fullest snapshot. */
+/**
+ * A batch of archived files, as its fullest snapshot shows it. An agent adds files to a batch, and each snapshot has
+ * all files of the batch so far.
+ */
 export interface ArchiveBatch {
   readonly id: string;
   readonly archive: string;
   readonly timeMs: number;
   readonly files: readonly ArchivedFile[];
-  /** Such a batch has no files. It records how a stream has ended. */
+  /** Set in a batch without files, which only records that a stream stayed idle after its last file. */
   readonly idle?: IdleMark;
   /** The ids of the batch's other snapshots. */
   readonly superseded: readonly string[];
 }
 
-/** The instances of a service share an archive: `db:1/data` has `db:data`. */
+/** Returns the name of a volume's archive. The instances of a service share one: `db:1/data` gives `db:data`. */
 export function archiveName(volumeName: string): string {
   return volumeName.replace(/:\d+\//, ':');
 }
@@ -52,12 +55,12 @@ export function parseSpoolName(text: string): ArchivedFile | null {
   return { stream, name: name!, after: after!, rank: Number(rank), untilMs: Number(untilMs) };
 }
 
-/** Unique in an archive. It is also the file's name in a snapshot. */
+/** Returns a file's key, which is unique in an archive. The key is also the file's name in a snapshot. */
 export function fileKey({ stream, name }: Pick<ArchivedFile, 'stream' | 'name'>): string {
   return `${stream},${name}`;
 }
 
-/** restic splits tags at commas. */
+/** Returns the snapshot tag that describes a file. It uses colons, because restic splits tags at commas. */
 export function fileTag({ stream, name, after, rank, untilMs }: ArchivedFile): string {
   return FILE_TAG + [stream, name, after, rank, untilMs].join(':');
 }

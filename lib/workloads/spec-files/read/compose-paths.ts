@@ -7,23 +7,26 @@ import { descriptorAt } from '../../../base/documents/input/index.js';
 import { LOCAL_FILES, defaultFiles, isComposeFile } from '../compose/load/index.js';
 import { SPEC_FILE, isDirectory } from './list-files.js';
 
-/** A project's directory may hold its sources and its data. */
+/** The most entries that are searched for specs below a directory, which may also hold a project's sources and data. */
 const MOST_ENTRIES_SEARCHED = 20_000;
 
-/** `readsAsSpecs` is asked about a directory whose Compose file a spec may send along with `from`. */
+/**
+ * Returns whether the paths name a Compose project. If a spec in a directory may include that directory's Compose file
+ * with `from`, `readsAsSpecs` decides.
+ */
 export function namesComposeProject(
   names: readonly string[],
   readsAsSpecs: (directory: string) => boolean,
 ): boolean {
   const isCompose = (name: string): boolean => {
-    // A named pipe gives its bytes only once.
+    // Do not look into a named pipe, which gives its bytes only once.
     if (!isDirectory(name))
       return (descriptorAt(name) !== undefined || isFile(name)) && isComposeFile(name, LOCAL_FILES);
     const [file] = filesOfProject(name);
     if (file === undefined || !isComposeFile(file, LOCAL_FILES)) return false;
     return !(isIncludedBelow(name, path.basename(file)) && readsAsSpecs(name));
   };
-  // A later file may be as little as `name: shop`, which only the first makes a Compose file.
+  // The first path decides, since a later Compose file may be as little as `name: shop`.
   if (isCompose(names[0]!)) return true;
   const later = names.slice(1).find(isCompose);
   if (later === undefined) return false;

@@ -1,4 +1,7 @@
-/** Compose in an editor. Of the steps of `tepui apply`, only the reading of images is taken, so the text must need no other. */
+/**
+ * Loads a Compose project from the text of an editor. Of the steps of `tepui apply`, only the reading of images is
+ * available, so a text that needs another step is refused.
+ */
 import { loadProjectText } from '../compose/load/index.js';
 import type { Answers } from '../compose/map/index.js';
 import { composeLines, composeSpecs, refuseUploads } from './compose.js';
@@ -7,7 +10,7 @@ import { refusal } from './refusal.js';
 
 export type ImageAnswers = Pick<Answers, 'imageVolumes' | 'pathsInContainers' | 'imageStartSeconds'>;
 
-/** The first spec carries the project's warnings. */
+/** Returns the specs of a Compose text. The first spec carries the warnings of the whole project. */
 export function loadComposeText(name: string, text: string, answers: ImageAnswers): LoadedSpec[] {
   const source = loadProjectText(name, text);
   const { project, inactiveServices } = source;

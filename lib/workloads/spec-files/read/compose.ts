@@ -1,4 +1,4 @@
-/** The specs of a Compose project, with their faults by the lines of its files. */
+/** Turns a Compose project into validated specs, and reports their faults at the lines of the Compose files. */
 import path from 'node:path';
 import {
   MAX_FILE_BYTES,
@@ -32,19 +32,25 @@ export interface ComposeSpecs extends Pick<Mapped, 'roleless' | 'inactive' | 'no
   readonly source: LoadedProject;
   /** The project's name in the cluster. */
   readonly group: string;
-  /** Keeps a prune within the project. */
+  /** The manager that the specs are applied with. It keeps a prune from deleting anything outside the project. */
   readonly manager: string;
   readonly answers: Answers;
   readonly needs: ComposeNeeds;
   readonly loaded: LoadedSpec[];
-  /** Each as `compose.yaml: line 7: key: text`. */
+  /** The project's warnings, each in the form `compose.yaml: line 7: key: text`. */
   readonly warnings: readonly string[];
 }
 
-/** The warnings about these keys are for those who write Compose's forms in a spec, or about secrets that `apply` sets. */
+/**
+ * The keys whose spec warnings are suppressed for a Compose project. They are about Compose's syntax in a spec, or
+ * about secrets that `apply` sets.
+ */
 const AS_IN_COMPOSE = new Set<unknown>(['command', 'args', 'env', 'secretFiles', 'networkShares']);
 
-/** The masters miss the secret in the dry run, since `apply` stores it only after that. */
+/**
+ * Returns whether the key names a route's secret that the project itself sets. The dry run warns that such a secret is
+ * missing, because `apply` stores it only afterwards.
+ */
 function namesOwnSecret(spec: Spec, key: KeyPath, { secrets }: ComposeNeeds): boolean {
   const named = balancerSecrets(spec).find(({ path }) => path.join() === key.join());
   return secrets.some(({ name, value }) => name === named?.secret && value !== null);
@@ -55,28 +61,31 @@ function placeIn(source: LoadedProject, key: KeyPath): string {
   return `${file}: line ${line}`;
 }
 
-/** `compose.yaml: line 7: key: text` for each, once, in the order of the files. */
+/** Formats problems as `compose.yaml: line 7: key: text`, without repeats and sorted by file and line. */
 export function composeLines(source: LoadedProject, problems: readonly Problem[]): string[] {
   const placed = problems.map((one) => ({ ...source.locate(one.at ?? one.path), text: keyed(one) }));
   placed.sort((a, b) => (a.file === b.file ? a.line - b.line : a.file < b.file ? -1 : 1));
   return [...new Set(placed.map(({ file, line, text }) => `${file}: line ${line}: ${text}`))];
 }
 
-/** Words a fault of the spec as one of the key that it comes from. */
+/** Rewords a problem of the spec as a problem of the Compose key that it comes from. */
 function inProject({ originOf }: MappedWorkload, { path, at, text }: Problem): Problem {
   const origin = originOf(at ?? path);
   const isSameKey = origin.includes('x-tepui') || path.length === 0 || origin.includes(path[0]!);
   return { path: origin, text: isSameKey ? text : `as the spec's ${keyed({ path, text })}` };
 }
 
-/** What the project defines, even if it could not be applied as it is now, as without the file of a secret. */
+/**
+ * Returns the kinds and names that a project defines, even if it cannot be applied now, as when a secret's file is
+ * missing.
+ */
 export function composeNames(source: LoadedProject): Pick<Spec, 'kind' | 'name'>[] {
   return mapProject(source).workloads.map(
     ({ content: { kind, name } }) => ({ kind: storedKind(kind), name }) as Spec,
   );
 }
 
-/** Throws BAD_SPEC with every fault. */
+/** Maps a project to specs and validates them. Throws BAD_SPEC with every fault. */
 export function composeSpecs(source: LoadedProject, answers: Answers = {}): ComposeSpecs {
   const { group, workloads, needs, roleless, inactive, ...mapped } = mapProject(source, answers);
   const [errors, warnings] = [[...mapped.errors], [...mapped.warnings]];
@@ -85,7 +94,7 @@ export function composeSpecs(source: LoadedProject, answers: Answers = {}): Comp
   );
   const loaded = workloads.flatMap((workload): LoadedSpec[] => {
     const { at, content, originOf } = workload;
-    // What the mapper has refused is missing from the spec, whose faults would only repeat that.
+    // Skip a workload that the mapper has refused. Its spec is incomplete, and its faults would only repeat that error.
     if (refused.has(JSON.stringify(at))) return [];
     const read = (name: string): string => {
       const file = path.resolve(source.directoryAt([...at, 'x-tepui']), name);
@@ -106,7 +115,8 @@ export function composeSpecs(source: LoadedProject, answers: Answers = {}): Comp
         originOf,
         warnings: [],
         isExempt: (key) =>
-          // Projects that share a named volume take it from each other, and none prunes it.
+          // Do not warn about a volume outside the project. Projects that share it take it from each other, and none
+          // prunes it.
           key.join('') === ''
             ? !spec.name.startsWith(`${group}/`)
             : (AS_IN_COMPOSE.has(key[0]) && !originOf(key).includes('x-tepui')) ||
@@ -115,7 +125,7 @@ export function composeSpecs(source: LoadedProject, answers: Answers = {}): Comp
     ];
   });
   if (errors.length > 0) {
-    // Such as a variable that is not set.
+    // Add the loader's warnings for the same lines, since one may be the cause, such as a variable that is not set.
     const places = new Set(errors.map((one) => placeIn(source, one.at ?? one.path)));
     const causes = source.warnings.filter((line) => places.has(/^.*?: line \d+/.exec(line)?.[0] ?? ''));
     throw refusal([...composeLines(source, errors), ...causes]);
@@ -134,7 +144,7 @@ export function composeSpecs(source: LoadedProject, answers: Answers = {}): Comp
   };
 }
 
-/** For callers that send or print the specs without the steps of `tepui apply`. */
+/** Throws if a service's files need an upload. It is for callers that use the specs without the steps of `tepui apply`. */
 export function refuseUploads({ source, needs }: ComposeSpecs): void {
   const text = `the service's files do not fit into a spec, which holds ${MAX_BUNDLE_BYTES / 1024} KiB after compression. Run \`tepui apply\` on the Compose file, or put the files into the image`;
   const problems = needs.uploads.map(({ at }) => ({ path: at, text }));

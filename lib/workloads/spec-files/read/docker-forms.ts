@@ -1,8 +1,8 @@
-/** The ways in which Compose and Kubernetes write variables and commands. */
+/** Accepts the forms in which Compose and Kubernetes write variables and commands, and converts them to Tepui's. */
 import { isBlank, isRecord, type KeyPath } from '../../../base/documents/index.js';
 import type { Remarks } from './empty-keys.js';
 
-/** The name and the value, or why the item is not a variable. */
+/** Returns the name and value of one item of an `env` list, or a message that says why it is not a variable. */
 function readVariable(item: unknown): readonly [name: string, value: unknown] | string {
   if (typeof item === 'string' && item.includes('='))
     return [item.slice(0, item.indexOf('=')), item.slice(item.indexOf('=') + 1)];
@@ -17,7 +17,7 @@ function readVariable(item: unknown): readonly [name: string, value: unknown] | 
     : 'must have a `name` and a `value`, or be NAME=value in quotes';
 }
 
-/** A list of `NAME=value`, of `name` and `value`, or of `NAME: value`, as a section. */
+/** Converts an `env` list to a section. An item may be `NAME=value`, `NAME: value`, or have `name` and `value`. */
 export function asVariables(env: unknown, at: KeyPath, { problems, warnings }: Remarks): unknown {
   if (!Array.isArray(env)) return env;
   const variables = new Map<string, unknown>();
@@ -37,16 +37,17 @@ export function asVariables(env: unknown, at: KeyPath, { problems, warnings }: R
   return Object.fromEntries(variables);
 }
 
-/** `[CMD, program, …]` is a program with its arguments, and `[CMD-SHELL, line]` a command line. */
+/** Converts Docker's `[CMD, program, …]` to a program with its arguments, and `[CMD-SHELL, line]` to a command line. */
 export function asCommand(command: unknown): unknown {
   if (!Array.isArray(command)) return command;
   const [first, ...rest] = command as unknown[];
   if (first === 'CMD') return rest;
-  // Docker would pass further items to the shell as $0, $1 and so on, which is hardly ever meant.
+  // Accept only one item after CMD-SHELL. Docker would pass more to the shell as $0, $1 and so on, which is rarely
+  // meant.
   return first === 'CMD-SHELL' && rest.length === 1 && !isBlank(rest[0]) ? rest[0] : command;
 }
 
-/** Undefined for `command: [NONE]`, which turns a check off. */
+/** Converts a check's command from Docker's form. Returns undefined for `command: [NONE]`, which turns the check off. */
 export function asCheck(check: unknown): unknown {
   if (!isRecord(check) || !Array.isArray(check['command'])) return check;
   const command: unknown[] = check['command'];

@@ -1,4 +1,7 @@
-/** A key without a value counts as absent. Often a variable in a template was not set, and the default is not what was meant. */
+/**
+ * Reports keys without a value. Such a key counts as absent, but often a template's variable was not set and the
+ * default is not what was meant.
+ */
 import {
   Unquoted,
   alternatives,
@@ -11,7 +14,7 @@ import {
   type Shape,
 } from '../../../base/documents/index.js';
 
-/** What leaving a key out would do, where that does harm. */
+/** The keys for which an empty value is an error, each with the harm that its default would do. */
 const CONSEQUENCES: ReadonlyMap<string, string> = new Map([
   ['kind', 'it would be a service'],
   ['image', 'the command would run on the agent itself'],
@@ -39,7 +42,10 @@ function hasTrigger({ schedule, parents, manual }: Record<string, unknown>): boo
   return isSet(schedule) || isSet(parents) || (isSet(manual) && (manual as Unquoted).value !== false);
 }
 
-/** A list or a section whose lines are all commented out is left alone, and so is a `null` that was written out. */
+/**
+ * Reports the empty keys in a value, at any depth. It ignores an explicit `null`, and a list or section whose lines are
+ * all commented out.
+ */
 export function checkEmptyKeys(
   value: unknown,
   shape: Shape | undefined,

@@ -24,7 +24,10 @@ function sourceOf(entry: unknown): Source | undefined {
   return { path: name, required: /^[ty]/i.test(need), raw: format === 'raw' };
 }
 
-/** `env` with the files' variables. A later file wins over an earlier one, and `env` and `secrets` win over all. */
+/**
+ * Returns `env` with the variables of `envFile` added. A later file overrides an earlier one, and `env` and `secrets`
+ * override all files.
+ */
 export function withEnvFiles(
   { envFile, env, secrets }: Record<string, unknown>,
   at: KeyPath,

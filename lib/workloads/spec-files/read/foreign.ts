@@ -5,7 +5,7 @@ const GUIDE = 'See docs/guides/run-services.md';
 const NOMAD = `this is a Nomad job, which Tepui does not read. Write each group as a service with \`name\`, \`instances\` (count), \`image\` or \`command\`, \`ports\`, \`cpus\` and \`mem\`, and further tasks as \`sidecars\`; a batch job has \`kind: job\`. ${GUIDE}`;
 const CRON_LINE = /^(@[a-z]+|[\d*][\d*/,-]*(?:[ \t]+[\d*][\d*/,-]*){2}(?:[ \t]+[\w*/,-]+){2})[ \t]+\S/;
 
-/** A file that is not YAML shows what it is in its first statement. */
+/** Recognizes another tool's non-YAML file by its first statement. Returns advice and that statement's offset, if so. */
 export function foreignText(text: string): { readonly offset: number; readonly why: string } | undefined {
   const first = /^[ \t]*(?!#|\/\/|\w+[ \t]*=)(\S.*)/m.exec(text);
   if (first === null) return undefined;
@@ -28,7 +28,7 @@ function foreignStatement(line: string, text: string): string | undefined {
   return undefined;
 }
 
-/** What a YAML or JSON document is, if it has a key that no format of ours has. */
+/** Returns advice if a YAML or JSON document is not a spec but another known format, and otherwise undefined. */
 export function foreignDocument(content: Record<string, unknown>): string | undefined {
   const has = (key: string): boolean => key in content;
   if (has('apiVersion')) return "this is Kubernetes's format; docs/guides/run-services.md shows Tepui's";
@@ -37,7 +37,7 @@ export function foreignDocument(content: Record<string, unknown>): string | unde
     return `this is an ECS task definition. Write a service with \`name\`, \`image\`, \`ports\`, \`cpus\` and \`mem\`, and further containers as \`sidecars\`. ${GUIDE}`;
   if (has('id') && isRecord(content['run']))
     return 'this is a Metronome job. Write a job with `kind: job`, `name`, `command` and `schedule`. See docs/guides/run-jobs.md';
-  // A spec with a stray key is better served by the list of its faults.
+  // A spec with a stray key gets better errors from the schema than from a guess at its format.
   if (has('command') || has('image') || has('cmd')) return undefined;
   if (has('dataDir') || has('masters'))
     return 'this is the configuration of a master or an agent: give it to `tepui master` or `tepui agent` with --config';

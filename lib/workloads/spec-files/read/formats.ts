@@ -30,11 +30,11 @@ import { readNative, type ReadIncluded } from './native.js';
 
 export interface FoundSpec {
   readonly spec: Spec;
-  /** Whether its dependencies may name groups. */
+  /** Whether the spec was written in Marathon's format, in which dependencies may name groups. */
   readonly marathon: boolean;
-  /** Where in the document a key of the spec was written. */
+  /** Returns the path in the document at which a key of the spec was written. */
   readonly placeOf: (path: KeyPath) => KeyPath;
-  /** What is doubtful in the way that it was written. The paths are the spec's. */
+  /** The warnings about how the spec was written. Their paths are keys of the spec. */
   readonly warnings: readonly Problem[];
 }
 
@@ -73,14 +73,17 @@ function under(step: string | number, { found, problems }: Contents): Contents {
   };
 }
 
-/** The values as JSON has them. */
+/** Converts parsed YAML to plain JSON values, by replacing each `Unquoted` with its value. */
 export function plain(content: unknown): unknown {
   return JSON.parse(
     JSON.stringify(content, (_, one: unknown) => (one instanceof Unquoted ? one.value : one)),
   );
 }
 
-/** Every command finds the warnings that the spec still shows; these are the others, such as those about older fields. */
+/**
+ * Returns the warnings that only the Marathon file shows, such as those about older fields. Every command finds the
+ * other warnings in the translated spec.
+ */
 function fileWarnings({ spec, warnings = [] }: Translated): Problem[] {
   const found = new Set(spec && warnings.length > 0 ? marathonWarnings(spec).map(keyed) : []);
   return warnings.filter((one) => !found.has(keyed(one)));
@@ -106,7 +109,7 @@ function readMarathon(content: Record<string, unknown>): Contents {
       problems,
       found: found.map((one) => ({
         ...one,
-        // The first app carries those of the groups, whose paths begin at the document.
+        // The first app also carries the groups' warnings, whose paths begin at the top of the document.
         warnings: i === 0 ? [...warnings, ...one.warnings] : one.warnings,
         placeOf: (path) =>
           warnings.some((own) => own.path === path) ? path : [...app.at, ...one.placeOf(path)],
@@ -116,14 +119,17 @@ function readMarathon(content: Record<string, unknown>): Contents {
   return joined([{ found: [], problems }, ...each]);
 }
 
-/** A job in Tepui's format that lacks its `kind` has a cron expression, or keys that Chronos does not know. */
+/**
+ * Returns whether a document is a Chronos job. One with a cron expression, `env` or `image` is rather a job in Tepui's
+ * format that lacks its `kind`.
+ */
 function isChronos(content: Record<string, unknown>): boolean {
   const { schedule = '', env, image } = content;
   const isInterval = typeof schedule !== 'string' || /^(?:R|$)/.test(schedule);
   return isChronosJob(content) && isInterval && env === undefined && image === undefined;
 }
 
-/** A job that has only keys of both formats may be one of Tepui's that lacks its `kind`. */
+/** Warns if a Chronos job has only keys that Tepui's jobs have too, since it may be a Tepui job that lacks its `kind`. */
 function chronosWarnings(content: Record<string, unknown>): Problem[] {
   const shared = definedKeys(shapeOfKind('job'));
   if (!Object.keys(content).every((key) => shared.includes(key))) return [];
@@ -135,7 +141,10 @@ function chronosWarnings(content: Record<string, unknown>): Problem[] {
   return [{ path: [], text }];
 }
 
-/** Chronos ignores unknown keys, but here one of Tepui's own more likely means that `kind` was forgotten. */
+/**
+ * Refuses Tepui's own keys in a Chronos job. Chronos would ignore them, but they more likely mean that `kind` was
+ * forgotten.
+ */
 function nativeKeyProblems(content: Record<string, unknown>): Problem[] {
   const native = definedKeys(shapeOfKind('job'));
   const keys = Object.keys(content);
@@ -174,14 +183,14 @@ function readOne(content: unknown, read: ReadIncluded): Contents {
   if (foreign !== undefined) return refused(foreign);
   if (isChronos(content)) return readChronos(content);
   const isNative = has('name') || has('kind');
-  // What Marathon answers to GET /v2/apps/ID.
+  // Unwrap `{app: …}`, which is Marathon's answer to GET /v2/apps/ID.
   if (!isNative && isRecord(content['app'])) return under('app', readMarathon(content['app']));
   if (!isNative && (has('id') || has('apps') || has('groups'))) return readMarathon(content);
   const native = readNative(content, read);
   return single(native, false, (path) => path, [...native.warnings, ...shareWarnings(content)]);
 }
 
-/** A document is one service, job, app, pod or group, or a list of them. */
+/** Reads the specs of one document, which is a service, job, app, pod or group, or a list of them. */
 export function readContents(content: unknown, read: ReadIncluded): Contents {
   if (!Array.isArray(content)) return readOne(content, read);
   return joined(content.map((one, i) => under(i, readOne(one, read))));

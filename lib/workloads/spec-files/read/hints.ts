@@ -1,4 +1,4 @@
-/** Better answers to unknown keys than a list of fifty known ones. */
+/** Adds hints to the schema's errors, such as the key that was probably meant in place of a list of fifty known keys. */
 import { editDistance } from '../../../base/primitives/index.js';
 import {
   Unquoted,
@@ -66,7 +66,7 @@ function hintFor(
   return isTop && !key.includes('.') ? 'docs/reference/spec.md lists the keys' : undefined;
 }
 
-/** Compose's `restart: always`, or Kubernetes's `restartPolicy: Never`. */
+/** Returns the hint for Compose's `restart: always` or Kubernetes's `restartPolicy: Never` in a spec. */
 function restartHint(policy: unknown, kind: Spec['kind']): string {
   if (kind === 'job')
     return 'a job is not restarted. Write `retries: 3` to repeat a failed task, or remove `kind: job` to keep it running';

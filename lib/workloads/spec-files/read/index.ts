@@ -42,28 +42,31 @@ import { refusal } from './refusal.js';
 import { readVariables, type VariableSources } from './variable-sources.js';
 import { SpecVariables } from './variables.js';
 
-/** The flags of Compose itself. */
+/** The flags that apply only to Compose files. */
 export interface ComposeOptions {
   readonly projectName?: string;
   readonly projectDirectory?: string;
   readonly profile?: readonly string[];
   readonly envFile?: readonly string[];
-  /** In place of the default role. */
+  /** The role to use in place of the default role. */
   readonly role?: string;
 }
 
 export interface SpecLoadOptions extends VariableSources, ComposeOptions {
   /** The variables that a Compose file sees. */
   readonly environment?: Readonly<Record<string, string | undefined>>;
-  /** Directories may be without a spec. An empty file or pipe is more likely the output of a program that failed. */
+  /**
+   * Whether directories without a spec are accepted. An empty file or pipe is always refused, since it is more likely
+   * the output of a program that failed.
+   */
   readonly allowEmpty?: boolean;
 }
 
 export interface SpecFiles {
   readonly loaded: LoadedSpec[];
-  /** About the variables, which belong to no spec. */
+  /** The warnings that belong to no single spec, such as those about variables. */
   readonly warnings: readonly string[];
-  /** Set if the files are Compose's. */
+  /** The mapped project, if the files are Compose files. */
   readonly compose?: ComposeSpecs;
 }
 
@@ -83,7 +86,7 @@ function placeIn(document: SourceDocument, key: KeyPath): string {
   return `${document.name}: line ${document.lineOf(key) ?? document.firstLine}`;
 }
 
-/** Adds the files that its `from` and `envFile` keys name to `included`. */
+/** Reads the specs of one file, and adds the files that its `from` and `envFile` keys name to `included`. */
 function readFile(name: string, included: Set<string>, variables: SpecVariables): FileResult {
   const directory = descriptorAt(name) === undefined ? path.dirname(name) : '.';
   const read = (from: string): string => {
@@ -94,7 +97,10 @@ function readFile(name: string, included: Set<string>, variables: SpecVariables)
   return readSource(name, () => readDocuments(name, PURPOSE), read, variables, directory);
 }
 
-/** `directory` is where local paths start. Without one, a spec may not name a directory to upload. */
+/**
+ * Reads the specs of a file or a text. `directory` is the base of local paths; without it, a spec may not name a
+ * directory to upload.
+ */
 function readSource(
   name: string,
   documents: () => SourceDocument[],
@@ -111,7 +117,7 @@ function readSource(
       const lineOf = ({ at, path }: (typeof problems)[number]): number => document.lineOf(at ?? path) ?? 0;
       for (const problem of problems.toSorted((a, b) => lineOf(a) - lineOf(b)))
         result.faults.push(`${placeIn(document, problem.at ?? problem.path)}: ${keyed(problem)}`);
-      // They belong to the text and not to a key, so the document's first spec carries them.
+      // These warnings are about the text and not about a key, so the document's first spec carries them.
       const ofText = document.warnings.map((text) => `${name}: ${text}`);
       for (const { spec: written, marathon, placeOf, warnings } of found) {
         const spec = directory === undefined ? written : withUploadFrom(directory, written);
@@ -137,7 +143,7 @@ function readSource(
   return result;
 }
 
-/** Makes the directory to upload relative to the working directory. Its `./` keeps it from passing for an id. */
+/** Makes the directory to upload relative to the working directory. A leading `./` keeps it from being read as an id. */
 function withUploadFrom(directory: string, spec: Spec): Spec {
   const local = localUpload(spec);
   if (local === undefined || path.isAbsolute(local)) return spec;
@@ -146,8 +152,8 @@ function withUploadFrom(directory: string, spec: Spec): Spec {
 }
 
 /**
- * Leaves out the files that specs upload, such as a program's `package.json`. That does not go for an uploaded directory
- * that has the spec's own file, whose neighbours may be specs too.
+ * Drops the results of non-spec files inside uploaded directories, such as a program's `package.json`. A directory that
+ * contains the uploading spec's own file is exempt, since it may hold other specs.
  */
 function withoutUploadedFiles<T extends FileResult & { readonly name: string }>(
   results: readonly T[],
@@ -192,7 +198,10 @@ function waitFaults(loaded: readonly LoadedSpec[]): string[] {
     : [`${first.locate(['dependsOn'])}: dependsOn: there is a cycle: ${cycle!.text}`];
 }
 
-/** Throws BAD_SPEC with every fault that it finds, also if there is no spec at all. `-` is standard input, and no name at all the working directory's Compose file. */
+/**
+ * Loads the specs of files and directories. `-` is standard input, and an empty list means the working directory's
+ * Compose file. Throws BAD_SPEC with every fault that it finds, or if there is no spec at all.
+ */
 export function loadSpecFiles(given: readonly string[], options: SpecLoadOptions = {}): SpecFiles {
   const source = findProject(given, options);
   if (source === null) return loadNative(pathsOf(given), options);
@@ -204,7 +213,10 @@ export function loadSpecFiles(given: readonly string[], options: SpecLoadOptions
   return { loaded: compose.loaded, warnings: compose.warnings, compose };
 }
 
-/** As `loadSpecFiles`, for a command that deletes. The warnings are those about variables. */
+/**
+ * Returns only the kinds and names that the files define, for a command that deletes them. It takes the same paths as
+ * `loadSpecFiles`.
+ */
 export function loadSpecNames(
   given: readonly string[],
   options: SpecLoadOptions,
@@ -223,7 +235,7 @@ function pathsOf(given: readonly string[]): string[] {
   return given.map((name) => (name === '-' ? '/dev/stdin' : name));
 }
 
-/** Null if the files are specs. */
+/** Loads the Compose project that the paths name, or returns null if they name specs. */
 function findProject(given: readonly string[], options: SpecLoadOptions): LoadedProject | null {
   const names = pathsOf(given);
   if (names.length === 0 && !hasComposeFile(options.environment))
@@ -283,7 +295,7 @@ function loadNative(names: readonly string[], options: SpecLoadOptions): SpecFil
   const included = new Set(options.varFile?.map((name) => path.resolve(name)));
   const results = listFiles(names)
     .map((name) => ({ name, ...readFile(name, included, variables) }))
-    // A template or a file of variables may be a YAML file too.
+    // Skip the YAML files that specs include or that hold variables, unless the user has named them.
     .filter(({ name }) => names.includes(name) || !included.has(path.resolve(name)));
   const loaded = joinResults(
     names,
@@ -293,7 +305,7 @@ function loadNative(names: readonly string[], options: SpecLoadOptions): SpecFil
   return { loaded, warnings: [...warnings, ...variables.unusedWarnings()] };
 }
 
-/** As `loadSpecs`, for a text that a client sent. It must not make the master read a file. */
+/** Loads the specs of a text that a client sent. It runs in a master, so it refuses every key that would read a file. */
 export function loadText(name: string, text: string, answers: ImageAnswers = {}): LoadedSpec[] {
   if (isComposeText(text)) return loadComposeText(name, text, answers);
   const read = (): never => {
@@ -326,12 +338,15 @@ function joinResults(
   return loaded;
 }
 
-/** For files that are given no variables. */
+/** Returns the specs that `loadSpecFiles` finds without variables or other options. */
 export function loadSpecs(given: readonly string[]): LoadedSpec[] {
   return loadSpecFiles(given).loaded;
 }
 
-/** Adds file and line to a master's refusal, whose lines begin with `service NAME: KEY: `. Other errors pass. */
+/**
+ * Adds file and line to a master's refusal, whose lines begin with `service NAME: KEY: `. Other errors are returned
+ * unchanged.
+ */
 export function withPlaces(error: unknown, loaded: readonly LoadedSpec[]): unknown {
   if (!(error instanceof TepuiError) || !['INVALID_ARGUMENT', 'UNSUPPORTED'].includes(error.code))
     return error;

@@ -9,7 +9,7 @@ export function isDirectory(name: string): boolean {
   try {
     return statSync(name).isDirectory();
   } catch {
-    // Reading it says what is wrong.
+    // Treat it as a file, so that the attempt to read it reports the error.
     return false;
   }
 }
@@ -22,7 +22,7 @@ function entriesOf(directory: string): string[] {
   }
 }
 
-/** The files that are named, and the YAML and JSON files below the directories, except hidden ones. Each appears once. */
+/** Returns the named files, and the YAML and JSON files below the named directories, without hidden files or repeats. */
 export function listFiles(names: readonly string[]): string[] {
   const files = new Map<string, string>();
   const visited = new Set<string>();

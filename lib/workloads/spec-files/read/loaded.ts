@@ -2,15 +2,18 @@ import type { KeyPath } from '../../../base/documents/index.js';
 import type { Spec } from '../../spec/index.js';
 
 export interface LoadedSpec {
-  /** Of a Compose file in an editor: the spec lacks the volumes that its image declares. */
+  /** Set for a Compose text whose image has not been read yet, so the spec lacks the volumes that the image declares. */
   readonly hasUnreadImage?: boolean;
   readonly spec: Spec;
-  /** In a Compose project, the key that a key of the spec comes from. */
+  /** For a Compose project, returns the Compose key that a key of the spec comes from. */
   readonly originOf?: (key: KeyPath) => KeyPath;
-  /** `web.yaml: line 7`, for a key of the spec. */
+  /** Returns where a key of the spec was written, such as `web.yaml: line 7`. */
   readonly locate: (key: KeyPath) => string;
-  /** What only the file shows, each as `web.yaml: line 7: key: text`. `specWarnings` finds the rest. */
+  /** The warnings that only the file shows, each as `web.yaml: line 7: key: text`. `specWarnings` finds the rest. */
   readonly warnings: readonly string[];
-  /** Whether the warnings of `specWarnings` and of masters about this key do not apply to the file's format. */
+  /**
+   * Returns whether to suppress the warnings of `specWarnings` and of masters about a key, as unfit for the file's
+   * format.
+   */
   readonly isExempt?: (key: KeyPath) => boolean;
 }

@@ -1,4 +1,4 @@
-/** A spec in Tepui's own format, as people write it. */
+/** Reads a spec in Tepui's own format, with the conveniences that only files have. */
 import { TepuiError } from '../../../base/primitives/index.js';
 import { Unquoted, coerce, isRecord, type KeyPath, type Problem } from '../../../base/documents/index.js';
 import {
@@ -21,7 +21,7 @@ export type ReadIncluded = (name: string) => string;
 
 type Section = Record<string, unknown>;
 
-/** Resolves the forms that exist only in files. */
+/** Resolves the forms that exist only in files: `from`, `envFile`, and Docker's forms of variables and commands. */
 function withFileForms(container: Section, at: KeyPath, read: ReadIncluded, remarks: Remarks): Section {
   const { problems } = remarks;
   const { env, files, command, health, ready } = container;
@@ -53,7 +53,7 @@ function withFileForms(container: Section, at: KeyPath, read: ReadIncluded, rema
   return Object.fromEntries(Object.entries(resolved).filter(([, value]) => value !== undefined));
 }
 
-/** With a space after the colon, YAML reads `job:migrate` as a section. */
+/** Repairs an entry of `dependsOn` that was written as `job: migrate`, which YAML reads as a section. */
 function asDependency(entry: unknown): unknown {
   if (!isRecord(entry) || Object.keys(entry).join() !== 'job') return entry;
   const name = entry['job'] instanceof Unquoted ? entry['job'].text : entry['job'];
@@ -62,7 +62,10 @@ function asDependency(entry: unknown): unknown {
 
 const PRINTED_OBJECT = '[object Object]';
 
-/** Liquid reads Go's `{{ env "X" }}` as `{{ env }}`, and prints that as JavaScript does. */
+/**
+ * Reports templates that print `[object Object]`. A common cause is Go's `{{ env "X" }}`, which Liquid reads as `{{ env
+ * }}`.
+ */
 function printedObjects(spec: Spec, rendered: Spec): Problem[] {
   const results = containersOf(rendered);
   const has = (text: string): boolean => text.includes(PRINTED_OBJECT);
@@ -98,7 +101,7 @@ function renderProblems(spec: Spec): Problem[] {
   const instances = spec.kind === 'service' && spec.instances !== 'per-agent' ? spec.instances : 1;
   const count = isGang ? spec.count : instances;
   const peers = Array.from({ length: Math.min(Math.max(count, 1), 100) }, (_, i) => peer(i));
-  // Enough for a template that names the members of a quorum by their index.
+  // Invent enough endpoints for a template that names the members of a quorum by their index.
   const endpoints = Array.from({ length: 9 }, (_, ordinal) => ({ ip, port: 32_000 + ordinal, ordinal }));
   const lookups = Object.fromEntries(Object.keys(spec.lookups ?? {}).map((key) => [key, endpoints]));
   try {
@@ -128,7 +131,7 @@ export function readNative(
 ): Checked & { readonly warnings: readonly Problem[] } {
   const remarks: Remarks = { problems: [], warnings: [] };
   const { problems, warnings } = remarks;
-  // As in Compose, keys that begin with x- hold anchors.
+  // Drop the keys that begin with x-. As in Compose, they hold YAML anchors.
   const own = Object.fromEntries(
     Object.entries(content).filter(([key]) => !key.startsWith('x-') && key !== '$schema'),
   );

@@ -5,9 +5,9 @@ import { SPEC_FILE } from './list-files.js';
 import { VARIABLE_NAME, SpecVariables, type Variable } from './variables.js';
 
 export interface VariableSources {
-  /** Each is `NAME=VALUE`. They win over the files. */
+  /** The values of `--var`, each as `NAME=VALUE`. They override the files. */
   readonly var?: readonly string[] | undefined;
-  /** A later one wins. */
+  /** The files of `--var-file`. A later file overrides an earlier one. */
   readonly varFile?: readonly string[] | undefined;
 }
 
@@ -20,7 +20,7 @@ const PURPOSE = { code: 'BAD_SPEC', noun: 'variable', freeText: /./ } as const;
 const NAME_RULE =
   'a name has letters, digits, underscores and dashes, and begins with a letter or underscore';
 
-/** Throws USAGE for a bad flag, and BAD_SPEC for a bad file. */
+/** Reads the variables of the flags and files. Throws USAGE for a bad flag, and BAD_SPEC for a bad file. */
 export function readVariables(sources: VariableSources): { variables: SpecVariables; warnings: string[] } {
   const given = new Map<string, Variable>();
   const warnings = (sources.varFile ?? []).flatMap((file) => {
@@ -60,7 +60,7 @@ function readYaml(file: string): VariableFile {
         'must be `NAME: value` lines. For NAME=value lines, give the file a name that ends in .env',
       );
     for (const [name, value] of Object.entries(content)) {
-      // The spelling counts: `1.10` is a version.
+      // Keep a number as it was written, since `1.10` may be a version.
       const text = value instanceof Unquoted ? (value.value === null ? '' : value.text) : value;
       if (typeof text !== 'string') throw refusal(name, `${name} must be one value, not a list or a section`);
       values.set(name, text);

@@ -1,6 +1,7 @@
 /**
- * `$(var.NAME)` and `$(var.NAME:-default)` in the values of spec files. They are replaced after the YAML is parsed, so a
- * value cannot add keys. The form means nothing in a shell or in Liquid, and needs no quotes inside `[ ]` or `{ }`.
+ * Replaces `$(var.NAME)` and `$(var.NAME:-default)` in the values of spec files. This happens after the YAML is parsed,
+ * so a value cannot add keys. The syntax means nothing in a shell or in Liquid, and needs no quotes inside `[ ]` or `{
+ * }`.
  */
 import { editDistance } from '../../../base/primitives/index.js';
 import { isRecord, type KeyPath, type Problem } from '../../../base/documents/index.js';
@@ -8,22 +9,22 @@ import { isRecord, type KeyPath, type Problem } from '../../../base/documents/in
 export const VARIABLE_NAME = /^[A-Za-z_][\w-]*$/;
 
 const OPENING = '$(var.';
-/** A default may hold one level of parentheses. */
+/** Matches a reference to a variable, or its escape. A default may hold one level of parentheses. */
 const REFERENCE = /\$(\$)?\(var\.(?:([A-Za-z_][\w-]*)(?::-((?:[^()]|\([^()]*\))*))?\))?/g;
 const MAX_INSERTED_CHARACTERS = 64 << 20;
 
 export interface Variable {
   readonly value: string;
-  /** The file that sets it; absent for `--var`. */
+  /** The file that sets the variable. Absent for `--var`. */
   readonly file?: string;
 }
 
-/** Text that reads back as itself. */
+/** Escapes `$(var.`, so that the text is read back unchanged. */
 export function escapeVariables(text: string): string {
   return text.replaceAll(OPENING, () => `$${OPENING}`);
 }
 
-/** The variables of one command. It notes which are used. */
+/** The variables of one CLI command. The object records which of them the specs use. */
 export class SpecVariables {
   private readonly given: ReadonlyMap<string, Variable>;
   private readonly referred: Set<string> = new Set();
@@ -33,7 +34,7 @@ export class SpecVariables {
     this.given = given;
   }
 
-  /** Changes the document's content in place. */
+  /** Replaces the variables in a document's content in place, and returns the problems. */
   fill(content: unknown): Problem[] {
     const problems: Problem[] = [];
     const visit = (node: unknown, path: KeyPath): unknown => {
@@ -52,7 +53,10 @@ export class SpecVariables {
     return problems;
   }
 
-  /** A file may serve other specs too, so its variable is only mentioned if it looks like a misspelling. */
+  /**
+   * Returns warnings about unused variables. A `--var-file` may serve other specs too, so its variables are mentioned
+   * only if they look misspelt.
+   */
   unusedWarnings(): string[] {
     const unset = [...this.referred].filter((name) => !this.given.has(name));
     return [...this.given].flatMap(([name, { file }]) => {
@@ -95,7 +99,10 @@ function similarName(name: string, others: readonly string[]): string | undefine
   return others.find((other) => editDistance(plain(name), plain(other)) <= limit);
 }
 
-/** A replacer for writing a spec file that is applied as it was, and without a warning about a bare 1. */
+/**
+ * A replacer for writing a spec file that reads back unchanged. It escapes variables, and writes a `maxSurge` of 1 as
+ * `100%`, since a bare 1 causes a warning.
+ */
 export function asWritten(key: unknown, value: unknown): unknown {
   if (typeof value === 'string') return escapeVariables(value);
   return key === 'maxSurge' && value === 1 ? '100%' : value;

@@ -1,4 +1,4 @@
-/** Specs in an editor: one text, which names no other file, with its problems by line. */
+/** Parses and formats specs for an editor. The input is one text that names no file, and problems are reported by line. */
 import { stringify } from 'yaml';
 import { TepuiError } from '../../../base/primitives/index.js';
 import { keyPathOf } from '../../../base/documents/index.js';
@@ -15,7 +15,7 @@ const PLACE = new RegExp(`^${NAME}( is not YAML)?: line (\\d+): `);
 const MAX_PROBLEMS = 100;
 
 export interface TextProblem {
-  /** 0 for the whole text. */
+  /** The number of the problem's line, or 0 if it concerns the whole text. */
   readonly line: number;
   readonly message: string;
   readonly warning: boolean;
@@ -53,7 +53,10 @@ function warningsOf(loaded: readonly LoadedSpec[], { warnings }: DryRunVerdict):
   });
 }
 
-/** There are no `specs` until `answers` has the image of each service in `unread`. */
+/**
+ * Parses a text into specs and problems. `specs` is empty until `answers` describes the image of each service in
+ * `unread`.
+ */
 export function parseText(
   text: string,
   verdict: DryRunVerdict,
@@ -92,7 +95,10 @@ function toYaml(spec: Spec, isQuoted: boolean): string {
   });
 }
 
-/** YAML without the defaults that reads back as the spec. The reader forgives some slips in bare text, so values get quotes where it would alter one. */
+/**
+ * Formats a spec as YAML without its defaults, or returns undefined if that would not read back as the same spec.
+ * Values are quoted if the lenient reader would alter a bare one.
+ */
 export function formatSpecExactly(spec: Spec): string | undefined {
   for (const isQuoted of [false, true]) {
     const text = toYaml(spec, isQuoted);
@@ -101,7 +107,10 @@ export function formatSpecExactly(spec: Spec): string | undefined {
   return undefined;
 }
 
-/** Also for what an earlier release stored, and today's rules refuse. */
+/**
+ * Formats a spec as YAML, even one that does not read back because an earlier release stored it and today's rules
+ * refuse it.
+ */
 export function formatSpec(spec: Spec): string {
   return formatSpecExactly(spec) ?? toYaml(spec, false);
 }

@@ -1,11 +1,11 @@
-// Between a Chronos job's `container` and the keys of a spec.
+// Translates between a Chronos job's `container` and the keys of a spec.
 import type { Problem } from '../../../base/documents/index.js';
 import type { JobInput, JobSpec } from '../index.js';
 import { readParameters, toParameters } from '../marathon/docker-parameters.js';
 import { workloadFields } from '../workload.js';
 import { refuse, type ChronosContainer, type ChronosJob } from './schema.js';
 
-/** Adds the container to the job's other `fields`. As with `docker run`, a parameter overrides those. */
+/** Returns the job's `fields` with the container's keys added. As with `docker run`, a parameter overrides a field. */
 export function containerFields(
   fields: JobInput,
   job: ChronosJob,
@@ -33,7 +33,8 @@ export function containerFields(
   const { user, ...rest } = entrypoint === undefined ? fields : withEntrypoint(fields, job, entrypoint);
   return {
     ...rest,
-    // These parameters name users and groups of the image, which do not go with one of the host.
+    // If parameters name users or groups of the image, `user` becomes `imageUser`, as they do not go with a host's
+    // user.
     ...(user !== undefined && ((keys['imageUser'] ?? keys['extraGroups']) ? { imageUser: user } : { user })),
     ...Object.fromEntries(Object.entries(keys).filter(([, value]) => value !== undefined)),
     image: container.image,
@@ -65,7 +66,10 @@ function withEntrypoint(fields: JobInput, job: ChronosJob, entrypoint: string): 
   return result;
 }
 
-/** The long form can be compared with a stored spec. An invalid mount stays as it is, for the spec's own error. */
+/**
+ * Expands a mount to its long form, which can be compared with a stored spec. An invalid mount is left for the schema
+ * to report.
+ */
 function expandMount(short: string): NonNullable<JobInput['mounts']>[number] {
   return workloadFields.mounts.safeParse([short]).data?.[0] ?? short;
 }

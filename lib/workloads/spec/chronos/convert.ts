@@ -1,4 +1,4 @@
-// Between Chronos's JSON and job specs.
+// Translates between Chronos's JSON and job specs.
 import path from 'node:path';
 import { TepuiError, editDistance, shellLine } from '../../../base/primitives/index.js';
 import { isRecord, type Problem } from '../../../base/documents/index.js';
@@ -18,22 +18,22 @@ const DEFAULTS = { cpus: 0.1, mem: 128, disk: 256, retryDelay: 60 };
 const NORMAL_PRIORITY = 50;
 const HIGH_PRIORITY = 75;
 
-/** A document in Tepui's own format says `kind: job`, and one of Marathon has an `id`. */
+/** Returns whether a document looks like a Chronos job. Tepui's own jobs have a `kind`, and Marathon's apps an `id`. */
 export function isChronosJob(json: unknown): boolean {
   return isRecord(json) && !('kind' in json) && !('id' in json) && ('schedule' in json || 'parents' in json);
 }
 
 const MAX_UNKNOWN_KEYS = 100;
-/** Chronos downloads such a command and runs it, in place of fetching the job's other files. */
+/** Matches a command that is a URL. Chronos downloads and runs it, in place of fetching the job's other files. */
 const REMOTE_COMMAND = /^(?:http|ftp)s?:\/\/\S+$/;
 
 export interface ChronosTranslation {
   readonly input: JobInput;
-  /** What was accepted, but has no effect or another one than in Chronos. The paths are Chronos's. */
+  /** Warnings about fields that have no effect, or another effect than in Chronos. Their paths are Chronos's fields. */
   readonly warnings: readonly Problem[];
 }
 
-/** Throws INVALID_ARGUMENT, which names the field. */
+/** Translates a Chronos job to the input of a spec, with warnings. Throws INVALID_ARGUMENT, which names the field. */
 export function translateChronos(json: unknown): ChronosTranslation {
   const job = parseChronosJob(json);
   const written = json as Record<string, unknown>;
@@ -41,13 +41,13 @@ export function translateChronos(json: unknown): ChronosTranslation {
   const lacksTrigger = (written['schedule'] ?? written['parents'] ?? null) === null;
   if (lacksTrigger) refuseMisspeltTrigger(job);
   const input = specFields(job, warnings, lacksTrigger);
-  // An invalid spec is refused by whoever stores or reads it.
+  // An invalid spec only gets no annotation here. The caller that stores or reads the spec refuses it.
   const { spec } = checkSpec(input);
   const kept = spec?.kind === 'job' ? keptAnnotations(job, written, listedFields(spec)) : {};
   return { input: { ...input, annotations: { ...input.annotations, ...kept } }, warnings };
 }
 
-/** Throws INVALID_ARGUMENT, which names the field. */
+/** Translates a Chronos job like `translateChronos`, but returns no warnings. */
 export function fromChronos(json: unknown): JobInput {
   return translateChronos(json).input;
 }
@@ -73,7 +73,7 @@ function resembles(key: string, field: string): boolean {
   );
 }
 
-/** Such a job would run at once. */
+/** Refuses a job with a misspelt `schedule` or `parents`, which would otherwise run at once. */
 function refuseMisspeltTrigger(job: ChronosJob): void {
   for (const field of ['schedule', 'parents']) {
     const key = Object.keys(job).find((one) => one !== field && resembles(one, field));
@@ -82,7 +82,10 @@ function refuseMisspeltTrigger(job: ChronosJob): void {
   }
 }
 
-/** `isOneOff`: it runs at once, and again when its work changes. */
+/**
+ * Maps a Chronos job's fields to the keys of a spec. With `isOneOff`, the job gets no trigger, so it runs at once and
+ * again when its work changes.
+ */
 function specFields(job: ChronosJob, warnings: Problem[], isOneOff = false): JobInput {
   if (job.async)
     warnings.push({
@@ -136,7 +139,8 @@ function triggerOf({ schedule, scheduleTimeZone, parents, epsilon }: ChronosJob)
   if (zoneFault !== null) refuse('scheduleTimeZone', zoneFault);
   // Chronos reads the start's digits in the job's time zone, whatever offset follows them.
   const zoned = scheduleTimeZone === '' ? schedule : schedule.replace(/(T[\d:.]+)(Z|[+-][\d:]+)\//, '$1/');
-  // What does not repeat needs no period, and Chronos takes zero for it.
+  // Chronos accepts a zero period in a schedule that does not repeat. Replace it with a valid period, which is never
+  // used.
   const local = zoned.replace(/^(R[01]\/[^/]*\/)PT?0[SMHD]$/, '$1PT24H');
   const fault = scheduleFault(local, timeZone);
   if (fault !== null) refuse('schedule', fault);
@@ -162,7 +166,7 @@ function commandOf({ command, shell, arguments: args, container }: ChronosJob): 
   return { command: [command, ...args.slice(Number(repeated))] };
 }
 
-/** A listing has each file in both `uris` and `fetch`. */
+/** Merges `uris` and `fetch` without repeats, since a listing of jobs has each file in both. */
 function urisOf({ uris, fetch }: ChronosJob): NonNullable<JobInput['uris']> {
   const plain = uris.filter((uri) => !fetch.some((one) => one.uri === uri));
   return [
@@ -177,7 +181,7 @@ function urisOf({ uris, fetch }: ChronosJob): NonNullable<JobInput['uris']> {
   ];
 }
 
-/** What Chronos's JSON can say of a spec, with each field as it was written. */
+/** Translates a spec to Chronos's JSON, as far as that can express it, with each field spelled as it was posted. */
 export function toChronos(spec: JobSpec): Partial<ChronosJob> {
   const listed = listedFields(spec);
   const { respelt, inert } = keptFields(spec);
@@ -185,7 +189,10 @@ export function toChronos(spec: JobSpec): Partial<ChronosJob> {
   return { ...listed, ...inert, ...(isCurrent && respelt) };
 }
 
-/** A spec may have been edited in Tepui's own format since it was posted, and so may its annotations. */
+/**
+ * Returns whether Chronos's JSON still translates to the spec. The spec or its annotations may have been edited in
+ * Tepui's own format since the job was posted.
+ */
 function describes(json: object, spec: JobSpec): boolean {
   try {
     const input = specFields(
@@ -247,7 +254,7 @@ function listedFields(spec: JobSpec): Partial<ChronosJob> {
   };
 }
 
-/** The zone for Java's `GMT+2` or `GMT-08:00`. Only whole hours have one, and its name has the opposite sign. */
+/** Returns the time zone for Java's `GMT+2` or `GMT-08:00`. Only whole hours have one, whose name has the opposite sign. */
 function offsetZone(written: string): string | undefined {
   const [, sign, hours] = /^GMT([+-])(\d\d?)(?::?00)?$/.exec(written) ?? [];
   if (hours === undefined) return undefined;

@@ -1,10 +1,10 @@
 import type { JobSpec } from '../index.js';
 
-/** Annotations. Every job that was converted from Chronos's JSON has the first. */
+/** The annotations for Chronos's `owner` and `ownerName`. Every job that came from Chronos's JSON has `OWNER`. */
 export const OWNER = 'chronos/owner';
 export const OWNER_NAME = 'chronos/owner-name';
 
-/** The variables that Chronos sets, for the jobs that were written for it. */
+/** Returns the variables that Chronos sets for a task, or none if the job did not come from Chronos's JSON. */
 export function chronosVariables(
   spec: JobSpec,
   task: { readonly id: string; readonly dueMs: number; readonly failures: number },

@@ -1,4 +1,4 @@
-/** Chronos's JSON, to and from jobs. */
+/** Translates Chronos's JSON to and from job specs. */
 export { isChronosJob, toChronos, translateChronos } from './convert.js';
 export { chronosVariables } from './environment.js';
 export { updatedJob } from './update.js';

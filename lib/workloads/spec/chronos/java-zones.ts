@@ -1,4 +1,4 @@
-/** Java's `ZoneId.SHORT_IDS`, which Chronos accepts. Some surprise: BST is Bangladesh's. */
+/** Java's `ZoneId.SHORT_IDS`, which Chronos accepts. Some are surprising: BST is Bangladesh's time zone. */
 export const JAVA_ZONES: ReadonlyMap<string, string> = new Map([
   ['ACT', 'Australia/Darwin'],
   ['AET', 'Australia/Sydney'],

@@ -1,4 +1,5 @@
-// A job reads back as it was posted. What its spec would list in another way, or not at all, is kept in an annotation.
+// Keeps in an annotation the posted fields that a job's spec would list differently or not at all, so that the job
+// reads back as it was posted.
 import { isRecord, isTooDeep } from '../../../base/documents/index.js';
 import { canonicalJson } from '../canonical.js';
 import type { JobSpec } from '../job.js';
@@ -6,7 +7,7 @@ import { CHRONOS_FIELDS, type ChronosJob } from './schema.js';
 
 const KEPT = 'chronos/written';
 
-/** Several spellings of these give the same spec. */
+/** The fields for which several spellings give the same spec. */
 const RESPELT: ReadonlySet<string> = new Set<keyof ChronosJob>([
   'command',
   'shell',
@@ -42,7 +43,7 @@ export function covers(whole: unknown, part: unknown): boolean {
   return isRecord(whole) && Object.entries(part).every(([key, one]) => covers(whole[key], one));
 }
 
-/** `listed` is how the job's spec is listed without this annotation. */
+/** Returns the annotation with the posted fields that differ from `listed`, which is how the spec is listed without it. */
 export function keptAnnotations(
   job: ChronosJob,
   written: Record<string, unknown>,
@@ -55,7 +56,10 @@ export function keptAnnotations(
   return kept.length === 0 ? {} : { [KEPT]: canonicalJson(Object.fromEntries(kept)) };
 }
 
-/** `inert` holds whatever the spec says. `respelt` holds only while it still describes the spec. */
+/**
+ * Reads the kept fields from the annotation. The `inert` fields have no effect, so they are always listed. The
+ * `respelt` fields are valid only while they still describe the spec.
+ */
 export function keptFields({ annotations }: JobSpec): { respelt: object; inert: object } {
   const entries = Object.entries(parseKept(annotations[KEPT]));
   return {
@@ -64,7 +68,10 @@ export function keptFields({ annotations }: JobSpec): { respelt: object; inert: 
   };
 }
 
-/** A container's `parameters` can set variables too. */
+/**
+ * Removes the variables from the annotation of kept fields. It also removes `container`, whose `parameters` can set
+ * variables.
+ */
 export function withoutKeptVariables(spec: JobSpec): JobSpec {
   const { [KEPT]: text, ...annotations } = spec.annotations;
   const rest = Object.entries(parseKept(text)).filter(
@@ -79,7 +86,7 @@ function parseKept(text = '{}'): object {
     const kept: unknown = JSON.parse(text);
     return isRecord(kept) && !isTooDeep(kept) && canonicalJson(kept) === text ? kept : {};
   } catch {
-    // Anybody who writes the spec can write the annotation.
+    // Ignore invalid JSON, since anybody who writes the spec can write the annotation.
     return {};
   }
 }

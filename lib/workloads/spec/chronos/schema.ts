@@ -42,7 +42,7 @@ export interface ChronosJob {
   readonly executorFlags: string;
   readonly taskInfoData: string;
   readonly runAsUser: string;
-  /** An extension: Chronos runs all jobs in one role. */
+  /** The job's role. This field is Tepui's extension, since Chronos runs all jobs in one role. */
   readonly role: string;
   readonly uris: readonly string[];
   readonly fetch: readonly ChronosFetch[];
@@ -112,7 +112,7 @@ function oneOf(...values: [string, ...string[]]) {
   return z.preprocess((value) => (typeof value === 'string' ? value.toUpperCase() : value), z.enum(values));
 }
 
-/** Chronos lists every field, so each is accepted as long as it is not used. */
+/** Returns the schema of an unsupported field. It accepts an empty value, because Chronos lists every field of a job. */
 function unsupported(remedy: string) {
   const isUnused = (value: unknown): boolean =>
     Array.isArray(value) ? value.length === 0 : [undefined, false, 'false', ''].includes(value as string);
@@ -208,7 +208,7 @@ const job = z.looseObject({
 
 export const CHRONOS_FIELDS: readonly string[] = Object.keys(job.shape);
 
-/** The keys of a parsed job, at any depth, that Chronos would ignore. */
+/** Returns the paths of a parsed job's keys, at any depth, that Chronos would ignore. */
 export function unknownKeys(value: unknown, shape: Shape | undefined = shapeOf(job)): KeyPath[] {
   const below = (step: string | number, child: unknown): KeyPath[] => {
     const inner = childOf(shape, step);
@@ -222,7 +222,7 @@ export function unknownKeys(value: unknown, shape: Shape | undefined = shapeOf(j
 
 const MAX_DEPTH = 32;
 
-/** A refusal of a job for the values of its fields. */
+/** An error that refuses a Chronos job, with one problem for each bad field. */
 export class FieldsError extends TepuiError {
   readonly problems: readonly Problem[];
 
@@ -232,7 +232,7 @@ export class FieldsError extends TepuiError {
   }
 }
 
-/** Chronos takes null for absent. */
+/** Removes the keys whose value is null, which Chronos treats as absent. */
 function withoutNulls(value: unknown, depth: number): unknown {
   if (depth === MAX_DEPTH)
     throw new TepuiError('INVALID_ARGUMENT', `the job is nested more than ${MAX_DEPTH} levels deep`);
@@ -242,7 +242,10 @@ function withoutNulls(value: unknown, depth: number): unknown {
   return Object.fromEntries(entries.map(([key, item]) => [key, withoutNulls(item, depth + 1)]));
 }
 
-/** Throws INVALID_ARGUMENT, which names each bad or unsupported field. */
+/**
+ * Validates a Chronos job and fills in its defaults. Throws INVALID_ARGUMENT, which names each bad or unsupported
+ * field.
+ */
 export function parseChronosJob(json: unknown): ChronosJob {
   const result = job.safeParse(withoutNulls(json, 0), PLAIN_ISSUES);
   if (result.success) return result.data;

@@ -23,7 +23,7 @@ const MAX_DOCUMENTS = 500;
 const MAX_CHAIN = 32;
 const RESOURCES = ['services', 'networks', 'volumes', 'secrets', 'configs', 'models'];
 
-/** Where the files of one project take their relative paths and variables from. */
+/** The base directory for relative paths, and the variables, that the files of one project share. */
 export type Setting = Omit<Scope, 'file'>;
 
 export class Assembler {
@@ -31,7 +31,7 @@ export class Assembler {
   private documentCount = 0;
   /** The files that are being included, outermost first. */
   private readonly including: string[] = [];
-  /** The files that `extends` names, for each project's variables. */
+  /** Caches the parsed files that `extends` names, separately for each project's variables. */
   private readonly extended = new Map<VariableLookup, Map<string, YamlTree | undefined>>();
 
   constructor(loading: Loading) {
@@ -43,7 +43,7 @@ export class Assembler {
     return parseTrees(loading.read(file, culprit), { ...setting, file: loading.displayName(file) }, loading);
   }
 
-  /** Undefined if there is no document. */
+  /** Merges documents into one project, with `include` and `extends` resolved. Returns undefined if there are none. */
   assemble(documents: readonly YamlTree[], directory: string): YamlTree | undefined {
     const project = mergeAll(
       this.read(documents).map((document) => {
@@ -87,7 +87,10 @@ export class Assembler {
     return read;
   }
 
-  /** The document's own definitions are merged over those that it includes, and an earlier include's over a later one's. */
+  /**
+   * Resolves `include`. The document's own definitions override included ones, and earlier includes override later
+   * ones.
+   */
   private withIncludes(document: YamlTree): YamlTree {
     const entries = childAt(document, 'include');
     return (entries?.tag === 'reset' ? [] : itemsOf(entries)).reduce(
@@ -141,7 +144,7 @@ export class Assembler {
     return this.assemble(documents, directory);
   }
 
-  /** `chain` has the services that extend this one. */
+  /** Resolves a service's `extends`. `chain` lists the services that extend this one, to detect cycles. */
   private withBase(service: YamlTree, document: YamlTree, chain: readonly YamlTree[]): YamlTree {
     const { loading } = this;
     const reference = childAt(service, 'extends');
@@ -173,7 +176,10 @@ export class Assembler {
     return { ...merge(inherited, own), tag: service.tag };
   }
 
-  /** Its paths start in its own directory, and its variables are those of the file that names it. */
+  /**
+   * Loads a file that `extends` names. Its paths are relative to its own directory, but it uses the variables of the
+   * file that names it.
+   */
   private extendedFile(reference: YamlTree): YamlTree | undefined {
     const file = textAt(reference)!;
     const { variables } = reference.origin.scope;
@@ -181,7 +187,7 @@ export class Assembler {
     this.extended.set(variables, known);
     if (!known.has(file)) {
       const documents = this.read(this.parse(file, { directory: path.dirname(file), variables }, reference));
-      // The tags of a single document are for the services that its own services extend.
+      // A single document keeps its `!reset` and `!override` tags, which apply to the bases of its own services.
       known.set(file, documents.length === 1 ? documents[0] : mergeAll(documents));
     }
     return known.get(file);
@@ -204,7 +210,10 @@ function isFirstFormat(document: YamlTree): boolean {
   );
 }
 
-/** The default is the directory of the project that has the service, which an including project does not know. */
+/**
+ * Fills in the default build context, which is the directory of the service's own project. An including project would
+ * not know that directory.
+ */
 function withContext(service: YamlTree, directory: string): YamlTree {
   return mapField(service, 'build', (build) =>
     (textAt(build, 'context') ?? '') !== ''

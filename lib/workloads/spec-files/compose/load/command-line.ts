@@ -10,7 +10,7 @@ type Split = { readonly words: string[]; readonly operator?: string } | { readon
 function splitWords(line: string): Split {
   const words: string[] = [];
   let word: string | undefined;
-  /** What ends the present quote. A substitution is one word too, and keeps its marks. */
+  /** The character that ends the open quote. A command substitution also counts as a quote, but keeps its delimiters. */
   let closer: string | undefined;
   const append = (part: string): void => void (word = (word ?? '') + part);
   const finish = (): string[] => {
@@ -62,5 +62,5 @@ const words: Reader = (tree, loading) => {
   );
 };
 
-/** Without a value, it undoes an earlier file's, so that the image's own counts. */
+/** Reads `command` or `entrypoint`. A key without a value resets an earlier file's value, so that the image's applies. */
 export const commandLine: Reader = orBlank(whole(words), (tree) => ({ ...tree, tag: 'reset' }));

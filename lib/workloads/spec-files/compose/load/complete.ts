@@ -1,4 +1,4 @@
-/** Makes the canonical project of the merged files: profiles, defaults, and what other keys imply. */
+/** Turns the merged files into the canonical project, by applying profiles, defaults, and what other keys imply. */
 import type { VariableLookup } from '../../../../base/documents/index.js';
 import { checkProject, resourcesUsedBy, secretsOfRoutes, RESOURCE_KINDS } from './consistency.js';
 import { withInherited, withVariables } from './env-files.js';
@@ -19,7 +19,7 @@ import {
 } from './tree.js';
 import type { YamlTree } from './tree.js';
 
-/** No request to the masters can apply or delete more. */
+/** The most active services in a project. One request to the masters can apply or delete no more. */
 const MAX_SERVICES = 2000;
 
 export interface ComposeSelection {
@@ -76,7 +76,7 @@ function checkSize(project: YamlTree, serviceCount: number, loading: Loading): v
     );
   const shared = childAt(project, 'x-tepui');
   if (shared === undefined) return;
-  // Each service gets a copy.
+  // Each service gets a copy of the top-level `x-tepui`, so count its size once for each.
   const [values, characters] = measure(shared);
   loading.count(shared, values * serviceCount, characters * serviceCount);
 }
@@ -123,7 +123,7 @@ function completeBuild(build: YamlTree): YamlTree {
     : withDefaults(withArguments, { dockerfile: 'Dockerfile' });
 }
 
-/** Without those that are optional and inactive. */
+/** Returns a service's written and implied dependencies, without those that are both optional and inactive. */
 function dependenciesOf(service: YamlTree, inactive: ReadonlyMap<string, YamlTree>): YamlTree | undefined {
   const written = childAt(service, 'depends_on');
   const dependencies = new Map(entriesOf(written));
@@ -145,7 +145,7 @@ function dependenciesOf(service: YamlTree, inactive: ReadonlyMap<string, YamlTre
   return entriesOf(completed).size === 0 ? undefined : completed;
 }
 
-/** A local volume can be a bind, whose path may be relative. */
+/** Makes `device` absolute in a local volume that is a bind mount, where the path may be relative. */
 function withLocalDevice(volume: YamlTree, loading: Loading): YamlTree {
   if (textAt(volume, 'driver') !== 'local' || textAt(volume, 'driver_opts', 'o') !== 'bind') return volume;
   return mapField(volume, 'driver_opts', (options) =>

@@ -1,4 +1,4 @@
-/** What Compose refuses in a project whose keys are each in order. */
+/** Checks the rules of Compose that involve several keys, such as that every reference names something defined. */
 import type { KeyPath } from '../../../../base/documents/index.js';
 import { findCycleIn } from '../../../spec/index.js';
 import type { Loading } from './loading.js';
@@ -12,7 +12,7 @@ interface Use {
   readonly at: YamlTree;
 }
 
-/** Keys that say the same as one under `deploy`. */
+/** The keys of a service that mean the same as a key under `deploy`, each with the path of that key. */
 const TWINS: readonly (readonly [string, KeyPath])[] = [
   ['scale', ['replicas']],
   ['cpus', ['resources', 'limits', 'cpus']],
@@ -40,7 +40,10 @@ export function resourcesUsedBy(service: YamlTree): Use[] {
   ];
 }
 
-/** What `x-tepui` names in `basicAuth`. The file need not define them, since the cluster may have them. */
+/**
+ * Returns the secrets that `basicAuth` names under `x-tepui`. The file need not define them, since the cluster may have
+ * them.
+ */
 export function secretsOfRoutes(owner: YamlTree): Use[] {
   return itemsOf(childAt(owner, 'x-tepui', 'ports'))
     .flatMap((port) => childAt(port, 'lb') ?? [])
@@ -51,7 +54,7 @@ export function secretsOfRoutes(owner: YamlTree): Use[] {
     });
 }
 
-/** Throws every fault. */
+/** Checks the whole project, and throws one error that lists all faults. */
 export function checkProject(project: YamlTree, inactive: Entries, loading: Loading): void {
   const services = entriesOf(childAt(project, 'services'));
   for (const service of services.values()) {

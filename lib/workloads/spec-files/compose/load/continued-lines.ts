@@ -1,10 +1,13 @@
-/** Compose's parser lets a quoted text, a `[…]` or a `{…}` go on at any indentation, which YAML forbids. */
+/**
+ * Works around a difference between parsers. Compose lets quoted text, a `[…]` or a `{…}` continue on a line with any
+ * indentation, which YAML forbids.
+ */
 
 const LINE =
   /( *(?:- +)*)((?:[^\s"'[{#][^\n:#]*|"[^\n"]*"|'[^\n']*'):(?: +|(?=\n)))?(?:[&!]\S* *)*([^\n]*)\n?/y;
 const TOKEN = /"(?:[^"\\]|\\[^])*"|'(?:[^']|'')*'|(?<=\s)#[^\n]*|[^\s,:[\]{}][^\s,[\]{}]*|[^]/y;
 
-/** Indents such lines, which changes no value and no line number. */
+/** Indents the continuation lines of quoted text, `[…]` and `{…}`. This changes no value and no line number. */
 export function withContinuedLinesIndented(text: string): string {
   let result = '';
   /** Lines that are indented further than this belong to a plain value or a `|` block. */

@@ -9,7 +9,7 @@ import { DEFAULT_NAMES, defaultFiles } from './recognize.js';
 import type { ComposeVariables } from './variables.js';
 
 export interface Discovered {
-  /** Absolute. */
+  /** The absolute paths of the Compose files, in the order in which they are merged. */
   readonly files: readonly string[];
   readonly directory: string;
   readonly variables: ComposeVariables;
@@ -48,7 +48,7 @@ export function discoverProject(options: ProjectOptions, loading: Loading): Disc
   const files = paths.flatMap((name) =>
     isDirectory(name) ? filesOfDirectory(name, variables, loading) : [name],
   );
-  // COMPOSE_FILE can lead to another directory, whose `.env` then counts too.
+  // COMPOSE_FILE can point to another directory, whose `.env` is then read too.
   const directory = directoryOf(files[0]!);
   return {
     files,

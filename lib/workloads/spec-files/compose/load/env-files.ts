@@ -1,4 +1,4 @@
-/** Files of `NAME=value` lines: `.env` for interpolation, and a service's `env_file` and `label_file`. */
+/** Reads files of `NAME=value` lines: `.env` for interpolation, and a service's `env_file` and `label_file`. */
 import path from 'node:path';
 import { parseEnvFile, parsePlainText, type VariableLookup } from '../../../../base/documents/index.js';
 import type { Culprit, Loading } from './loading.js';
@@ -23,13 +23,13 @@ interface NamedFile {
 
 interface Variable {
   readonly value: string;
-  /** As messages name it. */
+  /** The name of the file that sets the variable, as messages show it. */
   readonly file: string;
   readonly line: number;
   readonly references: readonly string[];
 }
 
-/** A later file wins, and can refer to an earlier one. */
+/** Reads the variables of several files. A later file overrides an earlier one, and can refer to its variables. */
 function readEnvFiles(
   files: readonly NamedFile[],
   inherited: VariableLookup,
@@ -60,7 +60,10 @@ function readEnvFiles(
   return variables;
 }
 
-/** `outer`, and what it lacks from the files. A directory stands for its `.env`, if it has one. */
+/**
+ * Returns a lookup that tries `outer` first, and then the files in `from`. If `from` is a directory, its `.env` is read
+ * if it exists.
+ */
 export function withEnvFiles(
   outer: ComposeVariables,
   from: readonly NamedFile[] | string,
@@ -85,7 +88,7 @@ export function withEnvFiles(
   return Object.assign(lookUp, { fromPwd });
 }
 
-/** Moves what the files under `fileKey` hold into the section `key`, whose own entries win. */
+/** Replaces the key `fileKey` by adding its files' variables to the section `key`. The section's own entries win. */
 function withFileEntries(
   service: YamlTree,
   key: string,
@@ -106,7 +109,7 @@ function withFileEntries(
   });
 }
 
-/** Gives each name without a value that of the caller's variable, or else null. */
+/** Fills each entry that has no value from the caller's variable of that name. It stays null if there is none. */
 export function withInherited(section: YamlTree): YamlTree {
   return mapChildren(section, (child, name) =>
     child.value === null ? derived(child, child.origin.scope.variables(name) ?? null) : child,

@@ -6,19 +6,22 @@ import { readInput } from '../../../../base/documents/input/index.js';
 export interface FileFacts {
   readonly kind: 'file' | 'directory' | 'other';
   readonly size: number;
-  /** The permission bits. */
+  /** The file's permission bits. */
   readonly mode: number;
 }
 
-/** Paths are absolute, and links are followed. A failure is a BAD_SPEC whose message can follow a key's name. */
+/**
+ * Reads local files. Paths are absolute, and links are followed. A failure throws BAD_SPEC, with a message that can
+ * follow a key's name.
+ */
 export interface ProjectFiles {
-  /** Undefined if nothing is there. */
+  /** Describes the file or directory at the path, or returns undefined if nothing is there. */
   stat(path: string): FileFacts | undefined;
-  /** Reads to the end, or until it has more than `maxBytes`. */
+  /** Reads a file to its end, but stops once it has more than `maxBytes`. */
   read(path: string, maxBytes: number): Buffer;
-  /** The names in a directory, sorted. */
+  /** Returns the names in a directory, sorted. */
   list(path: string): string[];
-  /** The target of a symbolic link, as it is written. Undefined for anything else. */
+  /** Returns the target of a symbolic link as it is written, or undefined if the path is not a link. */
   linkTarget(path: string): string | undefined;
 }
 

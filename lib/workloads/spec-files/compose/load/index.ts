@@ -17,18 +17,19 @@ export type { LoadedProject, SourceLine, ProjectOptions } from './loaded.js';
 export type * from './project.js';
 export { defaultFiles, isComposeFile, isComposeText } from './recognize.js';
 
-/** Stands for the directory of a text, which has none. */
+/** A placeholder for the directory of a project that was sent as text, and so has none. */
 const NO_DIRECTORY = '/project';
 const NAME_VARIABLE = 'COMPOSE_PROJECT_NAME';
 
-/** Throws BAD_SPEC with one line for each fault, as `compose.yaml: line 7: key: text`. */
+/** Loads a project from its files. Throws BAD_SPEC with one line for each fault, as `compose.yaml: line 7: key: text`. */
 export function loadProject(options: ProjectOptions, files: ProjectFiles): LoadedProject {
   const loading = new Loading(files, options.workingDirectory);
   const found = discoverProject(options, loading);
   const { directory } = found;
-  // The name comes from the files, and is then a variable in them.
+  // The variables that the loader sets itself. The project's name is read from the files, and is then a variable in
+  // them.
   const own = new Map<string, string>();
-  // Only shells set it, and sudo removes it.
+  // Supply PWD if it is missing. Only shells set it, and sudo removes it.
   if (found.variables('PWD') === undefined) own.set('PWD', options.workingDirectory);
   const { fromPwd } = found.variables;
   const variables = Object.assign((key: string) => own.get(key) ?? found.variables(key), { fromPwd });
@@ -56,7 +57,7 @@ export function loadProject(options: ProjectOptions, files: ProjectFiles): Loade
   );
 }
 
-/** As `loadProject`, for a text that a client sent: no file and no variable is read. The text must have a `name`. */
+/** Loads a project from text that a client sent, without reading any file or variable. The text must have a `name`. */
 export function loadProjectText(label: string, text: string): LoadedProject {
   const loading = new Loading(NO_FILES);
   const own = new Map<string, string>();

@@ -1,4 +1,4 @@
-/** One run of the loader: the files that it has read, what it has to say, and how much it may still take in. */
+/** The state of one run of the loader: the files that it has read, its warnings and faults, and its size limits. */
 import path from 'node:path';
 import { TepuiError } from '../../../../base/primitives/index.js';
 import { MAX_FILE_BYTES, keyed } from '../../../../base/documents/index.js';
@@ -6,11 +6,14 @@ import { refusal } from '../../read/refusal.js';
 import type { ProjectFiles } from './files.js';
 import type { YamlOrigin, YamlTree } from './tree.js';
 
-/** Aliases, `extends` and `include` multiply what a small file holds, so these count every use. */
+/**
+ * The size limits of a project. Every use of a value counts, because aliases, `extends` and `include` multiply what a
+ * small file holds.
+ */
 const MAX_VALUES = 200_000;
 const MAX_CHARACTERS = 32 << 20;
 
-/** A value, or the flag that named a file. */
+/** What a warning or fault points at: a value in a file, or a label such as the flag that named a file. */
 export type Culprit = Pick<YamlTree, 'origin'> | string;
 
 export function describePlace({ scope, line }: YamlOrigin): string {
@@ -25,9 +28,9 @@ function remark(culprit: Culprit, text: string): string {
 export class Loading {
   readonly files: ProjectFiles;
   readonly warnings: Set<string> = new Set();
-  /** By absolute path. */
+  /** The content of each file that has been read, by absolute path. */
   readonly contents: Map<string, Buffer> = new Map();
-  /** Undefined for a text that a client sent. */
+  /** The caller's working directory, or undefined if the project is text that a client sent. */
   readonly workingDirectory: string | undefined;
   private readonly faults = new Set<string>();
   private values = 0;
@@ -42,13 +45,13 @@ export class Loading {
     this.warnings.add(remark(culprit, text));
   }
 
-  /** Notes a fault and goes on, to find more. */
+  /** Records a fault without throwing, so that loading goes on and finds further faults. */
   refuse(culprit: Culprit, text: string): undefined {
     this.faults.add(remark(culprit, text));
     return undefined;
   }
 
-  /** Throws this fault and the earlier ones. */
+  /** Stops loading, by throwing this fault together with the earlier ones. */
   abort(culprit: Culprit, text: string): never {
     this.refuse(culprit, text);
     throw refusal([...this.faults]);
@@ -69,7 +72,7 @@ export class Loading {
     );
   }
 
-  /** Relative to the working directory, if the file is below it. */
+  /** Returns a file's name for messages, which is relative to the working directory if the file is below it. */
   displayName(file: string): string {
     const relative = path.relative(this.workingDirectory ?? '/', file);
     return relative.startsWith('..') || this.workingDirectory === '/' ? file : relative || '.';
@@ -86,7 +89,7 @@ export class Loading {
     return bytes;
   }
 
-  /** Gives a refusal of the port or of a parser its place. */
+  /** Runs a file operation or a parser. If that throws a TepuiError, aborts with the culprit's place before the message. */
   attempt<T>(culprit: Culprit, action: () => T): T {
     try {
       return action();

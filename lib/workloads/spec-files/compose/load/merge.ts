@@ -1,11 +1,11 @@
-/** Compose's rules for a later file over an earlier one. `extends` and `include` follow them too. */
+/** Compose's rules for merging a later file into an earlier one. `extends` and `include` follow the same rules. */
 import { WHOLE_LISTS, itemIdentity } from './spec-lists.js';
 import { entriesOf, isList, isSection, mapChildren, textAt, type YamlTree } from './tree.js';
 
-/** The project is settled after each of its files, most of which change a small part of it. */
+/** The results of `settled`, which it can skip. It runs after each file, and most files change little of the project. */
 const alreadySettled = new WeakSet<YamlTree>();
 
-/** Removes what `!reset` marks, and the tags: they reach no further than their own file's merge. */
+/** Removes the values that `!reset` marks, and all tags, since a tag applies only to the merge of its own file. */
 export function settled(tree: YamlTree): YamlTree {
   if (alreadySettled.has(tree)) return tree;
   const kept = mapChildren(tree, (child) => (child.tag === 'reset' ? undefined : settled(child)));
@@ -14,7 +14,7 @@ export function settled(tree: YamlTree): YamlTree {
   return result;
 }
 
-/** The tags of `over` stay in the result, since they also hold against the files before both. */
+/** Merges `over` into `base`. The tags of `over` stay in the result, since they also apply to the files before both. */
 export function merge(base: YamlTree, over: YamlTree): YamlTree {
   if (over.tag !== undefined || over.isWhole === true) return over;
   if (isList(base.value) && isList(over.value)) {
@@ -25,7 +25,7 @@ export function merge(base: YamlTree, over: YamlTree): YamlTree {
     return { ...over, value };
   }
   if (!isSection(base.value)) return over;
-  // A network that is only named keeps its settings.
+  // A name without a value, such as a listed network, keeps its earlier settings.
   if (over.value === null) return base;
   if (!isSection(over.value) || changesLogDriver(base, over)) return over;
   const entries = new Map(base.value);
@@ -42,7 +42,10 @@ function mergeItems(base: readonly YamlTree[], over: readonly YamlTree[]): YamlT
   return [...items.values()];
 }
 
-/** An item changes the earlier one that it names. Repeats within one file stay, for the schema to refuse. */
+/**
+ * Merges a list under `x-tepui`. An item is merged into the earlier item with the same identity. Repeats within one
+ * file stay, so that the schema refuses them.
+ */
 function mergeSpecItems(
   list: string,
   base: readonly YamlTree[],
@@ -56,14 +59,14 @@ function mergeSpecItems(
     const identity = itemIdentity(list, item);
     const place = places.get(identity);
     places.delete(identity);
-    // A file has either `content` or `from`, so the later one replaces it whole.
+    // An item of `files` has either `content` or `from`, so a later item replaces it instead of being merged.
     if (place === undefined) items.push(item);
     else items[place] = list === 'files' ? item : merge(items[place]!, item);
   }
   return items;
 }
 
-/** One driver's options mean nothing to another. */
+/** Returns whether `over` selects another logging driver. The earlier driver's options are then dropped. */
 function changesLogDriver(base: YamlTree, over: YamlTree): boolean {
   const [before, after] = [textAt(base, 'driver'), textAt(over, 'driver')];
   const { path } = over.origin;

@@ -1,4 +1,4 @@
-/** A service's `volumes` and `devices`. */
+/** Reads a service's `volumes` and `devices`. */
 import path from 'node:path';
 import { quoted } from '../../../../base/documents/index.js';
 import { labels } from './pairs.js';
@@ -13,7 +13,7 @@ const OTHER_OPTIONS = /^(?:r[ow]|nocopy|[zZ]|cached|delegated|consistent|)$/;
 
 const short: Reader = refined(text, (tree, loading) => {
   const written = textAt(tree)!;
-  // The colon of a Windows drive separates nothing.
+  // The colon after a Windows drive letter is not a separator.
   const drive = /^[a-z]:(?=[\\/].*:)/i.exec(written)?.[0] ?? '';
   const parts = written.slice(drive.length).split(':');
   parts[0] = drive + parts[0]!;

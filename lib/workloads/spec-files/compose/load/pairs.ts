@@ -1,4 +1,4 @@
-/** Keys that take a section, or a list of `NAME=value` or of names. */
+/** Readers for the keys that take either a section or a list of `NAME=value` or `NAME` items. */
 import { Unquoted } from '../../../../base/documents/index.js';
 import { absolute } from './paths.js';
 import { list, mapping, oneOrList, refined, refuseKind, sequence, text, type Reader } from './readers.js';
@@ -16,7 +16,7 @@ import {
 
 const BLANK = new Unquoted(null, '');
 
-/** A list becomes a section, whose values `reader` then reads. A name alone has no value. */
+/** Converts a list to a section, and reads each value with `reader`. An item without `=` gets no value. */
 export function pairs(reader: Reader): Reader {
   return (tree, loading) => {
     if (isSection(tree.value)) return mapping(reader)(tree, loading);
@@ -32,7 +32,7 @@ export function pairs(reader: Reader): Reader {
   };
 }
 
-/** Null stands for the caller's variable of that name. */
+/** Reads variables, as in `environment`. A null value stands for the caller's variable of that name. */
 export const variables: Reader = refined(pairs(freeValue), (tree, loading) =>
   mapChildren(tree, (child, name) =>
     name === '' || /\s$/.test(name)
@@ -47,7 +47,7 @@ export const labels: Reader = pairs(valueOrEmpty);
 
 export const options: Reader = mapping(valueOrEmpty);
 
-/** Gives `HOST=ADDRESS` items. */
+/** Reads `extra_hosts`, as a list of `HOST=ADDRESS` items. */
 export const extraHosts: Reader = (tree, loading) => {
   const written = isSection(tree.value)
     ? [...entriesOf(mapping(oneOrList(text))(tree, loading))].flatMap(([host, addresses]) =>
@@ -71,7 +71,7 @@ const hostEntries: Reader = (tree, loading) => {
   );
 };
 
-/** Gives `default` and `ID=PATH` items. */
+/** Reads `build.ssh`, as a list of `default` and `ID=PATH` items. */
 export const sshKeys: Reader = refined(pairs(valueOrEmpty), (tree, loading) => {
   const items = [...entriesOf(tree)].map(([id, file]) => ({
     ...derived(file, file.value === '' ? id : `${id}=${textAt(absolute(file, loading))}`),

@@ -1,4 +1,4 @@
-/** Makes the paths of a file absolute. */
+/** Makes the paths in a Compose file absolute. */
 import path from 'node:path';
 import { refined, text, type Reader } from './readers.js';
 import { textAt } from './tree.js';
@@ -6,7 +6,7 @@ import { textAt } from './tree.js';
 const WINDOWS_PATH = /^(?:[a-z]:[\\/]|\\\\)/i;
 const REMOTE = /:\/\/|^(?:github\.com\/|git@)/;
 
-/** For a value that has been read as text. An empty one stays empty. */
+/** Makes a path absolute that has already been read as text. An empty path stays empty. */
 export const absolute: Reader = (tree, loading) => {
   const written = textAt(tree) ?? '';
   const { directory, variables } = tree.origin.scope;
@@ -26,7 +26,7 @@ export const buildContext: Reader = refined(text, (tree, loading) => {
   return REMOTE.test(written) || written.startsWith('service:') ? tree : absolute(tree, loading);
 });
 
-/** What `include` and `extends` name. */
+/** Reads the path of a Compose file that `include` or `extends` names, and refuses a remote one. */
 export const composePath: Reader = refined(text, (tree, loading) =>
   REMOTE.test(textAt(tree)!)
     ? loading.refuse(

@@ -1,4 +1,4 @@
-/** A service's `ports`. */
+/** Reads a service's `ports`. */
 import { isIP } from 'node:net';
 import { quoted } from '../../../../base/documents/index.js';
 import type { ComposePort } from './project.js';

@@ -8,19 +8,19 @@ export type Seconds = number;
 export type Bytes = number;
 
 export interface Extensions {
-  /** As written, after interpolation: objects, arrays, strings and `Unquoted` scalars, which `coerce` reads. */
+  /** The `x-` keys as written, after interpolation: objects, arrays, strings, and `Unquoted` scalars for `coerce`. */
   readonly [key: `x-${string}`]: unknown;
 }
 
 export type Mapping<T = string> = Readonly<Record<string, T>>;
 
-/** Every key is optional, and `x-` keys are allowed. */
+/** A section in which every key is optional, and `x-` keys are allowed. */
 type Section<T> = Readonly<Partial<T>> & Extensions;
 
 export interface ComposeProject extends Extensions {
   readonly name: string;
   readonly services: Mapping<ComposeService>;
-  /** Includes `default` if a service is in it. */
+  /** The networks that are in use. They include `default` if a service is in that network. */
   readonly networks: Mapping<ComposeNetwork>;
   readonly volumes: Mapping<ComposeVolume>;
   readonly secrets: Mapping<Secret>;
@@ -28,7 +28,7 @@ export interface ComposeProject extends Extensions {
   readonly models: Mapping<Model>;
 }
 
-/** `extends`, `env_file` and `label_file` are resolved, and so are gone. */
+/** A service of the project. The loader has resolved and removed `extends`, `env_file` and `label_file`. */
 export type ComposeService = Section<{
   annotations: Mapping;
   attach: boolean;
@@ -38,7 +38,7 @@ export type ComposeService = Section<{
   cap_drop: readonly string[];
   cgroup: 'host' | 'private';
   cgroup_parent: string;
-  /** Absent for the image's own. A string is split into words; no shell runs it. */
+  /** The command as words, which no shell runs. If absent, the image's command applies. */
   command: readonly string[];
   configs: readonly GrantedFile[];
   container_name: string;
@@ -52,7 +52,7 @@ export type ComposeService = Section<{
   cpus: number;
   cpuset: string;
   credential_spec: Section<{ config: string; file: string; registry: string }>;
-  /** Includes what `links`, `volumes_from` and `service:NAME` modes imply. Every name is an active service. */
+  /** The dependencies, including those that `links`, `volumes_from` and `service:NAME` imply. All are active services. */
   depends_on: Mapping<Dependency>;
   deploy: Deploy;
   develop: Section<{ watch: readonly ComposeWatch[] }>;
@@ -62,13 +62,16 @@ export type ComposeService = Section<{
   dns_opt: readonly string[];
   dns_search: readonly string[];
   domainname: string;
-  /** Absent for the image's own; empty for none. */
+  /** The entrypoint as words. If absent, the image's applies; an empty list means no entrypoint. */
   entrypoint: readonly string[];
-  /** Includes `env_file`. Null for a name without a value that the caller's environment lacks too: it stays unset. */
+  /**
+   * The variables, including those of `env_file`. Null means that a variable has no value here or in the caller's
+   * environment, and stays unset.
+   */
   environment: Mapping<string | null>;
   expose: readonly string[];
   external_links: readonly string[];
-  /** Each is `HOST=ADDRESS`. */
+  /** Extra host names, each as `HOST=ADDRESS`. */
   extra_hosts: readonly string[];
   gpus: readonly DeviceRequest[];
   group_add: readonly string[];
@@ -78,9 +81,9 @@ export type ComposeService = Section<{
   init: boolean;
   ipc: string;
   isolation: string;
-  /** Includes `label_file`. */
+  /** The labels, including those of `label_file`. */
   labels: Mapping;
-  /** Each is `SERVICE` or `SERVICE:ALIAS`. */
+  /** The linked services, each as `SERVICE` or `SERVICE:ALIAS`. */
   links: readonly string[];
   logging: Section<{ driver: string; options: Mapping }>;
   mac_address: string;
@@ -90,14 +93,14 @@ export type ComposeService = Section<{
   memswap_limit: Bytes;
   models: Mapping<Section<{ endpoint_var: string; model_var: string }> | null>;
   network_mode: string;
-  /** `{default: null}` if the file has neither this key nor `network_mode`. */
+  /** The service's networks. The value is `{default: null}` if the file has neither this key nor `network_mode`. */
   networks: Mapping<ComposeAttachment | null>;
   oom_kill_disable: boolean;
   oom_score_adj: number;
   pid: string;
   pids_limit: number;
   platform: string;
-  /** A range of container ports becomes one entry for each. */
+  /** The published ports. A range of container ports becomes one entry for each port. */
   ports: readonly ComposePort[];
   post_start: readonly ComposeHook[];
   pre_start: readonly (ComposeHook & Section<{ image: string; per_replica: boolean }>)[];
@@ -120,7 +123,7 @@ export type ComposeService = Section<{
   stop_signal: string;
   storage_opt: Mapping;
   sysctls: Mapping;
-  /** Each is `PATH` or `PATH:OPTIONS`. */
+  /** The tmpfs mounts, each as `PATH` or `PATH:OPTIONS`. */
   tmpfs: readonly string[];
   tty: boolean;
   ulimits: Mapping<Ulimit>;
@@ -135,11 +138,11 @@ export type ComposeService = Section<{
 
 export type Build = Section<{
   additional_contexts: Mapping;
-  /** A name without a value that the caller's environment lacks is left out. */
+  /** The build arguments. One that has no value here or in the caller's environment is left out. */
   args: Mapping;
   cache_from: readonly string[];
   cache_to: readonly string[];
-  /** Relative to `context`. `Dockerfile` if the file has neither this key nor `dockerfile_inline`. */
+  /** The path relative to `context`. The default is `Dockerfile`, unless the file has `dockerfile_inline`. */
   dockerfile: string;
   dockerfile_inline: string;
   entitlements: readonly string[];
@@ -156,7 +159,7 @@ export type Build = Section<{
   sbom: string;
   secrets: readonly GrantedFile[];
   shm_size: Bytes;
-  /** Each is `default` or `ID=PATH`. */
+  /** The SSH keys for the build, each as `default` or `ID=PATH`. */
   ssh: readonly string[];
   tags: readonly string[];
   target: string;
@@ -174,14 +177,14 @@ export type Dependency = Section<{ restart: boolean }> & {
 export type ComposePort = Section<{
   name: string;
   host_ip: string;
-  /** A port, or a range such as `8000-8010` from which one is taken. Absent for any free port. */
+  /** The host port, or a range such as `8000-8010` from which one is taken. If absent, any free port is used. */
   published: string;
   app_protocol: string;
 }> & {
   readonly target: number;
-  /** `tcp` by default. */
+  /** The protocol, which is `tcp` by default. */
   readonly protocol: string;
-  /** `ingress` by default, or `host`. */
+  /** Either `ingress`, which is the default, or `host`. */
   readonly mode: string;
 };
 
@@ -192,7 +195,7 @@ export type ComposeMount = Section<{
   consistency: string;
   bind: Section<{
     propagation: string;
-    /** True for the short form. */
+    /** Whether a missing source directory is created. It is true for a bind in the short syntax. */
     create_host_path: boolean;
     recursive: 'enabled' | 'disabled' | 'writable' | 'readonly';
     selinux: 'z' | 'Z';
@@ -207,7 +210,10 @@ export type ComposeMount = Section<{
 
 /** A service's use of a secret or a config. */
 export type GrantedFile = Section<{
-  /** May be relative. A service's secret has `/run/secrets/SOURCE` by default; a config without one is at `/SOURCE`. */
+  /**
+   * The path in the container, which may be relative. The default is `/run/secrets/SOURCE` for a service's secret, and
+   * `/SOURCE` for a config.
+   */
   target: string;
   uid: string;
   gid: string;
@@ -216,7 +222,7 @@ export type GrantedFile = Section<{
 
 export type Healthcheck = Section<{
   disable: boolean;
-  /** Begins with `CMD`, `CMD-SHELL` or `NONE`. */
+  /** The check's command, whose first item is `CMD`, `CMD-SHELL` or `NONE`. */
   test: readonly string[];
   interval: Seconds;
   timeout: Seconds;
@@ -262,7 +268,7 @@ export type UpdateConfig = Section<{
 
 export type DeviceRequest = Section<{
   capabilities: readonly string[];
-  /** -1 for all, which is the default without `device_ids`. */
+  /** The number of devices, or -1 for all. Without `device_ids`, the default is -1. */
   count: number;
   device_ids: readonly string[];
   driver: string;
@@ -281,7 +287,7 @@ export type ComposeAttachment = Section<{
   priority: number;
 }>;
 
-/** One number is both limits. */
+/** A resource limit. A single number sets both the soft and the hard limit. */
 export type Ulimit = number | (Extensions & { readonly soft: number; readonly hard: number });
 
 export type ComposeHook = Section<{
@@ -312,7 +318,7 @@ export type BlockIo = Section<{
 }>;
 
 type Resource<T> = Section<T & { external: boolean; labels: Mapping }> & {
-  /** `PROJECT_KEY` by default; the key itself if it is external. */
+  /** The resource's name in Docker. The default is `PROJECT_KEY`, or the key itself for an external resource. */
   readonly name: string;
 };
 
@@ -334,7 +340,7 @@ export type ComposeVolume = Resource<{ driver: string; driver_opts: Mapping }>;
 
 export type Secret = Resource<{
   file: string;
-  /** The name of a variable. Its value is not in the project: see `LoadedProject.variableAt`. */
+  /** The name of the variable that holds the secret. `LoadedProject.variableAt` returns its value. */
   environment: string;
   driver: string;
   driver_opts: Mapping;
@@ -343,7 +349,7 @@ export type Secret = Resource<{
 
 export type Config = Resource<{
   file: string;
-  /** The name of a variable: see `LoadedProject.variableAt`. */
+  /** The name of the variable that holds the content. `LoadedProject.variableAt` returns its value. */
   environment: string;
   content: string;
   template_driver: string;

@@ -14,7 +14,7 @@ import {
   type YamlTree,
 } from './tree.js';
 
-/** Undefined after a fault, or for a value that counts as absent. */
+/** Checks a value and returns its long form. Returns undefined after a fault, or for a value that counts as absent. */
 export type Reader = (tree: YamlTree, loading: Loading) => YamlTree | undefined;
 
 /** A reader for each key of `T`. */
@@ -26,7 +26,7 @@ export function spelling({ value }: YamlTree): string | undefined {
   return value instanceof Unquoted ? value.text : typeof value === 'string' ? value : undefined;
 }
 
-/** Text in place of a list or section is not shown: it may be a password. */
+/** Reports a value of the wrong kind, such as text in place of a list. The text is not quoted, as it may be a password. */
 export function refuseKind(tree: YamlTree, expected: string, loading: Loading): undefined {
   if (isBlank(tree.value)) return loading.refuse(tree, `has no value: write ${expected}`);
   const kind = isList(tree.value) ? 'a list' : isSection(tree.value) ? 'a section' : 'text';
@@ -35,7 +35,7 @@ export function refuseKind(tree: YamlTree, expected: string, loading: Loading): 
   return loading.refuse(tree, `must be ${expected}, not ${kind}${hint}`);
 }
 
-/** What is under `!reset` is ignored. */
+/** Reads a value and keeps its tag. A value under `!reset` is not checked, since it is discarded. */
 function readTagged(reader: Reader, tree: YamlTree, loading: Loading): YamlTree | undefined {
   if (tree.tag === 'reset') return tree;
   const result = reader(tree, loading);
@@ -70,12 +70,12 @@ export function refined(reader: Reader, refine: Reader): Reader {
   };
 }
 
-/** Replaces an earlier file's value, and is not merged into it. */
+/** Wraps a reader so that its value replaces an earlier file's value instead of being merged into it. */
 export function whole(reader: Reader): Reader {
   return refined(reader, (tree) => ({ ...tree, isWhole: true }));
 }
 
-/** A list in which an item replaces an earlier one with the same identity. */
+/** Wraps the reader of a list so that an item replaces an earlier item with the same identity. */
 export function identified(reader: Reader, identify: (item: YamlTree) => string): Reader {
   return refined(reader, (tree) => {
     const byIdentity = new Map(itemsOf(tree).map((item) => [identify(item), item]));
@@ -83,7 +83,10 @@ export function identified(reader: Reader, identify: (item: YamlTree) => string)
   });
 }
 
-/** An item that `reader` turns into a list stands for several. Items are never merged, so tags in them end here. */
+/**
+ * Returns a reader of lists. If `reader` turns an item into a list, that is flattened. Items are never merged, so tags
+ * inside them are resolved here.
+ */
 export function sequence(reader: Reader): Reader {
   return (tree, loading) => {
     if (!isList(tree.value)) return refuseKind(tree, 'a list, with "- " before each item', loading);
@@ -97,7 +100,7 @@ export function sequence(reader: Reader): Reader {
   };
 }
 
-/** Equal items count once. */
+/** Returns a reader of lists that drops repeated items. */
 export function list(reader: Reader): Reader {
   return identified(sequence(reader), (item) => JSON.stringify(toPlain(item)));
 }
@@ -107,7 +110,7 @@ export function oneOrList(reader: Reader): Reader {
   return (tree, loading) => readList(isList(tree.value) ? tree : derived(tree, [tree]), loading);
 }
 
-/** Keys that the user chooses. */
+/** Returns a reader of a section whose keys the user chooses. */
 export function mapping(reader: Reader): Reader {
   return (tree, loading) =>
     isSection(tree.value)
@@ -115,7 +118,7 @@ export function mapping(reader: Reader): Reader {
       : refuseKind(tree, SECTION, loading);
 }
 
-/** Services, volumes and the like. */
+/** Returns a reader of a section of named things, such as services or volumes. It also checks the names. */
 export function named(reader: Reader): Reader {
   return (tree, loading) => {
     for (const [name, child] of entriesOf(tree))
@@ -127,7 +130,7 @@ export function named(reader: Reader): Reader {
 
 const takingBlanks = new WeakSet<Reader>();
 
-/** Gives a key without a value a meaning. Any other such key of a section counts as absent. */
+/** Returns a reader that uses `blank` for a key without a value. Otherwise `section` treats such a key as absent. */
 export function orBlank(reader: Reader, blank: Reader): Reader {
   const either: Reader = (tree, loading) => (isBlank(tree.value) ? blank : reader)(tree, loading);
   takingBlanks.add(either);
@@ -162,7 +165,7 @@ export function section<T = Record<string, unknown>>(keys: Readers<T>, ...requir
   };
 }
 
-/** As `lib/base/documents` gives a spec's values. */
+/** Converts the value of an `x-` key to the form in which `lib/base/documents` returns the values of a spec. */
 function readExtension(tree: YamlTree): YamlTree {
   const { value } = tree;
   if (value instanceof Unquoted && typeof value.value === 'string') return { ...tree, value: value.text };

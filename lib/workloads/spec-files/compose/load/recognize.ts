@@ -1,10 +1,10 @@
-/** Tells Compose files from specs, and finds those of a directory. */
+/** Tells Compose files from specs, and finds a directory's Compose files. */
 import path from 'node:path';
 import { TepuiError } from '../../../../base/primitives/index.js';
 import { MAX_FILE_BYTES, decodeText, isRecord, parseOutline } from '../../../../base/documents/index.js';
 import type { ProjectFiles } from './files.js';
 
-/** In Compose's order of preference. */
+/** The default names of a Compose file, in Compose's order of preference. */
 export const DEFAULT_NAMES: readonly string[] = [
   'compose.yaml',
   'compose.yml',
@@ -21,7 +21,7 @@ const COMPOSE_NAME = /^(?:docker-)?compose(?:[.-].*)?\.ya?ml$/;
 const SECTIONS = ['services', 'networks', 'volumes', 'secrets', 'configs', 'models'];
 const TOP_KEY = new RegExp(`^(?:name|version|include|${SECTIONS.join('|')}|x-.*)$`);
 
-/** The directory's Compose file and its override file; empty if it has no Compose file. */
+/** Returns a directory's Compose file and its override file, or an empty list if it has no Compose file. */
 export function defaultFiles(directory: string, files: ProjectFiles): string[] {
   const first = (names: readonly string[]): string[] =>
     names
@@ -38,7 +38,7 @@ export function isComposeText(text: string): boolean {
   const content = parseOutline(text);
   if (!isRecord(content)) return /^services:[ \t]*(?:#.*)?\r?\n(?![ \t]*-)/m.test(text);
   const keys = Object.keys(content);
-  // A package has a list of services, and a spec with a stray key is better served by the list of its faults.
+  // A list of services means a package. A spec with a stray key gets better errors from the reader of specs.
   if (Array.isArray(content['services']) || keys.some((key) => /^(?:command|image|cmd|kind)$/.test(key)))
     return false;
   if ('services' in content || 'include' in content) return true;
@@ -49,7 +49,10 @@ export function isComposeText(text: string): boolean {
   );
 }
 
-/** By its content, or by its name if it has none. False if it cannot be read: the reader of specs says why. */
+/**
+ * Returns whether a file is meant for Compose, by its content, or by its name if it is empty. Returns false for an
+ * unreadable file, so that the reader of specs reports the error.
+ */
 export function isComposeFile(file: string, files: ProjectFiles): boolean {
   try {
     const bytes = files.read(path.resolve(file), MAX_FILE_BYTES);

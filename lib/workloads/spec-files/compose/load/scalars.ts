@@ -1,4 +1,4 @@
-/** Numbers, sizes, durations and modes as Compose reads them. */
+/** Reads numbers, sizes, durations and file modes as Compose does. */
 import { Unquoted, isBlank } from '../../../../base/documents/index.js';
 import { scalar, text, type Reader } from './readers.js';
 import { derived, type YamlTree } from './tree.js';
@@ -18,7 +18,7 @@ const SECONDS: Readonly<Record<string, number>> = {
 };
 const DURATION_PART = /(\d+(?:\.\d*)?|\.\d+)([nuµμm]?s|[mhdw])/y;
 
-/** Compose's YAML has the integers of YAML 1.1, such as 0440 and 1_000, but not 22:22. */
+/** Parses an unquoted integer as Compose does. It accepts those of YAML 1.1, such as 0440 and 1_000, but not 22:22. */
 function unquotedInteger({ value }: YamlTree): bigint | undefined {
   if (!(value instanceof Unquoted) || value.text.length > 80) return undefined;
   const [, sign, digits] =
@@ -51,7 +51,7 @@ export const boolean: Reader = scalar('true or false', (written) =>
   /^(?:true|yes|y|on)$/i.test(written) ? true : /^(?:false|no|n|off)$/i.test(written) ? false : undefined,
 );
 
-/** Every unit is a power of 1024. */
+/** Reads a size in bytes. Every unit is a power of 1024. */
 export const bytes: Reader = scalar('a size such as 512m or 2g', (written, tree) => {
   const [, amount, unit] = /^(\d+(?:\.\d*)?|\.\d+) ?(?:([kmgtp])(?:i?b)?|b)$/i.exec(written) ?? [];
   const factor = unit === undefined ? 1 : 1024 ** ('kmgtp'.indexOf(unit.toLowerCase()) + 1);
@@ -71,7 +71,7 @@ export const duration: Reader = scalar('a duration with its unit, such as 30s or
   return Number.isFinite(seconds) ? Number(seconds.toFixed(9)) : undefined;
 });
 
-/** Text is octal. A bare number is octal only after 0 or 0o. */
+/** Reads a file mode. A quoted mode is octal, but an unquoted number is octal only if it begins with 0 or 0o. */
 export const fileMode: Reader = scalar('a file mode such as 0440', (written, tree, loading) => {
   const bare = unquotedInteger(tree);
   if (bare === undefined)
@@ -84,7 +84,7 @@ export const fileMode: Reader = scalar('a file mode such as 0440', (written, tre
   return bare < 0n || bare > 0o77777n ? undefined : Number(bare);
 });
 
-/** As Go prints a float. */
+/** Formats a float as Go prints it. */
 function formatFloat(value: number): string {
   const [digits, exponent = ''] = value.toExponential().split('e');
   const power = Number(exponent);
@@ -101,7 +101,7 @@ function printedByCompose(written: string, tree: YamlTree): string {
   return unquotedInteger(tree)?.toString() ?? (float === undefined ? written : formatFloat(float));
 }
 
-/** A variable's or a label's value. A bare number reaches the container as it does under Compose: `3.10` as `3.1`. */
+/** Reads the value of a variable or a label. An unquoted number is respelled as Compose does it: `3.10` becomes `3.1`. */
 export const freeValue: Reader = (tree, loading) => {
   const { value } = tree;
   if (isBlank(value)) return derived(tree, null);

@@ -41,7 +41,7 @@ import {
 const texts = list(text);
 const count = integer(0);
 
-/** The short form is the value of one key of the long form. */
+/** Returns a reader that also accepts a short form, which stands for the value of `key` in the long form. */
 function abbreviating(key: string, long: Reader): Reader {
   return (tree, loading) =>
     long(isSection(tree.value) ? tree : sectionFrom(tree, { [key]: derived(tree, tree.value) }), loading);
@@ -51,7 +51,7 @@ function emptyIfBlank(reader: Reader): Reader {
   return orBlank(reader, (tree) => sectionFrom(tree, {}));
 }
 
-/** A list of names, or a section with settings for each. */
+/** Returns a reader that accepts a list of names, or a section with settings for each name. */
 function references(reader: Reader, unset: Reader = (tree) => derived(tree, null)): Reader {
   return pairs(orBlank(reader, unset));
 }
@@ -219,7 +219,7 @@ const attachment = section<P.ComposeAttachment>({
   priority: integer(),
 });
 
-/** Swarm's words, and what YAML 1.1 tools make of a bare `no`. */
+/** Other accepted values of `restart`: Swarm's words, and the `false` that YAML 1.1 tools make of a bare `no`. */
 const RESTART_SYNONYMS = new Map([
   ['false', 'no'],
   ['none', 'no'],
@@ -241,7 +241,7 @@ const pullPolicy = scalar('always, never, missing, build, daily, weekly or every
 
 const envFile = section({ path: localPath, required: boolean, format: oneOf('raw') }, 'path');
 
-/** An unset variable leaves an empty item. */
+/** Reads `dns` or `dns_search`, and drops the empty items that unset variables leave. */
 const addresses = refined(oneOrList(text), (tree) =>
   mapChildren(tree, (item) => (item.value === '' ? undefined : item)),
 );
@@ -351,13 +351,16 @@ const service = section<P.ComposeService & Record<'extends' | 'env_file' | 'labe
   working_dir: text,
 });
 
-/** A number of them, or a duration. */
+/** Returns a reader of microseconds, which are written as a number or as a duration. */
 function microseconds(): Reader {
   const fromDuration = refined(duration, (tree) => derived(tree, Math.round((tree.value as number) * 1e6)));
   return (tree, loading) => (/[a-z]$/.test(spelling(tree) ?? '') ? fromDuration : number)(tree, loading);
 }
 
-/** `external: {name: x}` is an older spelling of `external: true` with `name: x`. */
+/**
+ * Returns a reader of top-level networks, volumes, secrets or configs. It converts the older `external: {name: x}` to
+ * `external: true` with `name: x`.
+ */
 function resource<T>(keys: Omit<Readers<T>, 'name' | 'external' | 'labels'>): Reader {
   const reader = section({
     name: text,

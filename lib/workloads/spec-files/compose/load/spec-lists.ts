@@ -1,7 +1,7 @@
-/** How the lists of a spec combine, where a later file's `x-tepui` meets an earlier one's. */
+/** The rules for merging the lists under `x-tepui` in a later file with those in an earlier file. */
 import { textAt, type YamlTree } from './tree.js';
 
-/** Lists that are one value. */
+/** The lists that a later file replaces as a whole. */
 export const WHOLE_LISTS: ReadonlySet<string> = new Set([
   'command',
   'args',
@@ -16,7 +16,7 @@ export const WHOLE_LISTS: ReadonlySet<string> = new Set([
 const BY_NAME = ['ports', 'sidecars', 'subsets', 'aliases'];
 const BY_PATH = ['files', 'volumes', 'sharedVolumes', 'networkShares', 'routes'];
 
-/** Items with the same identity are one item. Undefined in a list that is only extended. */
+/** Returns the identity by which items of a list are merged, or undefined if the list's items are only appended. */
 export function itemIdentity(list: string, item: YamlTree): string | undefined {
   const short = textAt(item);
   const [first, second] = short?.split(':') ?? [];

@@ -1,12 +1,12 @@
-/** The values of Compose files, each with where it was written, so that this survives every merge. */
+/** A tree of the values in Compose files. Each value records its file and line, which survive every merge. */
 import type { KeyPath, Unquoted } from '../../../../base/documents/index.js';
 import type { ComposeVariables } from './variables.js';
 
-/** What the values of one file have in common. */
+/** The context that all values of one file share. */
 export interface Scope {
-  /** As messages name it. */
+  /** The file's name, as messages show it. */
   readonly file: string;
-  /** Where its relative paths start. */
+  /** The base directory of the file's relative paths. */
   readonly directory: string;
   readonly variables: ComposeVariables;
 }
@@ -14,11 +14,11 @@ export interface Scope {
 export interface YamlOrigin {
   readonly scope: Scope;
   readonly line: number;
-  /** The key in that file. */
+  /** The path of the value's key in its file. */
   readonly path: KeyPath;
-  /** The value begins with the variable PWD. */
+  /** Whether the value begins with the variable PWD. */
   readonly startsWithPwd?: boolean;
-  /** The value uses a variable that `.env` or the caller has set. */
+  /** Whether the value uses a variable that `.env` or the caller has set. */
   readonly isFilled?: boolean;
 }
 
@@ -28,13 +28,13 @@ export type YamlValue = string | number | boolean | null | Unquoted | readonly Y
 export interface YamlTree {
   readonly value: YamlValue;
   readonly origin: YamlOrigin;
-  /** `!reset` or `!override`, until the merge that it is meant for. */
+  /** The value's `!reset` or `!override` tag. It is removed after the merge that it applies to. */
   readonly tag?: 'reset' | 'override' | undefined;
-  /** Replaces an earlier list or section, where others are merged into it. */
+  /** Whether this list or section replaces an earlier file's instead of being merged into it. */
   readonly isWhole?: boolean;
-  /** An item of a list replaces an earlier one with the same identity. */
+  /** Identifies an item of a list. The item replaces an earlier item with the same identity. */
   readonly identity?: string;
-  /** A path before it was made absolute. */
+  /** The path as it was written, if the value is a path that was made absolute. */
   readonly written?: string;
 }
 
@@ -69,20 +69,20 @@ export function textAt(tree: YamlTree | undefined, ...path: KeyPath): string | u
   return typeof value === 'string' ? value : undefined;
 }
 
-/** The tree at `path`, or the nearest one around it. */
+/** Returns the tree at the path, or the nearest enclosing tree if the path does not exist. */
 export function nearest(tree: YamlTree, [step, ...rest]: KeyPath): YamlTree {
   const child = step === undefined ? undefined : childAt(tree, step);
   return child === undefined ? tree : nearest(child, rest);
 }
 
-/** A value that stands for what was written at `source`. */
+/** Creates a value with the origin of `source`, so that messages about it point there. */
 export function derived(source: YamlTree, value: YamlValue): YamlTree {
   return { value, origin: source.origin };
 }
 
 type Fields = Readonly<Record<string, string | number | boolean | null | YamlTree | undefined>>;
 
-/** A section that stands for what was written at `source`. Undefined fields are left out. */
+/** Creates a section with the origin of `source`. Undefined fields are left out. */
 export function sectionFrom(source: YamlTree, fields: Fields): YamlTree {
   return withFields(derived(source, NO_ENTRIES), fields);
 }
@@ -121,7 +121,7 @@ export function mapChildren(
   return { ...tree, value: entries };
 }
 
-/** Changes one key of a section, if it has it. */
+/** Changes the value of one key of a section. A section without that key is returned as it is. */
 export function mapField(
   tree: YamlTree,
   key: string,

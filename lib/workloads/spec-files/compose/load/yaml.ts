@@ -16,16 +16,19 @@ const TAGS: ReadonlyMap<string | undefined, YamlTree['tag']> = new Map([
 const PURPOSE = {
   code: 'BAD_SPEC',
   noun: 'Compose',
-  // What Compose accepts is not refused.
+  // Parse leniently, so that whatever Compose accepts is accepted here too.
   lenient: true,
   freeText: /^(?:command|entrypoint|environment|labels|test|args|content)$/,
   tags: ['!reset', '!override'],
   repair: withContinuedLinesIndented,
 } as const;
-/** Compose's parser reads these as numbers or dates, and YAML 1.2 as text. */
+/** Matches scalars that Compose's parser may read as numbers or dates, although YAML 1.2 reads them as text. */
 const TYPED_IN_COMPOSE = /^[-+.\d]/;
 
-/** One tree for each document, not yet interpolated. A scalar is a string, or `Unquoted` if it may be more than text. */
+/**
+ * Parses a file into one tree for each document, without replacing variables. A scalar becomes a string, or `Unquoted`
+ * if it may have another type.
+ */
 export function parseTrees(bytes: Buffer, scope: Scope, loading: Loading): YamlTree[] {
   const { documents, lineAt } = loading.attempt('', () => parseSyntax(scope.file, bytes, PURPOSE));
   return documents.map(({ document, warnings }) => {
@@ -81,7 +84,10 @@ class TreeBuilder {
     return readScalar(node as Scalar);
   }
 
-  /** A section's own keys win over merged ones, and an earlier merged section over a later one. */
+  /**
+   * Builds a section and expands its `<<` keys. Its own keys override merged ones, and earlier merges override later
+   * ones.
+   */
   private buildEntries(node: YAMLMap, origin: YamlOrigin): Entries {
     const entries = new Map<string, YamlTree>();
     for (const pair of node.items) {
@@ -123,7 +129,10 @@ function readScalar({ value, source = '', type, tag }: Scalar): YamlValue {
   return mayBeTyped ? new Unquoted(value, source) : value;
 }
 
-/** Unless it is all capitals, a bare `$name` inside a word or in mixed case may be the rest of a password. */
+/**
+ * Returns whether an unset `$name` may be part of a password, which a warning must not show. That is so if it lies
+ * inside a word or has mixed case, unless it is all capitals.
+ */
 function mayBePassword(value: string, name: string): boolean {
   const at = value.indexOf(`$${name}`);
   if (at < 0 || /^[A-Z_]+$/.test(name)) return false;

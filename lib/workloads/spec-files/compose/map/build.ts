@@ -1,9 +1,9 @@
-/** `build`. The mapper only says what to build; `apply` answers with each image's digest. */
+/** Maps the key `build`. The mapper only says what to build; `apply` builds it and answers with each image's digest. */
 import { imageReferenceOf } from '../../../../base/primitives/index.js';
 import { asLabel } from './names.js';
 import type { BuildNeed, ComposeFrame, ComposeWorkload } from './frame.js';
 
-/** Until `apply` has answered. No registry has this name. */
+/** The placeholder registry of an image that `apply` has not built yet. No real registry has this name. */
 const UNBUILT = 'not-built.invalid';
 
 const IGNORED = {
@@ -16,7 +16,7 @@ const IGNORED = {
   sbom: 'no attestations are pushed',
 } as const;
 
-/** Sets `image` of each service that has `build`, or that names the image of one. */
+/** Sets `image` for each service that has `build`, or that uses the image which another service builds. */
 export function mapBuilds(frame: ComposeFrame): void {
   const workloads = [...frame.workloads.values()];
   const built = workloads.filter(({ service }) => service.build !== undefined);
@@ -38,7 +38,7 @@ export function mapBuilds(frame: ComposeFrame): void {
       ? images[answerKey]
       : source && `${UNBUILT}/${repositoryOf(frame, source)}`;
     if (image === undefined) continue;
-    // A build that is pulled instead leaves each service its own spelling of the name.
+    // If the image is pulled instead of built, each service keeps its own spelling of the image's name.
     if (
       image === source?.service.image &&
       image.replace(/:latest$/, '') !== service.image?.replace(/:latest$/, '')
@@ -50,7 +50,10 @@ export function mapBuilds(frame: ComposeFrame): void {
   for (const one of built) needBuild(frame, one, borrowers.get(one)!);
 }
 
-/** One spelling for the names that are the same to Docker: `docker.io/library/app` is `app:latest`. */
+/**
+ * Normalizes an image's name, so that names which are the same to Docker are equal: `docker.io/library/app` becomes
+ * `app:latest`.
+ */
 export function localImageName(image: string): string {
   const name = image.replace(/^(?:(?:index\.)?docker\.io\/)?(?:library\/)?/, '');
   return /:[^/]*$/.test(name) ? name : `${name}:latest`;
@@ -62,7 +65,7 @@ function namesOf({ project, group }: ComposeFrame, { key, service }: ComposeWork
   return [...new Set([own, ...(service.build?.tags ?? [])].map(localImageName))];
 }
 
-/** Compose 1 joined the implicit name with an underscore. */
+/** Returns whether `name` is the image that a service builds. It also accepts Compose 1's implicit PROJECT_SERVICE. */
 function isImageOf(frame: ComposeFrame, built: ComposeWorkload, name: string): boolean {
   const older = `${frame.project.name}_${built.key}:latest`.toLowerCase();
   return name === namesOf(frame, built)[0] || (built.service.image === undefined && name === older);
@@ -87,7 +90,7 @@ function repositoryOf({ group }: ComposeFrame, { key }: ComposeWorkload): string
 function needBuild(frame: ComposeFrame, workload: ComposeWorkload, borrowers: BuildNeed['borrowers']): void {
   const { key, service } = workload;
   const [build, at] = [service.build!, [...workload.at, 'build']];
-  // A master has no files, and refuses this.
+  // Touch the project directory, so that `build` is refused when a master, which reads no files, parses the project.
   frame.attempt(at, () => frame.loaded.files.stat(frame.loaded.directory));
   for (const [name, why] of Object.entries(IGNORED)) {
     const value = build[name as keyof typeof IGNORED];

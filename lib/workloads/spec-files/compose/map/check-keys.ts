@@ -1,4 +1,7 @@
-/** Reports each key of the project that is not honoured. One that has no rule is an error, so none is dropped in silence. */
+/**
+ * Reports each key of the project that Tepui does not honour. A key without a rule is an error, so none is dropped
+ * silently.
+ */
 import { editDistance } from '../../../../base/primitives/index.js';
 import { isRecord, type KeyPath } from '../../../../base/documents/index.js';
 import type { ComposeFrame } from './frame.js';
@@ -10,7 +13,7 @@ interface Node {
   readonly below: Map<string, Node>;
 }
 
-/** Where a pass reads `x-tepui`. */
+/** Matches the places where `x-tepui` is read: the top of the file, a service and a volume. */
 const HAS_OVERRIDES = /^(?:|services\.\*|volumes\.\*)$/;
 
 const ROOT: Node = { below: new Map() };
@@ -25,7 +28,7 @@ for (const rule of Object.values(KEY_RULES).flat()) {
   }
 }
 
-/** The rule for a key that is written with dots and `*`. */
+/** Returns the rule that covers a key, which is written with dots and `*` as in `KeyRule.keys`. */
 export function ruleFor(key: string): KeyRule | undefined {
   let [node, rule]: [Node | undefined, KeyRule | undefined] = [ROOT, undefined];
   for (const step of key.split('.')) {
@@ -38,7 +41,7 @@ export function ruleFor(key: string): KeyRule | undefined {
 function asksForNothing(value: unknown, { except }: KeyRule): boolean {
   if (typeof value === 'object') return value === null || Object.keys(value).length === 0;
   const text = typeof value === 'string' ? value : JSON.stringify(value);
-  // `enable_ipv4: false` does ask for something.
+  // If the rule has `except`, that decides for booleans, because `enable_ipv4: false` does ask for something.
   if (typeof value === 'boolean' && except !== undefined) return except.test(text);
   return !value || except?.test(text) === true;
 }

@@ -1,8 +1,8 @@
-/** How the container is isolated. */
+/** Maps the keys that control a container's isolation, such as capabilities, devices and security options. */
 import { parseCapability } from '../../../../base/primitives/index.js';
 import type { ComposeFrame, ComposeWorkload } from './frame.js';
 
-/** What every container has anyway. */
+/** Matches the `security_opt` values that ask for what every container has anyway. */
 const USUAL_SECURITY = /^(?:no-new-privileges[:=]false|label[:=]disable|apparmor[:=]unconfined)$/;
 const NO_NEW_PRIVILEGES = /^no-new-privileges(?:[:=]true)?$/;
 
@@ -49,7 +49,7 @@ export function mapContainer(frame: ComposeFrame, workload: ComposeWorkload): vo
       );
 }
 
-/** One spelling and order, so that neither replaces instances. */
+/** Normalizes and sorts capabilities, so that a change of spelling or order does not replace instances. */
 function capabilities(written: readonly string[] | undefined): string[] | undefined {
   const names = written?.map((one) => {
     const name = parseCapability(one);

@@ -1,4 +1,4 @@
-/** `depends_on`. A service is waited for until it has started or is deployed, and a job until it has succeeded. */
+/** Maps `depends_on`. A dependent waits until a service has started or is deployed, and until a job has succeeded. */
 import { remembered } from '../../../../base/primitives/index.js';
 import { MOST_DEPENDENCIES } from '../../../spec/index.js';
 import type { ComposeFrame, ComposeWorkload } from './frame.js';
@@ -13,7 +13,8 @@ export function mapDependencies(frame: ComposeFrame): void {
 
 function mapWorkload(frame: ComposeFrame, workload: ComposeWorkload, direct: Dependencies): void {
   const { service, at, kind, draft } = workload;
-  // A deployment runs only the jobs that it names, in that order.
+  // A deployment runs only the jobs that the service names, in that order. So a service also lists its jobs'
+  // dependencies.
   const awaited = kind === 'service' ? throughJobs(direct, workload) : direct(workload);
   if (awaited.length > 0) draft.set('dependsOn', awaited.map(referenceTo), [...at, 'depends_on']);
   const waiters = [workload, ...awaited.filter((one) => one.kind === 'job')];
@@ -65,7 +66,10 @@ function isCheckedOtherwise({ overrides }: ComposeWorkload): boolean {
   return (overrides['health'] ?? overrides['ready']) !== undefined;
 }
 
-/** Nothing waits for the mere start of a job that has its own times. */
+/**
+ * Returns a workload's direct dependencies. A scheduled, chained or manual job counts only if its completion is
+ * required.
+ */
 function directOf(
   { workloads }: ComposeFrame,
   { service: { depends_on: all = {} } }: ComposeWorkload,
@@ -81,7 +85,10 @@ function directOf(
     );
 }
 
-/** It stops once there are too many, which the schema then refuses. */
+/**
+ * Returns a service's dependencies and, recursively, those of the jobs among them, in the order in which they must run.
+ * It stops once there are too many, which the schema then refuses.
+ */
 function throughJobs(direct: Dependencies, service: ComposeWorkload): ComposeWorkload[] {
   const seen = new Set<ComposeWorkload>();
   const ordered: ComposeWorkload[] = [];

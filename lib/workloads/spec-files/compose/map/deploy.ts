@@ -1,4 +1,4 @@
-/** Where instances run, and how they are updated. */
+/** Maps `deploy.placement` and `deploy.update_config`: where instances run, and how they are updated. */
 import type { KeyPath } from '../../../../base/documents/index.js';
 import type { ComposeFrame, ComposeWorkload } from './frame.js';
 
@@ -48,7 +48,10 @@ function mapConstraint(frame: ComposeFrame, { draft }: ComposeWorkload, text: st
     );
 }
 
-/** Without `update_config`, the spec's defaults hold for replicas: a new one starts before an old one stops. */
+/**
+ * Maps `update_config`. Without it, the spec's `update` keeps its defaults, unless the service is in the host's
+ * network.
+ */
 function mapUpdate(frame: ComposeFrame, { service, at: serviceAt, instances, draft }: ComposeWorkload): void {
   const at = [...serviceAt, 'deploy', 'update_config'];
   // Two instances on one host would want the same ports.

@@ -1,4 +1,7 @@
-/** Makes a service end, wait, roll back and name itself as a container of Compose does. It reads what the other passes have drafted. */
+/**
+ * Gives a service Docker's behaviour for restarts, rollbacks, update order and host names. This pass reads what the
+ * other passes have drafted.
+ */
 import { DEFAULT_DEADLINE } from '../../../spec/index.js';
 import type { ComposeFrame, ComposeWorkload } from './frame.js';
 import { restartOf } from './lifecycle.js';
@@ -12,7 +15,7 @@ export function mapDockerWays(frame: ComposeFrame, workload: ComposeWorkload): v
   const startPeriod = service.healthcheck?.start_period || ofImage || 0;
   if (startPeriod > DEFAULT_DEADLINE / 2)
     draft.put('update', 'deadline', startPeriod + DEFAULT_DEADLINE, [...at, 'healthcheck', 'start_period']);
-  // The failed version may have migrated the data.
+  // Do not roll back a service with data by default, because the failed version may have migrated that data.
   if (writesData(workload) && draft.get('update')?.autoRollback === undefined)
     draft.put('update', 'autoRollback', false, [...at, 'volumes']);
   if (mayFinish(workload)) draft.put('restart', 'afterSuccess', false, [...at, 'restart']);
@@ -21,7 +24,7 @@ export function mapDockerWays(frame: ComposeFrame, workload: ComposeWorkload): v
   if (draft.get('network') === 'cluster' && !hasOwnChecks) draft.set('earlyTraffic', true, at);
   draft.set('keepHostname', true, at);
   const stored = frame.answers.deployed?.get(workload.name);
-  // During an upgrade, a service keeps these keys if it has them, and does not gain them.
+  // While the cluster is being upgraded, only a service that already has these keys of level 17 gets them.
   if (frame.answers.lacksLevel17 !== true || (stored?.kind === 'service' && stored.restart.keepFiles))
     mapRestartsAndOrder(workload);
 }

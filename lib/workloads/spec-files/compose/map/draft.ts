@@ -6,7 +6,10 @@ type Value<K extends keyof Keys> = NonNullable<Keys[K]>;
 type ListKey = { [K in keyof Keys]: Value<K> extends readonly unknown[] ? K : never }[keyof Keys];
 type Item<K extends ListKey> = Value<K> extends readonly (infer T)[] ? T : never;
 
-/** A spec in the making. Each value has `from`, the key of the project that it stands for, so that a fault finds its line. */
+/**
+ * A spec under construction. Each value records `from`, the Compose key that it comes from, so that a fault in the spec
+ * can name its line.
+ */
 export class SpecDraft {
   readonly values: Record<string, unknown> = {};
   private readonly origins = new Map<string, KeyPath>();
@@ -15,10 +18,10 @@ export class SpecDraft {
     return this.values[key] as Value<K> | undefined;
   }
 
-  /** Does nothing for `undefined`. */
+  /** Sets a key of the spec. Does nothing if `value` is undefined. */
   set<K extends keyof Keys>(key: K, value: Value<K> | undefined, from: KeyPath): void {
     if (value === undefined) return;
-    // `add` and `put` change it in place.
+    // Copy the value, because `add` and `put` change it in place.
     this.values[key] = Array.isArray(value) ? Array.from(value) : isRecord(value) ? { ...value } : value;
     this.origins.set(JSON.stringify([key]), from);
   }
@@ -38,7 +41,7 @@ export class SpecDraft {
     from: KeyPath,
   ): void {
     if (value === undefined) return;
-    // An assignment would treat the name `__proto__` differently.
+    // Use `defineProperty`, because an assignment would treat the name `__proto__` specially.
     Object.defineProperty((this.values[key] ??= {}), name, {
       value,
       enumerable: true,
@@ -48,7 +51,7 @@ export class SpecDraft {
     this.note([key, name], from);
   }
 
-  /** The key of the project that a key of the spec comes from. */
+  /** Returns the key of the Compose project that a key of the spec comes from. */
   originOf(key: KeyPath): KeyPath | undefined {
     const origin = (length: number) => this.origins.get(JSON.stringify(key.slice(0, length).map(String)));
     return origin(2) ?? origin(1);

@@ -4,37 +4,40 @@ import type { JobSpec, ServiceSpec } from '../../../spec/index.js';
 import type { Build, LoadedProject, ComposeProject, ComposeService } from '../load/index.js';
 import type { SpecDraft } from './draft.js';
 
-/** What `apply` has learnt from the cluster and from its steps. It maps the project again with each. `--validate` has none. */
+/**
+ * What `apply` has learnt from the cluster and from its own steps. It maps the project again after each new answer.
+ * `--validate` has no answers.
+ */
 export interface Answers {
-  /** Some master or agent does not know the keys of command level 17. */
+  /** Whether some master or agent does not know the spec keys of command level 17 yet. */
   readonly lacksLevel17?: boolean;
   /** The project's stored services and jobs, by their names in the cluster. */
   readonly deployed?: ReadonlyMap<string, ServiceSpec | JobSpec>;
   /** The image of each service with `build`, and of its `borrowers`, by its name in the file. */
   readonly images?: Readonly<Record<string, string>>;
-  /** The names in the cluster of the services and jobs that already use absolute paths without an anchor. */
+  /** The cluster names of the deployed services and jobs that use absolute paths without an anchor (see `host-data.ts`). */
   readonly unanchored?: readonly string[];
-  /** Binds of `${PWD}` are paths on the agent, as they were up to release 0.3.0. */
+  /** Whether binds of `${PWD}` count as paths on the agent, as they did up to release 0.3.0. */
   readonly pwdIsOnAgent?: boolean;
-  /** The host ports that no agent offers, and that the caller may therefore not have. */
+  /** The host ports that no agent offers, and that the caller therefore may not use. */
   readonly unofferedPorts?: readonly number[];
-  /** For services without `x-tepui.role`. */
+  /** The role for services without `x-tepui.role`. */
   readonly role?: string;
   /** When each secret was last set, by its name in the cluster. */
   readonly secretVersions?: Readonly<Record<string, number>>;
-  /** The id of each bundle that is too large for its spec, by its digest. */
+  /** The upload id of each bundle that is too large for its spec, by the bundle's digest. */
   readonly uploadIds?: Readonly<Record<string, string>>;
   /** The paths that the image of each service declares with VOLUME, by the service's name in the cluster. */
   readonly imageVolumes?: Readonly<Record<string, readonly string[]>>;
-  /** Those of `imageVolumes` whose files are only in a running container, which a new volume would replace. */
+  /** The paths in `imageVolumes` whose files exist only in a running container. Adding a volume would lose them. */
   readonly pathsInContainers?: Readonly<Record<string, readonly string[]>>;
-  /** The start period of each service's image, by the service's name in the cluster. */
+  /** The start period of the health check in each service's image, by the service's name in the cluster. */
   readonly imageStartSeconds?: Readonly<Record<string, number>>;
   /** The names of the volumes in the cluster. */
   readonly existingVolumes?: ReadonlySet<string>;
-  /** The digest of the local files of each volume that follows their edits, by its name in the cluster. */
+  /** The digest of the local files of each volume that receives local edits, by the volume's name in the cluster. */
   readonly bindDigests?: Readonly<Record<string, string>>;
-  /** Keys of each volume's spec, by its name in the cluster. */
+  /** The import keys to add to each volume's spec, by the volume's name in the cluster. */
   readonly importKeys?: Readonly<
     Record<string, { readonly awaitImport?: true; readonly importDigest?: string }>
   >;
@@ -60,25 +63,28 @@ export interface BuildNeed {
   /** The service's name in the file. */
   readonly key: string;
   readonly at: KeyPath;
-  /** Within the registry. */
+  /** The image's repository within the registry. */
   readonly repository: string;
   readonly build: Build;
   readonly platform: string | undefined;
-  /** The service's own name for it. */
+  /** The service's `image` key, if it has one. */
   readonly image: string | undefined;
-  /** What Docker would tag the build as, spelled by `localImageName`: `image` or PROJECT-SERVICE, and then `build.tags`. */
+  /**
+   * The tags that Docker would give the build, normalized by `localImageName`: `image` or PROJECT-SERVICE, and then
+   * `build.tags`.
+   */
   readonly names: readonly string[];
-  /** The services without `build` that name one of `build.tags`, or another tag of these names. */
+  /** The services without `build` whose image is one of `build.tags`, or another tag of one of `names`. */
   readonly borrowers: readonly { readonly key: string; readonly name: string }[];
-  /** The names in the file of the services that it depends on. */
+  /** The services that this service depends on, by their names in the file. */
   readonly dependsOn: readonly string[];
 }
 
 export interface SecretNeed {
-  /** In the cluster. */
+  /** The secret's name in the cluster. */
   readonly name: string;
   readonly at: KeyPath;
-  /** Null for an external secret. */
+  /** The value to store, or null for an external secret. */
   readonly value: Buffer | null;
 }
 
@@ -89,7 +95,7 @@ export interface UploadNeed extends Pick<ComposeWorkload, 'kind' | 'name'> {
 }
 
 export interface VolumeNeed {
-  /** In the cluster. */
+  /** The volume's name in the cluster. */
   readonly name: string;
   readonly at: KeyPath;
   /** Where Docker keeps the same data. */
@@ -108,17 +114,17 @@ export interface VolumeNeed {
 
 /** One service of the project, which becomes a service or a job. */
 export interface ComposeWorkload {
-  /** Its name in the file. */
+  /** The service's name in the file. */
   readonly key: string;
-  /** `['services', key]` */
+  /** The path of the service's key in the project: `['services', key]`. */
   readonly at: KeyPath;
   readonly service: ComposeService;
   readonly kind: 'service' | 'job';
-  /** Its name in the cluster, such as `shop/web`. */
+  /** The workload's name in the cluster, such as `shop/web`. */
   readonly name: string;
-  /** For a job, the tasks of a run. */
+  /** The number of a service's instances, or of the tasks in one run of a job. */
   readonly instances: number | 'per-agent';
-  /** Its `x-tepui` over the project's, which are laid over the draft after the last pass. */
+  /** The service's `x-tepui` merged over the project's. These keys override the draft after the last pass. */
   readonly overrides: Readonly<Record<string, unknown>>;
   readonly draft: SpecDraft;
 }
@@ -128,17 +134,20 @@ export interface ComposeFrame {
   readonly project: ComposeProject;
   /** The project's name in the cluster. */
   readonly group: string;
-  /** By `key`, and sorted by it. */
+  /** The project's workloads by their names in the file, in sorted order. */
   readonly workloads: ReadonlyMap<string, ComposeWorkload>;
-  /** Specs that stand for no service of the project: its volumes. */
+  /** The specs of the project's volumes, which correspond to no service. */
   readonly extras: { readonly at: KeyPath; readonly content: Record<string, unknown> }[];
   readonly answers: Answers;
   readonly needs: ComposeNeeds;
-  /** The choices that `apply` shows, a line each. Unlike warnings, they pass `--strict`. */
+  /** One line for each choice of the mapper that `apply` shows. Unlike warnings, notes do not fail `--strict`. */
   readonly notes: string[];
-  /** The file is refused. `at` is a key of the project; `text` is one line, and says what to do. */
+  /**
+   * Reports an error, which refuses the file. `at` is a key of the project, and `text` is one line that says what to
+   * do.
+   */
   error(at: KeyPath, text: string): void;
   warn(at: KeyPath, text: string): void;
-  /** Runs what reads `loaded.files`. A TepuiError becomes an error at the key, and the result undefined. */
+  /** Runs an action that reads `loaded.files`. If it throws a TepuiError, reports that at the key and returns undefined. */
   attempt<T>(at: KeyPath, action: () => T): T | undefined;
 }

@@ -1,4 +1,4 @@
-/** From a Compose project to specs. Pure, apart from the files that it reads through the project's port. */
+/** Maps a Compose project to specs. The mapping is pure, apart from the files that it reads through `ProjectFiles`. */
 import { TepuiError } from '../../../../base/primitives/index.js';
 import type { KeyPath, Problem } from '../../../../base/documents/index.js';
 import type { LoadedProject } from '../load/index.js';
@@ -34,14 +34,14 @@ import { workloadsOf } from './workloads.js';
 
 export type * from './frame.js';
 
-/** One role for all, and one for which volumes can be reserved. */
+/** The default role of all projects. It is a named role, because volumes cannot be reserved for `*`. */
 export const DEFAULT_ROLE = 'services';
 
 export interface MappedWorkload {
   readonly at: KeyPath;
-  /** A spec as a file would have it. It is not validated. */
+  /** The spec in the form that a spec file would have. It is not validated yet. */
   readonly content: Record<string, unknown>;
-  /** The key of the project that a key of the spec comes from. */
+  /** Returns the key of the Compose project that a key of the spec comes from. */
   readonly originOf: (key: KeyPath) => KeyPath;
 }
 
@@ -54,7 +54,7 @@ export interface Mapped {
   readonly inactive: readonly string[];
   readonly needs: ComposeNeeds;
   readonly notes: readonly string[];
-  /** By keys of the project. */
+  /** The errors and warnings, whose paths are keys of the Compose project. */
   readonly errors: readonly Problem[];
   readonly warnings: readonly Problem[];
 }
@@ -63,7 +63,7 @@ function each(pass: (frame: ComposeFrame, workload: ComposeWorkload) => void): (
   return (frame) => frame.workloads.forEach((workload) => pass(frame, workload));
 }
 
-/** A pass may read and change what earlier ones have drafted. */
+/** The passes of the mapper, in order. A pass may read and change what earlier passes have drafted. */
 const PASSES: readonly ((frame: ComposeFrame) => void)[] = [
   checkKeys,
   checkOverrides,
@@ -100,7 +100,8 @@ export function mapProject(loaded: LoadedProject, answers: Answers = {}): Mapped
   const isAboutPwd = ({ path }: Problem): boolean =>
     loaded.startsWithPwd(path) || loaded.startsWithPwd([...path, 'source']);
   if (answers.deployed !== undefined || !mapped.errors.some(isAboutPwd)) return mapped;
-  // Until the cluster has been asked, a bind that cannot be local may be one that is deployed on an agent.
+  // The cluster has not been asked yet, so a `${PWD}` bind that fails as a local path may be deployed as a path on the
+  // agent. Assume that it is, and warn.
   const assumed = runPasses(loaded, { ...answers, pwdIsOnAgent: true });
   const doubts = mapped.errors.filter(isAboutPwd).map(({ path }) => ({
     path,

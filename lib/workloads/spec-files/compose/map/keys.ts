@@ -1,14 +1,20 @@
 /** Every key of the Compose Specification, and what becomes of it. docs/reference/compose.md is generated from this. */
 
 export interface KeyRule {
-  /** With dots. `*` is a name of the user's, or an item of a list. The rule holds for all below that has no rule of its own. */
+  /**
+   * The dotted keys that the rule covers, with everything below them that has no rule of its own. `*` stands for a name
+   * that the user chooses, or an item of a list.
+   */
   readonly keys: readonly string[];
   readonly verdict: 'honoured' | 'warning' | 'error';
-  /** For a warning or an error, the message: what differs, and what to do. */
+  /** The text for the reference. For a warning or an error it is also the message, and says what differs and what to do. */
   readonly text: string;
-  /** Values that ask for what is so anyway, besides `false`, 0 and empty ones. */
+  /**
+   * Matches the values that get no message because they ask for the default. `false`, 0 and empty values usually get
+   * none either.
+   */
   readonly except?: RegExp;
-  /** The pass that maps its section words the message, so `text` is only for the reference. */
+  /** Set if the pass that maps the key reports it, so that `text` appears only in the reference. */
   readonly inPass?: true;
 }
 

@@ -1,4 +1,7 @@
-/** Labels and annotations. Those with a value from `.env` or the shell are marked, so that readers do not see them. */
+/**
+ * Maps labels and annotations. Those with a value from `.env` or the shell are marked, so that they are hidden from
+ * callers who may only read the spec.
+ */
 import { FILLED_LABEL } from '../../../../base/primitives/index.js';
 import type { ComposeFrame, ComposeWorkload } from './frame.js';
 
@@ -25,7 +28,7 @@ function put(
       draft.put(key, name, value, [...at, ...path, name]);
       if (frame.loaded.isFilled([...at, ...path, name])) filled.set(name, value);
     }
-  // A changed job runs again, so a deployed one gets the mark only with a new value.
+  // A job runs again when its spec changes, so a deployed job gets the mark only when one of the values changes.
   const stored = kind === 'job' ? frame.answers.deployed?.get(workload)?.[key] : undefined;
   const isKept =
     stored !== undefined &&

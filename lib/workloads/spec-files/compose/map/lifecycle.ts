@@ -1,7 +1,7 @@
-/** How many run, what follows their end, and how their health is checked. */
+/** Maps the number of instances, restarts and health checks. */
 import type { ComposeFrame, ComposeWorkload } from './frame.js';
 
-/** For `on-failure` without a number, where Docker tries for ever and `apply` would never end. */
+/** A job's retries for `on-failure` without a number. Docker retries for ever, but then `apply` would never end. */
 const USUAL_RETRIES = 20;
 const RETRY_SECONDS = 3;
 const RESTART = /^(?:no|always|unless-stopped|on-failure(?::(\d+))?)$/;
@@ -23,7 +23,7 @@ export function mapLifecycle(frame: ComposeFrame, workload: ComposeWorkload): vo
   else mapService(workload);
 }
 
-/** `deploy.restart_policy` wins over `restart`. */
+/** Returns a workload's restart policy, from `deploy.restart_policy` or else from `restart`. */
 export function restartOf({ service: { restart = '', deploy }, at }: ComposeWorkload) {
   const policy = deploy?.restart_policy;
   if (policy === undefined) {
@@ -47,7 +47,8 @@ function mapJob(frame: ComposeFrame, workload: ComposeWorkload): void {
   const { condition, attempts, delay, at } = restartOf(workload);
   if (instances === 0) draft.set('manual', true, workload.at);
   else if (instances !== 'per-agent') draft.set('count', instances, workload.at);
-  // A leader of 0.5.0 needs it to share a run, and without it an unchanged file would give each stored job a new version.
+  // A leader of release 0.5.0 needs this key to let services share one run. Dropping it would also give each stored job
+  // a new version, although its file is unchanged.
   draft.set('oncePerApply', true, workload.at);
   if (!['', 'no', 'none'].includes(condition)) {
     draft.set('retries', attempts || USUAL_RETRIES, at);
@@ -65,7 +66,10 @@ function mapJob(frame: ComposeFrame, workload: ComposeWorkload): void {
       frame.warn([...workload.at, ...key], 'is ignored, since this runs as a job. Remove it');
 }
 
-/** The image's own check counts even if nothing waits for it yet, so that a new dependent replaces no instance. */
+/**
+ * Maps `healthcheck`. The image's own check is turned on even if nothing depends on the service, so that adding a
+ * dependent later replaces no instance.
+ */
 function mapHealthcheck({ service, at: serviceAt, draft }: ComposeWorkload): void {
   const { disable, test = [], interval, timeout, retries, start_period: grace } = service.healthcheck ?? {};
   const [form, ...words] = test;

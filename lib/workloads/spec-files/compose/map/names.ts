@@ -2,7 +2,7 @@ import { createHash } from 'node:crypto';
 
 const LONGEST = 63;
 
-/** A name of Compose's as one DNS label: `My_App` is `my-app`. */
+/** Converts a Compose name to one DNS label: `My_App` becomes `my-app`. */
 export function asLabel(name: string): string {
   const label = name
     .toLowerCase()
@@ -13,12 +13,12 @@ export function asLabel(name: string): string {
   return label === '' ? hash : `${label.slice(0, LONGEST - hash.length - 1)}-${hash}`;
 }
 
-/** As `dependsOn` and `allowFrom.services` name it. */
+/** Returns a workload's name as `dependsOn` and `allowFrom.services` spell it. */
 export function referenceTo({ kind, name }: { readonly kind: string; readonly name: string }): string {
   return kind === 'job' ? `job:${name}` : name;
 }
 
-/** What the names of the volumes for a service's image begin with. No key of a file gives such a name. */
+/** Returns the name prefix of the volumes for an image's VOLUME paths. No volume key in a file yields such a name. */
 export function imageVolumePrefix(service: string): string {
   return `${service.replace('/', '/volumes/')}/`;
 }

@@ -1,4 +1,7 @@
-/** All services are in the cluster network. Compose's networks say who may connect, and by which names. */
+/**
+ * Maps Compose's networks. All services are in the one cluster network, so these only decide who may connect, and by
+ * which names.
+ */
 import { index, remembered } from '../../../../base/primitives/index.js';
 import type { KeyPath } from '../../../../base/documents/index.js';
 import { ALIAS } from '../../../spec/index.js';
@@ -64,7 +67,7 @@ function mapMode(frame: ComposeFrame, workload: ComposeWorkload): void {
     );
 }
 
-/** By their names in the cluster, which other projects can use too. */
+/** Returns the names of a workload's networks as the cluster knows them. Other projects can use the same names. */
 function networksOf({ project }: ComposeFrame, { service }: ComposeWorkload): string[] {
   const keys = Object.keys(service.networks ?? {});
   return keys.length === 0 ? [BRIDGE] : [...new Set(keys.map((key) => project.networks[key]!.name))].sort();
@@ -75,7 +78,7 @@ function roleOf({ overrides, kind, draft }: ComposeWorkload): string {
   return typeof role === 'string' ? role : draft.get('role')!;
 }
 
-/** By network. */
+/** The jobs and the roles in each network, by the network's name. */
 interface Peers {
   readonly jobs: Map<string, Set<ComposeWorkload>>;
   readonly roles: Map<string, Set<string>>;
@@ -138,7 +141,10 @@ function namesOf({ key, service, at }: ComposeWorkload, links: Iterable<WrittenN
   ];
 }
 
-/** A name means one service in the whole project, whereas Docker has names for each network. */
+/**
+ * Drafts each service's `aliases`. An alias means one service in the whole project, whereas Docker scopes it to a
+ * network.
+ */
 function mapAliases(frame: ComposeFrame, servers: readonly ComposeWorkload[]): void {
   const links = linksByTarget(frame);
   const owners = new Map(servers.map((one) => [asLabel(one.key), one]));
@@ -181,7 +187,7 @@ function checkAttachments(frame: ComposeFrame, { key, kind, name, service, at }:
   }
 }
 
-/** For each word that may be an IP address, the first service that has it in its settings. */
+/** Maps each word that may be an IP address to the first service that has it in its settings. */
 const usersByAddress = remembered(({ workloads }: ComposeFrame) => {
   const users = new Map<string, ComposeWorkload>();
   for (const workload of workloads.values()) {

@@ -1,4 +1,4 @@
-/** `x-tepui`, which holds keys of the spec: in a service for that one, and at the top for all. */
+/** Applies `x-tepui`, which holds keys of the spec. In a service it applies to that service, and at the top to all. */
 import { coerce, definedKeys, isBlank, isRecord, type KeyPath } from '../../../../base/documents/index.js';
 import { copyFields, shapeOfKind } from '../../../spec/index.js';
 import type { Extensions } from '../load/index.js';
@@ -6,12 +6,12 @@ import { WHOLE_LISTS } from '../load/spec-lists.js';
 import type { ComposeFrame, ComposeWorkload } from './frame.js';
 
 export const OVERRIDES = 'x-tepui';
-/** At the top of the file, these are for all volumes. */
+/** The keys for a volume's copies. In the top-level `x-tepui` they apply to all volumes. */
 export const COPY_KEYS: readonly string[] = Object.keys(copyFields);
 
 type Section = Readonly<Record<string, unknown>>;
 
-/** What the mapper drafts, and does not go with a key of `x-tepui`. */
+/** For a key of `x-tepui`, the drafted keys that conflict with it and are therefore dropped. */
 const DISPLACED: Readonly<Record<string, readonly string[]>> = {
   command: ['args'],
   args: ['command'],
@@ -24,7 +24,7 @@ export function isRemoval(value: unknown): boolean {
   return value === null || isBlank(value);
 }
 
-/** Sections are merged, and lists extended. Any other value replaces what is below it. */
+/** Merges `above` into `below`. Sections are merged, lists are extended, and any other value is replaced. */
 function overlaid(below: Section, above: Section): Section {
   const merged = Object.entries(above).map(([key, value]) => {
     const under = Object.hasOwn(below, key) ? below[key] : undefined;
@@ -35,7 +35,7 @@ function overlaid(below: Section, above: Section): Section {
   return { ...below, ...Object.fromEntries(merged) };
 }
 
-/** An item with the `name` or `path` of an earlier one is laid over that. */
+/** Appends items to a list. An item with the `name` or `path` of an earlier item is merged into that item instead. */
 function extended(below: readonly unknown[], above: readonly unknown[]): unknown[] {
   const identity = (item: unknown): unknown =>
     isRecord(item) ? (item['name'] ?? item['path'] ?? item) : item;
@@ -57,7 +57,7 @@ function withoutRemoved(section: Section): Section {
   );
 }
 
-/** A `null` removes what the mapper has drafted. */
+/** Applies `x-tepui` to a drafted spec. A `null` removes the drafted key. */
 export function withOverrides(drafted: Section, overrides: Section): Section {
   const displaced = Object.entries(DISPLACED).flatMap(([key, others]) =>
     key in overrides && !isRemoval(overrides[key]) ? others : [],
@@ -71,7 +71,10 @@ export function overridesIn(owner: Extensions): Section {
   return isRecord(written) ? written : {};
 }
 
-/** The project's keys apply to the kinds that have them. One that neither kind has is left for the schema to refuse. */
+/**
+ * Merges the project's `x-tepui` with a service's. A project's key that belongs to another kind of spec is left out,
+ * but an unknown key stays, so that the schema refuses it.
+ */
 export function overridesFor(
   project: Extensions,
   service: Extensions,
@@ -85,18 +88,21 @@ export function overridesFor(
   return overlaid(Object.fromEntries(shared), overridesIn(service));
 }
 
-/** An override in the type that the schema wants, if it can be converted. */
+/** Returns the value of one key of `x-tepui`, converted to the schema's type where that is possible. */
 export function overrideValue(overrides: Section, kind: ComposeWorkload['kind'], key: string): unknown {
   if (!Object.hasOwn(overrides, key)) return undefined;
   return (coerce({ [key]: overrides[key] }, shapeOfKind(kind)).value as Section)[key];
 }
 
-/** Not a number if the key is absent or wrong. */
+/** Returns the value of the key `copies`, or NaN if it is absent or invalid. */
 export function copiesKey({ copies }: Section): number {
   return Number((coerce({ copies }, shapeOfKind('volume')).value as Section)['copies']);
 }
 
-/** The keys of copies for a volume with these overrides. One with `copies: 1` takes none of the project's. */
+/**
+ * Returns a volume's `COPY_KEYS`, from its own overrides and the project's. With `copies: 1` it takes none of the
+ * project's.
+ */
 export function copyOverrides(project: Extensions, own: Section): Section {
   const all = copiesKey(own) === 1 ? own : { ...overridesIn(project), ...own };
   return withoutRemoved(Object.fromEntries(Object.entries(all).filter(([key]) => COPY_KEYS.includes(key))));
@@ -116,7 +122,7 @@ export function checkOverrides(frame: ComposeFrame): void {
   }
 }
 
-/** Where a key of the spec is overridden, if it is. */
+/** Returns the path of the `x-tepui` key that sets a key of the spec, or undefined if none does. */
 export function overrideOrigin(
   frame: ComposeFrame,
   { service, at }: ComposeWorkload,

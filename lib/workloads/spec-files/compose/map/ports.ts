@@ -1,4 +1,7 @@
-/** `ports` and `expose`. A TCP port is published through the load balancer, and what that cannot carry as a host port. */
+/**
+ * Maps `ports` and `expose`. A TCP port is published through the load balancer, and a port that the load balancer
+ * cannot carry becomes a host port.
+ */
 import { createHash } from 'node:crypto';
 import type { KeyPath } from '../../../../base/documents/index.js';
 import { MOST_PORTS } from '../../../spec/index.js';
@@ -6,7 +9,7 @@ import type { ComposePort } from '../load/index.js';
 import type { ComposeFrame, ComposeWorkload } from './frame.js';
 import { choosesUpdateOrder, overrideValue } from './overrides.js';
 
-/** For ports without a published number. It is below the agents' ports, and those of outgoing connections. */
+/** The range for ports without a published number. It lies below the agents' ports and the ephemeral ports. */
 const SPARE = { first: 20_000, count: 10_000 };
 
 type Publication =
@@ -19,10 +22,10 @@ interface Entry {
   readonly at: KeyPath;
 }
 
-/** The numbers of one protocol that are given out. */
+/** The published port numbers of one protocol that are already assigned. */
 interface Taken {
   readonly holders: Map<number, Entry>;
-  /** 1 at each of them, so that a search for a free one is quick. */
+  /** Holds a 1 at each assigned number, so that the search for a free number is quick. */
   readonly marks: Buffer;
 }
 
@@ -37,7 +40,7 @@ export function mapPorts(frame: ComposeFrame): void {
     .flatMap((workload) =>
       (workload.service.ports ?? []).map((port, i) => ({ workload, port, at: [...workload.at, 'ports', i] })),
     );
-  // Written numbers go first, so that no chosen one takes them.
+  // Assign the explicit numbers first, so that an automatically chosen number does not take one of them.
   const isFixed = ({ port }: Entry): number => Number(/^[1-9]\d*$/.test(port.published ?? ''));
   const taken = { tcp: noneTaken(), udp: noneTaken() };
   const published = new Map(
@@ -61,7 +64,10 @@ export function mapPorts(frame: ComposeFrame): void {
     if (publication !== undefined && 'hostPort' in publication) stopFirst(workload, at);
 }
 
-/** A new instance cannot have a host port until the old one has given it up. */
+/**
+ * Makes an update stop an old instance before it starts the new one, which needs the same port. It does nothing if the
+ * user has chosen an order, or if the kind of service implies one.
+ */
 export function stopFirst({ service, instances, overrides, draft }: ComposeWorkload, at: KeyPath): void {
   const isChosen = service.deploy?.update_config !== undefined || choosesUpdateOrder(overrides);
   if (
@@ -96,7 +102,7 @@ function addressOf({ host_ip: written = '' }: ComposePort): string | undefined {
   return /^[0.:]*$/.test(address) ? undefined : address;
 }
 
-/** A second entry may publish the same port on `[::]`. */
+/** Returns whether the port is published on `0.0.0.0` only, and not also on `[::]` by a second entry. */
 function isIpv4Only({ workload, port }: Entry): boolean {
   const isTwin = (one: ComposePort): boolean =>
     one.published === port.published &&
@@ -109,12 +115,12 @@ function isIpv4Only({ workload, port }: Entry): boolean {
   );
 }
 
-/** The load balancer has no UDP. */
+/** Returns whether the port bypasses the load balancer. A UDP port always does, since the load balancer has no UDP. */
 function isHostPort(port: ComposePort): boolean {
   return port.protocol === 'udp' || (port.mode === 'host' && addressOf(port) === undefined);
 }
 
-/** Why a UDP port cannot be opened on its one address. */
+/** Returns why a UDP port cannot be opened on the address that it names, or undefined if it can. */
 function addressFault(frame: ComposeFrame, { port }: Entry): string | undefined {
   const address = addressOf(port);
   if (port.protocol !== 'udp' || address === undefined) return undefined;
@@ -137,7 +143,7 @@ function checkPort(frame: ComposeFrame, entry: Entry): boolean {
   return false;
 }
 
-/** Undefined if it is not published. */
+/** Assigns the port its published number and says how it is published. Returns undefined if it is not published. */
 function publish(frame: ComposeFrame, entry: Entry, { holders, marks }: Taken): Publication | undefined {
   if (!checkPort(frame, entry)) return undefined;
   const { workload, port, at } = entry;
@@ -164,7 +170,7 @@ function publish(frame: ComposeFrame, entry: Entry, { holders, marks }: Taken): 
       at,
       `goes through the load balancer despite mode: host, since it names the address ${address}`,
     );
-  // Clients on loopback or IPv6 have no address that a container could answer.
+  // Keep the client's address, except on loopback or IPv6, where a container could not send a reply to it.
   const clientAddress = !/^127\.|:/.test(address ?? '');
   const ipv4Only = isIpv4Only(entry);
   return {
@@ -178,7 +184,10 @@ function publish(frame: ComposeFrame, entry: Entry, { holders, marks }: Taken): 
   };
 }
 
-/** Without a written number, the preferred one follows from the name, and so stays the same. */
+/**
+ * Returns the range of published numbers for a port, and the preferred number. If the file gives none, that is a hash
+ * of the service's name and port, so it is stable.
+ */
 function numbersFor({ workload, port }: Entry): { first: number; last: number; preferred: number } {
   const [first = 0, last = first] = (port.published || '0').split('-').map(Number);
   if (first > 0) return { first, last, preferred: first };
@@ -227,7 +236,10 @@ function declare(
   );
 }
 
-/** Other services reach every port anyway. A declared one is also there for discovery and `tepui port-forward`. */
+/**
+ * Declares the ports of `expose`. Other services reach every port anyway, but discovery and `tepui port-forward` use
+ * the declared ones.
+ */
 function mapExposed(workload: ComposeWorkload): void {
   const exposed = { tcp: new Set<number>(), udp: new Set<number>() };
   for (const [i, text] of (workload.service.expose ?? []).entries()) {

@@ -1,4 +1,4 @@
-/** The image, and the process in it. */
+/** Maps the image and the process in it: its command, variables, user, working directory and stop signal. */
 import { ENTRYPOINT_WORDS } from '../../../spec/index.js';
 import type { ComposeFrame, ComposeWorkload } from './frame.js';
 
@@ -9,7 +9,7 @@ export function mapProcess(frame: ComposeFrame, workload: ComposeWorkload): void
   mapCommand(frame, workload);
   for (const [name, value] of Object.entries(service.environment ?? {}))
     draft.put('env', name, value ?? undefined, [...at, 'environment', name]);
-  // Many programs take $HOST and $PORT for where to listen.
+  // Do not set $HOST and $PORT, because many programs take them for the address to listen on.
   draft.set('portVariables', false, at);
   draft.set('imageUser', service.user || undefined, [...at, 'user']);
   draft.set('extraGroups', service.group_add?.toSorted(), [...at, 'group_add']);
@@ -24,7 +24,7 @@ function mapPull({ service, at, draft }: ComposeWorkload): void {
   if (/^(?:always|refresh|daily|weekly|every_.*)$/.test(policy)) draft.set('pull', 'always', key);
 }
 
-/** As with Docker, an entrypoint also puts the image's command aside. */
+/** Maps `entrypoint` and `command`. As with Docker, setting an entrypoint also discards the image's command. */
 function mapCommand(frame: ComposeFrame, { service, at, kind, name, draft }: ComposeWorkload): void {
   const { entrypoint, command } = service;
   if (entrypoint === undefined) {
@@ -39,7 +39,7 @@ function mapCommand(frame: ComposeFrame, { service, at, kind, name, draft }: Com
   const own = entrypoint.join('') === '' ? [] : entrypoint;
   const words = [...own, ...(command ?? [])];
   const stored = frame.answers.deployed?.get(name);
-  // A changed job runs again, so a deployed one does not get the annotation.
+  // A job runs again when its spec changes, so do not add the annotation to a job that is deployed without it.
   const wouldRunAgain = kind === 'job' && stored !== undefined && !(ENTRYPOINT_WORDS in stored.annotations);
   if (!wouldRunAgain && own.length > 0)
     draft.put('annotations', ENTRYPOINT_WORDS, String(own.length), [...at, 'entrypoint']);

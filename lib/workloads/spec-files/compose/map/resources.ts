@@ -1,10 +1,10 @@
-/** What is set aside for a container, and its limits. Compose has no limit that the file does not write. */
+/** Maps a container's reservations and limits. As in Compose, there is no limit unless the file sets one. */
 import { isOptionFault, parseTmpfs } from '../../../../base/primitives/index.js';
 import type { KeyPath } from '../../../../base/documents/index.js';
 import type { DeviceRequest } from '../load/index.js';
 import type { ComposeFrame, ComposeWorkload } from './frame.js';
 
-/** Set aside without a reservation, as in a spec. */
+/** The default reservation, which is the same as in a spec. */
 const USUAL = { cpus: 0.1, mem: 128 } as const;
 const MEGABYTE = 2 ** 20;
 const CPU_SHARES = { usual: 1024, most: 10_240 } as const;
@@ -12,7 +12,7 @@ const DEFAULT_CPU_PERIOD = 100_000;
 
 type Amount = readonly [value: number | undefined, at: KeyPath];
 
-/** To Docker, 0 means none. */
+/** Returns the first amount above 0. To Docker, 0 means that the key is not set. */
 function firstSet(...amounts: readonly Amount[]): Amount | undefined {
   return amounts.find(([value = 0]) => value > 0);
 }
@@ -77,7 +77,10 @@ export function mapResources(frame: ComposeFrame, workload: ComposeWorkload): vo
   }
 }
 
-/** Containers share busy CPUs in proportion to what is set aside for them, so `cpu_shares` scales the usual amount. */
+/**
+ * Returns the CPUs to reserve for `cpu_shares`. Containers share busy CPUs in proportion to their reservations, so the
+ * shares scale the default reservation.
+ */
 function sharedCpus(
   frame: ComposeFrame,
   { service, at, name }: ComposeWorkload,
@@ -110,7 +113,10 @@ function mapGpus(frame: ComposeFrame, workload: ComposeWorkload, request: Device
     frame.warn(at, `the service gets ${given} of its agent's free GPUs. Say how many with \`count\``);
 }
 
-/** Docker takes any size for files in memory, and a spec none above the limit that they count against. */
+/**
+ * Caps `shm_size` and tmpfs sizes at the memory limit, with a warning. Docker accepts larger sizes, but a spec does
+ * not.
+ */
 export function fitToMemory(frame: ComposeFrame, { service, at, draft }: ComposeWorkload): void {
   const limit = draft.get('limits')?.mem;
   const most = typeof limit === 'number' ? limit : Infinity;

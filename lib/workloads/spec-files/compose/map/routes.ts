@@ -1,4 +1,4 @@
-/** The routes in a service's `x-tepui.ports`. The schema has not checked them yet. */
+/** Reads and adjusts the routes in a service's `x-tepui.ports`, before the schema has checked them. */
 import { Unquoted, isRecord, type KeyPath } from '../../../../base/documents/index.js';
 import { GUARD_KEYS } from '../../../spec/index.js';
 import type { ComposeFrame } from './frame.js';
@@ -22,14 +22,17 @@ function textOf(value: unknown): unknown {
   return value instanceof Unquoted ? value.text : value;
 }
 
-/** The file's secrets that routes name in `basicAuth`. Any other name is a secret of the cluster. */
+/** Returns the file's secrets that routes name in `basicAuth`. Any other name there is a secret of the cluster. */
 export function passwordSecretKeys({ project }: ComposeFrame, overrides: Section): string[] {
   return routesIn(overrides)
     .map(({ route }) => textOf(route['basicAuth']))
     .filter((name): name is string => typeof name === 'string' && Object.hasOwn(project.secrets, name));
 }
 
-/** Elsewhere in `x-tepui`, a key without a value is removed. */
+/**
+ * Refuses a route's access key, such as `basicAuth`, that has no value. Removing the key, as elsewhere in `x-tepui`,
+ * would leave the route open.
+ */
 export function checkEmptyGuards(frame: ComposeFrame): void {
   for (const workload of frame.workloads.values())
     for (const { route, at } of routesIn(workload.overrides))
@@ -40,7 +43,10 @@ export function checkEmptyGuards(frame: ComposeFrame): void {
         );
 }
 
-/** Takes a spec with its overrides. Gives the file's secrets their names in the cluster, and lets a published port change to HTTP. */
+/**
+ * Finishes the routes of a spec whose overrides are applied. It replaces the keys of the file's secrets with their
+ * cluster names, and drops the TCP-only keys of a route that was changed to HTTP.
+ */
 export function withResolvedRoutes(spec: Section, secretName: (key: string) => string | undefined): Section {
   const each = (items: unknown, change: (item: Section) => Section): unknown =>
     Array.isArray(items) ? items.map((one) => each(one, change)) : isRecord(items) ? change(items) : items;

@@ -1,4 +1,4 @@
-/** A secret of the file becomes one of the cluster, which `apply` sets. No spec has its value. */
+/** Maps `secrets`. Each secret of the file becomes a secret of the cluster, which `apply` sets. No spec holds its value. */
 import { posix } from 'node:path';
 import { parseCredentials } from '../../../spec/ingress/index.js';
 import type { KeyPath } from '../../../../base/documents/index.js';
@@ -9,7 +9,10 @@ const LARGEST_BYTES = 512 * 1024;
 const NAME = /^[\w.-]+(?:\/[\w.-]+)*$/;
 const LONGEST_NAME = 200;
 
-/** Has the times at which a service's secrets were set, so that a new value is a new version, which `apply` follows. */
+/**
+ * The label with the times at which a service's secrets were set. A new value thus makes a new version of the service,
+ * whose deployment `apply` follows.
+ */
 const VERSIONS_LABEL = 'compose.secrets';
 
 export function mapSecrets(frame: ComposeFrame): void {
@@ -30,7 +33,7 @@ export function mapSecrets(frame: ComposeFrame): void {
     const own = used.filter(({ value }) => value !== null).map(({ name }) => name);
     const versions = [...new Set(own)].sort().flatMap((name) => frame.answers.secretVersions?.[name] ?? []);
     if (versions.length > 0) draft.put('labels', VERSIONS_LABEL, versions.join(' '), [...at, 'secrets']);
-    // Somebody else sets an external secret, and another project may set one that has a `name`.
+    // Restart on a change that this apply would not see: others set an external secret, and maybe one with a `name`.
     if (used.some(({ name, value }) => value === null || !name.startsWith(`${frame.group}/`)))
       draft.put('onChange', 'secrets', 'restart', [...at, 'secrets']);
   }
@@ -56,13 +59,13 @@ function refused(frame: ComposeFrame, at: KeyPath, text: string): undefined {
   frame.error(at, text);
 }
 
-/** Undefined unless the file has a secret with this key. */
+/** Returns the cluster name of one of the file's secrets, or undefined if the file has no secret with this key. */
 export function clusterSecretName({ project, group }: ComposeFrame, key: string): string | undefined {
   const name = Object.hasOwn(project.secrets, key) ? project.secrets[key]!.name : undefined;
   return name === `${project.name}_${key}` ? `${group}/${key}` : name;
 }
 
-/** Undefined after an error. */
+/** Returns the name and value that `apply` must store for a secret, or undefined after reporting an error. */
 function needOf(frame: ComposeFrame, key: string): SecretNeed | undefined {
   const at = ['secrets', key];
   const secret = frame.project.secrets[key]!;

@@ -1,4 +1,7 @@
-/** `network_mode: service:NAME`. The service stays one of its own, and joins the network namespace of an instance of NAME. */
+/**
+ * Maps `network_mode: service:NAME`. The service stays a separate service, and joins the network namespace of an
+ * instance of NAME.
+ */
 import { appendAt } from '../../../../base/primitives/index.js';
 import type { ComposeFrame, ComposeWorkload } from './frame.js';
 import { asLabel, referenceTo } from './names.js';
@@ -8,14 +11,17 @@ import { allowsVolumes } from './volumes/project-volumes.js';
 
 const PREFIX = 'service:';
 
-/** The service at the end of the chain, which may be this one. The loader has refused cycles and unknown names. */
+/**
+ * Follows `network_mode: service:NAME` to the service that owns the network, which may be this one. The loader has
+ * refused cycles and unknown names.
+ */
 export function networkOwner(frame: ComposeFrame, workload: ComposeWorkload): ComposeWorkload {
   const { network_mode: mode = '' } = workload.service;
   const next = mode.startsWith(PREFIX) ? frame.workloads.get(mode.slice(PREFIX.length)) : undefined;
   return next === undefined ? workload : networkOwner(frame, next);
 }
 
-/** After the volumes are drafted. */
+/** Links each service that shares a network to the network's owner. This pass must run after the volumes are drafted. */
 export function mapSharedNetworks(frame: ComposeFrame): void {
   const usersByOwner = new Map<ComposeWorkload, ComposeWorkload[]>();
   for (const user of frame.workloads.values()) {
@@ -29,7 +35,8 @@ export function mapSharedNetworks(frame: ComposeFrame): void {
     appendAt(usersByOwner, owner, user);
     owner.draft.add('networkUsers', referenceTo(user), at);
     for (const host of owner.service.extra_hosts ?? []) user.draft.add('extraHosts', host, at);
-    // Two versions of the user would compete for a port, and a second owner would get traffic that only the user serves.
+    // Stop old instances first. Two versions of the joining service would compete for a port, and a second instance of
+    // the owner would get traffic without that service beside it.
     if (user.kind === 'service') for (const one of [owner, user]) stopFirst(one, at);
   }
   for (const [owner, users] of usersByOwner) keepWithVolumes(frame, owner, users);
@@ -47,7 +54,10 @@ function sharingFault(owner: ComposeWorkload, user: ComposeWorkload): string | u
   return roleOf(owner) === roleOf(user) ? undefined : `${owner.key} has another role. Give both one role`;
 }
 
-/** An empty volume that they share puts the owner on the host of its users' volumes, and moves it with them. */
+/**
+ * Gives a network's owner and its users with volumes one empty shared volume. That places the owner on the host of
+ * their volumes, and moves it with them.
+ */
 function keepWithVolumes(
   frame: ComposeFrame,
   owner: ComposeWorkload,

@@ -1,7 +1,7 @@
-/** The keys of `lb` that replace Traefik's middlewares. Names of labels are in lower case. */
+/** Suggests the keys of `lb` that replace Traefik's middlewares. All label names here are in lower case. */
 
 export interface MiddlewareAdvice {
-  /** Such as "`lb.allow` for office". */
+  /** One phrase for each suggested key, such as "`lb.allow` for office". */
   readonly keys: readonly string[];
   /** The labels of routers with a middleware that no key replaces. */
   readonly untranslated: readonly string[];
@@ -20,14 +20,14 @@ const KEYS: ReadonlyMap<string, string> = new Map([
   ['redirectscheme', 'acme'],
 ]);
 
-/** Takes the labels' names of the whole project, and gives the advice for one service's labels. */
+/** Takes the names of all labels in the project, and returns a function that gives the advice for one service's labels. */
 export function middlewareAdvice(
   names: readonly string[],
 ): (labels: ReadonlyMap<string, string>) => MiddlewareAdvice {
   const replacements = new Map<string, string | undefined>();
   for (const name of names) {
     const [, middleware, type = ''] = /^traefik\.http\.middlewares\.([^.]+)\.([^.]+)/.exec(name) ?? [];
-    // `lb.headers` changes only responses.
+    // Skip request headers, because `lb.headers` changes only responses.
     if (middleware !== undefined && !name.includes('.customrequestheaders'))
       replacements.set(middleware, KEYS.get(type));
   }

@@ -3,7 +3,7 @@ import type { ComposeFrame, ComposeWorkload } from './frame.js';
 import { middlewareAdvice, type MiddlewareAdvice } from './traefik-middlewares.js';
 import { isEnginePath } from './volumes/agent-paths.js';
 
-/** By their names in lower case, as Traefik reads them. */
+/** A service's labels by their names in lower case, as Traefik reads them. */
 type Labels = ReadonlyMap<string, string>;
 
 interface Route {
@@ -11,7 +11,7 @@ interface Route {
   readonly hosts: readonly string[];
   readonly path: string | undefined;
   readonly isSecure: boolean;
-  /** Traefik would order its certificate. */
+  /** Whether Traefik would order the route's certificate through ACME. */
   readonly isAcme: boolean;
   readonly http2: boolean;
 }
@@ -20,7 +20,7 @@ const MOST_ROUTERS = 20;
 
 export function explainTraefikLabels(frame: ComposeFrame): void {
   const workloads = [...frame.workloads.values()];
-  // A refused project shows no notes.
+  // A project that binds Docker's socket is refused and shows no notes, so the advice must then be an error.
   const isRefused = workloads.some(({ service }) =>
     service.volumes?.some(({ type, source }) => type === 'bind' && isEnginePath(source!)),
   );
@@ -54,7 +54,7 @@ function adviceFor(workload: ComposeWorkload, labels: Labels, middlewares: Middl
   ];
   for (const router of routers.slice(0, MOST_ROUTERS)) {
     const route = parseRouter(workload, labels, router);
-    // Files often have one router for HTTP and one for HTTPS.
+    // Merge routers with the same hosts and path, since files often have one for HTTP and one for HTTPS.
     const key = JSON.stringify([route?.hosts, route?.path]);
     if (route === undefined) untranslated.push(`${router}.rule`);
     else if (routes.get(key)?.isSecure !== true) routes.set(key, route);
@@ -81,7 +81,7 @@ function adviceFor(workload: ComposeWorkload, labels: Labels, middlewares: Middl
   return sentences.join('. ');
 }
 
-/** Undefined unless the rule is a choice of hosts, a path prefix, or both. */
+/** Translates a Traefik router to a route. Returns undefined unless its rule has only hosts, a path prefix, or both. */
 function parseRouter({ service }: ComposeWorkload, labels: Labels, router: string): Route | undefined {
   const hosts: string[] = [];
   let path: string | undefined;
@@ -100,7 +100,7 @@ function parseRouter({ service }: ComposeWorkload, labels: Labels, router: strin
     .get(`${router}.service`)
     ?.toLowerCase()
     .replace(/@(?:docker|swarm)$/, '');
-  // Such as api@internal, which is Traefik's own dashboard.
+  // A backend of another provider has no equivalent. An example is api@internal, Traefik's own dashboard.
   if (backend?.includes('@')) return undefined;
   const port =
     labels.get(`traefik.http.services.${backend}.loadbalancer.server.port`) ??

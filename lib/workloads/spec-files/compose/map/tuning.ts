@@ -1,4 +1,4 @@
-/** The keys that tune a container's processes and the files of its secrets. */
+/** Maps the limit of processes, the OOM score, `uts`, and the permissions of secrets' files. */
 import { posix } from 'node:path';
 import { MOST_PIDS } from '../../../spec/index.js';
 import type { ComposeFrame, ComposeWorkload } from './frame.js';

@@ -1,4 +1,4 @@
-/** Decides for each service of the project what it becomes, and how many of it run. */
+/** Decides whether each service of the project becomes a service or a job, and how many instances it has. */
 import type { ComposeProject, ComposeService } from '../load/index.js';
 import { SpecDraft } from './draft.js';
 import type { Answers, ComposeWorkload } from './frame.js';
@@ -45,13 +45,19 @@ export function workloadsOf(
   return new Map(workloads.map((one) => [one.key, one]));
 }
 
-/** Most files leave `restart` out for programs that never end, so only a written `no` counts. */
+/**
+ * Returns whether the file explicitly turns restarts off. An absent `restart` does not count, since most files leave it
+ * out even for servers.
+ */
 export function isNeverRestarted({ restart, deploy }: ComposeService): boolean {
   const condition = deploy?.restart_policy?.condition;
   return condition === undefined ? restart === 'no' : condition === 'none';
 }
 
-/** Where even the servers have `restart: "no"`, that key marks no one-off command, but a program that expects to be stopped is none. */
+/**
+ * Returns whether a service looks like a worker that keeps running. If even the project's servers have `restart: "no"`
+ * (`restartsNothing`), a setting for how the service is stopped is also a sign of that.
+ */
 function looksLikeWorker(key: string, service: ComposeService, restartsNothing: boolean): boolean {
   const expectsStop = (service.stop_grace_period ?? service.stop_signal) !== undefined;
   return (
@@ -59,7 +65,7 @@ function looksLikeWorker(key: string, service: ComposeService, restartsNothing: 
   );
 }
 
-/** The names that it uses as hosts: in `redis://cache`, `user@db`, `db:5432` or `DB_HOST=db`. */
+/** Returns the names that a service uses as hosts, as in `redis://cache`, `user@db`, `db:5432` or `DB_HOST=db`. */
 function hostsNamedBy({ environment = {}, command = [] }: ComposeService): string[] {
   const variables = Object.entries(environment);
   const words = [...variables.map(([, value]) => value ?? ''), ...command].flatMap((text) =>
@@ -71,7 +77,10 @@ function hostsNamedBy({ environment = {}, command = [] }: ComposeService): strin
   ];
 }
 
-/** `awaited` has the conditions with which other services depend on it. `looksLasting`: one of them uses its name, or it looks like a worker. */
+/**
+ * Decides whether a Compose service becomes a service or a job. `awaited` has the conditions with which others depend
+ * on it. `looksLasting` is true if a service uses its name as a host, or if it looks like a worker.
+ */
 function kindOf(
   service: ComposeService,
   awaited: ReadonlySet<string>,
@@ -94,7 +103,7 @@ function kindOf(
   } = service;
   const isChecked = healthcheck?.test !== undefined && healthcheck.test[0] !== 'NONE';
   const serves = awaited.size + ports.length + expose.length > 0 || isChecked || deploy?.mode === 'global';
-  // An image that runs as it comes, and needs nothing, is a server such as `redis`.
+  // An unchanged image without a command or dependencies is taken for a server, such as `redis`.
   const hasWork = (command ?? entrypoint ?? build ?? Object.keys(depends_on)[0]) !== undefined;
   return isNeverRestarted(service) && !serves && !looksLasting && hasWork ? 'job' : 'service';
 }

@@ -31,7 +31,7 @@ export function configsOf(frame: ComposeFrame, { service, at: serviceAt }: Compo
         "is ignored: the file belongs to the container's user. Remove it",
       );
     const common = { at, target: posix.resolve('/', target), readOnly: true };
-    // Compose ignores the bits that allow writing.
+    // Drop the write bits of the mode, as Compose does.
     const given = mode === undefined ? undefined : mode & 0o555;
     if (file !== undefined) return [{ ...common, source: file, mode: given }];
     const text = environment === undefined ? content : frame.loaded.variableAt(definedAt, environment);

@@ -1,4 +1,4 @@
-/** Local files travel with the spec in its `bundle`, and are mounted from the sandbox. */
+/** Packs a service's local files into the `bundle` of its spec, and mounts them from the sandbox. */
 import { posix } from 'node:path';
 import { MAX_UPLOAD_BYTES, remembered } from '../../../../../base/primitives/index.js';
 import { BUNDLE_DIRECTORY, MAX_BUNDLE_BYTES } from '../../../../spec/index.js';
@@ -16,13 +16,16 @@ interface Packed extends ReturnType<typeof packEntries> {
   readonly sources: readonly (readonly string[])[];
 }
 
-/** Stands for an upload until `apply` has chosen its id. */
+/** A placeholder for an upload's id, until `apply` has chosen the real one. */
 const NO_UPLOAD = '0'.repeat(32);
 
-/** A project is mapped several times, and its specs must name the very archives that were uploaded. */
+/**
+ * Caches each project's archives. A project is mapped several times, and its specs must name the archives that were
+ * uploaded.
+ */
 const packedByMounts = remembered((_project: ComposeFrame['loaded']) => new Map<string, Packed>());
 
-/** `directories` are the targets of the service's volumes and tmpfs mounts. */
+/** Drafts the bundle and the mounts of a workload's local files. `directories` are the targets of its other mounts. */
 export function mapLocalFiles(
   frame: ComposeFrame,
   { draft, kind, name, at: serviceAt }: ComposeWorkload,
@@ -60,7 +63,7 @@ export function mapLocalFiles(
   draft.set('bundle', { sha256, upload: frame.answers.uploadIds?.[sha256] ?? NO_UPLOAD }, at);
 }
 
-/** Undefined after an error. */
+/** Packs the files into one archive. Returns undefined after reporting an error. */
 function pack(
   frame: ComposeFrame,
   all: readonly LocalFile[],
@@ -79,7 +82,10 @@ function pack(
   return { sha256, gzip, sources, fitsInSpec: tree.fitsInSpec() && gzip.length <= MAX_BUNDLE_BYTES };
 }
 
-/** What another mount covers is left out. Its mount point is added, since none can be made in a read-only mount. */
+/**
+ * Adds one mount's files to the archive. Paths that another mount covers are replaced by empty mount points, since none
+ * can be created later in a read-only mount.
+ */
 function addEntries(
   { loaded: { files } }: ComposeFrame,
   tree: ProjectTreeReader,

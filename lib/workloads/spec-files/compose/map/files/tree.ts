@@ -13,20 +13,20 @@ function refuse(text: string): never {
 
 export class ProjectTreeReader {
   readonly entries: ArchiveEntry[] = [];
-  /** The local paths of the files among them. */
+  /** The local paths of the regular files in `entries`. */
   readonly sources: string[] = [];
   private readonly files: ProjectFiles;
-  /** For all files of one service, before compression. */
+  /** The limits for all files of one service together, before compression. */
   private readonly limits: ArchiveLimits;
   private bytes = 0;
 
   constructor(files: ProjectFiles) {
     this.files = files;
-    // A master that parses a text uploads nothing.
+    // A master that parses a text cannot upload, so its files must fit in the spec.
     this.limits = ARCHIVE_LIMITS[files === NO_FILES ? 'bundle' : 'upload'];
   }
 
-  /** `hidden` are paths below `root` that other mounts cover. Throws BAD_SPEC. */
+  /** Adds `root` and all below it under `name`, without the `hidden` paths that other mounts cover. Throws BAD_SPEC. */
   read(root: string, name: string, hidden: ReadonlySet<string>, mode?: number): void {
     const visit = (relative: string): void => {
       const [source, path] = [posix.join(root, relative), posix.join(name, relative)];
@@ -68,7 +68,7 @@ export class ProjectTreeReader {
   }
 }
 
-/** An agent unpacks only a link that climbs first, and stays inside. */
+/** Refuses a symbolic link that agents would not unpack. Its target must stay inside, with any `..` at the start. */
 function checkLink(source: string, relative: string, target: string): void {
   const steps = target.split('/').filter((step) => step !== '' && step !== '.');
   const climbs = steps.lastIndexOf('..') + 1;

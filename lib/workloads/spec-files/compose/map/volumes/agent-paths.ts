@@ -1,4 +1,4 @@
-/** Binds whose source is on the agent: absolute paths, and Docker's own files. */
+/** Checks binds whose source is on the agent: absolute paths, and Docker's own files. */
 import { isCommonHostPath } from '../../../../../base/primitives/index.js';
 import type { ComposeFrame } from '../frame.js';
 import type { Use } from './use.js';

@@ -2,7 +2,10 @@ import { isRecord } from '../../../../../base/documents/index.js';
 import type { ComposeFrame } from '../frame.js';
 import { copiesKey } from '../overrides.js';
 
-/** A drain or a failover would take an anchor along with the volumes that are mounted with it, away from the host's data. */
+/**
+ * Refuses `copies` for a volume that is mounted together with an anchor (see `host-data.ts`). A drain or a failover
+ * would move the anchor along with that volume, away from the host's data.
+ */
 export function refuseAnchoredCopies(frame: ComposeFrame, anchors: ReadonlySet<string>): void {
   const mounted = [...frame.workloads.values()].map(({ draft }) =>
     (draft.get('sharedVolumes') ?? []).map(({ from }) => from),

@@ -39,7 +39,10 @@ function fromWorkingDirectory(frame: ComposeFrame, use: Use, key: KeyPath): Use 
   return use;
 }
 
-/** Earlier releases took such a source for the agent's, so the data is there. A new mount of the same files joins them. */
+/**
+ * Returns whether a `${PWD}` bind is deployed as a path on the agent, as earlier releases did it, so that its data is
+ * there. A new mount counts too if it lies within such a writable path.
+ */
 function isDeployedOnAgent({ answers: { deployed } }: ComposeFrame, { owner, target, mount }: Use): boolean {
   const own = deployed?.get(owner.name)?.mounts.find(({ path }) => path === target);
   if (own !== undefined) return own.source.startsWith('/');

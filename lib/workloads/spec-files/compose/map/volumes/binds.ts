@@ -1,4 +1,4 @@
-/** Decides what a bind is: a path of the agent, files that travel, or a directory for data. */
+/** Decides what a bind becomes: a path on the agent, local files that are copied with the spec, or a volume. */
 import { posix } from 'node:path';
 import type { ComposeFrame } from '../frame.js';
 import { OVERRIDES, overridesIn } from '../overrides.js';
@@ -32,7 +32,7 @@ export function checkChoice(frame: ComposeFrame, use: Use): void {
     frame.error([...at, OVERRIDES], 'must be {kind: data} or {kind: config}');
 }
 
-/** Undefined after an error. Throws if the local path cannot be read. */
+/** Decides what one bind becomes. Returns undefined after reporting an error. Throws if the local path cannot be read. */
 export function checkBind(
   frame: ComposeFrame,
   projectVolumes: ProjectVolumes,
@@ -91,7 +91,7 @@ export function checkBind(
       at,
       `${written} ${content === 'empty' ? `is empty, and so is ${target}` : `does not exist, so ${target} is an empty directory`} in the container. Add its files, or remove the bind`,
     );
-  // Such as ~/.ssh or ~/.aws.
+  // Do not copy files of the home directory, such as ~/.ssh or ~/.aws, into a spec.
   if (written.startsWith('~') && hasFiles)
     return refuse(
       `${written} is in your home directory, whose files are not copied into a spec. Pass credentials under \`secrets\`, copy other files beside the Compose file, or write an agent's absolute path. If it is data, ${CHOOSE_DATA}`,
@@ -106,7 +106,7 @@ export function checkBind(
   const staysCopy = isWritable && (data.staysCopy(use) || isDeployedAsCopy(frame, use));
   if (staysCopy) {
     const text = `is deployed as a copy of your files, and stays one, so what a container writes there is lost when it is replaced. If it is data, copy the container's new files into ${written}, and write \`{type: bind, source: ${written}, target: ${target}, x-tepui: {kind: data}}\`. Otherwise write that with \`kind: config\``;
-    // Most such binds only lack their `:ro`, so they do not fail --strict.
+    // Most such binds only lack their `:ro`, so they get a note, which does not fail --strict.
     if (data.followsEdits(use) || !allowsVolumes(use.owner)) frame.notes.push(`${subject} ${text}`);
     else frame.warn(at, `${written} ${text}`);
   }

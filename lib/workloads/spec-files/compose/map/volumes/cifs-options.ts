@@ -1,7 +1,7 @@
 /** The names of CIFS mount options, which distinguish an option from the rest of a password with a comma. */
 const words = (text: string): ReadonlySet<string> => new Set(text.split(/\s+/));
 
-/** Each also counts with `no` before it. */
+/** The options without a value. Each may also be written with `no` before it. */
 const FLAGS =
   words(`_netdev ac acl async atime auto autotune bg blocksend brl case cifsacl compress defaults delete dev
   dfs diratime dirsync domainauto dynperm exec fail forcegid forcemand forcemandatorylock forceuid fsc guest handlecache

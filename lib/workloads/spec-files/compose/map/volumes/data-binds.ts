@@ -16,11 +16,11 @@ export interface DataRoot {
   readonly written: string;
   readonly key: string;
   readonly content: 'missing' | 'empty' | 'directory' | 'file';
-  /** It looks like configuration to all that may write to it, so `apply` carries local edits into the volume. */
+  /** Whether `apply` copies local edits into the volume. It does if every writable bind of it looks like configuration. */
   readonly followsEdits: boolean;
 }
 
-/** What keeps an empty directory in Git. */
+/** The files that only keep an empty directory in Git. A directory with nothing else counts as empty. */
 const PLACEHOLDERS: ReadonlySet<string> = new Set(['.gitkeep', '.keep', '.gitignore']);
 const CONFIGURATION_TARGET = /\/etc(?:\/|$)|^\/docker-entrypoint/;
 
@@ -28,7 +28,7 @@ export function writtenSource({ loaded }: ComposeFrame, { at, mount, written }: 
   return written ?? loaded.writtenPath([...at, 'source']) ?? mount.source!;
 }
 
-/** The user's own choice, which `checkBind` checks. */
+/** Returns the bind's `x-tepui.kind`, if the user has set it. `checkChoice` validates the value. */
 export function chosenKind({ mount }: Use): unknown {
   return overrideValue(overridesIn(mount), 'service', 'kind');
 }
@@ -55,7 +55,10 @@ export class DataBinds {
       frame.attempt(first!.at, () => this.classify(source, writtenSource(frame, first!), takenNames));
   }
 
-  /** The outermost data that contains the bind, so that services share what they share under Docker. */
+  /**
+   * Returns the data root whose volume serves the bind, or undefined if the bind is copied. That is the outermost data
+   * directory around it, so that services share the files that they share under Docker.
+   */
   rootOf(use: Use): DataRoot | undefined {
     const source = use.mount.source!;
     const own = this.candidates.get(source);
@@ -66,13 +69,17 @@ export class DataBinds {
     let root: DataRoot | undefined;
     for (const path of [source, ...parentsOf(source)]) {
       if (this.dataSources.has(path)) root = this.candidates.get(path);
-      // Data stays in the volume that has it, and a copy of the directory above a link lacks the link's target.
+      // Stop at an existing volume, which already has the data. Also stop at a link, since a copy of the directory
+      // above it would lack the link's target.
       if ((root !== undefined && this.exists(root)) || isLink(this.frame.loaded.files, path)) break;
     }
     return root;
   }
 
-  /** Whether a bind that would be data is deployed as a copy of local files. A volume would no longer deliver their edits. */
+  /**
+   * Returns whether a bind that would count as data stays a copy of local files because it is deployed as one. A volume
+   * would no longer receive the local edits.
+   */
   staysCopy(use: Use): boolean {
     const candidate = this.candidates.get(use.mount.source!);
     if (candidate === undefined || !hasFiles(candidate.content) || chosenKind(use) !== undefined)
@@ -82,12 +89,15 @@ export class DataBinds {
     return uses.some((one) => isDeployedAsCopy(this.frame, one)) && this.holdsData(candidate, use);
   }
 
-  /** The data directory that holds the source of a bind of configuration. */
+  /** Returns the nearest data directory that contains the bind's source, if there is one. */
   dataAbove({ mount }: Use): DataRoot | undefined {
     return this.candidates.get(parentsOf(mount.source!).find((path) => this.dataSources.has(path)) ?? '');
   }
 
-  /** A bind of a directory above this one that shows other files in its place, and where it shows them. */
+  /**
+   * Finds a bind of a parent directory that does not share this bind's volume, and so shows other files at its path.
+   * Returns that bind and the path in its container.
+   */
   staleView(use: Use): { readonly outer: Use; readonly target: string } | undefined {
     const source = use.mount.source!;
     const same = [...this.usesBySource.get(source)!];
@@ -101,7 +111,7 @@ export class DataBinds {
       .find(({ outer, target }) => !same.some((one) => one.owner === outer.owner && one.target === target));
   }
 
-  /** Other services' binds of the directories above this one. */
+  /** Returns the other services' binds of the directories above this bind's source. */
   private outerBinds({ mount, owner }: Use): Use[] {
     return parentsOf(mount.source!)
       .flatMap((parent) => [...(this.usesBySource.get(parent) ?? [])])
@@ -112,7 +122,7 @@ export class DataBinds {
     const content = contentOf(this.frame.loaded.files, source);
     if (content === undefined) return;
     let key = asLabel(written.replaceAll(/^(?:~|\.\.?)(?:\/\.\.)*\/?/g, '') || posix.basename(source));
-    // Each included file has a ./data of its own.
+    // If the name is taken, use the path from the project directory. Each included file may have its own ./data.
     const fromProject = posix.relative(this.frame.loaded.directory, source).replaceAll('../', 'up/');
     if (takenNames.has(this.projectVolumes.nameOf(key))) key = asLabel(`${fromProject}-bind`);
     const uses = [...this.usesBySource.get(source)!];
@@ -125,7 +135,8 @@ export class DataBinds {
     if (writers.length === 0) return;
     takenNames.add(this.projectVolumes.nameOf(key));
     this.dataSources.add(source);
-    // The directories above it must go on following edits too.
+    // Other services' binds of the parent directories become data too, unless this bind follows edits: then so must
+    // they.
     if (followsEdits) return;
     for (const outer of writers.flatMap((use) => this.outerBinds(use)))
       if (!writtenSource(this.frame, outer).startsWith('~')) this.dataSources.add(outer.mount.source!);
@@ -168,12 +179,15 @@ export function isDeployedAsCopy({ answers }: ComposeFrame, { owner, target }: U
   return mount !== undefined && !mount.readOnly && mount.source.startsWith(`${BUNDLE_DIRECTORY}/`);
 }
 
-/** The nearest first. */
+/** Returns the ancestor directories of a path, nearest first. */
 function parentsOf(path: string): string[] {
   return [...path.matchAll(/(?<=.)\//g)].map((slash) => path.slice(0, slash.index)).reverse();
 }
 
-/** A database's directory is often closed to the user who applies, and only the first apply has to read it. */
+/**
+ * Runs `read`, and returns undefined if the path cannot be read. A database's directory is often closed to the user who
+ * applies, and only the first apply has to read it.
+ */
 function unlessUnreadable<T>(read: () => T): T | undefined {
   try {
     return read();
@@ -187,7 +201,7 @@ function isLink(files: ProjectFiles, path: string): boolean {
   return unlessUnreadable(() => files.linkTarget(path)) !== undefined;
 }
 
-/** Undefined for a socket, a pipe or a device. */
+/** Returns what is at a local path, or undefined for a socket, a pipe or a device. */
 export function contentOf(files: ProjectFiles, source: string): DataRoot['content'] | undefined {
   const kind = files.stat(source)?.kind ?? 'missing';
   if (kind !== 'directory') return kind === 'other' ? undefined : kind;
@@ -195,7 +209,10 @@ export function contentOf(files: ProjectFiles, source: string): DataRoot['conten
   return isEmpty === true ? 'empty' : 'directory';
 }
 
-/** Programs that keep state in /etc, such as Certbot, GitLab and Pi-hole, leave private keys or a database there. */
+/**
+ * Returns whether a directory holds private files or a database, or cannot be read. Programs that keep state in /etc,
+ * such as Certbot, GitLab and Pi-hole, leave such files there.
+ */
 function hasState(files: ProjectFiles, directory: string): boolean {
   const isState = (name: string): boolean => {
     const path = posix.join(directory, name);

@@ -6,7 +6,7 @@ const DATA_TARGET =
 const DATA_NAME = /(?:^|[._-])(?:\w*data|db|uploads|storage)$/i;
 const DATA_FILE = /\.(?:db|sqlite3?|rdb|aof)$|^acme\.json$/i;
 
-/** Whether a writable bind plainly holds what its container writes. */
+/** Returns whether the name or target of a writable bind is typical of data that its container writes. */
 export function looksLikeData(source: string, target: string, kind: 'file' | 'directory'): boolean {
   const name = posix.basename(source);
   return kind === 'file' ? DATA_FILE.test(name) : DATA_TARGET.test(target) || DATA_NAME.test(name);

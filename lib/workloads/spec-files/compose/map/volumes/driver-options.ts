@@ -1,4 +1,4 @@
-/** Volumes with `driver_opts`, which Docker passes to mount(2): NFS and CIFS shares, and binds. */
+/** Maps volumes with `driver_opts`, which Docker passes to mount(2): NFS and CIFS shares, and binds. */
 import { isIP } from 'node:net';
 import type { ComposeMount } from '../../load/index.js';
 import type { ComposeFrame, ComposeWorkload } from '../frame.js';
@@ -13,11 +13,14 @@ const SHARE_TYPES: ReadonlyMap<string, 'nfs' | 'cifs'> = new Map([
   ['cifs', 'cifs'],
   ['smb3', 'cifs'],
 ]);
-/** The kernel reads two commas in a password as one. */
+/** Matches the password among mount options. The kernel reads two commas in a password as one. */
 const PASSWORD = /(?:^|,)\s*pass(?:word)?=((?:[^,]|,,)*)/g;
-/** These mean something only in fstab, from which options are often copied. */
+/** Matches the options that mean something only in fstab. They are dropped, since users often copy options from there. */
 const FSTAB_OPTION = /^(?:bg|nofail|_netdev|defaults|(?:no)?auto|x-systemd\..*)$/;
-/** Has the times at which the passwords were set, so that a corrected one replaces the instances. */
+/**
+ * The label with the times at which the shares' passwords were set, so that a corrected password replaces the
+ * instances.
+ */
 const VERSIONS_LABEL = 'compose.share-passwords';
 
 function driverOptions(
@@ -33,7 +36,7 @@ export function isShare(frame: ComposeFrame, mount: ComposeMount): boolean {
   return SHARE_TYPES.has(driverOptions(frame, mount)['type'] ?? '');
 }
 
-/** What a volume with `o: bind` stands for. */
+/** Returns the directory that a volume with `o: bind` stands for, or undefined for any other mount. */
 export function boundDirectory(
   frame: ComposeFrame,
   mount: ComposeMount,
@@ -103,7 +106,10 @@ function nfsSource(device: string, address: string | undefined): string {
   return `${isIP(address) === 6 ? `[${address}]` : address}:${exported}`;
 }
 
-/** Docker resolves a name in `addr`, and mount.cifs only the one in the source. */
+/**
+ * Returns the source of a CIFS share. A host name in `addr` replaces the source's host, because Docker resolves that
+ * name but mount.cifs does not.
+ */
 function cifsSource(device: string, address: string | undefined): string {
   const source = device.replaceAll('\\', '/');
   return address && isIP(address) === 0 ? source.replace(/(?<=^\/\/)[^/]*/, () => address) : source;

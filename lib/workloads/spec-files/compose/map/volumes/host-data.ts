@@ -59,7 +59,10 @@ export function isHostDataPath(source: string): boolean {
   );
 }
 
-/** Not if the file spreads its instances over hosts, or has tied or freed them under `x-tepui`. */
+/**
+ * Returns whether a workload gets an anchor. It does not if it cannot have volumes, if the file spreads its instances
+ * over hosts, or if `x-tepui` already decides whether it stays on one host.
+ */
 function staysOnOneHost(workload: ComposeWorkload): boolean {
   const { instances, overrides, draft } = workload;
   if (!allowsVolumes(workload) || isRemoval(overrides['sharedVolumes'])) return false;
@@ -70,9 +73,12 @@ function staysOnOneHost(workload: ComposeWorkload): boolean {
   return Number(instances) <= 1 || !isPlaced;
 }
 
-/** A project has one anchor, as Docker has one host. But other constraints may mean another host, and a volume has one role. */
+/**
+ * Returns the name of a workload's anchor. A project has one anchor, as Docker has one host. Workloads with other
+ * constraints or another role get a separate one, since they may need another host and a volume has one role.
+ */
 function anchorName({ group }: ComposeFrame, { draft, overrides }: ComposeWorkload): string {
-  // The mapper writes as text only those that compare an instance with its siblings.
+  // Skip the constraints in text form, which the mapper uses only for those that compare an instance with its siblings.
   const constraints = (draft.get('constraints') ?? []).filter((one) => typeof one !== 'string');
   const own = [constraints, overrides['constraints'] ?? [], overrides['role'] ?? []].flat();
   const suffix =

@@ -1,4 +1,7 @@
-/** An image's VOLUME gets a volume, as under Docker, unless that would tie a service to one host that is meant to run on several. */
+/**
+ * Gives each VOLUME of an image a volume, as Docker does, unless that would tie a service to one host although it is
+ * meant to run on several.
+ */
 import { posix } from 'node:path';
 import { shellLine } from '../../../../../base/primitives/index.js';
 import { isRecord } from '../../../../../base/documents/index.js';
@@ -14,7 +17,10 @@ const OWN_CHOICES = ['stateful', 'volumes', 'sharedVolumes', 'mounts', 'tmpfs', 
 
 export type ImageVolume = [name: string, use: Use];
 
-/** Those of the service's own image, and those that the services of its `volumes_from` have in `known`. */
+/**
+ * Returns the volumes for the VOLUME paths of a service's image, and those that it gets through `volumes_from`. `known`
+ * has the results for the services named there.
+ */
 export function imageVolumes(
   frame: ComposeFrame,
   projectVolumes: ProjectVolumes,
@@ -51,7 +57,8 @@ function ownVolumes(
     (path) => !targets.some((target) => `${path}/`.startsWith(`${target}/`)),
   );
   const at = [...workload.at, service.image === undefined ? 'build' : 'image'];
-  // A first volume could be placed on another host, and would take the service with it.
+  // A service's first volume could be placed on another host, which would move the service away from its absolute
+  // paths.
   const mayLeaveData =
     frame.answers.unanchored?.includes(name) === true &&
     workload.draft.get('constraints') === undefined &&
@@ -97,7 +104,10 @@ function findObstacle({ instances, overrides, service }: ComposeWorkload): strin
   return overlaps ? 'updates that start the new container first' : undefined;
 }
 
-/** The same keys can also ask that an instance stays on its host, and such an instance needs its volume. */
+/**
+ * Returns the key of `x-tepui` that lets an instance move to another host, if any. The values are checked, because the
+ * same keys can also keep an instance on its host, where it needs its volume.
+ */
 function findMovingKey(overrides: ComposeWorkload['overrides']): string | undefined {
   if (overrideValue(overrides, 'service', 'rebalance') === true) return 'rebalance';
   const unreachable = overrideValue(overrides, 'service', 'unreachable');

@@ -1,4 +1,4 @@
-/** Named and anonymous volumes, binds, configs, and mounts of type tmpfs. */
+/** Maps named and anonymous volumes, binds, configs, and mounts of type tmpfs. */
 import { posix } from 'node:path';
 import { configsOf, mapLocalFiles, type LocalFile } from '../files/index.js';
 import type { ComposeFrame, ComposeWorkload } from '../frame.js';
@@ -67,7 +67,7 @@ function mapMounts(
   }
   volumes.push(...ofImages);
   mountVolumes(frame, workload, volumes);
-  // A job runs again when its spec changes, and so after an edit of its files.
+  // Put the files' digests into a job's spec, so that the job runs again after an edit of those files.
   const digests = volumes.flatMap(([name]) => frame.answers.bindDigests?.[name] ?? []);
   if (workload.kind === 'job' && digests.length > 0)
     draft.put('env', 'TEPUI_FILES_DIGEST', digests.sort().join(' '), [...workload.at, 'volumes']);
@@ -78,7 +78,10 @@ function mapMounts(
   mapLocalFiles(frame, workload, local, [...volumes.map(([, { target }]) => target), ...others]);
 }
 
-/** Compose binds a config that has `file`, so `volumes_from` passes it on. A deployed service or job stays without it. */
+/**
+ * Returns a workload's configs and those that it gets through `volumes_from`. Compose binds a config with `file`, so
+ * `volumes_from` passes it on. A workload that is deployed without such a config stays without it.
+ */
 function configsWithBorrowed(
   frame: ComposeFrame,
   workload: ComposeWorkload,
@@ -128,7 +131,10 @@ function tmpfsOf({ mount: { tmpfs: { size, mode } = {} }, target, readOnly }: Us
   return options.length === 0 ? target : `${target}:${options.join(',')}`;
 }
 
-/** Compose keeps one when it replaces the container. One inside a bind only uncovers the image's files, so replicas can share it. */
+/**
+ * Returns the cluster name of an anonymous volume, which Compose keeps when it replaces the container. Replicas may
+ * share one only if it lies inside a bind, where it just uncovers the image's files.
+ */
 function anonymous(
   frame: ComposeFrame,
   projectVolumes: ProjectVolumes,

@@ -3,14 +3,17 @@ import type { ComposeFrame, ComposeWorkload } from '../frame.js';
 import { withBindSource } from './bind-sources.js';
 import type { Use } from './use.js';
 
-/** Above what a spec can hold. More are refused before they multiply through `volumes_from`. */
+/** The most mounts of one service, which is more than a spec can hold. It stops `volumes_from` from multiplying them. */
 const MOST_USES = 256;
 
-/** Each service's mounts and those of its `volumes_from`, whose services come before it. The loader has refused cycles. */
+/**
+ * Returns each service's mounts, including those of its `volumes_from`. The services named there come before it in the
+ * result. The loader has refused cycles.
+ */
 export function usesByWorkload(frame: ComposeFrame): Map<ComposeWorkload, Use[]> {
   const workloads = [...frame.workloads.values()];
   const known = new Map<ComposeWorkload, Use[]>();
-  // A chain can be too long for recursion.
+  // Use a stack, because a chain of `volumes_from` can be too long for recursion.
   const pending = workloads.toReversed();
   for (let next = pending.pop(); next !== undefined; next = pending.pop()) {
     if (known.has(next)) continue;
@@ -28,7 +31,7 @@ export function lenderOf({ workloads }: ComposeFrame, entry: string): ComposeWor
   return entry.startsWith('container:') ? undefined : workloads.get(entry.split(':')[0]!);
 }
 
-/** By target, so that their order in the file changes no spec. */
+/** Returns one service's mounts sorted by target, so that reordering them in the file does not change the spec. */
 function collectUses(
   frame: ComposeFrame,
   workload: ComposeWorkload,

@@ -1,4 +1,7 @@
-/** Each volume becomes a shared volume with a name of its own, so no edit of a service decides where the data is. */
+/**
+ * Turns each of a project's volumes into a shared volume with its own name, so that editing a service never changes
+ * where the data is.
+ */
 import { isRecord, type KeyPath } from '../../../../../base/documents/index.js';
 import type { ComposeFrame, VolumeNeed, ComposeWorkload } from '../frame.js';
 import { asLabel } from '../names.js';
@@ -7,12 +10,15 @@ import { COPY_KEYS, copyOverrides, OVERRIDES, overrideValue, overridesIn } from 
 const KEYS = ['size', 'constraints', 'name', 'backup', ...COPY_KEYS];
 
 interface ProjectVolume {
-  /** What the volume is in the project. Two of these must not get one name. */
+  /** Describes the volume's source in the project. Two different sources must not get the same name in the cluster. */
   readonly identity: string;
   readonly role: unknown;
 }
 
-/** A spec with a volume cannot run on every agent, run two versions side by side, or have the role `*`. */
+/**
+ * Returns whether a workload can have volumes. It cannot if it runs on every agent, runs two versions side by side, or
+ * has the role `*`.
+ */
 export function allowsVolumes({ instances, overrides, draft }: ComposeWorkload): boolean {
   const { strategy = 'rolling' } = isRecord(overrides['update']) ? overrides['update'] : {};
   return (
@@ -28,7 +34,7 @@ export class ProjectVolumes {
     this.frame = frame;
   }
 
-  /** The name in the cluster of a volume of the project's `volumes`. */
+  /** Registers a use of one of the project's `volumes`, and returns that volume's name in the cluster. */
   named(key: string, user: ComposeWorkload): string {
     const { frame } = this;
     const at = ['volumes', key];
@@ -62,7 +68,7 @@ export class ProjectVolumes {
     return name;
   }
 
-  /** For an anonymous volume, or a bind. */
+  /** Registers a use of the volume `name`, which stands for an anonymous volume or a bind, and returns the name. */
   implied(
     name: string,
     origin: Exclude<VolumeNeed['origin'], { kind: 'named' }>,
@@ -89,7 +95,7 @@ export class ProjectVolumes {
     return `${this.frame.group}/volumes/${asLabel(key)}`;
   }
 
-  /** Whether this is its first use. */
+  /** Records a use of a volume's name, and reports a clash of names or roles. Returns whether this is the first use. */
   private claim(name: string, identity: string, user: ComposeWorkload, at: KeyPath): boolean {
     const role = overrideValue(user.overrides, user.kind, 'role') ?? user.draft.get('role');
     const first = this.known.get(name);
@@ -107,7 +113,7 @@ export class ProjectVolumes {
     return first === undefined;
   }
 
-  /** In a Compose file, `backup.service` is a key of `services`. */
+  /** Replaces `backup.service`, which is a key of the file's `services`, with that service's name in the cluster. */
   private withClusterName(backup: unknown, at: KeyPath): unknown {
     if (!isRecord(backup) || typeof backup['service'] !== 'string') return backup;
     const user = this.frame.workloads.get(backup['service']);

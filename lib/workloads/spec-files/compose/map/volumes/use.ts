@@ -5,10 +5,10 @@ import type { ComposeWorkload } from '../frame.js';
 export interface Use {
   readonly mount: ComposeMount;
   readonly at: KeyPath;
-  /** The service that lists it. With `volumes_from`, that is another one. */
+  /** The service that lists the mount. With `volumes_from`, that is not the service that gets it. */
   readonly owner: ComposeWorkload;
   readonly target: string;
   readonly readOnly: boolean;
-  /** The source of a bind for messages and names, if its key does not have it in that form. */
+  /** The bind's source as messages and volume names show it, if that differs from what its key says. */
   readonly written?: string;
 }
