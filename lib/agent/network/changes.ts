@@ -1,14 +1,17 @@
-// The commands that turn what a host has into a layout. Each is a line for `ip -batch` or `bridge -batch`.
+// Computes the commands that bring a host to a layout. Each is a line for `ip -batch` or `bridge -batch`.
 import type { NetworkLink, NetworkNamespace, KernelRoute, RouterNamespace } from './host.js';
 import { TUNNEL, UPLINK, routeMetric, type NetworkLayout } from './layout.js';
 
-/** In the order in which they run. */
+/** Commands for the host's and the router's namespace. The host's run first. */
 export interface Commands {
   readonly host: readonly string[];
   readonly router: readonly string[];
 }
 
-/** `routerFile`: where the router's namespace is mounted. Devices take their routes and neighbours with them when they go. */
+/**
+ * Returns the commands that create or correct the uplink and the tunnel. `routerFile` is where the router's namespace
+ * is mounted. Deleting a device deletes its routes and neighbours too.
+ */
 export function deviceChanges(
   { name, own, settings, mtu, uplinkMtu, label }: NetworkLayout,
   routerFile: string,
@@ -37,12 +40,12 @@ export function deviceChanges(
   return {
     host: [
       ...when(outer !== undefined && !keepsUplink, `link delete ${name}`),
-      // With an address of our choice, udev does not change it later.
+      // The MAC address is explicit, so that udev does not change it later.
       ...when(
         !keepsUplink,
         `link add ${name} address ${own.mac.replace(/^02/, '06')} type veth peer name ${UPLINK} netns ${routerFile}`,
       ),
-      // The device is the router's, but its socket stays in the namespace of the command that made it.
+      // The host creates the router's tunnel, because a VXLAN socket stays in the namespace that created the device.
       ...when(
         hasTunnel && !keepsTunnel,
         `link add ${TUNNEL} address ${own.mac} netns ${routerFile} type vxlan id ${own.vni} local ${own.address} dstport ${settings.port} nolearning`,
@@ -57,7 +60,7 @@ export function deviceChanges(
   };
 }
 
-/** For devices that are as they should be. */
+/** Returns the commands that correct routes, neighbours and forwarding entries. The devices must be correct already. */
 export function routeChanges(
   { name, tunnelled, hostRoutes, routerRoutes }: NetworkLayout,
   host: NetworkNamespace,
@@ -73,7 +76,7 @@ export function routeChanges(
     tunnelled,
     ({ mac, address }) => [mac, address],
   );
-  // The CNI plug-in has the routes to instances.
+  // Leave out the routes to instances, which the CNI plug-in manages.
   const inRouter = router.routes.filter(({ dev, type }) => dev === UPLINK || dev === TUNNEL || type);
   return {
     bridge: [
@@ -93,7 +96,7 @@ export function routeChanges(
   };
 }
 
-/** What removes all of an agent's devices and routes from the host. */
+/** Returns the commands that remove an agent's device and routes from the host. */
 export function hostRemovals(name: string, host: NetworkNamespace): string[] {
   const links = host.links.filter(({ ifname }) => ifname === name);
   return [...routeCommands(ownRoutes(name, host), []), ...links.map(() => `link delete ${name}`)];

@@ -31,12 +31,12 @@ export interface ClusterNetworkOptions extends AgentNetworkSettings {
 /** How often the host is compared with the plan, since a firewall's reload may remove rules. */
 const REVIEW_MS = 10_000;
 const RETRY_MS = 2000;
-/** The changes of this time come in one plan. */
+/** The pause between requests for the plan, so that changes in quick succession arrive in one plan. */
 const GATHER_MS = 100;
 
 /**
- * The agent's part in the cluster network. It has devices while the masters want the network, or a container uses it.
- * As an isolator it is the first of the chain, so that it hears last of a container's end.
+ * Builds this agent's part of the cluster network, and keeps it while the masters want the network or a container uses
+ * it. It is the first isolator of the chain, so that it is the last to clean up after a container.
  */
 export class ClusterNetwork implements Isolator {
   private readonly options: ClusterNetworkOptions;
@@ -47,13 +47,16 @@ export class ClusterNetwork implements Isolator {
     string,
     { readonly container: Container; address?: string; netns?: string }
   > = new Map();
-  /** The masters' last word, and the plan in force. They differ while containers use a subnet that the newer one lacks. */
+  /**
+   * `offered` is the masters' latest plan, `saved` the plan in force, and `written` the plan on disk. `saved` lags
+   * while containers use a subnet that `offered` lacks.
+   */
   private offered: Omit<SavedPlan, 'released'>;
   private saved: SavedPlan;
   private written: SavedPlan;
   /** The last layout that was applied. */
   private layout: NetworkLayout | undefined;
-  /** The namespace for which `users` are up. */
+  /** The id of the router namespace for which `users` have been brought up. */
   private servedRouter: number | undefined;
   private report: api.NetworkReport | undefined;
   private phase: 'recovering' | 'running' | 'closed' = 'recovering';
@@ -71,7 +74,7 @@ export class ClusterNetwork implements Isolator {
     this.offered = this.written = this.saved = readPlan(options.file) ?? NO_PLAN;
   }
 
-  /** Whether `cluster` means this network, and not a CNI network of that name. */
+  /** Whether the cluster network is configured. If not, `cluster` is the name of an ordinary CNI network. */
   get isOn(): boolean {
     return this.saved.plan.settings !== undefined;
   }
@@ -81,7 +84,7 @@ export class ClusterNetwork implements Isolator {
     const { enabled, pluginDirs } = this.options;
     if (this.layout !== undefined) return true;
     if (!enabled || this.offered.plan.settings === undefined) return false;
-    // Each launch asks, and the search for the tools takes dozens of system calls.
+    // Cache the result: each launch asks, and the search for the tools takes dozens of system calls.
     const nowMs = performance.now();
     if (nowMs >= this.tools.validUntilMs)
       this.tools = { areInstalled: toolObstacle(pluginDirs) === undefined, validUntilMs: nowMs + RETRY_MS };
@@ -92,7 +95,10 @@ export class ClusterNetwork implements Isolator {
     return this.offered.plan.encryption !== undefined;
   }
 
-  /** Before `start`, so that after a reboot no task runs without the tunnel. */
+  /**
+   * Restores the WireGuard tunnel from the saved plan. Call it before `start`, so that after a reboot no task runs
+   * unencrypted.
+   */
   restoreEncryption(): Promise<void> {
     return (this.work = this.reviewEncryption());
   }
@@ -105,7 +111,7 @@ export class ClusterNetwork implements Isolator {
     this.users.push(user);
   }
 
-  /** A container that outlived the last agent process. */
+  /** Records a container that survived the agent's restart. */
   found(container: Container, attachment: CniAttachment): void {
     this.containers.set(container.id, {
       container,
@@ -114,7 +120,7 @@ export class ClusterNetwork implements Isolator {
     });
   }
 
-  /** Once all such containers are found. Never rejects. */
+  /** Starts the reviews. Call it once `found` has recorded all recovered containers. Never rejects. */
   start(): Promise<void> {
     this.phase = 'running';
     this.publish('');
@@ -131,20 +137,20 @@ export class ClusterNetwork implements Isolator {
     this.stream?.abort();
   }
 
-  /** The agent was removed. What it has on the host goes with the last container. */
+  /** Leaves the network after the agent's removal. Its devices go when the last container exits, and encryption stays. */
   withdraw(): Promise<void> {
     this.disconnected();
     this.offered = withEncryption({ ...this.offered, plan: NO_PLAN.plan }, this.offered.plan);
     return this.review();
   }
 
-  /** After `withdraw`, once no task is left that could send plain text. */
+  /** Removes the WireGuard tunnel. Call it after `withdraw`, once no task is left that could send plain text. */
   leaveEncryption(): Promise<void> {
     this.offered = { ...NO_PLAN };
     return this.review();
   }
 
-  /** With `leave-tasks`, devices and rules stay, so that traffic goes on. Never rejects. */
+  /** Stops managing the network. With `leave-tasks`, devices and rules stay, so that traffic continues. Never rejects. */
   async stop(mode: 'leave-tasks' | 'end-tasks'): Promise<void> {
     this.phase = 'closed';
     this.disconnected();
@@ -157,7 +163,9 @@ export class ClusterNetwork implements Isolator {
     if (mode === 'end-tasks') await this.options.encryption.review(undefined, '');
   }
 
-  /** How to attach the container. Throws if the agent has not joined. */
+  /**
+   * Registers the container, and returns the settings for attaching it. Throws if the agent has not joined the network.
+   */
   async admit(
     container: Container,
     publishesPorts: boolean,
@@ -177,7 +185,7 @@ export class ClusterNetwork implements Isolator {
     };
   }
 
-  /** The task or pod of a service's instance, if it has an address here. */
+  /** Returns the container (task or pod) of a service's instance, if it has an address on this agent. */
   findInstance(id: string): Container | undefined {
     return [...this.containers.values()].find(
       ({ container: { frameworkId, executorId }, address }) =>
@@ -201,7 +209,9 @@ export class ClusterNetwork implements Isolator {
     if (entry.address !== undefined) for (const user of this.users) await user.detached?.(entry.address);
   }
 
-  /** Null unless it has joined. Callers share a probe that is under way. */
+  /**
+   * Tests the network for `tepui doctor`. Returns null if the agent has not joined. Concurrent callers share one probe.
+   */
   probe(): Promise<NetworkProbe | null> {
     const { layout } = this;
     if (layout === undefined) return Promise.resolve(null);
@@ -236,7 +246,10 @@ export class ClusterNetwork implements Isolator {
     }
   }
 
-  /** Resolves after a review that began after the call. Reviews never overlap. */
+  /**
+   * Queues a review, which brings the host in line with the plan. Resolves after one that began after the call. Reviews
+   * never overlap.
+   */
   private review(): Promise<void> {
     return (this.queued ??= this.work.then(() => {
       this.queued = undefined;
@@ -257,13 +270,13 @@ export class ClusterNetwork implements Isolator {
     this.timer = setTimeout(() => void this.review(), delayMs).unref();
   }
 
-  /** A tunnel stays while no plan is known, as when the plan's file is lost. */
+  /** Applies the plan's encryption. While no plan is known, as when its file is lost, an existing tunnel stays. */
   private async reviewEncryption(): Promise<void> {
     const { offered } = this;
     if (offered !== NO_PLAN) await this.options.encryption.review(offered.plan.encryption, offered.clusterId);
   }
 
-  /** Returns why the agent cannot join. */
+  /** Builds or removes devices, routes and rules to match the plan. Returns why the agent cannot join, if it cannot. */
   private async reconcile(): Promise<string | undefined> {
     const isCurrent = await this.adopt();
     const { plan, clusterId } = this.saved;
@@ -279,7 +292,7 @@ export class ClusterNetwork implements Isolator {
     const { name } = this.driver;
     const host = await this.driver.read('host');
     const overlap = overlapObstacle(settings, { address, name, clusterId }, host);
-    // Instances that run must go on learning of their peers.
+    // An overlap does not stop the updates while instances run, since they must keep learning of their peers.
     const obstacle = addressObstacle(address, plan, host) ?? (isUsed ? undefined : overlap);
     if (obstacle !== undefined && !isUsed) await this.remove();
     const own = members.find(({ agent_id }) => agent_id === plan.agent_id);
@@ -315,7 +328,10 @@ export class ClusterNetwork implements Isolator {
     this.returnPathFault = error;
   }
 
-  /** Puts the masters' plan in force, unless containers depend on the old one. Its encryption never waits. */
+  /**
+   * Puts the masters' plan in force, or returns false if containers depend on the old one. Encryption is always adopted
+   * at once.
+   */
   private async adopt(): Promise<boolean> {
     const { plan, clusterId } = this.offered;
     const before = this.saved;
@@ -378,7 +394,7 @@ export class ClusterNetwork implements Isolator {
     const attached = [...this.containers.values()].flatMap(({ container, address }) =>
       address === undefined ? [] : { container, address },
     );
-    // No namespace has this number, so after a failure the users go down before the next try.
+    // -1 matches no namespace, so after a failure here the users are taken down before the next try.
     this.servedRouter = -1;
     for (const user of this.users) await user.up(router, attached);
     this.servedRouter = driver.routerId;
@@ -406,12 +422,12 @@ export class ClusterNetwork implements Isolator {
   }
 }
 
-/** Empty if the plan has none for the agent. */
+/** Returns this agent's subnet in the plan, or '' if it has none. */
 function subnetIn({ members, agent_id: own }: api.NetworkPlan): string {
   return members.find(({ agent_id }) => agent_id === own)?.subnet ?? '';
 }
 
-/** What cannot change under a container. */
+/** Returns the parts of a plan that must not change while a container is attached. */
 function basisOf(plan: api.NetworkPlan): unknown[] {
   return [plan.agent_id, subnetIn(plan), plan.settings];
 }

@@ -14,7 +14,10 @@ import { ROUTER_TABLE, hostRules, iptablesRules, routerRules, tasksTable, withou
 type Place = 'host' | 'router';
 
 const TOOL_LIMIT_MS = 20_000;
-/** A new namespace inherits some of the host's values. `fib` rules do the work of rp_filter, and `tepui doctor` counts on every ICMP error. */
+/**
+ * The router's sysctls, set explicitly because a new namespace inherits some of the host's. `fib` rules replace
+ * rp_filter, and ICMP errors are not rate-limited because `tepui doctor` relies on each.
+ */
 const ROUTER_SYSCTLS = {
   'ipv4/ip_forward': 1,
   'ipv4/icmp_ratelimit': 0,
@@ -30,7 +33,10 @@ const ROUTER_SYSCTLS = {
 /** Reads the host's network, and runs the commands that change it. It decides nothing. */
 export class NetworkDriver {
   readonly name: string;
-  /** Made first and removed last. It holds the mount of the router's namespace, and the addresses in use. */
+  /**
+   * The directory with the mount of the router's namespace, and the addresses in use. It is created first and removed
+   * last.
+   */
   readonly directory: string;
   readonly routerFile: string;
   /** The last script for each table, and how nft listed the result. */
@@ -48,7 +54,7 @@ export class NetworkDriver {
     return fs.existsSync(this.directory);
   }
 
-  /** Another number for each namespace of the router; undefined without one. */
+  /** The inode of the router's namespace, which changes when the router is recreated. Undefined if there is no router. */
   get routerId(): number | undefined {
     return isNamespace(this.routerFile) ? fs.statSync(this.routerFile).ino : undefined;
   }
@@ -60,12 +66,15 @@ export class NetworkDriver {
     ).toString();
   }
 
-  /** For a command that changes nothing. */
+  /** Runs a read-only command, or returns its cached output if nothing has changed. */
   show(place: Place, tool: ListingTool, args: readonly string[]): Promise<string> {
     return this.listings[place].read(tool, args, () => this.run(place, tool, args));
   }
 
-  /** Until the next listing, nothing of this process keeps the router's namespace alive. */
+  /**
+   * Closes the netlink sockets in the router's namespace, so that this process does not keep it alive until the next
+   * listing.
+   */
   release(): void {
     this.listings.router.forget();
   }
@@ -76,7 +85,10 @@ export class NetworkDriver {
     return { routes, links: await this.list<NetworkLink>(place, 'ip', '-details address show') };
   }
 
-  /** Rules come before the devices whose traffic they filter. Returns the number of changes. */
+  /**
+   * Applies the layout, and returns the number of changes. Rules are written before the devices whose traffic they
+   * filter.
+   */
   async apply(layout: NetworkLayout, found: NetworkNamespace): Promise<number> {
     if (this.routerId === undefined) await this.makeRouter();
     let changes = await this.setTable('host', this.name, hostRules(layout));
@@ -99,11 +111,14 @@ export class NetworkDriver {
     return changes + (await this.batch('host', 'ip', routes.host));
   }
 
-  /** May be repeated. It leaves the host's forwarding on, which others may need. */
+  /**
+   * Removes the agent's router, devices, routes and rules. IP forwarding stays on, since others may need it. May be
+   * repeated.
+   */
   async remove(): Promise<void> {
     if (!this.exists) return this.release();
     await removeReturnPath(this);
-    // The kernel would remove it with the namespace, but only some time later.
+    // Delete the tunnel now. The kernel would delete it with the namespace, but only some time later.
     if (this.routerId !== undefined && hasTunnel(await this.read('router')))
       await this.batch('router', 'ip', [`link delete ${TUNNEL}`]);
     await this.batch('host', 'ip', hostRemovals(this.name, await this.read('host')));
@@ -141,7 +156,10 @@ export class NetworkDriver {
     };
   }
 
-  /** Also where a firewall's reload has removed or emptied it. */
+  /**
+   * Writes an nftables table if its script has changed, or a firewall's reload has altered it. Returns 1 if it did,
+   * else 0.
+   */
   async setTable(place: Place, name: string, script: string): Promise<number> {
     const list = (): Promise<string> =>
       this.show(place, 'nft', ['list', 'table', 'ip', name]).catch(() => '');
@@ -176,7 +194,7 @@ export class NetworkDriver {
 
   async batch(place: Place, tool: string, lines: readonly string[]): Promise<number> {
     if (lines.length === 0) return 0;
-    // Some changes of a device that is down have no event.
+    // Drop the cached listings, since netlink does not report some changes to a device that is down.
     await this.run(place, tool, ['-batch', '-'], `${lines.join('\n')}\n`).finally(() =>
       this.listings[place].forget(),
     );

@@ -1,6 +1,6 @@
 // What `ip`, `bridge` and `iptables` say about a network namespace.
 
-/** The agents of a host share it. It has the host's address too. */
+/** The WireGuard device that all agents of a host share. It carries the host's address, as the physical link does. */
 export const WIREGUARD_DEVICE = 'tepui-wg';
 
 export interface NetworkLink {
@@ -13,7 +13,7 @@ export interface NetworkLink {
 }
 
 export interface KernelRoute {
-  /** `default`, an address or a subnet. */
+  /** The destination: `default`, an address or a subnet. */
   readonly dst: string;
   readonly type?: string;
   readonly gateway?: string;
@@ -29,7 +29,7 @@ export interface NetworkNamespace {
 }
 
 export interface RouterNamespace extends NetworkNamespace {
-  /** Of the tunnel. */
+  /** The neighbour entries of the VXLAN tunnel. */
   readonly neighbours: readonly { readonly dst: string; readonly lladdr?: string }[];
   readonly forwarding: readonly { readonly mac: string; readonly dst?: string }[];
 }

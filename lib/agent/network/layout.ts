@@ -14,20 +14,23 @@ const VXLAN_BYTES = 50;
 const WIREGUARD_BYTES = 80;
 const ETHERNET_MTU = 1500;
 
-/** An agent in the network. All of it follows from its subnet and address, so agents need not exchange anything. */
+/** An agent in the network. Everything is derived from its subnet and address, so agents need not exchange anything. */
 export interface NetworkAgent {
   readonly agentId: string;
   readonly address: string;
   readonly subnet: string;
   readonly gateway: string;
   readonly hostAddress: string;
-  /** Of its tunnel device. The agents of one host share the UDP port, and are told apart by the VNI. */
+  /**
+   * The MAC address of the agent's tunnel device. The agents of one host share the UDP port, and are told apart by
+   * `vni`.
+   */
   readonly mac: string;
   readonly vni: number;
 }
 
 export interface NetworkLayout {
-  /** Of the host's end of the uplink, and of the host's nftables table. */
+  /** The name of the host's end of the uplink, and of the host's nftables table. */
   readonly name: string;
   readonly settings: api.NetworkSettings;
   readonly own: NetworkAgent;
@@ -35,11 +38,16 @@ export interface NetworkLayout {
   /** The peers that are reached through the tunnel. */
   readonly tunnelled: readonly NetworkAgent[];
   readonly mtu: number;
-  /** Encryption does not lower it, so instances from before a switch reach other networks as they did. */
+  /**
+   * The uplink's MTU. Encryption does not lower it, so instances that predate encryption reach other networks as
+   * before.
+   */
   readonly uplinkMtu: number;
-  /** The most that the host's link can carry for instances. */
+  /** The largest MTU for instances that the host's link can carry. */
   readonly linkMtu: number;
-  /** The alias of the uplink: the cluster, and all that its devices were made from. */
+  /**
+   * The devices' alias. It lists the cluster and the settings that they were created with, so a change can be detected.
+   */
   readonly label: string;
   readonly hostRoutes: readonly KernelRoute[];
   readonly routerRoutes: readonly KernelRoute[];
@@ -55,12 +63,18 @@ export interface NetworkLayoutInput {
   readonly isEncrypted?: boolean;
 }
 
-/** The same for an agent with an emptied data directory, so that it finds what its predecessor left. */
+/**
+ * Derives an agent's device name from its data directory's path, so that an agent with an emptied directory finds the
+ * old device.
+ */
 export function deviceName(dataDir: string): string {
   return DEVICE_PREFIX + createHash('sha256').update(dataDir).digest('hex').slice(0, 7);
 }
 
-/** Marks the host's routes of one agent, and lets several agents have a route to the same range. */
+/**
+ * Returns the metric that marks one agent's routes on the host. It also lets several agents have a route to the same
+ * range.
+ */
 export function routeMetric(name: string): number {
   return 2 ** 28 + Number.parseInt(name.slice(DEVICE_PREFIX.length), 16);
 }
@@ -79,12 +93,12 @@ export function memberOf({ agent_id: agentId, address, subnet }: api.NetworkMemb
     gateway: numberToIpv4(first + 1),
     hostAddress: numberToIpv4(first + 2),
     mac: ['02', '54', ...bytes.map((one) => Number(one).toString(16).padStart(2, '0'))].join(':'),
-    // A range has at most 2^24 addresses, and a subnet at least 16.
+    // The VNI is unique and fits its 24 bits: a range has at most 2^24 addresses, and a subnet at least 16.
     vni: (first % 2 ** 24) / 16 + 1,
   };
 }
 
-/** The host must have the agent's address. */
+/** Computes the agent's devices and routes. One of the host's links must have the agent's address. */
 export function layoutOf(
   { name, clusterId, settings, ...site }: NetworkLayoutInput,
   host: NetworkNamespace,
@@ -94,7 +108,8 @@ export function layoutOf(
     .filter(({ agent_id }) => agent_id !== own.agentId)
     .filter(({ address }) => isLoopback(address) === isLoopback(own.address))
     .map(memberOf);
-  // The kernel's shortcut between two VXLAN devices of one host loses packets that change namespaces, so those go through the host.
+  // Peers on this host are routed through the host: the kernel's shortcut between two local VXLAN devices loses packets
+  // that change namespaces.
   const remote = peers.filter(({ address }) => linkWith(host, address) === undefined);
   const siblings = peers.filter((peer) => !remote.includes(peer));
   const outwards = (dst: string): KernelRoute => ({ dst, gateway: own.hostAddress, dev: UPLINK });
@@ -145,7 +160,7 @@ export function layoutOf(
   };
 }
 
-/** `configured`: the agent's `network.mtu`. */
+/** Returns the MTU of the WireGuard device over this link. `configured` is the agent's `network.mtu`. */
 export function wireguardMtu(link: NetworkLink, configured: number | undefined): number {
   return (configured === undefined ? carriedBy(link) : configured + VXLAN_BYTES) - WIREGUARD_BYTES;
 }
@@ -162,7 +177,7 @@ function throughTunnel({ subnet, gateway }: NetworkAgent): KernelRoute {
   return { dst: subnet, gateway, dev: TUNNEL };
 }
 
-/** None for a peer that is on none of the host's links. */
+/** Returns the direct route to a peer's subnet, or none if the peer is on none of the host's links. */
 function overLink(own: NetworkAgent, peer: NetworkAgent, host: NetworkNamespace): KernelRoute[] {
   const direct = host.routes.find(
     ({ dst, gateway, type }) => dst !== 'default' && !gateway && !type && subnetHas(dst, peer.address),

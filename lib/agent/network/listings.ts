@@ -14,27 +14,30 @@ const GROUPS = {
   rules: 0x80,
   nftables: 0x40,
 } as const;
-/** RTM_NEWNEIGH and RTM_DELNEIGH */
+/** The netlink message types RTM_NEWNEIGH and RTM_DELNEIGH. */
 const NEIGHBOUR_EVENTS: readonly number[] = [28, 29];
 
 interface Subscription {
   readonly fd: number;
-  /** By command line. All began after the subscription. */
+  /** The cached outputs, by command line. Each command began after the subscription, so no change is missed. */
   readonly outputs: Map<string, Promise<string>>;
 }
 
-/** Keeps what tools have listed about a network namespace, until the kernel reports a change of it. */
+/** Caches the output of `ip`, `nft` and similar tools for one network namespace, until netlink reports a change there. */
 export class Listings {
   private readonly routerFile: string | undefined;
-  /** By netlink protocol. */
+  /** The subscriptions to changes, by netlink protocol. */
   private readonly subscriptions: Map<number, Subscription> = new Map();
 
-  /** Without a file, for the host. */
+  /** `routerFile` is the namespace to watch. Without it, the host's is watched. */
   constructor(routerFile?: string) {
     this.routerFile = routerFile;
   }
 
-  /** Calls `run` unless its last output still holds. Counters and IPv6 addresses in that may be old. */
+  /**
+   * Returns the cached output, or calls `run` if there is none. Counters and IPv6 addresses in a cached output may be
+   * stale.
+   */
   read(tool: ListingTool, args: readonly string[], run: () => Promise<string>): Promise<string> {
     const outputs = this.currentOutputs(tool);
     const key = [tool, ...args].join(' ');
@@ -44,12 +47,15 @@ export class Listings {
     return output;
   }
 
-  /** Also lets go of the namespace. */
+  /** Drops the cache and closes the netlink sockets, which keep the namespace alive. */
   forget(): void {
     for (const protocol of this.subscriptions.keys()) this.unsubscribe(protocol);
   }
 
-  /** Undefined where changes have no events, as with iptables-legacy. */
+  /**
+   * Returns the tool's cache, emptied if anything has changed. Undefined if netlink reports no changes, as for
+   * iptables-legacy.
+   */
   private currentOutputs(tool: ListingTool): Subscription['outputs'] | undefined {
     const protocol = tool === 'ip' || tool === 'bridge' ? NETLINK.route : NETLINK.netfilter;
     try {
@@ -85,7 +91,10 @@ export class Listings {
 
 export const HOST_LISTINGS: Listings = new Listings();
 
-/** ARP changes the neighbours of all devices but the tunnel all the time. */
+/**
+ * Returns whether netlink has reported a change. Neighbour events count only for the tunnel: ARP causes them constantly
+ * elsewhere.
+ */
 function hasChanges(fd: number): boolean {
   let tunnel: number | undefined;
   try {

@@ -1,4 +1,4 @@
-// Why an agent cannot join the cluster network. Each text has its remedy.
+// Checks whether an agent can join the cluster network. Each function returns a reason with its remedy, or undefined.
 import { isIPv4 } from 'node:net';
 import { parseSubnet, subnetsOverlap } from '../../base/primitives/index.js';
 import { findTool } from '../../base/tools/index.js';
@@ -8,7 +8,9 @@ import { DEVICE_PREFIX, isLoopback, routeMetric } from './layout.js';
 
 const PACKAGES = { ip: 'iproute2', bridge: 'iproute2', nft: 'nftables', nsenter: 'util-linux' };
 const PLUGINS = ['ptp', 'host-local', 'loopback'];
-/** A wider route, such as a VPN's 0.0.0.0/1, is a default route by another name. */
+/**
+ * The shortest prefix that counts as a network. A wider route, such as a VPN's 0.0.0.0/1, is in effect a default route.
+ */
 const WIDEST_NETWORK = 8;
 
 export function toolObstacle(pluginDirs: readonly string[]): string | undefined {
@@ -51,7 +53,8 @@ export function overlapObstacle(
   const siblings = host.links
     .filter(({ ifname, ifalias }) => ifname.startsWith(DEVICE_PREFIX) && ifalias?.startsWith(`${clusterId} `))
     .map(({ ifname }) => ifname);
-  // A sibling's device has its alias before it has routes.
+  // This finds the routes of the cluster's other agents on this host too, since a device gets its alias before its
+  // routes.
   const ours = new Set([name, ...siblings].map(routeMetric));
   const foreign = host.routes.filter(
     ({ dst, metric = 0 }) =>

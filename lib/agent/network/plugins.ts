@@ -2,7 +2,10 @@ import { ipv4ToNumber, numberToIpv4 } from '../../base/primitives/index.js';
 import type { CniNetwork } from './containers/cni.js';
 import type { NetworkLayout } from './layout.js';
 
-/** `ptp` gives each container a link of its own to the router, so that all its packets pass the router's rules. */
+/**
+ * Returns the cluster network's CNI configuration. `ptp` links each container to the router, so all its packets pass
+ * the router's rules.
+ */
 export function cniNetwork(
   { own, mtu }: NetworkLayout,
   dataDir: string,

@@ -1,4 +1,5 @@
-// How `tepui doctor` tries the way to other agents. A peer's router refuses a datagram with an ICMP error, so no process of the peer has to answer.
+// Tests the paths to other agents for `tepui doctor`. A peer's router answers a datagram with an ICMP error, so no
+// process of the peer has to answer.
 import { createSocket } from 'node:dgram';
 import type { NetworkProbe } from '../../protocol/wire/index.js';
 import { openDatagramSocket } from '../common/platform/netlink.js';
@@ -12,7 +13,10 @@ const TRY_MS = 300;
 const AF_INET = 2;
 const DNS_HEADER_BYTES = 12;
 
-/** In a large cluster, each agent tries those that follow it. */
+/**
+ * Sends a small and a full-sized datagram to each peer. In a large cluster, it tries only the next `MOST_PEERS` by
+ * agent id.
+ */
 export function probePeers({ own, peers, mtu }: NetworkLayout): Promise<NetworkProbe['peers']> {
   const later = peers.filter(({ agentId }) => agentId > own.agentId);
   const chosen = [...later, ...peers.filter(({ agentId }) => agentId < own.agentId)].slice(0, MOST_PEERS);
@@ -31,7 +35,7 @@ export function probeResolver({ own }: NetworkLayout, routerFile: string): Promi
   return new Promise<boolean>((resolve, reject) => {
     const send = (left: number): void => {
       if (left === 0) return resolve(true);
-      // A bare header gets an error for an answer.
+      // The resolver answers a bare DNS header with an error, which is proof enough.
       socket.send(Buffer.alloc(DNS_HEADER_BYTES), RESOLVER_PORT, own.hostAddress);
       timer = setTimeout(send, TRY_MS, left - 1);
     };

@@ -41,7 +41,8 @@ export function guardReplyTable(device: string, onError: (error: Error) => void)
 async function restoreTable(device: string): Promise<void> {
   const nft = (args: readonly string[], input = ''): Promise<unknown> =>
     runTool('nft', args, { input, timeoutMs: TOOL_LIMIT_MS });
-  // Writing the table reports a deletion too. The agent removes the file before it removes the table.
+  // Restore the table only if it is missing, since rewriting it also reports a deletion. Without the file, the agent
+  // has removed it on purpose.
   await nft(['list', 'table', 'ip', replyTable(device)]).catch(async () => {
     if (fs.existsSync(returnPathFile(device))) await nft(['-f', '-'], replyRules(device));
   });

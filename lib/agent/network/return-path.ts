@@ -1,4 +1,5 @@
-// The load balancer connects to this host's instances from its clients' addresses. These rules give it the replies, which the host would forward.
+// The load balancer connects to this host's instances from its clients' addresses. These rules deliver the replies to
+// it, which the host would otherwise forward to the clients.
 import fs from 'node:fs';
 import { returnPathFile, type ReturnPath } from '../../base/tools/index.js';
 import { removeTree } from '../common/confined/index.js';
@@ -15,10 +16,13 @@ interface HostCommands {
   run(place: 'host', tool: 'nft', args: readonly string[], input: string): Promise<string>;
 }
 
-/** Before the rules of encryption, since a client may be another agent's host. */
+/** The policy rule's priority. It precedes encryption's rules, since a client may be another agent's host. */
 const PRIORITY = 5089;
 
-/** systemd-networkd deletes all rules but its own and the kernel's. */
+/**
+ * Returns the policy rule for replies. It claims `protocol kernel`, since systemd-networkd deletes all rules but its
+ * own and the kernel's.
+ */
 function policyRule(device: string): string {
   return `priority ${PRIORITY} iif ${device} fwmark ${REPLY_MARK}/${REPLY_MARK} table ${routeMetric(device)} protocol kernel`;
 }
@@ -28,14 +32,17 @@ async function hasPolicyRule(driver: HostCommands): Promise<boolean> {
   return rules.some(({ priority, iif }) => priority === PRIORITY && iif === driver.name);
 }
 
-/** Rejects on a kernel without nft_socket or policy routing. Load balancers then connect from the host's address. */
+/**
+ * Installs or restores the return path. Rejects on a kernel without nft_socket or policy routing; load balancers then
+ * connect from the host's address.
+ */
 export async function keepReturnPath(
   driver: HostCommands,
   { name, own, settings }: NetworkLayout,
 ): Promise<void> {
   await driver.setTable('host', replyTable(name), replyRules(name));
   const table = routeMetric(name);
-  // A table exists only from its first route on.
+  // Listing fails while the table has no route.
   const routes = await driver.list('host', 'ip', `-4 route show table ${table}`).catch(() => []);
   await driver.batch('host', 'ip', [
     ...(routes.length > 0
@@ -47,7 +54,7 @@ export async function keepReturnPath(
   if (!fs.existsSync(returnPathFile(name))) fs.writeFileSync(returnPathFile(name), JSON.stringify(offer));
 }
 
-/** May be repeated. The route goes with the device. */
+/** Removes the return path, except its route, which goes with the device. May be repeated. */
 export async function removeReturnPath(driver: HostCommands): Promise<void> {
   const { name } = driver;
   await removeTree(returnPathFile(name));

@@ -4,7 +4,7 @@ import { RESOLVER_PORT, UPLINK, type NetworkLayout } from './layout.js';
 
 export const ROUTER_TABLE = 'fabric';
 
-/** The host's table for the agent's tasks in the host's network. */
+/** Returns the name of the host's nftables table for the agent's tasks in the host's network. */
 export function tasksTable(name: string): string {
   return `${name}-tasks`;
 }
@@ -71,8 +71,8 @@ export function routerRules({ own }: NetworkLayout): string {
 }
 
 /**
- * Docker and ufw drop by default in iptables' chains, and no other table can overrule a drop. Each rule is written as
- * `iptables -S` prints it, without `-A`.
+ * Returns the iptables rules that admit the agent's traffic, as `iptables -S` prints them without `-A`. Docker and ufw
+ * drop by default in iptables' chains, and no other table can override a drop.
  */
 export function iptablesRules(name: string): string[] {
   return [

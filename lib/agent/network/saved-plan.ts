@@ -3,7 +3,7 @@ import { isDeepStrictEqual } from 'node:util';
 import { swapFile } from '../../base/tools/index.js';
 import type { api } from '../../protocol/wire/index.js';
 
-/** What lets an agent build its part of the network without a master. */
+/** The plan as it is saved on disk, from which an agent can build its part of the network without a master. */
 export interface SavedPlan {
   readonly plan: api.NetworkPlan;
   readonly clusterId: string;
@@ -17,7 +17,7 @@ export const NO_PLAN: SavedPlan = {
   released: '',
 };
 
-/** `saved` with the encryption of another plan. It is the same object if that changes nothing. */
+/** Returns `saved` with the encryption of another plan, or the same object if that changes nothing. */
 export function withEncryption<T extends Pick<SavedPlan, 'plan'>>(
   saved: T,
   { encryption }: api.NetworkPlan,
@@ -27,7 +27,7 @@ export function withEncryption<T extends Pick<SavedPlan, 'plan'>>(
   return { ...saved, plan: { ...rest, ...(encryption && { encryption }) } };
 }
 
-/** Undefined if the file cannot be read. The masters then send the plan again. */
+/** Reads the saved plan. Returns undefined if the file cannot be read; the masters then send the plan again. */
 export function readPlan(file: string): SavedPlan | undefined {
   try {
     const saved = JSON.parse(fs.readFileSync(file, 'utf8')) as SavedPlan;

@@ -1,8 +1,8 @@
 export interface AgentNetworkSettings {
   readonly enabled: boolean;
-  /** Absent: the address that the masters know the agent by. */
+  /** The host's address for the cluster network. The default is the address that the masters know the agent by. */
   readonly address?: string | undefined;
-  /** Of instances. Absent: the most that the link with that address can carry. */
+  /** The instances' MTU. The default is the most that the link with `address` can carry. */
   readonly mtu?: number | undefined;
   /** Whether the agent may overrule the defaults of the host's firewall, also for the bridge. */
   readonly openFirewall?: boolean | undefined;

@@ -15,11 +15,11 @@ export interface Router {
   readonly resolver: { readonly host: string; readonly port: number };
   /** Runs an nftables script in the router's namespace, as one transaction. */
   nft(script: string): Promise<void>;
-  /** Runs a tool there, and resolves with its output. */
+  /** Runs a tool in the router's namespace, and resolves with its output. */
   run(tool: string, args: readonly string[]): Promise<string>;
-  /** As `run`, in the network of the host or of the container that has this address. It does nothing if none has. */
+  /** Runs a tool in the network namespace of the host or container that has this address. Does nothing if none has. */
   runAt(address: string, tool: string, args: readonly string[]): Promise<void>;
-  /** The name of a table in the host's namespace that goes with the router, and `nft` there. */
+  /** The name of this agent's table for host-network tasks, and a function that runs `nft` in the host's namespace. */
   readonly host: { readonly table: string; nft(args: readonly string[], input?: string): Promise<string> };
 }
 
@@ -29,20 +29,23 @@ export interface Attached {
   readonly address: string;
 }
 
-/** What builds on the network. Calls of `up` and `down` never overlap. */
+/**
+ * A component that builds on the cluster network, such as names and access rules. Calls of `up` and `down` never
+ * overlap.
+ */
 export interface NetworkUser {
-  /** At the agent's start, and whenever the router is new. The agent has not joined until it succeeds. */
+  /** Called at the agent's start, and whenever the router is new. The agent has not joined until this succeeds. */
   up(router: Router, attached: readonly Attached[]): Promise<void>;
-  /** Before the router is removed or replaced, and when the agent process ends. */
+  /** Called before the router is removed or replaced, and when the agent process ends. */
   down(): void | Promise<void>;
-  /** After `down`, if the agent has no use for a router. Also when it was not up in this process. */
+  /** Called after `down` if the agent no longer needs a router, even if `up` was never called in this process. */
   removed?(): Promise<void>;
-  /** Whenever the host is compared with the plan. */
+  /** Called whenever the host is compared with the plan. */
   review?(): Promise<void>;
-  /** For `tepui doctor`: why tasks of this agent get past the access rules. */
+  /** Returns the reasons why tasks of this agent escape the access rules, for `tepui doctor`. */
   gaps?(): string[];
-  /** Before the container's process starts. */
+  /** Called once a container has its address, before its process starts. */
   attached?(container: Container, address: string): Promise<void>;
-  /** The container's network is gone. */
+  /** Called after a container's network has been removed. */
   detached?(address: string): void | Promise<void>;
 }

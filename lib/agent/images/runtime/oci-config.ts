@@ -58,8 +58,8 @@ export function ociProcess(
   const ambient = uid === 0 ? [] : effective;
   return {
     ...command,
-    // A limited caller gets no supplementary groups: runc looks them up in the container's /etc/group, where a group
-    // named `1` may have gid 0.
+    // The groups are dropped for a limited caller without `imageOnly`: runc looks them up in the container's
+    // /etc/group, where a group named `1` may have gid 0.
     user: { uid, gid, additionalGids: limited === true && imageOnly !== true ? [] : groups },
     capabilities: { bounding, effective, permitted: effective, inheritable: ambient, ambient },
     noNewPrivileges,

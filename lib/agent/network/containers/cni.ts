@@ -21,32 +21,38 @@ export interface CniResult {
   readonly dns?: { readonly nameservers?: readonly string[]; readonly search?: readonly string[] };
 }
 
-/** One container in one network. */
+/** One container's attachment to one CNI network. */
 export interface CniAttachment {
   readonly containerId: string;
-  /** What the framework calls the network. */
+  /** The network's name as the framework wrote it. */
   readonly name: string;
-  /** The file at which its network namespace is mounted. */
+  /** The file at which the container's network namespace is mounted. */
   readonly netns: string;
   readonly network: CniNetwork;
-  /** In the cluster network: the file of the namespace that has the other end of the container's link. */
+  /**
+   * The file of the router's namespace, which has the other end of the container's link. Set only in the cluster
+   * network.
+   */
   readonly router?: string;
   readonly pluginDirs: readonly string[];
   readonly ports: readonly PortMapping[];
-  /** Absent until every plug-in has succeeded. */
+  /** The plug-ins' result. Absent until all have succeeded. */
   readonly result?: CniResult;
   /** Where the container reaches its agent's DNS listener. */
   readonly nameserver?: string | undefined;
   /** Where the container reaches its host, if that is not its gateway. */
   readonly hostAddress?: string;
   readonly options?: api.TaskLaunchNetworkOptions | undefined;
-  /** Set if the namespace and the address are another container's: that container's host name. */
+  /** The host name of the container whose namespace and address this one shares, if it shares them. */
   readonly ownerHostname?: string;
 }
 
 const PLUGIN_LIMIT_MS = 45_000;
 const MNT_DETACH = 2;
-/** As under Docker, any user may listen on a low port and ping. A container works without, so a refusal is ignored. */
+/**
+ * The script that lets any user listen on a low port and ping, as in Docker. Containers work without it, so it ignores
+ * failures.
+ */
 const OPEN_TO_USERS = `cd /proc/sys/net/ipv4 || exit 0
 echo 0 > ip_unprivileged_port_start
 echo 0 2147483647 > ping_group_range
@@ -68,7 +74,10 @@ export async function shareNamespace(owner: CniAttachment, { netns }: CniAttachm
   await runTool('mount', ['--bind', owner.netns, netns]);
 }
 
-/** May be repeated, also after a reboot. Calls every plug-in even if one fails. */
+/**
+ * Disconnects the container and unmounts its namespace. Calls every plug-in even if one fails. May be repeated, also
+ * after a reboot.
+ */
 export async function detach(attachment: CniAttachment): Promise<void> {
   const { netns, network } = attachment;
   const mounted = isNamespace(netns);
@@ -83,7 +92,7 @@ export async function detach(attachment: CniAttachment): Promise<void> {
   if (failures.length > 0) throw failures[0]!;
 }
 
-/** False from the moment at which any process begins to detach it. */
+/** Returns whether the container is attached. That is false as soon as any process has begun to detach it. */
 export function isAttached({ netns }: CniAttachment): boolean {
   return !fs.existsSync(detachMark(netns)) && isNamespace(netns);
 }
@@ -102,7 +111,7 @@ export async function callAgain(
     if (plugin.type === type) await call(command, plugin, attachment);
 }
 
-/** Without their prefix lengths. */
+/** Returns the container's IP addresses, without their prefix lengths. */
 export function addressesOf({ result }: CniAttachment): string[] {
   return (result?.ips ?? []).map(({ address }) => address.split('/')[0]!);
 }
@@ -118,7 +127,7 @@ export function isNamespace(file: string): boolean {
 async function call(command: 'ADD' | 'DEL', plugin: Plugin, attachment: CniAttachment): Promise<string> {
   const { containerId, netns, network, pluginDirs, ports, result, router } = attachment;
   const isInRouter = router !== undefined && plugin.type === 'ptp';
-  // The link and the record of its address went with the router.
+  // The router is gone, and with it the link and the record of its address, so there is nothing to delete.
   if (isInRouter && command === 'DEL' && !isNamespace(router)) return '';
   const file = findTool(plugin.type, pluginDirs);
   if (file === undefined)

@@ -1,9 +1,12 @@
-// Configuration files name Docker's resolver by its address. Rules in the container's namespace lead from there to the agent's.
+// The address of Docker's resolver, which configuration files hard-code. NAT rules redirect it to the agent's resolver.
 import { runTool } from '../../../base/tools/index.js';
 
 export const DOCKER_RESOLVER = '127.0.0.11';
 
-/** `target` is `ADDRESS:PORT`. The rules last as long as the namespace, and need no process. */
+/**
+ * Redirects a namespace's queries for Docker's resolver to `target` (`ADDRESS:PORT`). The rules last as long as the
+ * namespace.
+ */
 export async function redirectDockerResolver(netns: string, target: string): Promise<void> {
   const input = `table ip tepui-resolver {
   chain output {

@@ -5,7 +5,9 @@ import type { BindMount } from '../../tasks/supervisor/port.js';
 import { addressesOf, type CniAttachment } from './cni.js';
 
 const NAMES = ['hostname', 'hosts', 'resolv.conf'] as const;
-/** With systemd-resolved, /etc/resolv.conf names a server on loopback, and this file the real ones. */
+/**
+ * The file that lists the real DNS servers under systemd-resolved, where /etc/resolv.conf names only a loopback server.
+ */
 const UPSTREAM_SERVERS = '/run/systemd/resolve/resolv.conf';
 const ANY_SERVER = /^\s*nameserver\s.*$/gm;
 const LOOPBACK_SERVER = /^\s*nameserver\s+(127\.|::1\b).*$/gm;
@@ -15,7 +17,7 @@ ff02::1 ip6-allnodes
 ff02::2 ip6-allrouters
 `;
 
-/** Writes the files of a container's /etc that resolve names. */
+/** Writes the container's `hostname`, `hosts` and `resolv.conf` into its bundle. */
 export function writeNameFiles(
   bundle: string,
   hostname: string,
@@ -34,14 +36,20 @@ export function writeNameFiles(
   }
 }
 
-/** Adds to the file that `writeNameFiles` wrote. Without a gateway, the host is on loopback or out of reach. */
+/**
+ * Appends the spec's extra hosts to the bundle's `hosts`. Without a gateway, the host's own address is taken to be
+ * 127.0.0.1.
+ */
 export function addExtraHosts(bundle: string, hosts: readonly ExtraHost[], attachment?: CniAttachment): void {
   const gateway = attachment?.hostAddress ?? attachment?.result?.ips?.[0]?.gateway ?? '127.0.0.1';
   const lines = hosts.map(({ name, address }) => `${address === HOST_GATEWAY ? gateway : address} ${name}\n`);
   fs.appendFileSync(path.join(bundle, 'hosts'), lines.join(''));
 }
 
-/** A command is one of the host's programs, and knows the host's names. Those on loopback would now mean the command itself. */
+/**
+ * Appends the host's /etc/hosts to the bundle's, for a container without an image, which runs the host's programs.
+ * Loopback entries are left out, since they would now mean the container itself.
+ */
 export function addHostsOfHost(bundle: string): void {
   fs.appendFileSync(
     path.join(bundle, 'hosts'),
@@ -49,7 +57,7 @@ export function addHostsOfHost(bundle: string): void {
   );
 }
 
-/** Of a container with a network of its own, unless its spec has one. */
+/** Returns the default host name of a container that has its own network. */
 export function ownHostname({ id }: { readonly id: string }): string {
   // glibc takes a name of only digits for an address, and does not look it up.
   return id.slice(0, 12).replace(/^\d(?=\d*$)/, 'a');
@@ -59,7 +67,9 @@ export function nameMounts(bundle: string): BindMount[] {
   return NAMES.map((name) => ({ source: path.join(bundle, name), target: `/etc/${name}`, readOnly: true }));
 }
 
-/** Changes whenever the host replaces one of the files that `nameMounts` cover, or a link that leads to it. */
+/**
+ * Returns a value that changes whenever the host replaces a file that `nameMounts` covers, or a symlink to such a file.
+ */
 export function hostFilesVersion(): string {
   return NAMES.flatMap((name) =>
     [fs.lstatSync, fs.statSync].map((stat) => stat(`/etc/${name}`, { throwIfNoEntry: false })),
@@ -89,7 +99,7 @@ function clusterSettings(ofHost: string, { options }: CniAttachment): string {
   if (search.length > 0) kept = kept.replaceAll(/^\s*(search|domain)\s.*$/gm, '');
   if (own.length > 0) kept = kept.replaceAll(/^\s*options\s.*$/gm, '');
   const domains = search.filter((one) => one !== '.');
-  // `db` is asked as it is before any search domain is tried.
+  // With `ndots:0`, a name such as `db` is looked up as it is before any search domain is tried.
   const all = own.some((one) => one.startsWith('ndots:')) ? own : [...own, 'ndots:0'];
   return `${kept}\n${domains.length > 0 ? `search ${domains.join(' ')}\n` : ''}options ${all.join(' ')}\n`;
 }

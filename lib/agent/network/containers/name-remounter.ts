@@ -14,11 +14,14 @@ export interface Remount {
 const MAIN = fileURLToPath(new URL('./remount-main.js', import.meta.url));
 const LIMIT_MS = 60_000;
 
-/** The kernel drops a command's mount on /etc/resolv.conf or /etc/hosts when the host replaces that file. This mounts it again. */
+/**
+ * Restores the mounts on /etc/resolv.conf and /etc/hosts in containers without an image. The kernel drops such a mount
+ * when the host replaces the file.
+ */
 export class NameRemounter implements Isolator {
   private readonly mountsOf: (container: Container) => BindMount[];
   private readonly logger: Logger;
-  /** For each container with such mounts, the version of the host's files that they cover. Empty if that is not known. */
+  /** The `hostFilesVersion` that each container's mounts were last checked against, or '' if that is unknown. */
   private readonly covered: WeakMap<Container, string> = new WeakMap();
   private due: Remount[] = [];
   private isBusy = false;
@@ -45,7 +48,7 @@ export class NameRemounter implements Isolator {
     this.covered.set(container, version);
     const remount = { pid: container.pid, mounts: this.mountsOf(container) };
     if (isIntact(remount)) return;
-    // One process serves all containers of this round.
+    // Batch all containers of this round of checks, so that one process remounts them all.
     if (this.due.length === 0) queueMicrotask(() => void this.remount());
     this.due.push(remount);
   }
@@ -60,10 +63,13 @@ export class NameRemounter implements Isolator {
   }
 }
 
-/** A DHCP client may rewrite the host's file at each renewal, which leaves the mounts in place. */
+/**
+ * Returns whether the mounts are still there. They survive a rewrite in place, which a DHCP client may do at each
+ * renewal.
+ */
 function isIntact({ pid, mounts }: Remount): boolean {
   try {
-    // The task's own paths could lead anywhere, so this reads only its table of mounts.
+    // Read only the task's mount table, since paths inside the task could lead anywhere.
     const rows = fs
       .readFileSync(`/proc/${pid}/mountinfo`, 'utf8')
       .split('\n')

@@ -8,7 +8,7 @@ import type { CniAttachment, CniNetwork } from './cni.js';
 
 export const BRIDGE_DEVICE = 'tepui0';
 
-/** Marathon calls its bridge `mesos-bridge`. */
+/** The names of the built-in bridge network. `mesos-bridge` is Marathon's. */
 const BRIDGE_NAMES = [BRIDGE_NETWORK, 'mesos-bridge'];
 
 const head = { name: z.string(), cniVersion: z.string() };
@@ -18,7 +18,10 @@ const plugin = z.looseObject({
 });
 const fileSchema = z.union([z.object({ ...head, plugins: z.array(plugin).min(1) }), plugin.extend(head)]);
 
-/** The network that a container asks for. Throws if the host lacks it or one of its plug-ins. */
+/**
+ * Returns the configuration of the network that a container asks for. Throws if the host lacks it or one of its
+ * plug-ins.
+ */
 export function networkFor(
   { name, ports }: Extract<NetworkSpec, { kind: 'cni' }>,
   settings: ContainerSettings,
@@ -38,7 +41,7 @@ export function networkFor(
   return network;
 }
 
-/** False in a network of the operator's, also if that is named `bridge`. */
+/** Returns whether the container is on the built-in bridge, and not on an operator's network, even one named `bridge`. */
 export function isOnBridge({ network }: CniAttachment): boolean {
   return network.name === 'tepui' && network.plugins[0]?.['bridge'] === BRIDGE_DEVICE;
 }
@@ -74,14 +77,17 @@ function bridge({ bridgeSubnet }: ContainerSettings): CniNetwork {
     cniVersion: '0.4.0',
     plugins: [
       { type: 'bridge', bridge: BRIDGE_DEVICE, isGateway: true, ipMasq: true, hairpinMode: true, ipam },
-      // For hosts that drop forwarded packets by default, as those with Docker do.
+      // `firewall` is for hosts that drop forwarded packets by default, as those with Docker do.
       { type: 'firewall', backend: 'iptables' },
       { type: 'portmap', capabilities: { portMappings: true } },
     ],
   };
 }
 
-/** A file that cannot be read fails only the network that it names. If it names none, it is blamed for a missing one. */
+/**
+ * Finds a network in `containers.cniConfigDir`. An invalid file fails only the network that it names. A file without a
+ * readable name is mentioned in the error for a missing network.
+ */
 function configuredNetwork(name: string, { cniConfigDir }: ContainerSettings): CniNetwork | undefined {
   if (cniConfigDir === undefined || !fs.existsSync(cniConfigDir)) return undefined;
   const files = fs
@@ -103,7 +109,7 @@ function configuredNetwork(name: string, { cniConfigDir }: ContainerSettings): C
 function readNetworkFile(file: string): { file: string; name?: string | undefined; network?: CniNetwork } {
   let json: unknown;
   try {
-    // Reading a named pipe would stop the agent.
+    // Read only regular files: reading a named pipe would block the agent.
     if (fs.statSync(file).isFile()) json = JSON.parse(fs.readFileSync(file, 'utf8'));
   } catch {
     return { file };

@@ -1,4 +1,4 @@
-// Enters the mount namespaces of running commands, and mounts those of their files in /etc that are gone.
+// This program enters the mount namespaces of running tasks, and restores the mounts that they have lost in /etc.
 import fs from 'node:fs';
 import path from 'node:path';
 import { json } from 'node:stream/consumers';
@@ -14,13 +14,14 @@ function isSameFile(a: fs.Stats, b: fs.Stats): boolean {
 }
 
 function remount({ pid, mounts }: Remount, home: number): void {
-  // It is still being set up, and its mounts might reach the host.
+  // Skip a process that is still being set up, since mounts in its namespace might propagate to the host.
   if (fs.readFileSync(`/proc/${pid}/environ`, 'latin1').includes(`\0${SETUP_VARIABLE}=`)) return;
   const namespace = fs.openSync(`/proc/${pid}/ns/mnt`, 'r');
   const isIn = (kind: string, file: string): boolean =>
     isSameFile(fs.statSync(`/proc/${pid}/ns/${kind}`), fs.statSync(file));
   try {
-    // The pid may be another process's by now. And with a user namespace of its own, a task decides where each path leads.
+    // Skip a pid that another process has reused, and a task with its own user namespace, which controls where paths
+    // lead.
     const isTask = mounts.every(({ source }) => isIn('net', path.join(path.dirname(source), 'net')));
     if (
       !isTask ||

@@ -6,7 +6,10 @@ import { BRIDGE_DEVICE, isOnBridge } from '../containers/networks.js';
 import { iptables } from '../firewall/tools.js';
 import { Resolver, type ResolverOptions } from './resolver/resolver.js';
 
-/** The agents of a host share the bridge, so each needs a port. These are above those of outgoing connections. */
+/**
+ * The range of the resolvers' ports, above the ephemeral ports. Agents of one host share the bridge, so each needs its
+ * own.
+ */
 const PORTS = { first: 61_000, count: 4500 };
 
 /** Forwards the queries of containers on the bridge to resolvers on the host's loopback. Its process runs only while a container uses it. */
@@ -14,7 +17,7 @@ export class BridgeResolver {
   private readonly resolver: Resolver;
   private readonly port: number;
   private readonly logger: Logger;
-  /** The ids of containers. */
+  /** The ids of the containers that use the resolver. */
   private readonly users: Set<string> = new Set();
   private isServing = false;
   private work: Promise<unknown> = Promise.resolve();
@@ -26,7 +29,10 @@ export class BridgeResolver {
     this.logger = options.logger;
   }
 
-  /** Resolves with the container's name server. Without one, it warns, and the container still starts. */
+  /**
+   * Sets up DNS for a container, and resolves with its name server. A failure only logs a warning, so the container
+   * still starts.
+   */
   admit(attachment: CniAttachment): Promise<string | undefined> {
     return this.inTurn(async () => {
       if (!isOnBridge(attachment)) throw new Error(`the network ${attachment.name} has no name server`);
@@ -37,7 +43,7 @@ export class BridgeResolver {
     });
   }
 
-  /** A resolver that nobody claims exits by itself. */
+  /** Resumes serving a recovered container. If no container is recovered, a leftover resolver process exits by itself. */
   recover(attachment: CniAttachment): void {
     if (attachment.nameserver !== DOCKER_RESOLVER) return;
     this.users.add(attachment.containerId);
@@ -54,7 +60,7 @@ export class BridgeResolver {
     });
   }
 
-  /** The process goes on answering. */
+  /** Disconnects from the resolver process, which keeps answering. */
   close(): void {
     this.resolver.leave();
   }
@@ -77,7 +83,7 @@ export class BridgeResolver {
     this.isServing = true;
   }
 
-  /** For hosts that drop by default, as with ufw. */
+  /** Returns the iptables rules that admit queries from the bridge on hosts that drop by default, as with ufw. */
   private inputRules(): string[][] {
     return ['udp', 'tcp'].map((one) =>
       `INPUT -i ${BRIDGE_DEVICE} -p ${one} --dport ${this.port} -j ACCEPT`.split(' '),

@@ -6,16 +6,16 @@ import type { DnsEndpoint } from '../../../workloads/dns/index.js';
 import { CATALOGUE_CHANGE, NAME_RECORDS, type api } from '../../../protocol/wire/index.js';
 import type { Questions } from '../../common/questions.js';
 
-/** The changes of this time come in one message. */
+/** The pause between requests for the catalogue, so that changes in quick succession arrive in one message. */
 const GATHER_MS = 100;
 const RETRY_MS = 1000;
 const QUESTION_LIMIT_MS = 2000;
-/** Questions about names that wait for the master, so that a task cannot flood it. */
+/** The most name lookups that may wait for the master at once, so that a task cannot flood it. */
 const QUESTION_LIMIT = 32;
 
-/** An agent's copy of the catalogue. It follows the masters only while someone watches it. */
+/** An agent's copy of the service catalogue. It is updated from the masters only while it has a watcher. */
 export class AgentCatalogue {
-  /** The copy cannot follow, and would give old answers although a master has the right ones. */
+  /** Whether the catalogue is too large to copy. The copy is then stale, so lookups must ask a master. */
   isTooLarge = false;
   private readonly questions: Pick<Questions, 'ask'>;
   private readonly logger: Logger;
@@ -41,12 +41,12 @@ export class AgentCatalogue {
     return this.copy.tasks;
   }
 
-  /** Reads the saved copy, once. It comes before `watch`. */
+  /** Reads the saved copy, once. Call it before `watch`. */
   async load(): Promise<void> {
     await (this.loaded ??= this.copy.load());
   }
 
-  /** Calls back after each change, until the result is called. */
+  /** Calls `watcher` after each change. Returns a function that stops the watching. */
   watch(watcher: () => void): () => void {
     this.watchers.add(watcher);
     this.startFollowing();
@@ -105,7 +105,10 @@ export class AgentCatalogue {
     for (const watcher of this.watchers) watcher();
   }
 
-  /** For the names of tasks, masters and agents, and for those that may not exist. */
+  /**
+   * Asks the master about a name that the copy lacks, such as a task's, master's or agent's. Null means that it does
+   * not exist.
+   */
   ask(name: string): Promise<DnsEndpoint[] | null> {
     const { stream, asked } = this;
     if (stream === null) throw noMaster();

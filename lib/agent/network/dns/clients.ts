@@ -1,10 +1,10 @@
-// Who may use an agent's DNS listener, and how its containers find it.
+// Decides which clients may use an agent's DNS listener, and at which address its containers reach it.
 import { isOwnAddress } from '../../../workloads/dns/index.js';
 import { parseAddress, subnetMatcher } from '../../../protocol/net/index.js';
 import type { CniResult } from '../containers/cni.js';
 import type { AgentDnsOptions } from './settings.js';
 
-/** resolv.conf cannot name another. */
+/** The only port that containers can use, since resolv.conf cannot name a port. */
 const DNS_PORT = 53;
 
 export function admitter({ allow }: AgentDnsOptions, bridgeSubnet: string): (address: string) => boolean {
@@ -12,7 +12,10 @@ export function admitter({ allow }: AgentDnsOptions, bridgeSubnet: string): (add
   return (address) => isAllowed(address) || isOwnAddress(address);
 }
 
-/** The address at which a container with these addresses reaches the listener. Undefined if it does not, or would be refused. */
+/**
+ * Returns the address at which a container with these IPs reaches the DNS listener. Undefined if it cannot, or would be
+ * refused.
+ */
 export function nameserverFor(
   dns: AgentDnsOptions | undefined,
   bridgeSubnet: string,
@@ -28,7 +31,7 @@ export function nameserverFor(
       admits(address.split('/')[0]!) && (host === '::' || address.includes(':') === host.includes(':')),
   );
   if (!isEverywhere) return usable.length === 0 ? undefined : host;
-  // A bridge that has just been made is not among the host's interfaces yet.
+  // Check the bridge's subnet too: a bridge that was just created is not among the host's interfaces yet.
   const isOnBridge = subnetMatcher([bridgeSubnet]);
   return usable.map(({ gateway = '' }) => gateway).find((one) => isOnBridge(one) || isOwnAddress(one));
 }

@@ -1,16 +1,19 @@
 export interface ResolverSettings {
   readonly domains: readonly string[];
   readonly ttlSeconds: number;
-  /** Each an IP address, with or without a port. Absent: the host's resolvers. Empty: nothing is forwarded. */
+  /**
+   * The upstream DNS servers, each an IP address with an optional port. Absent: the host's resolvers. Empty: nothing is
+   * forwarded.
+   */
   readonly forwarders?: readonly string[] | undefined;
 }
 
 export interface AgentDnsSettings extends ResolverSettings {
-  /** Subnets that may ask, besides this host and its bridge. */
+  /** The subnets that may send queries, besides this host and its bridge. */
   readonly allow: readonly string[];
 }
 
 export interface AgentDnsOptions extends AgentDnsSettings {
-  /** `ip:port` */
+  /** The listener's address, as `ip:port`. */
   readonly listen: string;
 }

@@ -17,7 +17,7 @@ export class TunnelDriver {
     return this.commands.read('host');
   }
 
-  /** From here on, traffic with the peers is encrypted or dropped. It needs no WireGuard. */
+  /** Installs the routes and rules that drop unencrypted traffic with the peers. They work even without WireGuard. */
   async guard(tunnel: EncryptedTunnel, host: NetworkNamespace): Promise<void> {
     await this.route(tunnel, isReady(deviceIn(host), tunnel));
     await this.commands.setTable('host', WIREGUARD_DEVICE, guardRules(tunnel));
@@ -32,7 +32,8 @@ export class TunnelDriver {
         if (!/Unknown device type|not supported/.test(error.message)) throw error;
         const obstacle = userspaceObstacle(allowsUserspace);
         if (obstacle !== undefined) throw new Error(obstacle);
-        // It goes to the background, and exits when its device is deleted. With LOG_LEVEL it would keep the agent's pipes.
+        // wireguard-go daemonizes, and exits when its device is deleted. `env -i` drops LOG_LEVEL, with which it would
+        // keep the agent's pipes open.
         await toolOutput('setsid', ['env', '-i', findTool('wireguard-go')!, WIREGUARD_DEVICE]);
       },
     );
@@ -50,7 +51,8 @@ export class TunnelDriver {
   ): Promise<DeviceState> {
     const state = await this.configure(tunnel, privateKey);
     if (!isReady(device, tunnel) || device.mtu !== mtu) {
-      // Masquerading takes its source from the device, and peers accept no other than this one.
+      // Keep only the tunnel's address on the device: masquerading takes its source from there, and peers accept no
+      // other.
       const stale = device.addr_info.filter(
         ({ local, prefixlen }) => prefixlen === 32 && local !== tunnel.address,
       );
@@ -69,14 +71,17 @@ export class TunnelDriver {
     return state;
   }
 
-  /** A strict rp_filter must see the mark, or it drops the peers' packets for other addresses of this link. */
+  /**
+   * Makes a strict rp_filter use packet marks. It would otherwise drop the peers' packets for other addresses of this
+   * link.
+   */
   validateWithMarks({ ifname }: NetworkLink): void {
     const setting = (link: string, name: string): string => `/proc/sys/net/ipv4/conf/${link}/${name}`;
     const modes = ['all', ifname].map((link) => Number(fs.readFileSync(setting(link, 'rp_filter'), 'utf8')));
     if (Math.max(...modes) === 1) fs.writeFileSync(setting(ifname, 'src_valid_mark'), '1');
   }
 
-  /** May be repeated. */
+  /** Removes the tunnel's device, routes and rules. May be repeated. */
   async remove(): Promise<void> {
     if (findTool('ip') === undefined) return;
     await this.route(null, false);
@@ -92,7 +97,7 @@ export class TunnelDriver {
     const state = await read();
     const configuration = changedConfiguration(tunnel, privateKey, state);
     if (configuration === null) return state;
-    // The standard input of Node's children is a socket, which cannot be opened by name.
+    // `cat` provides a pipe: the standard input of Node's children is a socket, which cannot be opened as /dev/stdin.
     await toolOutput('sh', ['-c', `cat | wg syncconf ${WIREGUARD_DEVICE} /dev/stdin`], configuration);
     return read();
   }

@@ -20,7 +20,7 @@ export interface HostEncryptionOptions extends AgentNetworkSettings {
 
 const NO_TUNNEL: api.EncryptionReport = { public_key: '', userspace: false, fault: '', silent_peers: [] };
 
-/** Keeps the host's WireGuard tunnel as the plan has it, and reports. Calls of `review` must not overlap. */
+/** Keeps the host's WireGuard tunnel in line with the plan, and reports its state. Calls of `review` must not overlap. */
 export class HostEncryption {
   private readonly options: HostEncryptionOptions;
   private readonly driver: TunnelDriver = new TunnelDriver();
@@ -38,13 +38,13 @@ export class HostEncryption {
     return this.report.fault === '' ? 'on' : 'failing';
   }
 
-  /** Why a plan with this address would fail. It changes nothing. */
+  /** Returns why this host could not encrypt with this address, if it could not. Changes nothing. */
   async obstacle(address: string): Promise<string | undefined> {
     const lack = await wireguardObstacle(this.options.wireguardGo === true);
     return lack ?? endpointObstacle(address, this.options.address, await this.driver.readHost());
   }
 
-  /** Without a plan, it removes the tunnel. Never rejects. */
+  /** Applies the plan to the tunnel, or removes the tunnel if there is no plan. Never rejects. */
   async review(plan: api.EncryptionPlan | undefined, clusterId: string): Promise<void> {
     try {
       if (plan !== undefined) return this.publish(await this.apply(plan, clusterId));

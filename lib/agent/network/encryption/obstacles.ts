@@ -1,4 +1,4 @@
-// Why a host cannot encrypt. Each text has its remedy.
+// Checks whether a host can encrypt. Each `…Obstacle` function returns a reason with its remedy, or undefined.
 import { isIPv4 } from 'node:net';
 import { findTool } from '../../../base/tools/index.js';
 import { toolOutput } from '../firewall/tools.js';
@@ -18,7 +18,10 @@ export function packageObstacle(): string | undefined {
   return missing.length === 0 ? undefined : `install ${missing.join(', ')} on the host`;
 }
 
-/** The attempt loads the module, and its namespace takes the device with it. */
+/**
+ * Tests for WireGuard by creating a device in a temporary namespace. That loads the module, and leaves no device
+ * behind.
+ */
 export function kernelHasWireguard(): Promise<boolean> {
   return toolOutput('unshare', ['--net', 'ip', 'link', 'add', WIREGUARD_DEVICE, 'type', 'wireguard']).then(
     () => true,
@@ -26,7 +29,7 @@ export function kernelHasWireguard(): Promise<boolean> {
   );
 }
 
-/** For a host whose kernel has no WireGuard. */
+/** Returns why wireguard-go cannot be used on a host whose kernel has no WireGuard. */
 export function userspaceObstacle(isAllowed: boolean): string | undefined {
   const remedies = [
     ...(findTool('wireguard-go') === undefined ? ['install wireguard-go'] : []),
@@ -41,7 +44,10 @@ export async function wireguardObstacle(allowsUserspace: boolean): Promise<strin
   return lack ?? ((await kernelHasWireguard()) ? undefined : userspaceObstacle(allowsUserspace));
 }
 
-/** `address`: the one that the masters know the agent by. `configured`: its `network.address`. */
+/**
+ * Returns why `address`, at which the masters see the agent, cannot be its WireGuard endpoint. `configured` is
+ * `network.address`.
+ */
 export function endpointObstacle(
   address: string,
   configured: string | undefined,

@@ -1,11 +1,13 @@
-// WireGuard's configuration, and what `wg show DEVICE dump` says about it.
+// Writes WireGuard's configuration, and parses the output of `wg show DEVICE dump`.
 import type { EncryptedTunnel } from './routing.js';
 
-/** With keepalives, a host that has rebooted renews its sessions at once, and idle peers have handshakes too. */
+/** The keepalive interval. Keepalives give idle peers handshakes too, and renew a rebooted host's sessions at once. */
 const KEEPALIVE_S = 25;
-/** A session lasts 180 s at most, and the next keepalive renews it. */
+/** The age at which a handshake is stale. A session lasts 180 s at most, and the next keepalive renews it. */
 const STALE_MS = 240_000;
-/** WireGuard repeats a handshake every 5 s. */
+/**
+ * How long a peer's handshake may stay stale before the peer counts as silent. WireGuard retries a handshake every 5 s.
+ */
 const TIMEOUT_MS = 15_000;
 
 export interface DeviceState {
@@ -32,7 +34,7 @@ export function parseDump(dump: string): DeviceState {
   };
 }
 
-/** For `wg syncconf`. Null if the device has this configuration. */
+/** Returns the configuration for `wg syncconf`, or null if the device already has it. */
 export function changedConfiguration(
   { port, peers }: EncryptedTunnel,
   privateKey: string,
@@ -52,10 +54,10 @@ export function changedConfiguration(
 
 /** Finds the peers that have had time for a handshake, and have none. */
 export class SilentPeers {
-  /** By key. */
+  /** When each peer's handshake was first found stale, by public key. */
   private sinceMs: ReadonlyMap<string, number> = new Map();
 
-  /** Returns their addresses. */
+  /** Takes in the device's state, and returns the addresses of the silent peers. */
   update({ peers }: DeviceState, nowMs: number): string[] {
     const stale = peers.filter(({ handshakeMs }) => nowMs - handshakeMs > STALE_MS);
     this.sinceMs = new Map(stale.map(({ key }) => [key, this.sinceMs.get(key) ?? nowMs]));

@@ -3,21 +3,27 @@ import type { api } from '../../../protocol/wire/index.js';
 import { routeCommands } from '../changes.js';
 import { WIREGUARD_DEVICE, type KernelRoute } from '../host.js';
 
-/** Marks the packets of connections to another address of this host, such as a floating one. */
+/**
+ * The packet mark that bypasses the tunnel. It is set on connections to another address of this host, such as a
+ * floating IP.
+ */
 export const DIRECT_MARK = '0x1000';
-/** TCP, UDP, ICMP and SCTP. A rule for all protocols would also cover ARP, which a strict rp_filter would then drop. */
+/**
+ * The protocols that are tunnelled: TCP, UDP, ICMP and SCTP. A rule for all would also cover ARP, which a strict
+ * rp_filter would then drop.
+ */
 export const PROTOCOLS: readonly number[] = [6, 17, 1, 132];
 
 const TABLE = '5090';
 /** The priorities of the rules. */
 const [BYPASS, LOOKUP, END] = [5090, 5091, 5092];
 
-/** A plan, without the agent's own host. */
+/** An encryption plan whose `peers` leave out the agent's own host. */
 export interface EncryptedTunnel extends Omit<api.EncryptionPlan, 'hosts'> {
   readonly peers: readonly api.EncryptedHost[];
 }
 
-/** As `ip -Numeric -json rule` lists it. */
+/** A policy routing rule, as `ip -Numeric -json rule` lists it. */
 export interface PolicyRule {
   readonly priority: number;
   readonly iif?: string;
@@ -30,14 +36,17 @@ export interface PolicyRule {
   readonly nop?: null;
 }
 
-/** Null removes all. The exceptions are added first and removed last, so the connections to the masters never stall. */
+/**
+ * Returns the commands that correct the policy rules, or remove them all if `tunnel` is null. The bypass rules are
+ * added first and removed last, so connections to the masters never stall.
+ */
 export function ruleChanges(tunnel: EncryptedTunnel | null, listed: readonly PolicyRule[]): string[] {
   const present = listed.filter(isOurs).map(ruleText);
   const wanted = tunnel === null ? [] : policyRules(tunnel).map(ruleText);
   const surplus = present.filter((rule) => !wanted.includes(rule));
   const isLookup = (rule: string): boolean => rule.startsWith(`priority ${LOOKUP}`);
   return [
-    // systemd-networkd deletes all rules but its own and the kernel's.
+    // The rules claim `protocol kernel`, since systemd-networkd deletes all rules but its own and the kernel's.
     ...wanted.filter((rule) => !present.includes(rule)).map((rule) => `rule add ${rule} protocol kernel`),
     ...[...surplus.filter(isLookup), ...surplus.filter((rule) => !isLookup(rule))].map(
       (rule) => `rule del ${rule}`,
@@ -45,7 +54,10 @@ export function ruleChanges(tunnel: EncryptedTunnel | null, listed: readonly Pol
   ];
 }
 
-/** `listed` has the routes of all tables. The unreachable routes apply to a host without a key, and whenever the device is gone. */
+/**
+ * Returns the commands that correct the tunnel's routing table. `listed` has the routes of all tables. Each peer also
+ * gets an unreachable route, which applies while it has no key or the device is gone.
+ */
 export function tableChanges(
   tunnel: EncryptedTunnel | null,
   isDeviceUp: boolean,

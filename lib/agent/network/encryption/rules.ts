@@ -49,7 +49,10 @@ export function guardRules({
 `;
 }
 
-/** With this, a host with ufw needs only WireGuard's port open. As `iptables -S` prints it, without `-A`. */
+/**
+ * Returns the iptables rule that admits VXLAN inside the tunnel, so that ufw needs only WireGuard's port open. It is
+ * written as `iptables -S` prints it, without `-A`.
+ */
 export function vxlanRule({ vxlan_port: port }: EncryptedTunnel): string {
   return `INPUT -i ${WIREGUARD_DEVICE} -p udp -m udp --dport ${port} -m comment --comment ${WIREGUARD_DEVICE} -j ACCEPT`;
 }

@@ -4,13 +4,13 @@ import path from 'node:path';
 import { replaceFile } from '../../../cluster/pki/index.js';
 import { toolOutput } from '../firewall/tools.js';
 
-/** A reboot empties it, as it removes the tunnel. */
+/** The directory that the host's agents share. A reboot removes it along with the tunnel. */
 const RUN_DIR = '/run/tepui/wireguard';
 const USERS_DIR = path.join(RUN_DIR, 'users');
 const HOST_KEY = path.join(RUN_DIR, 'key');
 const KEY_BYTES = 32;
 
-/** One agent's share in its host's tunnel. */
+/** Records that one agent uses its host's tunnel, as a reference count does. */
 export class TunnelShare {
   private readonly file: string;
   private readonly keyFile: string;
@@ -29,7 +29,7 @@ export class TunnelShare {
     return this.others().length === 0;
   }
 
-  /** Throws if the tunnel serves another cluster or address. */
+  /** Registers the agent as a user of the tunnel. Throws if the tunnel serves another cluster or address. */
   take(clusterId: string, address: string): void {
     const purpose = `${address} in cluster ${clusterId}`;
     fs.mkdirSync(path.dirname(RUN_DIR), { recursive: true, mode: 0o755 });

@@ -5,14 +5,16 @@ import { isOnBridge } from '../containers/networks.js';
 import { iptables, toolOutput } from './tools.js';
 
 export interface RuleGroup {
-  /** `listed`: the output of `iptables -S` for the tables `filter` and `nat`. */
+  /** Returns whether the rules are in `listed`, the output of `iptables -S` for the tables `filter` and `nat`. */
   isIn(listed: string): boolean;
   restore(): Promise<void>;
-  /** May be repeated. */
+  /** Deletes the rules. May be repeated. */
   remove(): Promise<void>;
 }
 
-/** None for a network of the operator's, whose plug-ins may work in any way. */
+/**
+ * Returns the container's groups of rules. There are none on an operator's network, whose plug-ins may work in any way.
+ */
 export function ruleGroupsOf(attachment: CniAttachment): RuleGroup[] {
   const ports = attachment.ports.length > 0 ? [publishedPorts(attachment)] : [];
   if (isOnBridge(attachment)) return [forwarding(attachment), masquerading(attachment), ...ports];
@@ -31,7 +33,7 @@ function publishedPorts(attachment: CniAttachment): RuleGroup {
     /^-A PREROUTING .*-j CNI-HOSTPORT-DNAT$/m,
     /^-A OUTPUT .*-j CNI-HOSTPORT-DNAT$/m,
     /^-A POSTROUTING .*-j CNI-HOSTPORT-MASQ$/m,
-    // The plug-in's comment has the id.
+    // The plug-in puts the container's id into its rule's comment.
     new RegExp(`^-A CNI-HOSTPORT-DNAT .*${attachment.containerId}`, 'm'),
   ];
   return { ...byPlugin('portmap', attachment), isIn: (listed) => rules.every((rule) => rule.test(listed)) };
@@ -45,7 +47,10 @@ function forwarding(attachment: CniAttachment): RuleGroup {
   };
 }
 
-/** The plug-in `bridge` cannot be called twice. These rules equal its own, so it deletes them when the container exits. */
+/**
+ * Returns the container's masquerading rules. They are written here, since the plug-in `bridge` cannot be called twice.
+ * They equal its own, so it deletes them when the container exits.
+ */
 function masquerading(attachment: CniAttachment): RuleGroup {
   const { containerId, network, result } = attachment;
   const chain = `CNI-${createHash('sha512')

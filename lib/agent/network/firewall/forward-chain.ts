@@ -1,22 +1,32 @@
-// Docker and ufw make iptables' FORWARD chain drop by default, and the plug-in `firewall` admits no connection to a container.
+// Opens iptables' FORWARD chain for the bridge's published ports. Docker and ufw make that chain drop by default, and
+// the plug-in `firewall` admits no new connection to a container.
 import { BRIDGE_DEVICE } from '../containers/networks.js';
 import { iptables, listing } from './tools.js';
 
-/** As `iptables -S` prints it. The comment keeps it apart from an equal rule of the operator's. */
+/**
+ * The rule that admits published ports, as `iptables -S` prints it. Its comment tells it from an equal rule of the
+ * operator's.
+ */
 const RULE = `-o ${BRIDGE_DEVICE} -m conntrack --ctstate DNAT -m comment --comment tepui -j ACCEPT`;
 const REFUSES_ALL = /^-A FORWARD -j (DROP|REJECT)\b/m;
 
-/** `listed` is the output of `iptables -S`. */
+/** Returns whether the FORWARD chain drops or rejects by default. `listed` is the output of `iptables -S`. */
 function refusesByDefault(listed: string): boolean {
   return listed.includes('-P FORWARD DROP\n') || REFUSES_ALL.test(listed);
 }
 
-/** False if any rule accepts traffic to the bridge, since the operator may want to admit only some. */
+/**
+ * Returns whether FORWARD blocks the bridge's published ports. False if any rule accepts traffic to the bridge, since
+ * the operator may want to admit only some.
+ */
 export function closesBridgePorts(listed: string): boolean {
   return refusesByDefault(listed) && !/ -o tepui[0+] .*-j ACCEPT$/m.test(listed);
 }
 
-/** The rule overrules only the chain's default, so the operator's rules go first. Like the bridge, it outlasts the containers. */
+/**
+ * Adds or deletes the rule that admits published ports. It overrides only the chain's default, so the operator's rules
+ * go first. Like the bridge, it outlasts the containers.
+ */
 export async function setBridgePortsOpen(isOpen: boolean): Promise<void> {
   const listed = await listing('iptables', '-w', '-S', 'FORWARD');
   if (listed.includes(RULE) === isOpen) return;

@@ -12,7 +12,7 @@ import { listing, turnOnForwarding } from './tools.js';
 export interface HostFirewallOptions {
   /** Whether the agent may overrule the defaults of the host's firewall. */
   readonly mayOpen: boolean;
-  /** Undefined: nothing is in the way. */
+  /** Called when the report changes, with undefined if nothing blocks containers. */
   readonly onReport: (report: api.FirewallReport | undefined) => void;
   readonly timers: Timers;
   readonly logger: Logger;
@@ -32,7 +32,7 @@ const NOTHING: api.FirewallReport = { closes_ports: false, dropping_chains: [], 
 /** Keeps the host's rules for containers on the bridge and in the cluster network, and reports what it cannot repair. */
 export class HostFirewall {
   private readonly options: HostFirewallOptions;
-  /** By the container's id. */
+  /** The containers whose rules are watched, by id. */
   private readonly watched: Map<string, Watched> = new Map();
   private readonly turns: Semaphore = new Semaphore(1);
   private timer: TimerHandle | undefined;
@@ -49,26 +49,32 @@ export class HostFirewall {
     if (this.timer === undefined) this.schedule();
   }
 
-  /** Before a container's start. Never rejects: the next review reports a failure. */
+  /**
+   * Opens the firewall for the bridge, if allowed, before a container starts. Never rejects: the next review reports a
+   * failure.
+   */
   async admit(attachment: CniAttachment): Promise<void> {
     if (this.options.mayOpen && isOnBridge(attachment))
       await this.turns.run(() => this.openBridge(attachment.ports.length > 0)).catch(() => {});
   }
 
-  /** The task supervisor deletes the rules, but may have done so just before they were restored. */
+  /**
+   * Stops watching a container, and deletes any restored rules: the task supervisor may have deleted them just before
+   * the restore.
+   */
   async forget(containerId: string): Promise<void> {
     const one = this.watched.get(containerId);
     this.watched.delete(containerId);
     if (one?.isRestored === true) for (const group of one.groups) await this.turns.run(() => group.remove());
   }
 
-  /** The rules stay. */
+  /** Stops the reviews, and leaves the rules in place. */
   close(): void {
     this.timer?.cancel();
     this.watched.clear();
   }
 
-  /** Never rejects. */
+  /** Restores missing rules, and reports what still blocks containers. Never rejects. */
   async review(): Promise<void> {
     const report = await this.turns
       .run(() => this.repair())

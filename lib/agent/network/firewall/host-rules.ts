@@ -8,7 +8,10 @@ import { listing, toolOutput } from './tools.js';
 
 export const RULES_FILE = '/etc/tepui/firewall.nft';
 export const RULES_TABLE = 'inet tepui-firewall';
-/** The rules close these ports to strangers, unless they name them as public. */
+/**
+ * The nftables set of the ports that the cluster listens on. The rules close them to outsiders, unless they are
+ * declared public.
+ */
 export const LISTENING_SET = 'listening';
 export const WEB_PORTS: readonly number[] = [80, 443];
 
@@ -16,7 +19,7 @@ const HEADER = '# made for: ';
 const REVIEW_MS = 5000;
 const FAULT_LENGTH = 500;
 
-/** What the first line of the rules' file says. */
+/** What the rules were generated for, as the first line of their file records it. */
 export interface RulesOrigin extends Omit<api.HostRulesReport, 'fault'> {
   /** The data directory of the agent that keeps the rules. */
   readonly agent: string | null;
@@ -33,7 +36,7 @@ export function rulesHeader(origin: RulesOrigin): string {
   return `${HEADER}${JSON.stringify(origin)}\n`;
 }
 
-/** The elements of `LISTENING_SET`. A port stays open if another program has it on another address. */
+/** Returns the elements of `LISTENING_SET`. A port stays open if another program listens on it at another address. */
 export function portsToClose(sockets: readonly Socket[]): string[] {
   const element = ({ protocol, port }: Socket): string => `${protocol} . ${port}`;
   const isPrivate = (one: Socket): boolean =>
@@ -43,7 +46,10 @@ export function portsToClose(sockets: readonly Socket[]): string[] {
   return [...new Set(exposed.map(element))].filter((one) => !open.has(one));
 }
 
-/** Loads the rules again if they were flushed, and closes the ports that were opened after they were made. */
+/**
+ * Reloads the rules of `tepui firewall` if they were flushed, and closes ports that the cluster has begun to listen on
+ * since.
+ */
 export class HostRules {
   private readonly options: HostRulesOptions;
   private applied: { readonly sockets: string; readonly set: string } | null = null;
@@ -52,7 +58,7 @@ export class HostRules {
     this.options = options;
   }
 
-  /** Goes on for as long as the process lives. */
+  /** Starts the periodic review, which runs until the process exits. */
   start(): void {
     void this.review().then((report) => {
       this.options.onReport(report);
@@ -78,7 +84,7 @@ export class HostRules {
       await toolOutput('nft', ['-f', RULES_FILE]);
       this.options.logger.warn({}, 'the rules of `tepui firewall` were missing, and are loaded again');
     }
-    // To name the processes, `ss` reads every open descriptor of the host. The inodes show whether that is needed.
+    // Run `ss` only if the sockets' inodes or the set have changed, since it reads every open descriptor of the host.
     const sockets = String(await listeningInodes());
     if (this.applied?.sockets === sockets && this.applied.set === set) return;
     const ports = portsToClose(parseSockets(await toolOutput('ss', [...SS_FLAGS, '--processes'])));
@@ -90,7 +96,7 @@ export class HostRules {
   }
 }
 
-/** Null without rules, and while their file is being written. */
+/** Reads the header of the rules' file. Returns null if there is no file, or it is being written. */
 function readOrigin(): RulesOrigin | null {
   try {
     const line = fs

@@ -7,29 +7,29 @@ import { NETLINK, dump } from '../../common/platform/netlink.js';
 export interface Socket {
   readonly protocol: 'tcp' | 'udp';
   readonly port: number;
-  /** Null for every address. */
+  /** The listening address, or null for all addresses. */
   readonly address: string | null;
-  /** Empty if unknown. */
+  /** The name of the listening program, or '' if it is unknown. */
   readonly program: string;
-  /** It belongs to the HAProxy of a `tepui lb`. */
+  /** Whether the socket belongs to the HAProxy of a `tepui lb`. */
   readonly isBalancer: boolean;
-  /** Its process is in the cgroup of a task, or of one of Tepui's units. */
+  /** Whether the socket's process is in the cgroup of a task, or of one of Tepui's systemd units. */
   readonly isOfCluster: boolean;
 }
 
 export const SS_FLAGS: readonly string[] = ['--no-header', '--listening', '--numeric', '--tcp', '--udp'];
 const CLUSTER_CGROUP = /\/tepui-(?:[\da-f]{32}|(?:agent|master)\.service|agent-tasks\.scope)(?:\/|$)/m;
-/** By their files in /proc/net. A UDP socket without a peer is in the state TCP_CLOSE. */
+/** The kinds of listening sockets, by their file in /proc/net. A UDP socket without a peer is in the state TCP_CLOSE. */
 const KINDS = {
   tcp: { family: 2, protocol: 6, state: 10 },
   tcp6: { family: 10, protocol: 6, state: 10 },
   udp: { family: 2, protocol: 17, state: 7 },
   udp6: { family: 10, protocol: 17, state: 7 },
 } as const;
-/** SOCK_DIAG_BY_FAMILY */
+/** The netlink request SOCK_DIAG_BY_FAMILY: its type, its size, and the offset of the inode in a reply. */
 const DIAG = { type: 20, requestBytes: 56, inodeAt: 68 } as const;
 
-/** Of the sockets that `ss` would list with `SS_FLAGS`. */
+/** Returns the inodes of the sockets that `ss` would list with `SS_FLAGS`. */
 export async function listeningInodes(): Promise<number[]> {
   const lists = Object.entries(KINDS).map(async ([file, { family, protocol, state }]) => {
     const body = Buffer.alloc(DIAG.requestBytes);
@@ -38,7 +38,8 @@ export async function listeningInodes(): Promise<number[]> {
     try {
       return dump(NETLINK.sockDiag, { type: DIAG.type, body }, (one) => one.readUInt32LE(DIAG.inodeAt));
     } catch {
-      // The kernel lacks the module. The file costs more, since it has every connection too.
+      // The kernel lacks the sock_diag module. Fall back to /proc/net, which is slower since it lists every connection
+      // too.
       const lines = (await readFile(`/proc/net/${file}`, 'utf8').catch(() => '')).split('\n');
       const rows = lines.map((line) => line.trim().split(/ +/));
       return rows.filter((row) => parseInt(row[3] ?? '', 16) === state).map((row) => Number(row[9]));
@@ -47,7 +48,7 @@ export async function listeningInodes(): Promise<number[]> {
   return (await Promise.all(lists)).flat();
 }
 
-/** `listing` is the output of `ss` with `SS_FLAGS` and `--processes`. */
+/** Parses the output of `ss` with `SS_FLAGS` and `--processes`. */
 export function parseSockets(listing: string): Socket[] {
   const lines = listing.matchAll(
     /^(tcp|udp) +\S+ +\d+ +\d+ +(\S+):(\d+) +\S+(?: +users:\(\("(.*?)",pid=(\d+))?/gm,

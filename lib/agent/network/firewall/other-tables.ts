@@ -1,4 +1,4 @@
-// The nftables tables of other software. No rule in a table of Tepui's can overrule their drops.
+// Inspects the nftables tables of other software, since no rule in Tepui's tables can override their drops.
 import { findTool } from '../../../base/tools/index.js';
 import { listing, toolOutput } from './tools.js';
 
@@ -18,10 +18,13 @@ interface Entry {
   readonly rule?: Rule;
 }
 
-/** Of a new connection: from a container, or to a published port. */
+/** The direction of a new connection: from a container, or to a published port. */
 export type Direction = 'outgoing' | 'published';
 
-/** The chains that seem to refuse such connections of the device, as `FAMILY TABLE CHAIN`. It leaves out iptables' chain. */
+/**
+ * Returns the forward chains, other than iptables', that seem to drop the device's connections, as `FAMILY TABLE
+ * CHAIN`.
+ */
 export async function droppingChains(device: string, directions: readonly Direction[]): Promise<string[]> {
   if (findTool('nft') === undefined) return [];
   const dropping: string[] = [];
@@ -41,7 +44,7 @@ export async function droppingChains(device: string, directions: readonly Direct
 /** Puts the device in firewalld's zone `trusted` until the next reload, unless the operator has given it a zone. */
 export async function trustInFirewalld(device: string): Promise<void> {
   if (findTool('firewall-cmd') === undefined) return;
-  // Each call of firewall-cmd takes 0.4 s of CPU time.
+  // Read the zones with nft, since each call of firewall-cmd takes 0.4 s of CPU time.
   if (findTool('nft') === undefined)
     throw new Error('firewalld is installed, but nft is not; install nftables');
   if (!(await list('chains')).some(({ chain }) => chain?.table === 'firewalld')) return;
@@ -51,7 +54,10 @@ export async function trustInFirewalld(device: string): Promise<void> {
     await toolOutput('firewall-cmd', ['--zone=trusted', `--change-interface=${device}`]);
 }
 
-/** Follows the rules without conditions, and those that select the connection. A refusal with further conditions is taken to be meant. */
+/**
+ * Estimates a chain's verdict on a connection, from the rules without conditions and those that select the connection.
+ * A drop with further conditions is ignored as deliberate.
+ */
 function verdictOf(
   rules: readonly Rule[],
   chain: string,
@@ -85,7 +91,7 @@ function selects({ match }: Statement, device: string, direction: Direction): bo
   );
 }
 
-/** None if there is no such table. */
+/** Returns a table's rules, or none if the table does not exist. */
 async function rulesIn(family: string, table: string): Promise<Rule[]> {
   const entries = await list('table', family, table).catch(() => []);
   return entries.flatMap(({ rule }) => rule ?? []);

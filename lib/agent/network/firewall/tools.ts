@@ -9,7 +9,7 @@ export async function toolOutput(tool: string, args: readonly string[], input: s
   return (await runTool(tool, args, { input, timeoutMs: TOOL_LIMIT_MS })).toString();
 }
 
-/** For a command that changes nothing. */
+/** Runs a read-only command on the host, or returns its cached output if nothing has changed. */
 export function listing(tool: ListingTool, ...args: string[]): Promise<string> {
   return HOST_LISTINGS.read(tool, args, () => toolOutput(tool, args));
 }

@@ -1,11 +1,13 @@
-// Who may connect to whom. Both routers on the way decide, each with what it knows first hand: see ../DESIGN.md.
+// The rules that decide which task may connect to which. The client's and the server's router both check: see
+// ../DESIGN.md.
 import { createHash } from 'node:crypto';
 import { numberToIpv4 } from '../../../base/primitives/index.js';
 import type { NamedSet, Ruleset } from './ruleset.js';
 import type { AccessGroup, TaskNameIdentity, LocalTask } from './view.js';
 
 /**
- * Only the packet that opens a TCP connection is checked. A UDP flow may outlive the instance that it was meant for.
+ * The rules that skip the access check. TCP is checked only at its first packet. A client's UDP packets are all
+ * checked, since a flow may outlive its instance.
  */
 export const ALREADY_CHECKED = [
   'ct state established tcp flags & (syn | ack) != syn accept',
@@ -13,7 +15,7 @@ export const ALREADY_CHECKED = [
   'ct direction reply accept',
 ];
 
-/** Matches the first two addresses of each subnet. */
+/** Returns an nftables match for the first two addresses of each subnet: its router's and its host's. */
 export function isRouterOrHost(subnetPrefix: number): string {
   return `& ${numberToIpv4(2 ** (32 - subnetPrefix) - 1)} { 0.0.0.1, 0.0.0.2 }`;
 }
@@ -43,7 +45,7 @@ export function addAccessRules(
     'type filter hook forward priority filter',
     ...ALREADY_CHECKED,
     `ip saddr @internal ip daddr != ${range} reject with icmp type net-unreachable`,
-    // Of the hosts, it reaches only the resolver, to which the router translates.
+    // On a host, an `internal` task may reach only the resolver, whose address the router has translated.
     `ip saddr @internal ip daddr ${isRouterOrHost(subnetPrefix)} ct status & dnat == 0 reject with icmp type net-unreachable`,
     ...['saddr', 'daddr'].flatMap((end) => [
       `ip ${end} != ${range} accept`,
@@ -58,7 +60,10 @@ export function addAccessRules(
   ]);
 }
 
-/** Unlike the access rules, this covers established connections too. */
+/**
+ * Drops all traffic of tasks whose volumes have failed over. Unlike the access rules, this covers established
+ * connections too.
+ */
 export function dropSuperseded({ sets, chains }: Ruleset, addresses: readonly string[]): void {
   if (addresses.length === 0) return;
   sets.set('superseded', addressSet(addresses.map((address) => ({ address }))));
@@ -69,7 +74,10 @@ export function dropSuperseded({ sets, chains }: Ruleset, addresses: readonly st
   ]);
 }
 
-/** Returns if the task may connect to the destination. One that is not listed yet may be so at the next attempt. */
+/**
+ * Adds the chain that checks a task's outgoing connections, and returns its name. It rejects a listed destination that
+ * is not allowed, and drops an unlisted one, which may be listed by the client's next attempt.
+ */
 export function clientChain(
   ruleset: Ruleset,
   groups: readonly AccessGroup[],
@@ -93,7 +101,10 @@ export function clientChain(
   return chain;
 }
 
-/** A source that is not listed has just started, and its own router has checked it. */
+/**
+ * Adds the chain that checks connections to a group, and returns its name. It accepts an unlisted source, which has
+ * just started and was checked by its own router.
+ */
 function serverChain(ruleset: Ruleset, groups: readonly AccessGroup[], group: AccessGroup): string {
   const { roles, clients, name } = group;
   const names = clients && [name, ...clients];
@@ -130,7 +141,10 @@ function isInAny(group: AccessGroup, networks: readonly string[]): boolean {
   return networks.some((one) => group.networks.has(one));
 }
 
-/** A set is named after what decides its members, so all services of the same networks share one. */
+/**
+ * Adds a set unless it exists. Its name is derived from what selects its members, so services of the same networks
+ * share it.
+ */
 function sharedSet({ sets }: Ruleset, name: string, members: () => readonly { address: string }[]): string {
   if (!sets.has(name)) sets.set(name, addressSet(members()));
   return name;
@@ -142,7 +156,7 @@ export function addressSet(members: readonly { address: string }[]): NamedSet {
   return { kind: 'set', type: 'type ipv4_addr', elements };
 }
 
-/** No text of a user's reaches nft. */
+/** Returns a name for a chain or set. It is a hash, so that no user's text reaches nft. */
 function hashedName(prefix: string, ...parts: readonly unknown[]): string {
   return `${prefix}_${createHash('sha256').update(JSON.stringify(parts)).digest('hex').slice(0, 32)}`;
 }

@@ -25,20 +25,23 @@ interface Joined {
   readonly router: Router;
   readonly table: NamesTable;
   readonly hostTable: HostTable;
-  /** Why the host has no such table. */
+  /** Why the host's table for host-network tasks could not be set up, if it could not. */
   hostFault: string | undefined;
   readonly stops: (() => void)[];
 }
 
-/** Names, virtual addresses and access rules in this agent's router. They follow its copy of the catalogue, and need no master. */
+/**
+ * Provides DNS names, virtual addresses and access rules on this agent. They follow its copy of the catalogue, and need
+ * no master.
+ */
 export class AgentClusterNames implements NetworkUser {
-  /** An isolator. */
+  /** The isolator that tracks the tasks in the host's network. */
   readonly hostTasks: HostTasks;
   private readonly catalogue: AgentCatalogue;
   private readonly resolver: Resolver;
   private readonly settings: ResolverSettings;
   private readonly logger: Logger;
-  /** By address. */
+  /** This agent's tasks in the cluster network, by address. */
   private readonly tasks: Map<string, LocalTask> = new Map();
   private joined: Joined | null = null;
   private view: TableInput | null = null;
@@ -77,7 +80,7 @@ export class AgentClusterNames implements NetworkUser {
       async (url, signal) => (await probeHttp(url, signal)).code,
       () => this.changed(),
     );
-    // The rules of the agent's last run stay until the checks have results.
+    // Wait for the subsets' first check results. Until then, the rules of the previous agent process stay in force.
     await subsets.follow(this.viewFor(router).services);
     this.view = null;
     const steered = (view: TableInput): TableInput => {
@@ -109,7 +112,7 @@ export class AgentClusterNames implements NetworkUser {
     }
   }
 
-  /** The rules stay as they are, and the resolver goes on answering. */
+  /** Stops updating the rules and the resolver. The rules stay in place, and the resolver keeps answering. */
   async down(): Promise<void> {
     const { joined } = this;
     for (const stop of joined?.stops ?? []) stop();
@@ -125,7 +128,10 @@ export class AgentClusterNames implements NetworkUser {
     return this.resolver.stop();
   }
 
-  /** A host whose kernel or nft refuses the table stays in the network, and `gaps` says so. */
+  /**
+   * Restores the host's table if it is missing. If the kernel or nft refuses it, the agent stays joined, and `gaps`
+   * reports why.
+   */
   async review(): Promise<void> {
     const { joined } = this;
     if (joined === null || this.hostTasks.obstacle !== undefined) return;
@@ -163,7 +169,10 @@ export class AgentClusterNames implements NetworkUser {
     this.resolver.changed();
   }
 
-  /** An instance is recorded before its launch, so a catalogue that lists it has every service that was applied before. */
+  /**
+   * Waits briefly until the catalogue lists the instance. An instance is recorded before its launch, so the catalogue
+   * then also has every service that was applied before it.
+   */
   private async untilListed(task: LocalTask): Promise<void> {
     if (!isOfService(task)) return;
     const { id, name } = task;
@@ -185,7 +194,10 @@ export class AgentClusterNames implements NetworkUser {
     await resetConnections(router, table.flows, [...this.tasks.keys()], subnet);
   }
 
-  /** Their clients then connect to the new instance without waiting for a timeout. */
+  /**
+   * Resets connections to tasks whose volumes have failed over, so that clients reach the new instance without a
+   * timeout.
+   */
   private resetSuperseded(router: Router): void {
     const { superseded = [] } = this.viewFor(router);
     for (const address of superseded.filter((one) => !this.superseded.includes(one)))

@@ -1,9 +1,10 @@
-// The kernel keeps the translation of a flow for as long as its packets come, even if its instance has gone.
+// Deletes stale conntrack entries. The kernel keeps translating a flow while its packets come, even if its instance has
+// gone.
 import { subnetHas, type Logger } from '../../../base/primitives/index.js';
 import type { Router } from '../types.js';
 import type { Backends } from './virtual-rules.js';
 
-/** A line of `conntrack -L`. */
+/** Matches a line of `conntrack -L`. */
 const FLOW =
   / src=(?<client>\S+) dst=(?<virtual>\S+) sport=(?<clientPort>\d+) dport=(?<port>\d+) .*?src=(?<instance>\S+) /g;
 const UDP = ['-p', 'udp'];
@@ -34,7 +35,10 @@ export class Flows {
     }
   }
 
-  /** Ends the UDP flows and the unanswered TCP connections to instances that have left their virtual address. The next packet finds another. */
+  /**
+   * Deletes the UDP flows and unanswered TCP connections to instances that have left their virtual address. The next
+   * packet is sent to another instance.
+   */
   async endStale(backends: Backends): Promise<void> {
     for (const kind of [tcpIn('SYN_SENT'), UDP]) {
       const all = await this.list(kind);
@@ -45,12 +49,12 @@ export class Flows {
     }
   }
 
-  /** Ends the UDP flows of whoever had this address before. */
+  /** Deletes the UDP flows of the task that had this address before. */
   async endAllOf(address: string): Promise<void> {
     await Promise.all(['--orig-src', '--reply-src'].map((end) => this.conntrack('-D', ...UDP, end, address)));
   }
 
-  /** The open TCP connections that virtual addresses have led into the subnet. */
+  /** Returns the open TCP connections to virtual addresses that were translated to instances in the subnet. */
   async translatedInto(subnet: string): Promise<Flow[]> {
     const all = await Promise.all(OPEN_STATES.map((state) => this.list(tcpIn(state))));
     return all.flat().filter(({ instance }) => subnetHas(subnet, instance));
@@ -67,7 +71,7 @@ export class Flows {
     return Array.from(listing.matchAll(FLOW), ({ groups }) => groups as Flow);
   }
 
-  /** A deletion that finds nothing fails too. */
+  /** Runs `conntrack`, if installed. A failed deletion is ignored, since `conntrack` also fails when nothing matches. */
   private async conntrack(verb: '-L' | '-D', ...filter: string[]): Promise<string> {
     if (!this.hasTool) return '';
     return this.router.run('conntrack', [verb, ...filter]).catch((error: Error) => {
@@ -82,7 +86,7 @@ function tcpIn(state: string): string[] {
   return [...TCP, '--state', state];
 }
 
-/** Whether an instance has left a virtual address. */
+/** Returns whether any virtual address has lost an instance. */
 export function hasLostBackend(before: Backends, after: Backends): boolean {
   return [...before].some(([virtual, instances]) => {
     const now = new Set(after.get(virtual));

@@ -5,13 +5,16 @@ import type { Ruleset } from './ruleset.js';
 import type { AccessGroup, TaskNameIdentity, NamedService } from './view.js';
 
 export interface HostTask extends TaskNameIdentity {
-  /** From /sys/fs/cgroup, where nft looks for it. */
+  /** The path of the task's cgroup relative to /sys/fs/cgroup, as nft expects it. */
   readonly cgroup: string;
-  /** The kernel's number for it. A process that is restarted gets a new cgroup at the same path. */
+  /** The cgroup's inode. A restarted process gets a new cgroup at the same path. */
   readonly inode: number;
 }
 
-/** nft matches a socket's ancestor at one level, and a cgroup namespace hides which level a task's cgroup has. */
+/**
+ * How many cgroup levels the rules try. nft matches at one given level, and a cgroup namespace hides the level of a
+ * task's cgroup.
+ */
 export const CGROUP_LEVELS = 16;
 
 export function hostRuleset(
@@ -44,25 +47,29 @@ export function hostRuleset(
   });
   chains.set('access', [
     ...ALREADY_CHECKED,
-    // A published port.
+    // Accept connections to a published port.
     'ct status dnat accept',
-    // Any task may run `tepui lb`, which opens these to all.
+    // Accept connections to load-balanced ports: any task could open them to all by running `tepui lb`.
     'ip daddr . tcp dport @balanced accept',
     ...Array.from({ length: CGROUP_LEVELS }, (_, i) => `socket cgroupv2 level ${i + 1} vmap @tasks`),
-    // No task's packet gets this far.
+    // Only processes that are not tasks get this far.
     'ip daddr @root_only meta skuid != 0 reject with icmp type admin-prohibited',
   ]);
   chains.set('output', [
     'type filter hook output priority filter',
     `ip daddr ${range} ip daddr ${isRouterOrHost(subnetPrefix)} accept`,
     `ip daddr { ${range}, ${virtualRange} } goto access`,
-    // Other agents would take a task's datagram for tunnel traffic, with any source inside.
+    // Check tasks' datagrams to the VXLAN port too: other agents would take them for tunnel traffic, with any source
+    // inside.
     ...(mode === 'vxlan' ? [`udp dport ${port} goto access`] : []),
   ]);
   return ruleset;
 }
 
-/** The host sees a connection before the router translates it. */
+/**
+ * Adds a service's virtual addresses to its instances, since the host sees a connection before the router translates
+ * it.
+ */
 function withVirtualAddress(service: NamedService): AccessGroup {
   const { name, role, instances, subsets } = service;
   const virtual = [service, ...subsets].map((one) => ({ id: '', name, role, address: one.virtualAddress }));

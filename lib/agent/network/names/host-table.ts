@@ -3,7 +3,7 @@ import { hostRuleset, type HostTask } from './host-rules.js';
 import { KeptTable } from './kept-table.js';
 import type { TableInput } from './table.js';
 
-/** Keeps the host's table for tasks in the host's network. */
+/** Maintains the host's nftables table with the access rules for tasks in the host's network. */
 export class HostTable extends KeptTable {
   private readonly router: Router;
   private readonly input: () => TableInput;
@@ -17,7 +17,7 @@ export class HostTable extends KeptTable {
     this.tasks = tasks;
   }
 
-  /** As `update`, and also where a firewall's reload has removed the table. */
+  /** Updates the table, and rewrites it in full if a firewall's reload has removed it. */
   async review(): Promise<void> {
     const listed = await this.router.host.nft([`list chain ${this.name} output`]).catch(() => '');
     this.isLost ||= !listed.includes('goto access');
@@ -31,7 +31,8 @@ export class HostTable extends KeptTable {
     try {
       await this.write(hostRuleset(this.input(), tasks, this.router.settings));
     } catch (error) {
-      // nft fails if a cgroup goes before it reads the script. That comes to an end, since no process starts meanwhile.
+      // nft fails if a cgroup vanishes before it reads the script, so retry. The retries end, since no process starts
+      // meanwhile.
       const left = new Set(this.tasks().map(({ inode }) => inode));
       if (tasks.every(({ inode }) => left.has(inode))) throw error;
       await this.apply();

@@ -9,13 +9,16 @@ import { readControl, removeCgroup } from '../../common/platform/cgroup-files.js
 import { CGROUP_LEVELS, type HostTask } from './host-rules.js';
 import { identityOf } from './local-task.js';
 
-/** nft finds cgroups below it. */
+/** The directory below which nft looks for cgroups. */
 const CGROUP_ROOT = '/sys/fs/cgroup';
-/** As where cgroups have limits: a container runtime adds its cgroup beside the leaf. */
+/**
+ * The file that a process is added to. As in cgroups with limits, it is in a leaf, beside which an OCI runtime adds its
+ * cgroup.
+ */
 const ENTRY = 'leaf/cgroup.procs';
 
 export interface HostTasksOptions {
-  /** Whether this agent is in the cluster network, or will be once a spec uses that. */
+  /** Returns whether this agent is in the cluster network, or will join once a spec uses the network. */
   readonly mayJoin: () => boolean;
   readonly podExecutorOf: (container: Container) => Container | undefined;
   /** Awaited before the process of a container starts. */
@@ -24,12 +27,12 @@ export interface HostTasksOptions {
 }
 
 /**
- * Knows the containers in the host's network by their cgroups of version 2. One that has none for its limits gets one
- * without controllers, below the agent's. It must follow the isolator that sets limits.
+ * Tracks the v2 cgroup of each container in the host's network, by which the firewall identifies it. A container
+ * without one gets one without controllers, below the agent's. This isolator must follow the one that sets limits.
  */
 export class HostTasks implements Isolator {
   private readonly options: HostTasksOptions;
-  /** With the directory of each one's cgroup, if it has one. */
+  /** The containers in the host's network, each with its cgroup's directory if it has one. */
   private readonly containers: Map<Container, string | undefined> = new Map();
   private found: Hierarchy | string | undefined;
 
@@ -37,12 +40,12 @@ export class HostTasks implements Isolator {
     this.options = options;
   }
 
-  /** Why this host cannot tell its tasks apart. */
+  /** Why this host cannot identify tasks by cgroup, or undefined if it can. */
   get obstacle(): string | undefined {
     return typeof this.hierarchy === 'string' ? this.hierarchy : undefined;
   }
 
-  /** Those whose cgroups exist. */
+  /** Returns the tasks whose cgroups exist. */
   list(): HostTask[] {
     return [...this.containers].flatMap(([container, directory]) => {
       const inode = directory && fs.statSync(directory, { throwIfNoEntry: false })?.ino;
@@ -82,7 +85,10 @@ export class HostTasks implements Isolator {
     return { ...order, cgroups: [...cgroups, { path: directory, entry: ENTRY, settings: [] }] };
   }
 
-  /** The task supervisor removes the cgroup, unless the process never started. */
+  /**
+   * Forgets the container, and removes its cgroup. The task supervisor has done that already, unless the process never
+   * started.
+   */
   destroy(container: Container): void {
     const directory = this.containers.get(container);
     this.containers.delete(container);
@@ -95,7 +101,10 @@ export class HostTasks implements Isolator {
     return (this.found ??= unifiedHierarchy());
   }
 
-  /** The process of a pod's executor only waits. */
+  /**
+   * Returns whether the container uses the host's network. A pod's executor does not count, since its process only
+   * waits.
+   */
   private isInHostNetwork(container: Container): boolean {
     if (container.executor?.type === 'DEFAULT') return false;
     return [container, this.options.podExecutorOf(container)].every((one) => {
@@ -128,7 +137,7 @@ function ownDirectory(hierarchy: Hierarchy): string {
   return directoryIn(hierarchy, readControl('/proc/self', 'cgroup') ?? '') ?? hierarchy.mountPoint;
 }
 
-/** The hierarchy of version 2, which hybrid hosts have too, or why it is of no use. */
+/** Returns the cgroups v2 hierarchy, which hybrid hosts have too, or the reason why it cannot be used. */
 function unifiedHierarchy(): Hierarchy | string {
   const [, , , root = '', mountPoint] =
     readControl('/proc/self', 'mountinfo')

@@ -2,10 +2,10 @@ import { scriptFor, type Ruleset } from './ruleset.js';
 
 /** Keeps an nftables table equal to a ruleset. One transaction runs at a time. */
 export abstract class KeptTable {
-  /** With its family. */
+  /** The table's family and name, such as `ip names`. */
   protected readonly name: string;
   private readonly nft: (script: string) => Promise<void>;
-  /** Null if the kernel's table is not known. */
+  /** The ruleset that was last written, or null if the kernel's table is not known. */
   protected applied: Ruleset | null = null;
   private running: Promise<unknown> = Promise.resolve();
   private next: Promise<void> | null = null;
@@ -16,7 +16,10 @@ export abstract class KeptTable {
     this.nft = nft;
   }
 
-  /** Resolves once the kernel has the input as of this call, or a later one. Calls that wait share a transaction. */
+  /**
+   * Writes the current ruleset, and resolves once the kernel has it or a later one. Calls that wait share a
+   * transaction.
+   */
   update(): Promise<void> {
     if (this.next === null) {
       this.next = this.running.then(() => {
@@ -29,7 +32,7 @@ export abstract class KeptTable {
     return this.next;
   }
 
-  /** No further transaction begins. Resolves when the last one is over. */
+  /** Refuses further transactions, and resolves when the running one has ended. */
   async close(): Promise<void> {
     this.isClosed = true;
     await this.running;
@@ -41,7 +44,7 @@ export abstract class KeptTable {
     const { applied, name } = this;
     const script = scriptFor(applied, ruleset, name);
     this.applied = null;
-    // Someone else may have changed the table.
+    // If the incremental script fails, another program may have changed the table, so replace the whole table.
     if (script !== '')
       await this.nft(`${script}\n`).catch((error: unknown) => {
         if (applied === null) throw error;

@@ -3,7 +3,10 @@ import { ownerName } from '../../../protocol/wire/index.js';
 import type { Container } from '../../tasks/isolation/types.js';
 import type { TaskNameIdentity, LocalTask } from './view.js';
 
-/** Only the orchestrator is believed. The role of another framework's task is empty unless the masters have told it. */
+/**
+ * Returns a container's role and service name. Only the orchestrator's task info is trusted: another framework's task
+ * has no name, and only the role that the masters sent.
+ */
 export function identityOf(container: Container): TaskNameIdentity {
   if (container.frameworkId !== ORCHESTRATOR_ID) return { role: container.role ?? '', name: '' };
   const info = container.task ?? container.executor;

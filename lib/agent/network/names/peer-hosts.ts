@@ -8,7 +8,7 @@ import type { NamedService } from './view.js';
 
 export interface PeerEvents {
   onChange(): void;
-  /** Connections with this subnet should be reset. */
+  /** Called when a subnet's host is lost, so that the connections with it can be reset. */
   onLost(subnet: string): Promise<void>;
 }
 
@@ -52,7 +52,7 @@ export class PeerHosts {
     this.probes.watch([...hosts.values()].filter(({ address }) => subnetHas(settings.range, address)));
   }
 
-  /** Instances on silent hosts are not ready, unless their service has no others. */
+  /** Marks the instances on silent hosts as not ready, unless their service has no other ready instance. */
   steer(services: readonly NamedService[]): NamedService[] {
     return services.map((service) => {
       const ready = service.instances.filter((one) => one.ready);

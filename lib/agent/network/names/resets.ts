@@ -1,11 +1,11 @@
-// A process that waits for a lost host sends nothing that a rule could refuse, so its socket is closed from outside.
+// Kills the sockets that lead to a lost host. A process that waits for a reply sends nothing that a rule could reject.
 import type { Router } from '../types.js';
 import type { Flows } from './flows.js';
 
-/** The kernel limits the size of a filter. */
+/** The most terms in one filter of `ss`, whose size the kernel limits. */
 const TERMS_PER_CALL = 200;
 
-/** Ends the TCP connections with the subnet, of the host and of the tasks at `addresses`. */
+/** Resets the TCP connections to the subnet, both the host's and those of the tasks at `addresses`. */
 export async function resetConnections(
   router: Router,
   flows: Flows,
@@ -13,7 +13,7 @@ export async function resetConnections(
   subnet: string,
 ): Promise<void> {
   const translated = await flows.translatedInto(subnet);
-  // First, since a client may connect again at once, from the same port.
+  // Delete the translations first, since a client may reconnect at once from the same port.
   await flows.forget(translated);
   const faults: unknown[] = [];
   for (const address of [router.hostAddress, ...addresses]) {

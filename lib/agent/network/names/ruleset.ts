@@ -2,23 +2,29 @@
 
 export interface NamedSet {
   readonly kind: 'set' | 'map';
-  /** Such as `type ipv4_addr`. It never changes under one name. */
+  /** The type declaration, such as `type ipv4_addr`. It must never change for one set name. */
   readonly type: string;
   /** From each key to its value, which is empty in a set. */
   readonly elements: Map<string, string>;
-  /** For keys that nft may be unable to name again, such as cgroups. When this or an element changes, the set is filled anew. */
+  /**
+   * A version for sets whose keys nft may be unable to name again, such as cgroups. If it changes or an element goes,
+   * the set is refilled.
+   */
   readonly edition?: string;
 }
 
 export interface Ruleset {
   readonly sets: Map<string, NamedSet>;
-  /** The lines of each chain. They never change under one name. A chain comes after those that it jumps to. */
+  /** The lines of each chain, which must never change for one chain name. A chain comes after those that it jumps to. */
   readonly chains: Map<string, readonly string[]>;
 }
 
 const EMPTY: Ruleset = { sets: new Map(), chains: new Map() };
 
-/** For `nft -f`, which applies it as one transaction. Empty if nothing differs. Without `before`, it replaces the table. */
+/**
+ * Returns the `nft -f` script that turns `before` into `after` in one transaction, or '' if they are equal. Without
+ * `before`, it replaces the table.
+ */
 export function scriptFor(before: Ruleset | null, after: Ruleset, table: string): string {
   const { sets, chains } = before ?? EMPTY;
   const newChains = missingFrom(chains, after.chains);

@@ -15,23 +15,26 @@ import type { TaskNameIdentity, NamedService } from './view.js';
 interface Entry {
   readonly name: string;
   readonly service: NamedService;
-  /** Its claim's place in line. */
+  /** The position of the name's claim in the order of all claims. The earliest claim wins a conflict. */
   readonly place: number;
   readonly endpoints: readonly DnsEndpoint[];
 }
 
-/** The names of the cluster network, such as `db` and `db.shop`, in one state of the catalogue. */
+/** Resolves the cluster network's short names, such as `db` and `db.shop`, from one state of the catalogue. */
 export class ShortNames {
-  /** By the name from anywhere. Services come before instances, those before aliases, and earlier claims first. */
+  /**
+   * The entries by full name, such as `db.shop`. Services come before instances, instances before aliases, and earlier
+   * claims first.
+   */
   private readonly entries: ReadonlyMap<string, Entry[]>;
-  /** By name. */
+  /** The networks of each service, by the service's name. */
   private readonly networks: Map<string, ReadonlySet<string>>;
   /** The services that have networks, by their names within their groups. Earlier claims first. */
   private readonly neighbours: ReadonlyMap<string, Entry[]>;
   private readonly containers: ReadonlyMap<string, Entry[]>;
 
   constructor(services: readonly NamedService[]) {
-    // Age settles only the conflicts that release 0.2.0 stored, whose claims have no place in line.
+    // Age decides only conflicts that release 0.2.0 stored, since those claims have no order.
     const oldestFirst = services.toSorted((a, b) => a.createdMs - b.createdMs || (a.name < b.name ? -1 : 1));
     const inLine = (entriesOf: (service: NamedService) => Entry[]): Entry[] =>
       oldestFirst.flatMap(entriesOf).sort((a, b) => a.place - b.place);
@@ -42,14 +45,14 @@ export class ShortNames {
   }
 
   /**
-   * Null: the name is for the resolvers outside. No spelling of another role's name goes before one of the client's own role,
-   * and another role's service never takes a name that looks public.
+   * Resolves a name for a client, or returns null if the query should be forwarded. Names of the client's own role win
+   * over those of other roles, and another role's service never takes a name that looks public.
    */
   lookup(
     host: string,
     client: (TaskNameIdentity & { readonly address?: string }) | undefined,
   ): readonly DnsEndpoint[] | null {
-    // RFC 6761.
+    // RFC 6761 reserves `localhost` and its subdomains for loopback.
     if (/(^|\.)localhost$/.test(host)) return [{ host: '127.0.0.1' }];
     const group = groupOf(client?.name.replace(/^job:/, '').toLowerCase() ?? '');
     const roles = withDefaultRoles(client === undefined ? [] : [client.role]);
@@ -67,12 +70,15 @@ export class ShortNames {
     return found?.endpoints ?? null;
   }
 
-  /** For the long form, which cannot be mistaken for another name. */
+  /** Resolves a full name, without regard to the client. It serves the `.virtual` form, which is unambiguous. */
   lookupInFull(host: string): readonly DnsEndpoint[] | null {
     return this.entries.get(host)?.[0]?.endpoints ?? null;
   }
 
-  /** A container's name, or any name as `NAME.NETWORK`. These have no claims, so every other name goes first. */
+  /**
+   * Returns the matches for Docker Compose's names: a container's name, or `NAME.NETWORK`. They have no claims, so all
+   * other names win.
+   */
   private composeEntries(host: string): Entry[] {
     if (looksPublic(host)) return [];
     const qualified = [...host.matchAll(/[.]/g)].flatMap(({ index }) => {
@@ -104,7 +110,10 @@ export class ShortNames {
   }
 }
 
-/** A name in the client's group goes first, unless it would hide a third role's earlier name that the client can reach. */
+/**
+ * Chooses between other roles' entries. `near`, in the client's group, wins unless it would hide a third role's earlier
+ * name that the client can reach.
+ */
 function foreign(
   near: Entry | undefined,
   far: Entry | undefined,
@@ -129,7 +138,7 @@ function aliasEntries(service: NamedService): Entry[] {
   return bareAliasEntries(service).map((entry) => ({ ...entry, name: inGroup(entry.name, group) }));
 }
 
-/** Aliases and subsets, as they are written within the group. */
+/** Returns the entries of a service's aliases and subsets, without the group's suffix. */
 function bareAliasEntries(service: NamedService): Entry[] {
   return [
     ...service.aliases.map((name) => entryOf(service, CLAIM_IDS.alias(name), name)),
@@ -139,7 +148,10 @@ function bareAliasEntries(service: NamedService): Entry[] {
   ];
 }
 
-/** Peers need each other's addresses before they are ready. Between two runs the name exists, and has no address. */
+/**
+ * Returns the entries of a service's numbered instances, ready or not, since peers need each other's addresses to
+ * become ready. Between two runs, the name exists without an address.
+ */
 function instanceEntries(service: NamedService): Entry[] {
   const vacant = service.vacancies.map((ordinal) => ({ ordinal, address: '' }));
   return [...service.instances.toReversed(), ...vacant].flatMap(({ ordinal, address }) => {
@@ -157,10 +169,10 @@ function neighbourEntries(service: NamedService): Entry[] {
   ];
 }
 
-/** A container's host name and `PROJECT-SERVICE-N`, as under Docker Compose. */
+/** Returns the entries for each container's host name and `PROJECT-SERVICE-N`, as in Docker Compose. */
 function containerEntries(service: NamedService): Entry[] {
   if (service.networks.size === 0) return [];
-  // During an update, two instances have the same names.
+  // Ready instances come first, since two instances have the same names during an update.
   return service.instances
     .map((instance, i) => ({ nameIndex: i, ...instance }))
     .toReversed()

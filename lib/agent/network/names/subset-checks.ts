@@ -2,7 +2,7 @@ import type { TimerHandle, Timers } from '../../../base/primitives/index.js';
 import type { NamedService, Subset } from './view.js';
 
 const TIMEOUT_MS = 2000;
-/** Of one subset, since every agent checks each of them. */
+/** The most instances of one subset that are checked, since every agent checks each of them. */
 const MOST_INSTANCES = 32;
 
 /** Resolves with the HTTP status, or with null if none came. */
@@ -11,12 +11,15 @@ type Probe = (url: URL, signal: AbortSignal) => Promise<number | null>;
 interface Check {
   readonly url: URL;
   subset: Subset;
-  /** A `silent` instance passed when it last answered, and no other has passed since. It may be merely slow. */
+  /**
+   * The last result. `silent` means that the check timed out after passing, and no other instance has passed since: it
+   * may only be slow.
+   */
   result: 'passes' | 'silent' | 'fails';
   timer?: TimerHandle;
 }
 
-/** Finds the members of each subset by asking the instances, so it needs no master. */
+/** Finds the members of each subset by running its HTTP check against the instances, which needs no master. */
 export class SubsetChecks {
   private readonly timers: Timers;
   private readonly probe: Probe;
@@ -88,7 +91,7 @@ export class SubsetChecks {
   }
 }
 
-/** With the id, since another instance may get the same address. */
+/** Returns a check's key. It includes the instance's id, since another instance may get the same address. */
 function checkKey({ virtualAddress }: Subset, { id, url }: Subset['instances'][number]): string {
   return `${virtualAddress} ${id} ${url}`;
 }

@@ -29,7 +29,7 @@ export class NamesTable extends KeptTable {
   }
 
   async start(): Promise<void> {
-    // Otherwise a client that is refused more than once a second waits instead. This is the router's own setting.
+    // Turn off the router's ICMP rate limit, or a client that is refused more than once a second would hang instead.
     await this.router.run('sh', ['-c', 'echo 0 > /proc/sys/net/ipv4/icmp_ratemask']);
     await this.flows.start();
     await this.update();

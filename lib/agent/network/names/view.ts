@@ -4,10 +4,10 @@ import { numberToIpv4, parseSubnet, subnetHas, appendAt } from '../../../base/pr
 import { withDefaultRoles } from '../../../workloads/spec/index.js';
 import type { ClaimOrder, api } from '../../../protocol/wire/index.js';
 
-/** Who a task is. */
+/** A task's identity for access rules and name lookups. */
 export interface TaskNameIdentity {
   readonly role: string;
-  /** Its service, or `job:NAME`. Empty for a task of another framework. */
+  /** The name of the task's service, or `job:NAME`. Empty for a task of another framework. */
   readonly name: string;
 }
 
@@ -16,19 +16,19 @@ export interface LocalTask extends TaskNameIdentity {
   /** For a service, the id of the instance. */
   readonly id: string;
   readonly address: string;
-  /** The spec's `internal`. */
+  /** Whether the spec sets `internal`, which cuts the task off from other networks. */
   readonly isInternal?: true;
-  /** A rank of an MPI job. Its daemon starts programs for whoever connects. */
+  /** Whether the task is a rank of an MPI job. Its daemon starts programs for any client that connects. */
   readonly mpi?: boolean | undefined;
 }
 
 export interface NamedInstance extends TaskNameIdentity {
   readonly id: string;
   readonly ordinal: number | undefined;
-  /** With `keepHostname`. */
+  /** The instance's host name. Set only with `keepHostname`. */
   readonly hostname?: string;
   readonly nameIndex?: number;
-  /** Empty if it has none. */
+  /** The instance's address in the cluster network, or '' if it has none. */
   readonly address: string;
   readonly ready: boolean;
   /** The ports that have `lb`. */
@@ -42,9 +42,9 @@ export interface AccessGroup {
   readonly roles: readonly string[] | null;
   /** The names within those roles that may connect, besides its own. Null: all. */
   readonly clients: ReadonlySet<string> | null;
-  /** Of `allowFrom`. Services that share one count as each other's `clients`. */
+  /** The networks in the spec's `allowFrom`. Services that share a network count as each other's `clients`. */
   readonly networks: ReadonlySet<string>;
-  /** Of the processes of the agents' hosts that are not tasks, only root's may connect. */
+  /** Whether processes on the agents' hosts that are not tasks may connect only as root. */
   readonly refusesHostUsers?: true;
   readonly instances: readonly (TaskNameIdentity & Pick<NamedInstance, 'id' | 'address'>)[];
 }
@@ -54,7 +54,7 @@ export interface Subset {
   readonly name: string;
   readonly virtualAddress: string;
   readonly intervalMs: number;
-  /** One for each instance that has an address. It is `ready` once `SubsetChecks` has chosen it. */
+  /** The candidates: all instances that have an address. `SubsetChecks` sets `ready` on the members. */
   readonly instances: readonly (Pick<NamedInstance, 'id' | 'address' | 'ready'> & { readonly url: string })[];
 }
 
@@ -66,17 +66,20 @@ export interface NamedService extends TaskNameIdentity, AccessGroup {
   readonly subsets: readonly Subset[];
   readonly earlyTraffic: boolean;
   readonly instances: readonly NamedInstance[];
-  /** Ordinals without an instance. */
+  /** The ordinals that have no instance at the moment. */
   readonly vacancies: readonly number[];
 }
 
 export interface Ranges {
   readonly virtualRange: string;
-  /** This agent's. */
+  /** This agent's subnet. */
   readonly subnet: string;
 }
 
-/** The services that have a virtual address. An address in the agent's own subnet counts only if `tasks` confirm it. */
+/**
+ * Returns the services that have a virtual address. An address in the agent's own subnet counts only if `tasks` confirm
+ * it.
+ */
 export function clusterServices(
   catalogue: Iterable<api.DiscoveredService>,
   tasks: readonly LocalTask[],
@@ -161,7 +164,10 @@ function subsetCandidates(
   });
 }
 
-/** The tasks of jobs and of other frameworks, by role or MPI job. A listed address that a service has, or that is this agent's, is out of date. */
+/**
+ * Groups the tasks of jobs and other frameworks by role or MPI job. A listed address is ignored as stale if a service
+ * has it, or it is in this agent's subnet.
+ */
 export function otherGroups(
   listed: Iterable<api.NetworkTask>,
   tasks: readonly LocalTask[],

@@ -5,7 +5,10 @@ import type { LocalTask, NamedService } from './view.js';
 /** The ready instances behind each virtual address, by their place in the map. */
 export type Backends = ReadonlyMap<string, readonly string[]>;
 
-/** Instances keep their places as far as they can, so that one change rewrites few elements. */
+/**
+ * Assigns the ready instances to places in the map. Instances keep their places if they can, so that a change rewrites
+ * few elements.
+ */
 export function arrangeBackends(services: readonly NamedService[], before: Backends): Backends {
   const all = new Map<string, string[]>();
   for (const { virtualAddress, instances } of services.flatMap((one) => [one, ...one.subsets])) {
@@ -44,7 +47,8 @@ export function addVirtualRules(
   chains.set('translate', [
     'type nat hook prerouting priority dstnat',
     'ip daddr vmap @services',
-    // Older kernels cannot reject before routing, and the errors of an unreachable route are rate-limited.
+    // Send a virtual address without instances to the router, which rejects it. Older kernels cannot reject before
+    // routing, and the errors of an unreachable route are rate-limited.
     `ip daddr ${virtualRange} dnat to ${gateway}`,
   ]);
   chains.set('refuse', [
@@ -52,7 +56,7 @@ export function addVirtualRules(
     `ct original ip daddr ${virtualRange} meta l4proto tcp reject with tcp reset`,
     `ct original ip daddr ${virtualRange} reject`,
   ]);
-  // An instance would drop a packet that has its own address as the source.
+  // If an instance is connected to itself, translate the source, since it would drop a packet from its own address.
   chains.set('hairpin', [
     'type nat hook postrouting priority srcnat',
     `ip saddr . ip daddr @hairpins snat to ${gateway}`,

@@ -15,14 +15,15 @@ export interface TunnelEndpoint {
 
 interface DeclaredPort {
   readonly name: string | undefined;
-  /** What the task listens on. */
+  /** The port that the task listens on. */
   readonly port: number;
   readonly hostPort: number;
 }
 
 /**
- * The one place that decides where a tunnel leads. `wanted` is the name or number of a TCP port that the task declares.
- * Throws UNKNOWN_CONTAINER if the task does not run, and INVALID_ARGUMENT if it has no such port.
+ * Returns where a tunnel to the task leads; nothing else decides that. `wanted` is the name or number of a TCP port
+ * that the task declares. Throws UNKNOWN_CONTAINER if the task does not run, and INVALID_ARGUMENT if it has no such
+ * port.
  */
 export function taskEndpoint(
   record: AgentTaskRecord | undefined,
@@ -49,7 +50,10 @@ export function taskEndpoint(
   return { addresses, port };
 }
 
-/** A framework may write any number into `discovery`, so only ports that were allocated to the task count. */
+/**
+ * Returns the ports of a task in the host's network. Only allocated ports count, since a framework may write any number
+ * into `discovery`.
+ */
 function hostPorts(info: mesos.TaskInfo | undefined, wanted: string): DeclaredPort[] {
   const ranges = (info?.resources ?? []).flatMap((one) => (one.name === 'ports' && one.ranges?.range) || []);
   const named = discovered(info);
@@ -60,7 +64,10 @@ function hostPorts(info: mesos.TaskInfo | undefined, wanted: string): DeclaredPo
     .map(({ name, number }) => ({ name, port: number, hostPort: number }));
 }
 
-/** Whatever listens in the task's own network is the task's. `discovery` has the host's side of a mapped port. */
+/**
+ * Returns the ports of a task with its own network, where any port is the task's. `discovery` has the host's side of a
+ * mapped port.
+ */
 function containerPorts(info: mesos.TaskInfo | undefined, networks: mesos.NetworkInfo[]): DeclaredPort[] {
   const mappings = networks.flatMap((one) => one.port_mappings ?? []).filter(isTcp);
   const named = discovered(info).map(({ name, number }) => ({

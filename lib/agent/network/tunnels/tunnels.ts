@@ -6,9 +6,12 @@ import type { TunnelEndpoint } from './endpoint.js';
 
 const LIMITS = {
   tunnels: 64,
-  /** Of all tunnels. */
+  /** The most connections of all tunnels together. */
   connections: 1024,
-  /** More than the windows of all connections hold, so only a client that writes without reading gets here. */
+  /**
+   * The most unread bytes. It exceeds all connections' windows together, so only a client that writes without reading
+   * reaches it.
+   */
   backlogBytes: 384 << 20,
   leaseMs: 30_000,
   connectMs: 10_000,
@@ -21,7 +24,7 @@ interface Tunnel {
   lease: TimerHandle;
   /** The number of the client's last batch. */
   written: number;
-  /** Kept until the next is asked for, since its reply may be lost. */
+  /** The last batch sent to the client. It is kept until the client asks for the next, since the reply may be lost. */
   lastRead: api.TunnelBatch;
 }
 
@@ -43,7 +46,7 @@ export class Tunnels {
   ): Promise<api.TunnelBatch | undefined> {
     if (!ID.test(id))
       throw new TepuiError('INVALID_ARGUMENT', "a tunnel's id must be 16 to 64 letters or digits");
-    // The masters have checked the caller's right to this task, so the id alone must not find a tunnel.
+    // The key includes the task, since the masters have authorized the caller only for that task.
     const key = [id, task.framework_id, task.task_id, task.launch_revision].join('\0');
     if (read !== undefined) return this.read(key, read, signal);
     if (open !== undefined) this.open(key, task, open);
@@ -74,7 +77,7 @@ export class Tunnels {
     tunnel.lease = this.lease(key);
     const isNext = (): boolean => sequence === tunnel.lastRead.sequence + 1;
     if (isNext()) await tunnel.end.pending(signal);
-    // A repeat of this call may have been waiting too.
+    // Check again: a repeat of this call may have taken the batch during the wait.
     if (isNext()) tunnel.lastRead = { sequence, frames: tunnel.end.take() };
     if (sequence !== tunnel.lastRead.sequence) throw outOfOrder(sequence);
     return tunnel.lastRead;
@@ -94,7 +97,10 @@ export class Tunnels {
       else if (!tunnel.end.has(frame.connection)) this.connect(tunnel, task, frame.connection);
   }
 
-  /** The endpoint is found anew each time: the address and port of a task that has ended may be another's by now. */
+  /**
+   * Opens a connection to the task. It looks up the endpoint each time, since an exited task's address and port may
+   * have been reused.
+   */
   private connect({ end, port }: Tunnel, task: api.TaskTarget, id: number): void {
     if (this.sum(({ size }) => size) >= LIMITS.connections)
       return end.reset(id, `the agent already forwards ${LIMITS.connections} connections`);
@@ -139,7 +145,10 @@ export class Tunnels {
   }
 }
 
-/** Node tries the addresses of a host name one after the other, and `lookup` stands in for the resolver. */
+/**
+ * Connects to the first address that accepts. A fake `lookup` makes Node try the addresses in turn, as those of one
+ * host name.
+ */
 function dial({ addresses, port }: TunnelEndpoint): net.Socket {
   const found = addresses.map((address) => ({ address, family: net.isIP(address) }));
   return net.connect({

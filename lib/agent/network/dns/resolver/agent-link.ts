@@ -3,7 +3,7 @@ import { TepuiError } from '../../../../base/primitives/index.js';
 import type { DnsEndpoint } from '../../../../workloads/dns/index.js';
 import { send, type ResolverAnswer, type FromResolver } from './protocol.js';
 
-/** A little longer than the agent waits for its master. */
+/** How long a lookup waits for the agent: a little longer than the agent waits for its master. */
 const QUESTION_LIMIT_MS = 2500;
 const QUESTION_LIMIT = 64;
 
@@ -15,7 +15,10 @@ interface Question {
 /** A resolver's connection to its agent, through which it logs and asks the masters. */
 export class AgentLink {
   private socket: Socket | null = null;
-  /** By name. An overdue question stays until it is answered, so that few pile up for a frozen agent. */
+  /**
+   * The unanswered lookups, by name. One that has timed out stays until it is answered, so that few pile up for a
+   * frozen agent.
+   */
   private readonly questions: Map<string, Question> = new Map();
 
   get isConnected(): boolean {

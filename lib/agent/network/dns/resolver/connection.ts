@@ -11,11 +11,11 @@ type Reply<Op> = Extract<FromResolver, { readonly op: Op }>;
 /** An agent's connection to one resolver process. Calls must not overlap. */
 export class ResolverConnection {
   readonly closed: Promise<void>;
-  /** Null if nothing listens, or the resolver died first. */
+  /** The resolver's first message. Resolves with null if nothing listens, or the resolver died first. */
   readonly hello: Promise<Reply<'hello'> | null>;
   private readonly socket: Socket;
   private readonly catalogue: AgentCatalogue;
-  /** The services that the resolver has. One that has changed is another object. */
+  /** The services as last sent to the resolver. A changed service is a new object, so they are compared by identity. */
   private sent: ReadonlyMap<string, api.DiscoveredService> | null = null;
   private onReply: (reply: FromResolver | null) => void = () => {};
 
@@ -37,7 +37,10 @@ export class ResolverConnection {
     return !this.socket.destroyed;
   }
 
-  /** False if the connection closed first. Throws if the resolver cannot listen. */
+  /**
+   * Sends the catalogue's changes and the tasks. Returns false if the connection closed first. Throws if the resolver
+   * cannot listen.
+   */
   async update(tasks: readonly LocalTask[]): Promise<boolean> {
     const { sent } = this;
     const { services, isTooLarge } = this.catalogue;
@@ -55,7 +58,7 @@ export class ResolverConnection {
     return reply !== null;
   }
 
-  /** Resolves when the successor takes connections, or both have exited. */
+  /** Has the resolver start its successor. Resolves when the successor accepts connections, or both have exited. */
   replace(launch: ResolverLaunch): Promise<void> {
     send(this.socket, { op: 'replace', launch });
     return this.closed;

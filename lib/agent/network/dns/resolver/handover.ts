@@ -5,18 +5,24 @@ import type { Socket as UdpSocket } from 'node:dgram';
 import type { Server } from 'node:net';
 import type { DnsServer } from '../../../../workloads/dns/index.js';
 
-/** It has the lock and the agent's socket; it has the names; it has the DNS sockets. */
+/**
+ * A successor's progress. `started`: it has the lock and the agent's socket. `ready`: it has the names. `serving`: it
+ * has the DNS sockets.
+ */
 type FromSuccessor = 'started' | 'ready' | 'serving';
 
 type ToSuccessor =
   | { readonly op: 'socket' }
-  /** For a query that came over UDP before the handover. */
+  /** A reply that the successor sends out, to a UDP query that arrived before the handover. */
   | { readonly op: 'reply'; readonly base64: string; readonly port: number; readonly address: string };
 
-/** For TCP clients that keep their connections. */
+/** How long the old resolver waits for TCP clients that keep their connections open. */
 const FINISH_LIMIT_MS = 15_000;
 
-/** Resolves when this process has nothing left to do. If the successor dies, the agent starts a resolver anew. */
+/**
+ * Passes the DNS sockets to the successor, and resolves when this process may exit. If the successor dies, the agent
+ * starts a new one.
+ */
 export function handOver(server: DnsServer, successor: ChildProcess, onStarted: () => void): Promise<void> {
   const send = (message: ToSuccessor, socket?: Server | UdpSocket): Promise<unknown> =>
     new Promise((sent) => successor.send(message, socket, sent));
@@ -40,7 +46,7 @@ export function reportToPredecessor(message: FromSuccessor): void {
   process.send?.(message, () => {});
 }
 
-/** Serves on the predecessor's sockets. False if there is no predecessor, or it died. */
+/** Takes over the predecessor's sockets and serves on them. Returns false if there is no predecessor, or it died. */
 export function takeOver(server: DnsServer): Promise<boolean> {
   if (!process.connected) return Promise.resolve(false);
   return new Promise((resolve) => {

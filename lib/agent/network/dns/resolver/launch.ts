@@ -4,10 +4,10 @@ import { LIFELINE_VARIABLE } from '../../../common/lifeline.js';
 import { CONFIG_VARIABLE, type ResolverLaunch } from './protocol.js';
 
 const PROGRAM = new URL('../../../../../../bin/bundle/resolver.js', import.meta.url);
-/** They keep the process small. */
+/** Node's flags that keep the resolver's memory small. */
 const NODE_FLAGS = ['--max-semi-space-size=1', '--v8-pool-size=1'];
 
-/** The data directory is an argument only so that a list of processes shows whose resolver it is. */
+/** Returns the resolver's command. The data directory is an argument only so that `ps` shows whose resolver it is. */
 export function resolverLaunch(dataDir: string, config: string): ResolverLaunch {
   return {
     program: process.execPath,
@@ -20,11 +20,11 @@ export interface ResolverInheritance {
   readonly dataDir: string;
   readonly outputFd: number;
   readonly lifelineFd: number | undefined;
-  /** It gets a channel to this process, whose sockets it takes over. */
+  /** Whether the new resolver replaces this process. It then gets an IPC channel, over which it takes the sockets. */
   readonly isSuccessor?: true;
 }
 
-/** In a session of its own, so that it outlives this process and the signals of its terminal. */
+/** Starts a resolver in its own session, so that it outlives this process and gets no signals from its terminal. */
 export function spawnResolver(
   { program, args, env }: ResolverLaunch,
   { dataDir, outputFd, lifelineFd, isSuccessor }: ResolverInheritance,

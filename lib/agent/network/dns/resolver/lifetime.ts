@@ -19,14 +19,17 @@ export class Lifetime {
     this.meta = new OwnDirectory(directory.meta);
   }
 
-  /** To be called every `LOOK_MS`. */
+  /** Returns whether the resolver should stay or exit. Call it every `LOOK_MS`. */
   review(hasAgent: boolean): 'stay' | 'exit' {
     if (!hasAgent && !this.meta.isThere) return 'exit';
     this.unneededMs = hasAgent || this.awaitsAgent() ? 0 : this.unneededMs + LOOK_MS;
     return this.unneededMs < TIMEOUT_MS ? 'stay' : 'exit';
   }
 
-  /** The supervisor runs for as long as a task does. An agent that runs and does not connect is of a release that needs the port itself. */
+  /**
+   * Returns whether the agent is down while its tasks run, as the supervisor's lock shows. An agent that runs but does
+   * not connect is of a release that needs the DNS port itself.
+   */
   private awaitsAgent(): boolean {
     const isHeld = (lock: string): boolean => lockOwner(lock, this.platform) !== undefined;
     return isHeld(this.directory.supervisorLock) && !isHeld(this.directory.agentLock);

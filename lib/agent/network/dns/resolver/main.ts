@@ -30,7 +30,7 @@ const STDOUT = 1;
 
 const config = process.env[CONFIG_VARIABLE]!;
 const listener = JSON.parse(config) as ResolverListener;
-// Relative, since the address of a socket is at most 107 bytes long.
+// The paths are relative, since a Unix socket's address is at most 107 bytes long.
 const directory = agentDirectory('.');
 const lifeline = lifelineFd(process.env);
 const agent = new AgentLink();
@@ -86,7 +86,10 @@ function serveAgent(socket: Socket): void {
   send(socket, { op: 'hello', config, listen: listener.listen });
 }
 
-/** An agent that is still connected is stopping its tasks, which may need names until then. */
+/**
+ * Exits if the parent process is gone and no agent is connected. A connected agent is stopping its tasks, which may
+ * need DNS.
+ */
 function exitIfAbandoned(): void {
   if (hasParentExited && !agent.isConnected) process.exit(0);
 }
@@ -96,7 +99,7 @@ const [lockFile, socketFile] = [
   resolverFile(directory.meta, listener.kind, 'sock'),
 ];
 process.umask(0o077);
-// A successor takes the place of a resolver that still runs.
+// A successor takes the lock from its predecessor, which is still running.
 if (process.connected) fs.rmSync(lockFile, { force: true });
 acquireLock(lockFile, thisPlatform());
 protectFromOomKiller();

@@ -18,7 +18,7 @@ const LONG_FORM = '.virtual';
 export class ResolverNames {
   private readonly askMaster: DnsLookup;
   private readonly services: Map<string, api.DiscoveredService> = new Map();
-  /** By address. */
+  /** The agent's own tasks, by address. */
   private tasks: ReadonlyMap<string, LocalTask> = new Map();
   private isTooLarge = false;
   private indexes: { long?: ServiceNames; short?: ShortNames } = {};
@@ -36,7 +36,7 @@ export class ResolverNames {
     this.indexes = {};
   }
 
-  /** Throws CONFIG if the listener would forward to itself. */
+  /** Returns the DNS server's options for a listener. Throws CONFIG if the listener would forward to itself. */
   optionsFor(listener: ResolverListener): Omit<DnsListenerOptions, 'listen' | 'logger'> {
     const { kind, listen, domains, ttlSeconds, forwarders } = listener;
     const forwarder =
@@ -65,7 +65,7 @@ export class ResolverNames {
       ownsAddress: subnetMatcher([listener.ranges.range, listener.ranges.virtualRange]),
       lookupShort: (name, client) => {
         const task = this.tasks.get(client);
-        // A forwarded query could carry data out.
+        // An `internal` task's queries are never forwarded, since they could carry data out.
         return short().lookup(name, task) ?? (task?.isInternal === true ? [] : null);
       },
       lookup: (name) =>

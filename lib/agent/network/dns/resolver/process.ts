@@ -22,7 +22,7 @@ export class ResolverProcess {
   readonly outputFile: string;
   private readonly lockFile: string;
   private readonly host: ResolverHost;
-  /** It may not have the lock yet. */
+  /** The resolver that this agent process started. It may not have taken the lock yet. */
   private child: ChildProcess | undefined;
 
   constructor(kind: ResolverListener['kind'], host: ResolverHost) {
@@ -47,13 +47,15 @@ export class ResolverProcess {
     }
   }
 
-  /** A resolver has nothing to save, and may be frozen. */
+  /**
+   * Kills the resolver and waits for its exit. It uses SIGKILL, since a resolver has nothing to save and may be frozen.
+   */
   async kill(): Promise<void> {
     for (let waitedMs = 0; this.isRunning && waitedMs < EXIT_LIMIT_MS; waitedMs += POLL_MS) {
       try {
         for (const pid of this.pids()) process.kill(pid, 'SIGKILL');
       } catch {
-        // It has just exited.
+        // The process has just exited.
       }
       await pause(POLL_MS);
     }

@@ -16,12 +16,18 @@ export type ResolverListener =
   | (ResolverSettings & {
       readonly kind: 'cluster';
       readonly listen: string;
-      /** The host's end of the uplink. The process guards its reply table, since it outlives the agent. */
+      /**
+       * The host's end of the uplink. The resolver restores this device's reply table (`reply-table.ts`), since it
+       * outlives the agent.
+       */
       readonly device?: string;
       readonly ranges: Ranges & { readonly range: string };
     });
 
-/** Holds the `ResolverListener` and the release, as JSON. A resolver is replaced when that text changes. */
+/**
+ * The environment variable with the `ResolverListener` and the release, as JSON. A resolver is replaced when it
+ * changes.
+ */
 export const CONFIG_VARIABLE = 'TEPUI_RESOLVER';
 
 export interface ResolverLaunch {
@@ -32,7 +38,7 @@ export interface ResolverLaunch {
 
 export interface Update {
   readonly op: 'update';
-  /** All services that it does not list are gone. */
+  /** Whether `services` is the full list, so that the resolver drops all others. */
   readonly complete: boolean;
   readonly services: readonly api.DiscoveredService[];
   readonly removed: readonly string[];
@@ -80,7 +86,7 @@ export function send(socket: Socket, message: ToResolver | FromResolver): void {
   socket.write(`${JSON.stringify(message)}\n`);
 }
 
-/** An error of the socket only closes it. */
+/** Calls `onMessage` for each line of JSON. A socket error only closes the socket. */
 export function receive(
   socket: Socket,
   onMessage: ((message: ToResolver) => void) | ((message: FromResolver) => void),

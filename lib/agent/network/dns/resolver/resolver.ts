@@ -26,7 +26,10 @@ const CHECK_MS = 10_000;
 const WAIT_LIMIT_SECONDS = 30;
 const STARTS_PER_UPDATE = 2;
 
-/** Keeps one DNS listener's process running, of this release, and in step with the catalogue. That process outlives the agent's. */
+/**
+ * Keeps one DNS listener's resolver process running, on this release, and up to date with the catalogue. The process
+ * outlives the agent.
+ */
 export class Resolver {
   private readonly options: ResolverOptions;
   private readonly process: ResolverProcess;
@@ -41,7 +44,7 @@ export class Resolver {
     this.process = new ResolverProcess(kind, options);
   }
 
-  /** Resolves once queries are answered. Rejects with PORT_IN_USE or CONFIG. */
+  /** Starts or adopts the resolver process, and resolves once it answers queries. Rejects with PORT_IN_USE or CONFIG. */
   async serve(listener: ResolverListener, tasks: Order['tasks'] = () => []): Promise<void> {
     this.leave();
     const { catalogue } = this.options;
@@ -73,7 +76,7 @@ export class Resolver {
     );
   }
 
-  /** The process goes on with what it knows. */
+  /** Disconnects from the resolver process, which keeps answering from its last update. */
   leave(): void {
     this.order?.unwatch();
     this.order = null;
@@ -81,14 +84,14 @@ export class Resolver {
     this.connection?.close();
   }
 
-  /** Also stops a process that an earlier agent process left. */
+  /** Kills the resolver process, even one that an earlier agent process started. */
   stop(): Promise<void> {
     this.leave();
     return this.process.kill();
   }
 
   private async updateNow(order: Order): Promise<void> {
-    // Counted in ticks, so that the agent's own stall does not count.
+    // Count timer ticks instead of time, so that a stall of the agent is not blamed on the resolver.
     let seconds = 0;
     const watchdog = setInterval(() => {
       if (++seconds % WAIT_LIMIT_SECONDS !== 0) return;
@@ -99,7 +102,7 @@ export class Resolver {
       await this.deliver(order);
       if (this.order === order) this.updateAfter(CHECK_MS);
     } catch (error) {
-      // One that could not listen must start again. One that the agent could not reach may be serving.
+      // Kill a connected resolver, since it failed to listen. Spare an unreachable one, which may be serving.
       if (this.connection?.isOpen === true) await this.process.kill();
       if (this.order === order) this.updateAfter(RETRY_MS);
       throw error;
