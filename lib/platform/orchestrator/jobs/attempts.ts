@@ -1,4 +1,4 @@
-// What has become of the task of one attempt.
+// Works out what has become of the task of one attempt.
 import { endedWithHost, type TaskFacts, type World } from '../engine/world.js';
 import { awaitsLostTask, type JobSpec } from '../../../workloads/spec/index.js';
 import type { TaskAttempt, RunRecord, JobTaskRecord } from './records.js';
@@ -16,7 +16,7 @@ export type AttemptVerdict =
       readonly lostMs: number | undefined;
       readonly wakeAtMs: number | null;
     }
-  /** `agentOk` is null if the attempt says nothing about its agent. */
+  /** `agentOk` says whether the attempt speaks for or against its agent, and is null if it does neither. */
   | { readonly kind: 'ended'; readonly attempt: TaskAttempt; readonly agentOk: boolean | null };
 
 export function verdictOn(
@@ -35,7 +35,7 @@ export function verdictOn(
     how: Pick<TaskAttempt, 'exitStatus' | 'reason'> = {},
   ): AttemptVerdict => {
     const attempt = { taskId: taskIds[0]!, index, attempt: failures + 1, agentId, hostname, startedMs: atMs };
-    // The times of tasks stay ahead after a clock was.
+    // Cap the time at now, since tasks' times stay ahead after a clock that was ahead is corrected.
     const endedMs = task?.terminal === true ? Math.min(task.stateMs, nowMs) : nowMs;
     return {
       kind: 'ended',
@@ -85,13 +85,13 @@ export function verdictOn(
   return { kind: 'live', timedOut, lostMs, wakeAtMs: earliest([lostAtMs, timedOut ? null : limitMs]) };
 }
 
-/** A shutdown of the host uses no retry. A job without retries may be unsafe to repeat, so its attempt fails. */
+/** Whether the task is repeated without using a retry, because its host shut down. A job without retries may be unsafe to repeat. */
 function isRepeatedFreely(task: TaskFacts, { retries }: JobSpec): boolean {
   return endedWithHost(task) && retries > 0;
 }
 
 function howItFailed({ exit, reason }: TaskFacts): Pick<TaskAttempt, 'exitStatus' | 'reason'> {
-  // As a shell reports it.
+  // Report a signal as a shell does: 128 plus its number.
   const exitStatus = exit === null ? 0 : 'signal' in exit ? 128 + exit.signal : exit.code;
   return { ...(exitStatus > 0 && { exitStatus }), ...(reason !== null && { reason }) };
 }
@@ -104,7 +104,7 @@ export function killCause(world: World, { agentId, hostname }: JobTaskRecord, ta
   return task.killRequested ? 'the task was killed or preempted' : task.message || task.state;
 }
 
-/** What the clock, as it is set now, will show when `durationMs` have passed since the core wrote `stampMs`. */
+/** Returns the time, by the clock as it is set now, at which `durationMs` will have passed since the core wrote `stampMs`. */
 export function endOfDuration(world: World, stampMs: number, durationMs: number, nowMs: number): number {
   return nowMs - world.ageMs(stampMs, nowMs) + durationMs;
 }

@@ -1,9 +1,9 @@
-// A schedule never goes back, so that no slot runs twice. After a clock that was ahead, it is therefore in the future.
-// The slots that it passed over on the way there have not run, and they run here as their times really come.
+// A schedule never goes back, so that no slot runs twice. If a clock that was ahead is corrected, the schedule is therefore
+// in the future. The slots that it skipped on the way have not run, and this file runs them when their times really come.
 import type { NextSlot } from '../../../workloads/spec/index.js';
 import type { JobDraft } from './draft.js';
 
-/** A clock that is less far behind the schedule has only drifted. It is also how late such a slot may start. */
+/** A clock that is less than this behind the schedule has only drifted. It is also how late a skipped slot may start. */
 const TOLERANCE_MS = 10_000;
 
 /** Notes that the slots after `afterMs` and up to `untilMs` get no run. */
@@ -15,7 +15,7 @@ export function passOver(draft: JobDraft, afterMs: number, untilMs: number): voi
   });
 }
 
-/** The next slot that was passed over and whose time is now, or still to come. */
+/** Returns the next skipped slot that is due now or later because the clock went back, or null. */
 export function regainedSlotMs({ state, nowMs, isPaused }: JobDraft, next: NextSlot): number | null {
   const { passedOver } = state;
   if (passedOver === undefined || isPaused || nowMs + TOLERANCE_MS >= passedOver.notedMs) return null;
@@ -23,7 +23,7 @@ export function regainedSlotMs({ state, nowMs, isPaused }: JobDraft, next: NextS
   return slotMs !== null && slotMs <= passedOver.untilMs ? slotMs : null;
 }
 
-/** Takes the slot out of those that were passed over. */
+/** Removes a slot that is about to run from `passedOver`. */
 export function regain(draft: JobDraft, slotMs: number): void {
   const { passedOver, lastSlotMs } = draft.state;
   draft.set({ passedOver: { ...passedOver!, afterMs: slotMs }, lastSlotMs: Math.max(lastSlotMs, slotMs) });

@@ -1,9 +1,12 @@
-// What people do to a job. Each changes a draft, and the core does the rest.
+// The operations that users can call on a job. Each changes a draft, and the core does the rest.
 import { UNRESTRICTED, type AuthorGrant } from '../../../protocol/auth/index.js';
 import { TepuiError } from '../../../base/primitives/index.js';
 import { MAX_OPEN_RUNS, type JobDraft } from './draft.js';
 
-/** Returns the run's number. It is never skipped, not even while the job is paused: it waits for an active run. */
+/**
+ * Opens a manual run, and returns its number. The run is never skipped, even while the job
+ * is paused, but may wait for an active run.
+ */
 export function startRun(draft: JobDraft, args: string, grant: AuthorGrant): number {
   const open = draft.openRuns();
   if (open.length >= MAX_OPEN_RUNS)
@@ -25,7 +28,7 @@ export function markSucceeded(draft: JobDraft): number {
   return draft.close(number, 'succeeded', 'marked as succeeded').number;
 }
 
-/** Stops one run, or with null all that are open. Returns their numbers. */
+/** Stops the run `number`, or all open runs if it is null. Returns the numbers of those runs. */
 export function stopRuns(draft: JobDraft, number: number | null): number[] {
   if (number !== null && number >= draft.state.nextRun)
     throw new TepuiError('UNKNOWN_RUN', `job ${draft.name} has no run ${number}`);

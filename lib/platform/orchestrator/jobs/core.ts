@@ -13,8 +13,8 @@ import { followRestore, nextSlotMs, trigger } from './triggers.js';
 const DELETED_PER_STEP = 200;
 
 /**
- * A slot starts once because its run is opened by the same write that moves the schedule past it, and because a task is
- * recorded before it is launched. Only the current leader can commit either.
+ * Runs one step of a job. Each slot of its schedule starts once, because one write both opens the run and moves the schedule
+ * past the slot, and because a task is recorded before it is launched. Only the current leader can commit either.
  */
 export const stepJob: WorkloadCore = (name, world, nowMs) => {
   const desired = desiredOf(world, name);
@@ -25,7 +25,7 @@ export const stepJob: WorkloadCore = (name, world, nowMs) => {
   if (isDeleted) draft.stop(draft.openRuns().slice(0, RUNS_PER_STEP), 'the job was removed');
   followRestore(draft, world);
   const progress = new RunProgress(draft, world);
-  // First, so that a run that has just ended does not overlap with the next.
+  // Settle first, so that a run that has just ended does not count as overlapping with the next.
   const tasksByRun = progress.settle();
   if (!isDeleted && !progress.partial) trigger(draft, world);
   progress.ask(tasksByRun);
@@ -54,7 +54,7 @@ export const stepJob: WorkloadCore = (name, world, nowMs) => {
   };
 };
 
-/** The state outlives the runs that it numbered, since the job may be applied again at any step. */
+/** Deletes a job's records. `#state` goes after the runs that it numbered, since the job may be applied again between two steps. */
 function erase(name: string, world: World): EngineStep {
   const owner = ownerOf('job', name);
   const last = [stateKey(name), owner].filter((key) => world.record(key) !== null);

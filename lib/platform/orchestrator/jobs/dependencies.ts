@@ -14,7 +14,7 @@ export function dependenciesOf({ dependsOn = [] }: JobSpec): Owner[] {
   );
 }
 
-/** Null if a run may start. It gives no reason for a failure, since the dependency may be another team's. */
+/** Returns why a run may not start, or null. It leaves out a failed dependency's own error, which may be another team's. */
 export function obstacleOf(world: JobRecordSource & Pick<World, 'task'>, spec: JobSpec): Obstacle | null {
   const pending: string[] = [];
   for (const entry of spec.dependsOn ?? []) {
@@ -46,7 +46,7 @@ function jobState(world: JobRecordSource, name: string): State {
   const last = runs.at(-1);
   if (last === undefined || runs.some(({ outcome }) => outcome === null)) return 'pending';
   if (isOneOff(job.spec)) {
-    // The last run did the work of an earlier spec, and the next is yet to be opened.
+    // A one-off job is pending if its last run did the work of an earlier spec, and the next run is yet to be opened.
     const work = workHash(job.spec, job.createdMs);
     const isStarted =
       job.leftToService === work

@@ -20,7 +20,7 @@ import {
   type Trigger,
 } from './records.js';
 
-/** Runs of one job that may be open at once. */
+/** The most runs of one job that may be open at once. */
 export const MAX_OPEN_RUNS = 100;
 const PRUNED_PER_STEP = 100;
 
@@ -32,7 +32,7 @@ export class JobDraft {
   readonly nowMs: number;
   private readonly records: JobRecordSource;
   private current: JobState;
-  /** Null unless a run has succeeded in this draft. */
+  /** The new value of `#successes`, or null unless a run has succeeded in this draft. */
   private successes: readonly Success[] | null = null;
   private readonly stored: JobState;
   private readonly runs: Map<number, RunRecord>;
@@ -60,7 +60,7 @@ export class JobDraft {
     return this.changed.size;
   }
 
-  /** The oldest first. */
+  /** Returns the runs that have not ended, the oldest first. */
   openRuns(): RunRecord[] {
     return [...this.runs.values()].filter(({ outcome }) => outcome === null);
   }
@@ -150,7 +150,7 @@ export class JobDraft {
     this.close(number, outcome, message);
   }
 
-  /** Returns the numbers of the runs that were not being stopped yet. */
+  /** Marks the runs as stopping. Returns the numbers of those that were not stopping already. */
   stop(runs: readonly RunRecord[], why: string): number[] {
     return runs
       .filter(({ stop }) => stop === null)
@@ -173,7 +173,7 @@ export class JobDraft {
     }
   }
 
-  /** Any change also writes the state, whose version thereby orders the changes of the core and of the API. */
+  /** Returns the draft's writes. Every change also writes `#state`, whose version thus orders the changes of the core and the API. */
   writes(): Write[] {
     if (this.changed.size === 0 && JSON.stringify(this.current) === JSON.stringify(this.stored)) return [];
     return [

@@ -8,7 +8,7 @@ export interface DrillScope {
   readonly lookups: readonly string[];
 }
 
-/** As for an instance that is alone on the loopback address. Throws as `renderSpec` does. */
+/** Renders a drill's templates and variables as for a lone instance on the loopback address. Throws as `renderSpec` does. */
 export function renderDrill(spec: JobSpec, scope: DrillScope, limitMs: number | undefined): JobSpec {
   const { service, ordinal, ports } = scope;
   const instance = `${service.split('/').at(-1)}-${ordinal}`;

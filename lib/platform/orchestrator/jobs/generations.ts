@@ -16,7 +16,7 @@ import {
   type Success,
 } from './records.js';
 
-/** A job remembers this many successes, or `history` if that is more, for the sake of slower branches. */
+/** A job remembers this many successes, or `history` if that is more, so that its children can wait for slower parents. */
 const SUCCESSES_KEPT = 100;
 /** These bound the size of a run's record, the size of `#successes`, and the time of a step. */
 const ANCESTORS_PER_RUN = 500;
@@ -25,11 +25,11 @@ const COMPARISONS_PER_STEP = 1_000_000;
 
 export interface ParentJob {
   readonly name: string;
-  /** Null if it was removed. */
+  /** The parent's main record, or null if the parent was removed. */
   readonly desired: DesiredJob | null;
   /** The success that the child last acted on, as `JobState.parents` has it. */
   readonly actedOn: string;
-  /** Its successes since then, the newest first. */
+  /** The parent's successes since `actedOn`, the newest first. */
   readonly fresh: readonly Success[];
 }
 
@@ -39,13 +39,13 @@ export function parentsOf(records: JobRecordSource, job: DesiredJob, state: JobS
     const desired = followedParent(records, job, name);
     if (desired === null) return { name, desired, actedOn: stored.get(name) ?? '', fresh: [] };
     const all = knownSuccesses(records, name);
-    // A new child waits for the next success, except of a one-off parent, which will have no other.
+    // A new child waits for the parent's next success, unless the parent is a one-off job, which will have no other.
     const isChange =
       isOneOff(desired.spec) && passedRuns(stateOf(records, name)).lastMs > (state.lastSuccessMs ?? 0);
     const actedOn = stored.get(name) ?? (all[0] === undefined || isChange ? '' : successId(desired, all[0]));
     const [createdMs, ordinal = 0] = actedOn.split(' ').map(Number);
     const fresh = all.filter((one) => createdMs !== desired.createdMs || one.ordinal > ordinal);
-    // A success without a lineage would go with any other, so a run under way is the better choice.
+    // A success without a lineage would match any generation, so wait for the parent's run that is under way instead.
     const isBusy = (): boolean =>
       job.spec.parents.length > 1 && runsOf(records, name).some(({ outcome }) => outcome === null);
     return { name, desired, actedOn, fresh: fresh[0]?.lineage.length === 0 && isBusy() ? [] : fresh };
@@ -56,7 +56,7 @@ export function successId({ createdMs }: DesiredJob, { ordinal }: Success): stri
   return `${createdMs} ${ordinal}`;
 }
 
-/** The newest first. A leader of an earlier release only counts successes, so the last one may have no lineage. */
+/** Returns a job's successes, the newest first. A leader of an earlier release only counts them, so the last may have no lineage. */
 function knownSuccesses(records: JobRecordSource, name: string): readonly Success[] {
   const { count, lastMs } = passedRuns(stateOf(records, name));
   const kept = successesOf(records, name);
@@ -64,7 +64,7 @@ function knownSuccesses(records: JobRecordSource, name: string): readonly Succes
   return [{ ordinal: count, lineage: [], originMs: lastMs }];
 }
 
-/** The runs that a job's children take for successes. */
+/** Returns the number and the latest time of the runs that a job's children treat as successes. */
 export function passedRuns({ successes, lastSuccessMs, softFailures }: JobState): {
   count: number;
   lastMs: number;
@@ -75,7 +75,7 @@ export function passedRuns({ successes, lastSuccessMs, softFailures }: JobState)
   };
 }
 
-/** One fresh success of each parent, all of one generation and as new as possible. Null if there is no such choice. */
+/** Returns one fresh success of each parent, all of one generation and as new as possible. Null if there is no such choice. */
 export function chooseGeneration(parents: readonly ParentJob[]): Success[] | null {
   let comparisons = 0;
   const choose = (options: readonly (readonly Success[])[]): Success[] | null => {
@@ -93,7 +93,7 @@ export function chooseGeneration(parents: readonly ParentJob[]): Success[] | nul
       );
       const rest = choose(narrowed);
       if (rest !== null) return [one, ...rest];
-      // It ruled nothing out, so the others disagree among themselves.
+      // This success ruled nothing out, so the other parents disagree among themselves, and no older success can help.
       if (narrowed.every(({ length }, i) => length === others[i]!.length)) break;
     }
     return null;
@@ -105,7 +105,7 @@ function compare([, createdA, runA]: Ancestor, [, createdB, runB]: Ancestor): nu
   return createdA - createdB || runA - runB;
 }
 
-/** The generation of a run that follows these successes. Where they disagree, the newer ancestor counts. */
+/** Returns the generation of a run that follows these successes. Where their lineages disagree, the newer ancestor counts. */
 export function generationAfter(successes: readonly Generation[]): Generation {
   const ancestors = new Map<string, Ancestor>();
   // The nearest ancestors come first, since the rest may be cut off.
@@ -118,7 +118,10 @@ export function generationAfter(successes: readonly Generation[]): Generation {
   };
 }
 
-/** A run that the parents did not start joins the generation of their last successes, or of the schedule's last slot. */
+/**
+ * Returns the generation of a run that neither parents nor a slot started: that of the
+ * schedule's last slot, or the parents' last successes.
+ */
 export function currentGeneration(
   records: JobRecordSource,
   job: DesiredJob,
@@ -135,7 +138,10 @@ export function currentGeneration(
   return last.length === 0 ? { lineage: [], originMs: dueMs } : generationAfter(last);
 }
 
-/** Jobs with the same schedule have it as their common ancestor, and its slots as that ancestor's runs. */
+/**
+ * Returns the generation of a scheduled run. Jobs with the same schedule share it as an
+ * ancestor, with its slots as that ancestor's runs.
+ */
 export function slotGeneration({ text, timeZone, anchorMs }: ScheduleState, slotMs: number): Generation {
   const startsAtAnchor = isIsoSchedule(text) && text.includes('//');
   const name = `${text} ${timeZone}${startsAtAnchor ? ` ${anchorMs}` : ''}`;

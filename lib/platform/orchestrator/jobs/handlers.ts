@@ -107,7 +107,10 @@ export function jobsHandlers(parts: ApiParts): Handlers<JobsMethods> {
   };
 }
 
-/** Throws UNKNOWN_SERVICE or PERMISSION_DENIED. A job that is being deleted can only be read. */
+/**
+ * Returns a job after checking access, or throws UNKNOWN_SERVICE or PERMISSION_DENIED. A job
+ * that is being deleted can only be read.
+ */
 function findJob(
   world: World,
   access: Access,

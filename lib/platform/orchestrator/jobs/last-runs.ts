@@ -13,10 +13,10 @@ type Verdict =
 export type LastRun = Verdict & { readonly name: string; readonly state: JobState };
 
 const LONGEST_WAIT_MS = 3_600_000;
-/** After the end of a schedule, no later run would clear the result. */
+/** How long the last result of a schedule that has ended is reported, since no later run would clear it. */
 const FINAL_RESULT_MS = 86_400_000;
 
-/** Of the jobs that the caller may read, that have a schedule or parents, and that are not paused. */
+/** Returns the last result of each job that the caller may read, that has a schedule or parents, and that is not paused. */
 export async function readLastRuns(
   view: { world(): World },
   access: Access,
@@ -42,7 +42,10 @@ export async function readLastRuns(
   return all.flat();
 }
 
-/** `runs`: the oldest first. Runs that were stopped, or skipped under `overlap`, change nothing. */
+/**
+ * Returns whether the job last ran well, failed or missed a run. `runs` is oldest first.
+ * Stopped runs and those skipped by `overlap` are ignored.
+ */
 export function lastRunVerdict(state: JobState, runs: readonly RunRecord[], nowMs: number): Verdict {
   const isRelevant = (atMs: number): boolean =>
     state.schedule?.nextMs !== null || nowMs - atMs < FINAL_RESULT_MS;
@@ -65,7 +68,10 @@ export function lastRunVerdict(state: JobState, runs: readonly RunRecord[], nowM
     : { result: 'missed', atMs: oldest.dueMs, message: 'it has not started yet' };
 }
 
-/** A later run makes up for a superseded slot, and a slot before a restore has probably had its run. */
+/**
+ * Whether a run really was missed. A later run makes up for a superseded slot, and a slot
+ * before a restore has probably had its run.
+ */
 function isMissed({ outcome, message }: RunRecord): boolean {
   return outcome === 'missed' && message !== SUPERSEDED && message !== RESTORED;
 }

@@ -21,7 +21,7 @@ export class JobLauncher {
   private readonly sharing: Located | Unavailable | null;
   private readonly located: Located | undefined;
   private readonly network: Partial<SharedNetwork> & { readonly obstacle?: string };
-  /** By the run's number. Wants that share a request are placed together. */
+  /** The request of each run, by its number. Wants that share a request object are placed together. */
   private readonly requests: Map<number, Want['request']> = new Map();
 
   constructor(world: World, job: Desired<JobSpec>, sharing: Located | Unavailable | null) {
@@ -33,7 +33,7 @@ export class JobLauncher {
     this.located = sharing !== null && 'agentId' in sharing ? sharing : undefined;
   }
 
-  /** The next attempt at one index of a run. */
+  /** Returns the want for the next attempt at one index of a run. */
   want(run: RunRecord, index: number, failures: number): Want {
     const request = this.requests.get(run.number) ?? this.request(run);
     this.requests.set(run.number, request);
@@ -69,7 +69,10 @@ export class JobLauncher {
     };
   }
 
-  /** Returns the lookups. Throws if one of them, a shared volume or a shared network is not available, which uses up no attempt. */
+  /**
+   * Returns the lookups' endpoints. Throws if a lookup, a shared volume or a shared network
+   * is not available, which uses up no attempt.
+   */
   inputs(): Record<string, readonly LookupEndpoint[]> {
     const { sharing } = this;
     if (sharing !== null && 'obstacle' in sharing) throw new TepuiError('UNKNOWN_VOLUME', sharing.obstacle);
@@ -100,13 +103,16 @@ export class JobLauncher {
         shares: this.located.shares,
         uses: grantedRights({ ...this.job, grant: runGrant(this.job, run) }),
       }),
-      // Only a job with a retry left has said that its task may be started again.
+      // Only a task with a retry left may be preempted, since only then has the job said that the task may run again.
       ...(retries < spec.retries ? { priority: spec.priority } : {}),
       ...(this.job.drill && { priority: 0, givesWay: true }),
     };
   }
 
-  /** Throws an error that `isLaunchFault` if no task can be made from the spec. */
+  /**
+   * Returns the offer operation that launches a task. If the spec cannot make one, it throws
+   * an error for which `isLaunchFault` is true.
+   */
   operation(
     run: RunRecord,
     { taskIds, index, failures }: JobTaskRecord,
@@ -155,12 +161,15 @@ export class JobLauncher {
   }
 }
 
-/** Whether the error fails the attempt. After any other, the engine asks again. */
+/** Whether the error fails the attempt. After any other error, the engine tries the launch again. */
 export function isLaunchFault(error: unknown): error is TepuiError {
   return error instanceof TepuiError && error.code !== 'DEADLINE';
 }
 
-/** Throws if a required service is down. The engine then shows why, and tries again without using up an attempt. */
+/**
+ * Returns the endpoints of a job's lookups. Throws if a required service is down; the engine
+ * then shows why, and retries without using an attempt.
+ */
 export function lookupsOf(world: World, job: Desired<JobSpec>): Record<string, readonly LookupEndpoint[]> {
   return Object.fromEntries(
     Object.entries(job.spec.lookups ?? {}).map(([name, lookup]) => {
@@ -180,7 +189,7 @@ function withArguments(spec: JobSpec, text: string): JobSpec {
   return { ...spec, command: [...spec.command, ...words] };
 }
 
-/** A run has the grant of its job, narrowed by that of a caller who gave it arguments. */
+/** Returns a run's grant: that of its job, narrowed by the grant of a caller who gave the run arguments. */
 function runGrant({ grant }: Desired<JobSpec>, run: RunRecord): AuthorGrant {
   return run.grant === undefined ? grant : intersectGrants(toLaunchGrant(grant), run.grant);
 }

@@ -11,11 +11,11 @@ import type { JobSpec } from '../../../workloads/spec/index.js';
 export interface JobState {
   readonly nextRun: number;
   readonly schedule: ScheduleState | null;
-  /** Each slot up to this one has a run, or is recorded as missed or skipped. */
+  /** Each slot of the schedule up to this time has a run, or is recorded as missed or skipped. */
   readonly lastSlotMs: number;
   /** For each parent, its last success that was acted on. */
   readonly parents: readonly (readonly [name: string, success: string])[];
-  /** The spec for which a one-off job was last started. */
+  /** The `workHash` for which a one-off job was last started. */
   readonly onceHash: string | null;
   /** Set by `pause` and `resume`. It overrides the spec's `paused` until the spec says the same. */
   readonly paused: boolean | null;
@@ -27,14 +27,14 @@ export interface JobState {
   // The rest is absent from records that an earlier release wrote.
   /** The last slots that got no run, and the clock's time when that was decided. See `clock-steps.ts`. */
   readonly passedOver?: { readonly afterMs: number; readonly untilMs: number; readonly notedMs: number };
-  /** Present while the clock is behind `lastSlotMs`, or while a slot of `passedOver` is to come: that slot. */
+  /** Present while the clock is behind `lastSlotMs`, or a slot of `passedOver` is still to come. `regainedMs` is that slot. */
   readonly clockBehind?: { readonly regainedMs: number | null } | undefined;
   /** The last `World.restoredMs` that the schedule has allowed for. */
   readonly restoredMs?: number;
   /** How many runs have ended. */
   readonly ended?: number;
   readonly retries?: number;
-  /** The failures that children took for successes, under `startChildrenOnFailure`. */
+  /** The failures that children treated as successes, under `startChildrenOnFailure`. */
   readonly softFailures?: { readonly count: number; readonly lastMs: number };
   readonly lastFailure?: TaskAttempt & { readonly run: number };
 }
@@ -68,13 +68,13 @@ export type Ancestor = readonly [name: string, createdMs: number, run: number];
 export interface Generation {
   /** The nearest ancestor first. */
   readonly lineage: readonly Ancestor[];
-  /** When the run at the top of the lineage was due; of several, the latest. */
+  /** When the run at the top of the lineage was due. If there are several, the latest counts. */
   readonly originMs: number;
 }
 
-/** Its lineage begins with the run that succeeded. */
+/** A successful run as the job's children see it. Its lineage begins with that run. */
 export interface Success extends Generation {
-  /** The job's count of successes and soft failures with this one. */
+  /** The job's number of successes and soft failures, including this one. */
   readonly ordinal: number;
 }
 
@@ -84,23 +84,23 @@ export type JobRunOutcome = 'succeeded' | 'failed' | 'stopped' | 'missed' | 'ski
 export interface RunRecord {
   readonly number: number;
   readonly trigger: Trigger;
-  /** The slot, or when it was asked for. */
+  /** The time of the run's slot, or when the run was requested. */
   readonly dueMs: number;
-  /** Consecutive slots that did not run for one reason share a record: the last of them, and how many they are. */
+  /** The last slot that this record covers. Consecutive slots that did not run for the same reason share a record. */
   readonly lastDueMs: number;
-  /** Null if they were too many to count. */
+  /** How many slots the record covers, or null if they were too many to count. */
   readonly slots: number | null;
-  /** The number of its tasks. */
+  /** The number of the run's tasks. */
   readonly count: number;
-  /** Appended to the command. */
+  /** The text that is appended to the command. */
   readonly arguments: string;
-  /** Of a restricted caller who gave `arguments`, and the version of the job that they were authorized for. */
+  /** The grant of a restricted caller who gave `arguments`, and the version of the job that they were authorized for. */
   readonly grant?: LaunchGrant & { readonly version: number };
-  /** The deployment that started it. */
+  /** The service and version whose deployment started the run. */
   readonly service?: {
     readonly name: string;
     readonly version: number;
-    /** When that version was applied, and the job's `workHash` at the time of the run. */
+    /** When that version was applied. `work` is the job's `workHash` at the time of the run. */
     readonly appliedMs?: number;
     readonly work?: string;
   };
@@ -109,10 +109,10 @@ export interface RunRecord {
   readonly openedMs?: number;
   /** The job's version from which the first task was made. See `versions.ts`. */
   readonly startedVersion?: number | undefined;
-  /** `JobState.ended` with this run. Unlike `endedMs`, it orders runs whatever the clock did. */
+  /** The value of `JobState.ended` after this run ended. Unlike `endedMs`, it orders runs whatever the clock did. */
   readonly endOrder?: number;
   readonly retries?: number;
-  /** Only while the run is open. Absent from records that an earlier release wrote. */
+  /** The run's ancestors, kept only while the run is open. Absent from records that an earlier release wrote. */
   readonly generation?: Generation | undefined;
   readonly gang?: GangState | undefined;
   readonly startedMs: number | null;
@@ -120,20 +120,20 @@ export interface RunRecord {
   /** Null while the run is open. */
   readonly outcome: JobRunOutcome | null;
   readonly message: string;
-  /** Why it is being stopped. */
+  /** Why the run is being stopped, or null. */
   readonly stop: string | null;
   /** The indexes that need no further attempt. */
   readonly finished: readonly Range[];
   readonly succeeded: number;
   readonly failed: number;
-  /** The latest that have ended, failures kept longest. */
+  /** The latest attempts that have ended. Failures are dropped last. */
   readonly attempts: readonly TaskAttempt[];
 }
 
 export interface TaskAttempt {
   readonly taskId: string;
   readonly index: number;
-  /** 1, 2, 3, … */
+  /** The number of the attempt at this index, counted from 1. */
   readonly attempt: number;
   readonly agentId: string;
   readonly hostname: string;
@@ -154,7 +154,7 @@ export interface JobTaskRecord {
   readonly failures: number;
   /** The job's version from which the task was made. Release 0.5.0 did not record it. */
   readonly version?: number;
-  /** The current attempt. Empty while the next one waits. */
+  /** The task of the current attempt. Empty while the next attempt waits. */
   readonly taskIds: readonly string[];
   readonly agentId: string;
   readonly hostname: string;
@@ -164,37 +164,40 @@ export interface JobTaskRecord {
   readonly failedMs?: number;
   /** When the task was first seen unreachable. Absent again once it returns. */
   readonly lostMs?: number | undefined;
-  /** The masters have known the task. If they cease to, it is lost, and must not be taken for one that never started. */
+  /** Whether the masters have known the task. If they then forget it, it is lost, and must not be taken for one that never started. */
   readonly launched: boolean;
   readonly timedOut: boolean;
   readonly shares?: readonly Share[];
-  /** With `shares`: what the task was launched with, since a job keeps no earlier versions. Release 0.3.0 did not record it. */
+  /**
+   * With `shares`: the rights that the task was launched with, since a job keeps no earlier
+   * versions. Release 0.3.0 did not record them.
+   */
   readonly uses?: readonly LaunchRights[];
   /** Why no task could be made from the spec. */
   readonly fault?: string;
-  /** Absent for a task that may not be preempted. */
+  /** The priority for preemption. Absent for a task that may not be preempted. */
   readonly priority?: number;
   /** See `RecordClaim`. */
   readonly givesWay?: true;
 }
 
 interface GangPhase {
-  /** 1, 2, 3, … */
+  /** The number of the gang's attempt, counted from 1. */
   readonly attempt: number;
   readonly sinceMs: number;
 }
 
-/** It has no tasks, unless a grant has just recorded them. */
+/** A gang without tasks, unless a grant has just recorded them. */
 interface GangIdle extends GangPhase {
   readonly phase: 'queued' | 'ended';
-  /** Before it asks for resources. */
+  /** How long after `sinceMs` the gang may ask for resources. */
   readonly delaySeconds: number;
-  /** Why the last attempt was stopped, and its tasks. */
+  /** Why the last attempt was stopped. `ranks` has that attempt's tasks. */
   readonly message: string;
   readonly ranks: readonly TaskAttempt[];
 }
 
-/** Tasks are released only while the stored phase is `running`. */
+/** A gang whose ranks have tasks. The tasks are released only while the stored phase is `running`. */
 export interface GangPlaced extends GangPhase {
   readonly phase: 'preparing' | 'running';
 }
@@ -222,18 +225,18 @@ export type GangCause =
   /** An interruption is nobody's failure, and uses no retry. */
   | { readonly kind: 'interruption' | 'completion' | 'request'; readonly message: string };
 
-/** A job as it was when the author of another spec was allowed to refer to it. */
+/** The role and creation time that a job had when the author of another spec was allowed to refer to it. */
 export interface JobIdentity {
   readonly role: string;
   readonly createdMs: number;
 }
 
 export interface DesiredJob extends Desired<JobSpec> {
-  /** In the order of `spec.parents`. Absent from records that an earlier release wrote. */
+  /** The identity of each parent, in the order of `spec.parents`. Absent from records that an earlier release wrote. */
   readonly parents?: readonly JobIdentity[];
-  /** The hash of a one-off job's work if a service was applied with it: the deployment then starts it in its turn. */
+  /** The `workHash` of a one-off job that was applied together with a service. That service's deployment then starts the job. */
   readonly leftToService?: string | undefined;
-  /** Only the leader sets it, for the job of a backup's drill. */
+  /** Set for the job of a backup's drill. Only the leader sets it. */
   readonly drill?: DrillScope;
 }
 
@@ -259,7 +262,7 @@ export function desiredOf(records: JobRecordSource, name: string): DesiredJob | 
   return records.record<DesiredJob>(ownerOf('job', name))?.value ?? null;
 }
 
-/** The parent of this name, unless another team has taken the name since the job was applied. */
+/** Returns the job's parent of this name, or null if it is gone or another team has taken the name since the job was applied. */
 export function followedParent(records: JobRecordSource, job: DesiredJob, name: string): DesiredJob | null {
   const parent = desiredOf(records, name);
   const known = job.parents?.[job.spec.parents.indexOf(name)];
@@ -267,7 +270,7 @@ export function followedParent(records: JobRecordSource, job: DesiredJob, name: 
   return isSameJob(known, parent) ? parent : null;
 }
 
-/** False if another team has taken the name. */
+/** Whether `job` is the job that the identity was noted for. False if another team has taken the name. */
 export function isSameJob({ role, createdMs }: JobIdentity, job: DesiredJob): boolean {
   return role === job.spec.role || createdMs === job.createdMs;
 }
@@ -276,12 +279,12 @@ export function stateOf(records: JobRecordSource, name: string): JobState {
   return records.record<JobState>(stateKey(name))?.value ?? NEW_STATE;
 }
 
-/** The newest first. */
+/** Returns a job's stored successes, the newest first. */
 export function successesOf(records: JobRecordSource, name: string): readonly Success[] {
   return records.record<{ readonly items: readonly Success[] }>(successesKey(name))?.value.items ?? [];
 }
 
-/** The oldest first. */
+/** Returns a job's runs, the oldest first. */
 export function runsOf(records: JobRecordSource, name: string): RunRecord[] {
   const runs = records.parts<RunRecord>(ownerOf('job', name), 'run/').map(({ value }) => value);
   return runs.sort((a, b) => a.number - b.number);

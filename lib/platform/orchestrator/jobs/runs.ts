@@ -31,7 +31,7 @@ export class RunProgress {
   readonly deliveries: Delivery[] = [];
   readonly outcomes: NonNullable<EngineStep['outcomes']>[number][] = [];
   readonly alarmsMs: (number | null)[] = [];
-  /** Some tasks were not looked at. */
+  /** Whether the step reached its limits before it had looked at all tasks. */
   partial = false;
   private readonly draft: JobDraft;
   private readonly world: World;
@@ -41,7 +41,7 @@ export class RunProgress {
     this.world = world;
   }
 
-  /** Records ended tasks, and closes the runs that are over. Returns the tasks of the others. */
+  /** Records ended tasks, and closes the runs that are over. Returns the task records of the runs that stay open. */
   settle(): Map<number, JobTaskRecord[]> {
     const tasksByRun = new Map<number, JobTaskRecord[]>();
     for (const run of this.draft.openRuns()) {
@@ -52,7 +52,7 @@ export class RunProgress {
     return tasksByRun;
   }
 
-  /** Null if the run has been closed. */
+  /** Records what the tasks of a run without a gang did. Returns the run's task records, or null if the run has been closed. */
   private settleArray(opened: RunRecord): JobTaskRecord[] | null {
     let run = opened;
     const tasks: JobTaskRecord[] = [];
@@ -70,7 +70,10 @@ export class RunProgress {
     return tasks;
   }
 
-  /** All ranks are followed in one step. One that deletes their records still returns them, and so asks for nothing. */
+  /**
+   * Follows all ranks of a gang in one step. A step that deletes their records still returns
+   * them, so that it asks for no new attempt yet.
+   */
   private settleGang(run: GangRun): JobTaskRecord[] | null {
     const members = tasksOf<GangMember>(this.world, this.draft.name, run.number);
     this.partial ||= this.writes.length >= TASK_WRITES_PER_STEP;
@@ -81,7 +84,7 @@ export class RunProgress {
     return members;
   }
 
-  /** Unless overlap is allowed, only the oldest open run gets tasks. */
+  /** Adds wants for the open runs' next tasks. Unless overlap is allowed, only the oldest open run may start. */
   ask(tasksByRun: ReadonlyMap<number, readonly JobTaskRecord[]>): void {
     const { spec, nowMs } = this.draft;
     const sharing = locateShared(this.world, spec);
@@ -169,7 +172,7 @@ export class RunProgress {
   ): [RunRecord, JobTaskRecord | null] {
     const { draft } = this;
     const attempts = withAttempt(run.attempts, attempt);
-    // Its host has stopped it, and the run goes on.
+    // The task's host shut down while the run goes on, so repeat the task without using a retry.
     if (attempt.outcome === 'stopped' && run.stop === null)
       return [
         draft.update(run.number, { attempts }),
@@ -193,7 +196,7 @@ export class RunProgress {
     return [draft.update(run.number, change), null];
   }
 
-  /** For a run without tasks: closes it if it will get no more. */
+  /** Closes a run that has no tasks and will get no more. Returns whether it did. */
   private close(run: RunRecord): boolean {
     const { draft } = this;
     const { number, count, succeeded, failed } = run;
@@ -209,7 +212,7 @@ export class RunProgress {
     return true;
   }
 
-  /** A deployment's run that has done no work is not needed once the deployment is superseded, removed or has failed. */
+  /** Whether a deployment's run is no longer needed: it has done no work, and the deployment is superseded, removed or has failed. */
   private isAbandoned(run: RunRecord): boolean {
     return run.service !== undefined && run.succeeded === 0 && !this.draft.isAwaited(run);
   }

@@ -25,14 +25,14 @@ import {
   type Trigger,
 } from './records.js';
 
-/** Counting missed slots takes 0.1 ms each. */
+/** The most missed slots that are counted, since each takes 0.1 ms. */
 const SLOTS_COUNTED = 1000;
-/** Clients write the present time as the start of an interval, and it is past when the job is stored. */
+/** An interval that starts at most this long ago still gets its first run, since clients write the present time as its start. */
 const START_TOLERANCE_MS = 60_000;
 export const SUPERSEDED = 'a later run was due as well';
 export const RESTORED = 'it may have run before a snapshot was restored';
 
-/** The keys of a one-off job whose change runs it again. A key that a later release adds must not, so they are listed. */
+/** The keys of a one-off job whose change runs it again. They are listed so that a key which a later release adds causes no run. */
 const WORK: readonly (keyof JobSpec)[] = [
   'command',
   'image',
@@ -63,12 +63,15 @@ export function trigger(draft: JobDraft, records: JobRecordSource): void {
   startOnce(draft);
 }
 
-/** A snapshot does not know what ran after it was taken, so no run that was due before its restore starts a task that it had yet to start. */
+/**
+ * After a restore, stops the runs that were due and still have tasks to start, and records
+ * the due slots as missed. They may have run after the snapshot.
+ */
 export function followRestore(draft: JobDraft, world: World): void {
   const { restoredMs } = world;
   if (restoredMs === undefined || restoredMs === draft.state.restoredMs) return;
   draft.set({ restoredMs });
-  // The state machine's time stays ahead after a clock was.
+  // Cap the time at now, since the state machine's time stays ahead after a clock that was ahead is corrected.
   const untilMs = Math.min(restoredMs, draft.nowMs);
   const withTasksToStart = draft.openRuns().filter(({ trigger, number, dueMs, count, succeeded, failed }) => {
     const live = tasksOf(world, draft.name, number).filter(({ taskIds, launched }) =>
@@ -88,7 +91,7 @@ export function followRestore(draft: JobDraft, world: World): void {
   draft.set({ lastSlotMs: lastDueMs, schedule: { ...schedule, nextMs: next(lastDueMs) } });
 }
 
-/** When the next slot needs a step. A job with too many open runs is stepped when one of them ends. */
+/** Returns when the next slot is due, or null. A job with too many open runs gets null, since it is stepped when one of them ends. */
 export function nextSlotMs(draft: JobDraft): number | null {
   const { schedule, clockBehind } = draft.state;
   if (schedule === null || schedule.paused || vacanciesOf(draft) === 0) return null;
@@ -102,7 +105,7 @@ function vacanciesOf(draft: JobDraft): number {
 function followSchedule(draft: JobDraft): void {
   const { spec, nowMs } = draft;
   const schedule = scheduleOf(draft);
-  // It was set or resumed, and so begins at what the clock takes for the present.
+  // A schedule that was just set or resumed begins at the clock's present time, so note the slots before that as skipped.
   if (schedule !== null && schedule !== draft.state.schedule && !schedule.paused)
     passOver(
       draft,
@@ -192,7 +195,7 @@ function count(next: NextSlot, firstMs: number, lastMs: number): number | null {
   return length > SLOTS_COUNTED ? null : length;
 }
 
-/** Applies the rule for overlap. Times that are due together do not overlap: they run one after another. */
+/** Opens runs for the due times, subject to `overlap`. Times that are due together do not count as overlapping: they run in turn. */
 function admit(
   draft: JobDraft,
   trigger: Trigger,
@@ -224,7 +227,7 @@ function followParents(draft: JobDraft, records: JobRecordSource): void {
 
 const workHashes = new WeakMap<JobSpec, { readonly createdMs: number; readonly hash: string }>();
 
-/** A one-off job runs whenever this differs from that of its last start. */
+/** Returns a hash of the keys that define a job's work. A one-off job runs whenever it differs from that of its last start. */
 export function workHash(spec: JobSpec, createdMs: number): string {
   if (workHashes.get(spec)?.createdMs !== createdMs)
     workHashes.set(spec, { createdMs, hash: hashWork(spec, createdMs) });
@@ -254,7 +257,8 @@ function startOnce(draft: JobDraft): void {
   const onceHash = workHash(draft.spec, draft.desired.createdMs);
   if (onceHash === draft.state.onceHash) return;
   draft.set({ onceHash });
-  // An older run would go on with the new spec, and so do the same work twice. A migration is not stopped, though.
+  // Stop older runs, which would go on with the new spec and do the same work twice. A
+  // deployment's run, such as a migration, is spared.
   const older = draft.openRuns().filter(({ service }) => service === undefined);
   if (draft.desired.leftToService === onceHash)
     return void draft.stop(older, 'replaced by the run of a deployment');

@@ -17,7 +17,7 @@ function versionKey(name: string, version: number): string {
   return partKey(ownerOf('job', name), `version/${version}`);
 }
 
-/** Undefined until a task of the run has been recorded. */
+/** Returns the job's version from which the run's first task was made, or undefined until a task has been recorded. */
 function startedVersion(run: RunRecord, tasks: readonly JobTaskRecord[]): number | undefined {
   return run.startedVersion ?? tasks[0]?.version;
 }
@@ -47,8 +47,8 @@ export function keepVersions(
 }
 
 /**
- * Returns the job from which the run's next tasks are made. Resources and placement are always the present ones.
- * Returns null if the run's version has other rights or volumes than the present one, since access checks see only that.
+ * Returns the job from which the run's next tasks are made, with the current version's resources and placement. Returns null
+ * if the run's version has other rights or volumes than the current one, since access checks see only the current version.
  */
 export function jobOfRun(
   records: JobRecordSource,

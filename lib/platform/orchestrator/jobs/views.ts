@@ -33,7 +33,7 @@ export type JobWorld = Pick<World, 'record' | 'parts' | 'task'>;
 const LIVE_TASKS_SHOWN = 1000;
 
 export class JobView {
-  /** The oldest first. */
+  /** The job's runs, the oldest first. */
   readonly runs: readonly RunRecord[];
   readonly spec: JobSpec;
   private readonly world: JobWorld;
@@ -50,7 +50,7 @@ export class JobView {
     this.open = this.runs.filter(({ outcome }) => outcome === null);
   }
 
-  /** `shown` is the spec as the caller may see it, if it is wanted. */
+  /** Returns the job's status. `shown` is the spec as the caller may see it, or false to leave the spec out. */
   status(shown: Spec | false): api.JobStatus {
     const { spec, state, desired } = this;
     const paused = state.paused ?? spec.paused;
@@ -134,7 +134,10 @@ export class JobView {
     return this.state.onceHash === hash ? (this.runs.findLast(wasAdmitted)?.number ?? null) : 0;
   }
 
-  /** A leader of an earlier release notes it only in the run. */
+  /**
+   * Returns the job's last failed attempt. It also searches the runs, since a leader of an
+   * earlier release records failures only there.
+   */
   private lastFailure(): JobState['lastFailure'] {
     const { lastFailure } = this.state;
     const run = this.runs.findLast(({ attempts }) => attempts.some(({ outcome }) => outcome === 'failed'));
@@ -243,7 +246,7 @@ export class JobView {
   }
 }
 
-/** Whether it was to run, as opposed to an entry for missed or skipped slots. */
+/** Whether the record is a real run, as opposed to an entry for missed or skipped slots. */
 export function wasAdmitted({ outcome }: RunRecord): boolean {
   return outcome !== 'missed' && outcome !== 'skipped';
 }

@@ -2,11 +2,11 @@ import type { JobSpec } from '../../../workloads/spec/index.js';
 import type { World } from '../engine/world.js';
 import { volumesOf } from '../compat/stored-volumes.js';
 
-/** The volumes that a job reads, and their agent; or why its attempt fails. */
+/** The volumes that a job reads through `volumesFrom`, with their agent, or the reason why its attempt fails. */
 export type Borrowed =
   { readonly agentId: string; readonly ids: readonly string[] } | { readonly fault: string };
 
-/** Null for a job without `volumesFrom`. */
+/** Returns the volumes that the job's `volumesFrom` names, or null if it has no such key. */
 export function borrowedVolumes(world: World, { volumesFrom, role }: JobSpec): Borrowed | null {
   if (volumesFrom === undefined) return null;
   const { service, ordinal = 0 } = volumesFrom;

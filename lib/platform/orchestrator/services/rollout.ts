@@ -17,29 +17,29 @@ import type { Retries } from './retries.js';
 import { locateNetwork, networkOwners } from './shared-network.js';
 import { ranWell } from './verdicts.js';
 
-/** A delay of 0 stands for an instance that had no traffic. */
+/** The shortest drain delay of an instance with traffic. It is above 0, since 0 marks an instance that had no traffic. */
 const LEAST_DRAIN_SECONDS = 0.001;
 
-/** What a step of the deployment is to reach. */
+/** The targets and budgets of one step of a service: how many instances of which version may run, and how many may stop. */
 export class Rollout {
   readonly pass: Pass;
   readonly desired: DesiredService;
   readonly spec: ServiceSpec;
   readonly status: ServiceStatusRecord;
   readonly count: number;
-  /** The version that fills the places which the current one may not take yet. Null if it may take all. */
+  /** The earlier version that fills the places which the current version may not take yet. Null if no version fills in. */
   readonly fallback: VersionRecord | null;
-  /** How many instances of the current version there may be. */
+  /** How many instances of the current version may run. */
   readonly quota: number;
-  /** The quota is held down until the deployment is promoted. */
+  /** Whether the deployment awaits a promotion, as a canary or the idle side of blue/green does. */
   readonly gated: boolean;
   /** How many instances the deployment does without, because the cluster has lost their place. */
   readonly absent: number;
   readonly retries: Retries;
   readonly inputs: Inputs;
-  /** Why no instance of the current version can start, other than `dependsOn`. */
+  /** Why no instance of the current version can start, apart from `dependsOn`. Null if one can. */
   readonly obstacle: string | null;
-  /** Instances that have outdated inputs are replaced as if they were of an old version, but only between deployments. */
+  /** Whether instances with outdated inputs are replaced like those of an old version. That happens only between deployments. */
   private readonly replacesStale: boolean;
   readonly pins: PinGate;
   readonly pull: EarlyPull;
@@ -99,7 +99,10 @@ export class Rollout {
     return maxSurgeCount === 'auto' ? shareOf(maxSurge, this.count) : maxSurgeCount;
   }
 
-  /** A version that failed may have migrated the volume, and the spec does not allow going back. */
+  /**
+   * Whether a failed later version may have migrated the data that `previous` would get, and
+   * `autoRollback` does not allow going back.
+   */
   private mayFindNewerData(previous: VersionRecord | null): boolean {
     if (previous === null || this.spec.update.autoRollback) return false;
     if (!writesSharedVolume(previous.spec) && writtenShares(previous.spec).length === 0) return false;
@@ -130,7 +133,7 @@ export class Rollout {
     if ('obstacle' in located) return located.obstacle;
     const agent = this.pass.world.agent(located.agentId);
     if (agent === null || constraintTest(version.spec)(agent)) return null;
-    // A writer would otherwise stop for a successor that cannot start.
+    // Report this as an obstacle, or a writer would stop for a successor that cannot start.
     this.pass.watches.push('agents');
     return `its volumes are on ${agent.hostname}, which its constraints rule out; change them, or run \`tepui volumes move\``;
   }
@@ -143,13 +146,13 @@ export class Rollout {
     return ranWell(this.status.verdicts?.[hash]);
   }
 
-  /** It is known to pass its checks, and its trial is over. */
+  /** Whether the instance is known to pass its checks, and has finished its trial. */
   isAvailable(member: ServiceMember): boolean {
     const isSteady = member.instance.steadyMs !== undefined;
     return isSteady && member.passing && isActive(member) && this.pass.isHeardFrom(member);
   }
 
-  /** It is available, and gets traffic. */
+  /** Whether the instance is available, and gets traffic. */
   isServing(member: ServiceMember): boolean {
     return this.isAvailable(member) && !this.status.idle.includes(member.instance.hash);
   }
@@ -160,21 +163,23 @@ export class Rollout {
   }
 
   stop(member: ServiceMember): void {
-    // A version without `lb` has no delay by default, while the instances that it replaces are still routed to.
+    // Use the longer of both versions' delays. A new version without `lb` has none by
+    // default, but the old instances are still routed to.
     const own = this.isCurrent(member) ? null : this.pass.records.version(member.instance.version);
     const { world, members } = this.pass;
     const isStopping = ({ instance }: ServiceMember): boolean =>
       Boolean(world.agent(instance.agentId)?.shutdown);
-    // Its clients have nowhere else to go, so a delay would only lengthen the pause while its volumes move.
+    // If all serving instances are on stopping hosts, clients have nowhere else to go. A
+    // delay would only lengthen the pause for the volumes' move.
     const isUrgent = isStopping(member) && members.every((one) => !one.passing || isStopping(one));
     const delay = Math.max(this.spec.drainDelay, own?.spec.drainDelay ?? 0);
     this.pass.stop(member, isUrgent ? Math.min(delay, LEAST_DRAIN_SECONDS) : delay);
   }
 
   /**
-   * Stops those of `members` that get no traffic, and up to `allowance` that serve. One that gets traffic but is not
-   * available costs nothing, and is spared while the budget is overdrawn. At most `limit` stop in all.
-   * One that `mayStop` holds back keeps its turn.
+   * Stops the members that get no traffic, and up to `allowance` members that serve, but at most `limit`
+   * in all. A member that gets traffic but is not available uses none of the allowance, and is spared
+   * while the allowance is negative. A member that `mayStop` holds back still uses its turn.
    */
   stopWithin(
     members: readonly ServiceMember[],
@@ -196,7 +201,7 @@ export class Rollout {
   }
 }
 
-/** Rounded up, without the error of binary fractions: 0.1 of 30 is 3. */
+/** Returns `share` of `count`, rounded up but without the error of binary fractions: 0.1 of 30 is 3. */
 export function shareOf(share: number, count: number): number {
   return Math.max(0, Math.ceil(share * count - 1e-9));
 }

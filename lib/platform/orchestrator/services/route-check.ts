@@ -4,20 +4,26 @@ import { checksPorts, routedPorts } from './port-check.js';
 import type { VersionRecord } from './records.js';
 import type { Rollout } from './rollout.js';
 
-/** The routes are already in force, so a closed port is given little time. A young instance may still be opening it. */
+/**
+ * How old the deployment and the instance must be before a closed port fails. The routes are
+ * already in force, but a young instance may still open it.
+ */
 const WAIT_MS = { deployment: 5_000, instance: 60_000 } as const;
 
 export interface RouteCheck {
   readonly deliveries: readonly Delivery[];
-  /** The deployment must not complete yet. */
+  /** Whether the check is still open, so that the deployment must not complete yet. */
   readonly isPending: boolean;
-  /** With the version whose routes worked. */
+  /** Why the check has failed, and the version whose routes worked. */
   readonly failure?: { readonly message: string; readonly working: VersionRecord };
 }
 
 const PASSED: RouteCheck = { deliveries: [], isPending: false };
 
-/** One routed port must accept a connection. If a route has left its port, it must be one of the newly routed ports. */
+/**
+ * Probes an instance after a change of routes. One routed port must accept a connection: a
+ * newly routed one if a route has left its port.
+ */
 export function checkRoutes(rollout: Rollout): RouteCheck {
   const { pass, spec, desired, status } = rollout;
   const { stable, deployment } = status;

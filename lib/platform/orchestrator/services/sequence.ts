@@ -9,7 +9,7 @@ import { hasStartedFor } from './started.js';
 
 const NAMES_SHOWN = 3;
 
-/** What the service waits for before it acts on the call; null once its turn has come. */
+/** Returns a note on the services that must stop or start before this one, or null once its turn has come. */
 export function awaitedTurn(pass: Pass, desired: DesiredService): string | null {
   const { after = [], deleted, stopped } = desired;
   if (deleted !== true && isOf(pass.records.status()?.deployment, desired)) return null;
@@ -26,7 +26,7 @@ export function awaitedTurn(pass: Pass, desired: DesiredService): string | null 
   return `waiting for ${names.join(', ')}${more} to ${goesDown ? 'stop' : 'start'} first`;
 }
 
-/** An instance on an unreachable agent holds up nothing. */
+/** Whether the service or job has yet to finish stopping. Instances on unreachable agents do not count. */
 function isStopping(world: World, owner: Owner): boolean {
   const { kind, name } = splitOwner(owner);
   if (kind === 'job') return desiredOf(world, name)?.deleted === true;
@@ -40,7 +40,7 @@ function isStopping(world: World, owner: Owner): boolean {
   );
 }
 
-/** The deadline of its deployment ends this. */
+/** Whether the service is still being deployed. The deployment's deadline bounds that wait. */
 function isStarting(world: World, owner: Owner): boolean {
   const records = new ServiceRecords(world, splitOwner(owner).name);
   const desired = records.desired();

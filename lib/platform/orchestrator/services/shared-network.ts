@@ -9,12 +9,12 @@ import { ServiceRecords, type Instance } from './records.js';
 
 export type SharedNetwork = NonNullable<Instance['networkOf']> & { readonly agentId: string };
 
-/** What a step must watch. */
+/** Returns the service named by `networkOf`, which a step must watch. */
 export function networkOwners({ networkOf }: Spec): Owner[] {
   return networkOf === undefined ? [] : [ownerOf('service', networkOf)];
 }
 
-/** Null for a spec without `networkOf`. */
+/** Returns the instance whose network a new task joins, or why there is none. Null for a spec without `networkOf`. */
 export function locateNetwork(
   world: World,
   { spec, grant }: { readonly spec: Spec; readonly grant: AuthorGrant },
@@ -24,7 +24,7 @@ export function locateNetwork(
   const records = new ServiceRecords(world, service);
   const other = records.desired()?.spec;
   const user = spec.kind === 'job' ? `job:${spec.name}` : spec.name;
-  // Checked at each launch, since another team may have taken the name. The message does not reveal that team's service.
+  // Check the right at each launch, since another team may have taken the name. The message does not reveal that team's service.
   if (other?.role !== role || (grant !== UNRESTRICTED && other.networkUsers?.includes(user) !== true))
     return {
       obstacle: `networkOf needs a service ${service} in the role ${role} that has ${user} in its networkUsers; apply it`,
@@ -47,7 +47,7 @@ function isJoinable(world: World, instance: Instance, role: string): boolean {
   return phase === 'running' && tasks.every((task) => task.role === role);
 }
 
-/** Whether the instance whose namespace it joined is stopping or gone. */
+/** Whether the instance whose network namespace was joined is stopping or gone. */
 export function hasLostNetwork(world: World, { service, id }: NonNullable<Instance['networkOf']>): boolean {
   const other = world.record<Instance>(new ServiceRecords(world, service).keyOf('instance', id))?.value;
   return other === undefined || other.killAtMs !== undefined;

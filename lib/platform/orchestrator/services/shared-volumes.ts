@@ -25,7 +25,7 @@ export function stopDisplaced(rollout: Rollout): void {
   }
 }
 
-/** Whether it may still write to a volume that its successor would get. Such an instance is never given up. */
+/** Whether the instance may still write to a volume that its successor would get. Such an instance is never given up. */
 export function mayStillWrite(world: World, { shares = [] }: Instance): boolean {
   return shares.some(
     ({ from, reservation, writes }) =>
@@ -38,7 +38,7 @@ export function locateFor({ pass, count }: Rollout, spec: ServiceSpec): Located 
   const located = locateShared(pass.world, spec);
   if (located === null) return null;
   if ('obstacle' in located) throw new Error(`cannot launch: ${located.obstacle}`);
-  // The agent keeps an only instance from running twice even if the masters have forgotten its predecessor.
+  // The lock lets the agent keep a service's only instance from running twice, even if the masters have forgotten its predecessor.
   const shared = located.shared.map((use) =>
     use.read_only || count > 1 ? use : { ...use, lock: spec.name },
   );
@@ -53,7 +53,10 @@ export function placesForWriters({ pass, count }: Rollout, spec: ServiceSpec): n
   return places <= 0 || awaitsLeavers(pass, spec) ? 0 : places;
 }
 
-/** A writer waits for the instances of a service that has left the volume, which may be this one under its old name. Notes whom it waits for. */
+/**
+ * Whether a service that no longer mounts one of the spec's volumes still has writers on it,
+ * such as this service under its old name. Adds a note if so.
+ */
 export function awaitsLeavers(pass: Pass, spec: ServiceSpec): boolean {
   if (!writesSharedVolume(spec)) return false;
   const { world, records } = pass;
@@ -71,7 +74,7 @@ export function awaitsLeavers(pass: Pass, spec: ServiceSpec): boolean {
   return true;
 }
 
-/** Holds a deployment back, so that a long import does not use up its deadline. */
+/** Returns an obstacle while a shared volume awaits an import, so that a long import does not use up the deployment's deadline. */
 export function awaitImports(pass: Pass, spec: ServiceSpec): Obstacle | null {
   const unfilled = spec.sharedVolumes.find(({ from }) => awaitsImport(pass.world, from));
   if (unfilled === undefined) return null;

@@ -1,4 +1,4 @@
-// `onChange: signal`. A signal or a new file can break a program, so instances get them in waves of 1, 1, 2, 4, …
+// Implements `onChange: signal`. A signal or a new file can break a program, so instances get them in waves of 1, 1, 2, 4, …
 import { containersOf, onChangeOf } from '../../../workloads/spec/index.js';
 import type { Delivery } from '../engine/core.js';
 import { renderFor } from '../launch/index.js';
@@ -7,9 +7,9 @@ import type { VersionRecord } from './records.js';
 import type { Rollout } from './rollout.js';
 import { peersOf } from './stateful.js';
 
-/** An instance has taken a signal well if it is available this long after it. */
+/** An instance has survived a signal if it is available this long afterwards. */
 const TRIAL_MS = 1_000;
-/** A program that is not ready yet gets this long to install its handler. */
+/** A program that is not ready yet gets this long to install its signal handler. */
 const START_MS = 5_000;
 
 export function stepSignals(rollout: Rollout): { deliveries: Delivery[]; signalled: string | undefined } {
@@ -30,7 +30,7 @@ export function stepSignals(rollout: Rollout): { deliveries: Delivery[]; signall
     const isHeard = pass.isHeardFrom(member);
     if (given!.signal === null) {
       if (isHeard) deliveries.push(...deliver(rollout, member, version, digest));
-      // An agent that cannot write its files holds up no other.
+      // An instance whose agent cannot write the files does not hold up the next wave.
       onTrial += Number(
         isHeard && signalledMs !== undefined && !pass.world.delivery(member.instance.id)?.fault,
       );
@@ -43,7 +43,7 @@ export function stepSignals(rollout: Rollout): { deliveries: Delivery[]; signall
       confirmed++;
     } else onTrial += Number(isHeard);
   }
-  // The first instance may have died of it, and been replaced by one that fails too.
+  // The first instance may have died of the signal, and been replaced by one that fails too.
   const isSuspect = isFailing && confirmed === 0 && due.some(({ digest }) => digest === signalled);
   let allowance = onTrial > 0 || isSuspect ? 0 : Math.max(1, confirmed);
   let waiting = 0;
@@ -55,7 +55,7 @@ export function stepSignals(rollout: Rollout): { deliveries: Delivery[]; signall
     )
       continue;
     if (!passing && !pass.hasAged(instance.launchedMs, START_MS)) continue;
-    // One that gets no traffic costs nothing, and may be waiting for just this.
+    // An instance without traffic needs no wave: a signal harms no client, and it may be waiting for just these files.
     if (passing && allowance-- <= 0) {
       waiting++;
       continue;
@@ -81,7 +81,7 @@ function deliver(
   const { instance } = member;
   const { spec } = version;
   const revision = pass.world.record(pass.records.inputsKey)?.version ?? 0;
-  // The values that this step has adopted are not committed yet.
+  // Wait for the next step, since the values that this step has adopted are not committed yet.
   if (pass.isWritten(pass.records.inputsKey)) return [];
   const id = `${digest} ${revision}`;
   const outcome = pass.world.delivery(instance.id);

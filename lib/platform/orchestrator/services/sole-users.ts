@@ -13,12 +13,12 @@ import type { Instance } from './records.js';
 import type { Rollout } from './rollout.js';
 import { suitabilityTest } from './standbys.js';
 
-/** Nothing announces that another agent has gained capacity. */
+/** How often to look again for an agent with space, since a gain in capacity causes no step. */
 const REVIEW_MS = 5_000;
 
-/** How many instances of the spec may start. */
+/** Returns how many instances of the spec may start: 0 or 1 for a sole user, and otherwise no limit. */
 export function placesForSoleUser({ pass, spec: desired }: Rollout, spec: ServiceSpec): number {
-  // An earlier version that fills in may have had another number of instances.
+  // Use the current number of instances, since an earlier version that fills in may have had another.
   if (!isSoleUser({ ...spec, instances: desired.instances, autoscale: desired.autoscale })) return Infinity;
   const isTaken = pass.members.some(
     ({ instance }) =>
@@ -27,7 +27,10 @@ export function placesForSoleUser({ pass, spec: desired }: Rollout, spec: Servic
   return isTaken || pass.wants.length > 0 || awaitsDeleted(pass, spec) ? 0 : 1;
 }
 
-/** A service that is being deleted may be this one under its old name. Notes whom it waits for. */
+/**
+ * Whether a deleted service, such as this one under its old name, still uses one of the
+ * spec's shares or devices. Adds a note if so.
+ */
 function awaitsDeleted(pass: Pass, spec: ServiceSpec): boolean {
   const { world } = pass;
   const sources = exclusiveSources(spec);
@@ -49,7 +52,7 @@ function awaitsDeleted(pass: Pass, spec: ServiceSpec): boolean {
   return true;
 }
 
-/** Whether `update.stopFirst` would stop the only instance for a version that no agent can run. Notes that, if so. */
+/** Whether `update.stopFirst` would stop the only instance for a version that no agent can run. Adds a note if so. */
 export function lacksAgentForSuccessor({ pass, spec, desired, count }: Rollout): boolean {
   if (count === 0 || !spec.update.stopFirst || !isSoleUser(spec)) return false;
   const isSuitable = suitabilityTest(desired);
@@ -61,7 +64,7 @@ export function lacksAgentForSuccessor({ pass, spec, desired, count }: Rollout):
   return true;
 }
 
-/** No replacement can start first, so the instance stops once another agent has capacity for one. */
+/** Stops a sole user on a draining agent once another agent has capacity for its replacement, which cannot start first. */
 export function evictSoleUser(rollout: Rollout, evicted: readonly ServiceMember[]): void {
   const { pass, spec } = rollout;
   const movable = evicted.filter((one) => spec.maxUnavailable > 0 || isOnStoppingHost(pass.world, one));

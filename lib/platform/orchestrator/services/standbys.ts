@@ -13,7 +13,7 @@ import { constraintTest } from './constraints.js';
 import type { ServiceStatusRecord, VersionRecord } from './records.js';
 
 const STANDBYS = 2;
-/** In a larger cluster, it would cost too much to step every service at each change of an agent. */
+/** Services watch the agents only in a cluster up to this size. Beyond it, stepping all of them at each change would cost too much. */
 const MOST_WATCHED_AGENTS = 50;
 const REVIEW_MS = 60_000;
 
@@ -23,7 +23,10 @@ export function pinnedImages({ spec, hash }: VersionRecord, status: ServiceStatu
   return images.filter((image) => image.includes('@'));
 }
 
-/** A standby stays one for as long as it qualifies, so that nothing is fetched in vain. */
+/**
+ * Returns the ids of the service's standby agents. A standby keeps its role while it
+ * qualifies, so that nothing is fetched in vain.
+ */
 export function chooseStandbys(
   pass: Pass,
   desired: VersionRecord,
@@ -32,7 +35,7 @@ export function chooseStandbys(
   const { spec } = desired;
   if (status.count === 0 || containersOf(spec).every(({ image }) => image === undefined)) return undefined;
   if (!isMovable(spec)) return agentsWithCopies(pass, desired);
-  // Until the first instances have their places, any choice could be one of those.
+  // Wait for the first deployment, since until then any chosen agent could get an instance instead.
   if (status.stable === null) return undefined;
   const agents = pass.world.agents();
   if (agents.length <= MOST_WATCHED_AGENTS) pass.watches.push('agents');
@@ -43,7 +46,7 @@ export function chooseStandbys(
   const qualifies = (agent: EngineAgent): boolean => !occupied.has(agent.id) && couldRun(agent);
   const chosen = (status.standbys ?? []).filter((id) => {
     const agent = pass.world.agent(id);
-    // A disconnected agent is usually restarting.
+    // Keep a disconnected standby, since its agent is usually just restarting.
     return agent !== null && (takesTasks(agent) || agent.status === 'disconnected') && qualifies(agent);
   });
   if (chosen.length < STANDBYS) {
@@ -67,7 +70,10 @@ function isMovable({ stateful, instances, sharedVolumes }: ServiceSpec): boolean
   return !stateful && instances !== 'per-agent' && sharedVolumes.length === 0;
 }
 
-/** Whether an instance could be placed on the agent if that were empty. An image must not reach a host that is closed to its service. */
+/**
+ * Returns a test of whether an empty agent could run the version. Images must not be sent to
+ * a host that is closed to their service.
+ */
 export function suitabilityTest({ spec, grant }: VersionRecord): (agent: EngineAgent) => boolean {
   const [meetsConstraints, request] = [constraintTest(spec), requestOf(spec, grant)];
   const demand = [...quantitiesByName(demandOf(spec))];
@@ -78,7 +84,10 @@ export function suitabilityTest({ spec, grant }: VersionRecord): (agent: EngineA
   };
 }
 
-/** Each service begins at an agent of its own, so the images spread over the agents. */
+/**
+ * Returns the agents' ids, starting at one chosen by the service's name, so that different
+ * services' images spread over the agents.
+ */
 function rotatedIds(service: string, agents: readonly EngineAgent[]): string[] {
   const ids = agents.map(({ id }) => id).sort();
   const first = createHash('sha256').update(service).digest().readUInt32BE() % ids.length;

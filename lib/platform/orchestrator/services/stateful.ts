@@ -40,7 +40,7 @@ export function stepStateful(rollout: Rollout): void {
     pass.uncounted.add(records.keyOf('instance', id));
     members.set(ordinal, member);
     if (slots.get(ordinal)?.reservation === reservation) continue;
-    // It is being replaced. Whoever asks for that while the agent is unreachable says that the instance is dead.
+    // The ordinal is being replaced. A user who asks for that while the agent is unreachable declares the instance dead.
     if (member.phase === 'unreachable' && !mayStillWrite(world, member.instance)) pass.forget(member);
     else rollout.stop(member);
   }
@@ -60,7 +60,7 @@ export function stepStateful(rollout: Rollout): void {
   if (unprepared.every(({ slot }) => slot === null || !takesTasks(world.agent(slot.agentId))))
     updateInOrder(rollout, seats, unprepared);
   evict(rollout, seats, moves.moving);
-  /** The first ordinal that holds up the first starts after it. */
+  /** With an ordered start, the lowest ordinal that has not started yet. Higher ordinals wait for it. */
   let awaited: number | null = null;
   for (const seat of seats) {
     const { slot, member } = seat;
@@ -93,12 +93,15 @@ function noteUsedVolumes(pass: Pass, seat: OrdinalSeat): void {
   pass.write({ key: pass.records.keyOf('slot', slot.ordinal), value: seat.slot });
 }
 
-/** No instance makes way for a first start, so only a trial that the spec asks for holds up the next one. */
+/**
+ * Whether the next ordinal may start. A first start replaces no instance, so a trial is
+ * awaited only if `update.stableFor` asks for one.
+ */
 function hasStarted(rollout: Rollout, member: ServiceMember): boolean {
   return rollout.spec.update.stableFor > 0 ? rollout.isAvailable(member) : member.passing && isActive(member);
 }
 
-/** The highest ordinal goes first, and the next once it has ended. */
+/** Stops surplus instances one at a time, from the highest ordinal down. */
 function scaleDown(rollout: Rollout): void {
   const extra = rollout.pass.members.filter(
     ({ instance, phase }) => (instance.ordinal ?? -1) >= rollout.count && phase !== 'unreachable',
@@ -110,7 +113,7 @@ function scaleDown(rollout: Rollout): void {
       rollout.stop(member);
 }
 
-/** Whether the seat has all that the current spec needs. If not, it is asked for. */
+/** Whether the ordinal's reservation has all that the current spec needs. If not, adds a want for the rest. */
 function prepare({ pass, spec, status }: Rollout, { ordinal, slot }: OrdinalSeat): boolean {
   const fault = instanceFault(pass, spec, slot);
   const want = fault === null ? reservationWant(pass, spec, ordinal, slot) : null;
@@ -133,7 +136,7 @@ function evict(rollout: Rollout, seats: readonly OrdinalSeat[], moving: Readonly
   leaveStoppingHosts(rollout, unmoved);
   const available = members.filter((one) => rollout.isAvailable(one)).length;
   const allowance = available - rollout.count + rollout.drainBudget;
-  // One that fails its check for a moment may be needed for a quorum.
+  // An instance that fails its check for a moment may still be needed for a quorum.
   const isNeeded = ({ instance }: ServiceMember): boolean => allowance < 0 && instance.readyMs !== undefined;
   const evicted = unmoved.filter(
     (one) => isActive(one) && rollout.isEvicted(one) && !isOnStoppingHost(rollout.pass.world, one),
@@ -148,7 +151,8 @@ function start(rollout: Rollout, slot: Slot): void {
   const { pass, desired, fallback } = rollout;
   const { target = fallback ?? desired } = slot;
   const earlier = target.hash === desired.hash ? null : pass.records.version(target.version);
-  // No later version has had this ordinal's own volumes, but other ordinals write to the shared ones.
+  // Do not start an exposed version with shared volumes. No later version has had this
+  // ordinal's own volumes, but other ordinals write to the shared ones.
   const isBarred = earlier !== null && earlier.spec.sharedVolumes.length > 0 && rollout.isExposed(earlier);
   const version = earlier === null || isBarred ? desired : earlier;
   const agent = pass.world.agent(slot.agentId);
@@ -166,7 +170,7 @@ function start(rollout: Rollout, slot: Slot): void {
       pass.wants.push(
         ...rollout.pins.admit(version, rollout.retries.wants(version.hash, slot.ordinal, 1, launch)),
       );
-    // The current spec's needs are asked for already, and an ordinal gets one want in a step.
+    // Ask for the earlier version's needs only if the current spec needs nothing, since an ordinal gets one want in a step.
     else if (reservationWant(pass, desired.spec, slot.ordinal, slot) === null) pass.wants.push(missing);
   }
 }
@@ -181,7 +185,7 @@ function peerOf({ world, records }: Pass, spec: ServiceSpec, slot: Slot): Peer {
   };
 }
 
-/** The ordinals that have a place, as an instance on `agent` reaches them. */
+/** Returns the ordinals that have a slot, with the addresses at which an instance on `agent` reaches them. */
 export function peersOf({ pass, count }: Rollout, spec: ServiceSpec, agent: EngineAgent): Peer[] {
   return pass.records
     .slots()
@@ -231,7 +235,7 @@ function launchWant(rollout: Rollout, version: VersionRecord, slot: Slot, more: 
         ...(located && { shares: located.shares }),
         ...more,
       });
-      // While the slot still runs an old version, the rest may be what the current one needs.
+      // Release spare resources only for the current version. While an old version runs, they may be what the current one needs.
       const spare = version === desired ? unreserve(subtract(plain, needed), slot) : [];
       const started: Slot = {
         ...slot,

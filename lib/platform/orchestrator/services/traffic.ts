@@ -1,4 +1,4 @@
-// Which instances get traffic. The masters' silence alone takes none out.
+// Returns the instances that get traffic. An instance stays in if only the masters have lost contact with it.
 import { isGone, type World } from '../engine/world.js';
 import { conditionOf, passedWhenLastHeard } from './condition.js';
 import type { Instance, ServiceRecords } from './records.js';

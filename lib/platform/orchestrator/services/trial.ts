@@ -6,9 +6,9 @@ import { isActive, type ServiceMember, type Pass } from './pass.js';
 import type { ServiceStatusRecord } from './records.js';
 import { ranWell } from './verdicts.js';
 
-/** Without a check, only time shows that a program has started. */
+/** How long an instance must be ready, with and without a check. Without one, only time shows that a program has started. */
 const TRIAL_MS = { checked: 1_000, unchecked: 5_000 } as const;
-/** For a version that ran well, while no other instance makes way for it. */
+/** The shorter trial of a version that ran well, used while no other instance stops in favour of the new one. */
 const SHORT_TRIAL_MS = { checked: 0, unchecked: 1_000 } as const;
 
 /** Marks the instances whose trial is over. */
@@ -23,7 +23,7 @@ export function markSteady(
     ({ instance }) => (instance.evictedMs ?? instance.yieldsMs ?? instance.relieves) !== undefined,
   );
   const hasOld = active.some((one) => one.instance.hash !== deployment.hash || inputs.isStale(one));
-  // The image may have no check.
+  // The image may turn out to have no HEALTHCHECK, in which case the check passes at once.
   const mayPassAtOnce = spec.imageCheck !== undefined && spec.imageCheck.command === undefined;
   const trialMs = ({ instance }: ServiceMember): number => {
     const { hash, checks, recoveredMs, streak = 0, lastUpMs = 0 } = instance;
@@ -40,7 +40,7 @@ export function markSteady(
     const setMs = spec.update.stableFor * 1000;
     const isDeploying = isCurrent && deployment.state !== 'complete';
     const ms = setMs === 0 ? usualMs : isDeploying ? setMs : Math.min(setMs, usualMs);
-    // In a crash loop it must outlive its last run.
+    // In a crash loop, the instance must stay up for twice as long as its last run did.
     return streak < 2 ? ms : Math.max(ms, Math.min(2 * lastUpMs, SETTLED_MS));
   };
   for (const member of active) {

@@ -3,7 +3,10 @@ import { UNRESTRICTED } from '../../../protocol/auth/index.js';
 import { exposedTo } from './exposure.js';
 import type { ServiceRecords, ServiceStatusRecord, VersionVerdict, VersionRecord } from './records.js';
 
-/** By hash. For a status of an earlier release, the versions up to its last complete one count unless they were rolled back. */
+/**
+ * Returns the verdict on each version, by hash. An earlier release stored none, so its
+ * versions up to the last deployed one count as good unless they were rolled back.
+ */
 export function verdictsOf(
   records: ServiceRecords,
   status: ServiceStatusRecord | null,

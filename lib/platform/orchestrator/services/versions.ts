@@ -96,12 +96,12 @@ function archived({
   };
 }
 
-/** An earlier version as the next one. It keeps the present number of instances, unless that is of another kind. */
+/** Returns an earlier version as the next version. It keeps the current number of instances, unless either is `per-agent`. */
 export function revertedTo(
   { spec: earlier, grant, mayGainPrivileges, installation, hash, restart }: VersionRecord,
   current: DesiredService,
 ): Omit<NewVersion, 'cause'> {
-  // With the same instances, the routes may be the very change to undo.
+  // If the hash is the same, restore the earlier routes as they were, since they may be the very change to undo.
   const spec = hash === current.hash ? earlier : withGuardedRoutes(earlier, current.spec);
   const bothCounted = typeof spec.instances === 'number' && typeof current.spec.instances === 'number';
   return {
@@ -137,14 +137,14 @@ export function rescaled(
   };
 }
 
-/** Differs after every change of the spec, scaling included. */
+/** Returns an id that differs after every change of the spec, scaling included. */
 export function changeIdOf({ changeId, spec, version }: DesiredService): string {
   return changeId ?? `${spec.name.replaceAll('/', '_')}.${version}`;
 }
 
 export const CANCELLED = 'it was cancelled';
 
-/** It holds until the next change. */
+/** Whether the service's latest change was cancelled. The next change ends that. */
 export function isCancelled(desired: DesiredService): boolean {
   return desired.cancelled === changeIdOf(desired);
 }

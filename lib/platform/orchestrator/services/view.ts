@@ -24,17 +24,17 @@ import { stateAsService } from '../volumes/deployment.js';
 
 export interface ServiceView {
   readonly spec: ServiceSpec;
-  /** All but `spec_json`. */
+  /** The service's status, without `spec_json`. */
   readonly status: Omit<api.ServiceStatus, 'spec_json'>;
-  /** When the spec last changed, or its deployment last advanced. */
+  /** When the spec last changed, or the deployment last advanced. */
   readonly progressMs: number;
-  /** Of the first problem that has a remedy. */
+  /** The remedy and command of the first problem that has a remedy. */
   readonly advice?: Pick<DiagnosedProblem, 'options' | 'command'> | undefined;
 }
 
 const NO_AGENTS: ReadonlySet<string> = new Set();
 
-/** In order. */
+/** Returns the names of all services, sorted. */
 export function serviceNames(world: World): string[] {
   return world
     .owners()
@@ -44,7 +44,10 @@ export function serviceNames(world: World): string[] {
     .sort();
 }
 
-/** `silent`: the agents that count as connected, but that the leader does not hear. */
+/**
+ * Returns a service's view, or null if it does not exist. `silent` has the agents that count
+ * as connected, but that the leader does not hear.
+ */
 export function serviceView(
   world: World,
   name: string,
@@ -105,7 +108,7 @@ export function serviceView(
   const problems = serviceProblems(world, {
     spec,
     status: facts,
-    // A leader of 5dbb4db2 fills the places, and leaves these records behind.
+    // Ignore retries once all instances are up, since a leader of 5dbb4db2 fills their places without deleting the records.
     retries: count > facts.updated ? records.failedPlaces() : [],
   });
   const { progressMs = 0, stalledMs = 0 } = status?.deployment ?? {};
@@ -125,13 +128,13 @@ function stopView(desired: DesiredService, status: ServiceStatusRecord | null): 
   return spec.instances === 'per-agent' ? stop : { ...stop, instances: countToResume(desired, status) };
 }
 
-/** Whatever holds up the version of a stopped service, clients have only the end of its instances to wait for. */
+/** Returns the deployment's state for a stopped service. It depends only on the instances' end, whatever else holds up the version. */
 function stoppingView(instances: readonly api.InstanceStatus[]): Partial<api.DeploymentStatus> {
   const isOver = instances.every(({ state }) => state === 'unreachable');
   return { state: isOver ? 'complete' : 'running', message: '', awaits_promotion_of: '' };
 }
 
-/** Clients need not wait until the core has ended a deployment that is cancelled. */
+/** Shows a cancelled deployment as failed at once, so that clients need not wait for the core to end it. */
 function cancelledView(
   desired: DesiredService,
   status: ServiceStatusRecord | null,
@@ -140,7 +143,7 @@ function cancelledView(
   return isCancelled(desired) && !isOver ? { state: 'failed', message: CANCELLED } : {};
 }
 
-/** The verdict on a service. */
+/** Returns the service's state in one word, such as `healthy` or `deploying`. */
 function serviceState(
   status: Omit<ServiceView['status'], 'state'>,
   { deleted }: DesiredService,
@@ -156,7 +159,7 @@ function serviceState(
   return instances.filter((one) => one.ready).length >= desired ? 'unknown' : 'degraded';
 }
 
-/** Whether each version's spec ran well. */
+/** Returns a function that says how a version has fared: `good`, `watched`, `failed` or `unproven`. */
 export function versionVerdicts(records: ServiceRecords): (version: VersionRecord) => string {
   const status = records.status();
   const verdicts = verdictsOf(records, status);
@@ -224,7 +227,10 @@ export function refusalsOf(
   return { refusals, ...(refused && { refused_ms: refused.atMs }) };
 }
 
-/** A replacement starts before the old instance stops, so they cannot have one agent's fixed port in turn. */
+/**
+ * Returns a note if old instances hold a fixed port that the new version needs, since a
+ * replacement starts before its predecessor stops.
+ */
 function heldPorts(records: ServiceRecords): string[] {
   const desired = records.desired();
   if (desired === null || desired.spec.stateful || desired.spec.instances === 'per-agent') return [];
@@ -252,7 +258,7 @@ function deploymentView(
     version: desired.version,
     strategy: desired.spec.update.strategy,
     state: state === 'blocked' || promoted ? 'running' : state,
-    // A complete deployment's message is about the instances that were missing at its end.
+    // A complete deployment's message names the instances that were missing at its end, so drop it once they run.
     message: state === 'complete' && isWhole ? '' : (deployment?.message ?? ''),
     started_ms: deployment?.startedMs ?? desired.updatedMs,
     finished_ms: deployment?.finishedMs ?? 0,
@@ -314,7 +320,7 @@ function instanceView(
   };
 }
 
-/** The end of the first back-off that an agent keeps; 0 without one. */
+/** Returns when an agent next restarts one of the service's processes in place, or 0 if none is backing off. */
 function nextRestartMs(world: World, records: ServiceRecords): number {
   const tasks = records.instances().flatMap(({ taskIds }) => taskIds.flatMap((id) => world.task(id) ?? []));
   const due = tasks.flatMap(({ terminal, restarts }) => (terminal ? [] : (restarts?.dueMs ?? [])));

@@ -5,7 +5,10 @@ import type { ServiceStatusRecord } from './records.js';
 import type { Rollout } from './rollout.js';
 import { withVerdict } from './verdicts.js';
 
-/** The status once the current version's deployment is complete. One without instances has shown nothing. */
+/**
+ * Returns the status with the just deployed version as `stable`, and its watch begun. A
+ * version without instances has proved nothing.
+ */
 export function beginWatch(
   { pass, desired, count }: Rollout,
   status: ServiceStatusRecord,
@@ -15,7 +18,7 @@ export function beginWatch(
   if (isKnown && (count === 0 || status.watch !== undefined || status.verdicts?.[hash] === 'proven'))
     return { ...status, stable: { version, hash } };
   if (count === 0) return status;
-  // A crash loop is complete between its crashes, so a version that has failed its watch must pass a whole one.
+  // A crash loop looks deployed between its crashes, so a version that has failed its watch counts as good only after a whole new one.
   const hasFailedWatch = isKnown && status.verdicts?.[hash] === 'failed';
   return {
     ...withVerdict(status, hash, hasFailedWatch ? undefined : 'deployed'),

@@ -23,7 +23,7 @@ export async function callVolumes(
   return volumeAnswer.decode(agentReply.decode(answer).output?.data ?? new Uint8Array(0));
 }
 
-/** Few at a time, since the relay has a limit that all clients share. */
+/** Calls `ask` for each item, 32 at a time, since the relay to agents has a limit that all clients share. */
 export async function askEach<T, R>(items: readonly T[], ask: (item: T) => Promise<R>): Promise<R[]> {
   const answers: R[] = [];
   for (let at = 0; at < items.length; at += 32)

@@ -24,7 +24,7 @@ import {
 import { releases } from './release.js';
 import type { GangRun, GangMember } from './state.js';
 
-/** What a step adds to. */
+/** The lists of a job's step to which an attempt appends its effects. */
 export interface Effects {
   readonly writes: Write[];
   readonly kills: string[];
@@ -46,7 +46,7 @@ export class GangAttempt {
     this.run = run;
   }
 
-  /** `stored` is by rank, and not empty. */
+  /** Advances the attempt by one step. `stored` has the ranks' records in order of rank, and is not empty. */
   follow(stored: readonly GangMember[]): void {
     const { gang } = this.run;
     const wasRunning = gang.phase === 'running';
@@ -118,7 +118,7 @@ export class GangAttempt {
     );
   }
 
-  /** The rank's record after this step. */
+  /** Returns the rank's record after this step, and kills its task if the attempt is stopping. */
   private track({ member, task, verdict }: RankObservation, state: GangPlaced | GangStopping): GangMember {
     if (verdict === null) return member;
     if (verdict.kind === 'never-launched') return { ...member, taskIds: [] };
@@ -150,7 +150,7 @@ export class GangAttempt {
     return { ...member, taskIds: [], ended };
   }
 
-  /** No task of the attempt can still run. */
+  /** Closes the run, or queues it again, once no task of the attempt can still run. */
   private conclude({ attempt, cause, wasReleased }: GangStopping, members: readonly GangMember[]): void {
     const { draft, run } = this;
     const { retries = 0 } = run;
@@ -163,7 +163,7 @@ export class GangAttempt {
       this.update({ gang, succeeded: count('succeeded'), failed: count('failed') });
       draft.close(run.number, outcome, message);
     };
-    // Workers may fail when rank 0 exits, and be reported before it.
+    // With `until: rankZero` only rank 0 decides, since workers may fail when it exits, and be reported before it.
     const { until, ended } = members[0]!;
     if (count('succeeded') === run.count || (until === 'rankZero' && ended?.outcome === 'succeeded'))
       return close('succeeded', '');
@@ -183,13 +183,16 @@ export class GangAttempt {
   }
 }
 
-/** Null while an unreachable task is waited for, which is while it may run a command that another attempt would repeat. */
+/** Returns a reason to stop waiting for unreachable tasks, or null while one may run a command that another attempt would repeat. */
 function waiver(state: GangPlaced | GangStopping): string | null {
   if (state.phase !== 'stopping') return null;
   return state.wasReleased && state.cause.kind !== 'completion' ? null : state.cause.message;
 }
 
-/** Only the rank of the cause has failed, however the others exit. */
+/**
+ * Returns a rank's ended attempt with its outcome set by the gang's cause. Only the rank in
+ * the cause has failed, however the others exit.
+ */
 function blame(attempt: TaskAttempt, cause: GangCause): TaskAttempt {
   if (cause.kind !== 'failure') return { ...attempt, outcome: 'stopped', message: cause.message };
   return cause.rank === attempt.index

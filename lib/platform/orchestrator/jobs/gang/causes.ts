@@ -4,7 +4,7 @@ import { TIMED_OUT, killCause, type AttemptVerdict } from '../attempts.js';
 import type { GangCause } from '../records.js';
 import type { GangMember } from './state.js';
 
-/** A rank as one step sees it. `verdict` is null once its end is recorded. */
+/** A rank as one step sees it. `verdict` is null once the rank's end is recorded. */
 export interface RankObservation {
   readonly member: GangMember;
   readonly task: TaskFacts | null;
@@ -14,7 +14,7 @@ export interface RankObservation {
 interface Loss {
   readonly member: GangMember;
   readonly why: string;
-  /** The task itself has failed, as opposed to being taken away. */
+  /** Whether the task failed by itself, as opposed to being killed or lost. */
   readonly isOwn: boolean;
   readonly atMs: number;
 }
@@ -23,7 +23,7 @@ export function hasSucceeded({ member, verdict }: RankObservation): boolean {
   return (verdict?.kind === 'ended' ? verdict.attempt : member.ended)?.outcome === 'succeeded';
 }
 
-/** Whether its command has not started. */
+/** Whether the rank's task is live, but its command has not started. */
 export function isStarting({ task, verdict }: RankObservation): boolean {
   return verdict?.kind === 'live' && (task!.state === 'TASK_STAGING' || task!.state === 'TASK_STARTING');
 }
@@ -32,7 +32,10 @@ export function isPrepared(sight: RankObservation): boolean {
   return !isStarting(sight) || sight.task!.prepared !== undefined;
 }
 
-/** Before the release nothing has run, so only a task's own failure then uses a retry. */
+/**
+ * Returns the cause for the first rank that was lost, or null. Before the release nothing
+ * has run, so only a task's own failure uses a retry.
+ */
 export function firstLoss(
   world: World,
   sights: readonly RankObservation[],
@@ -40,7 +43,8 @@ export function firstLoss(
   mayRepeat: boolean,
 ): GangCause | null {
   const losses = sights.flatMap((sight) => lossOf(world, sight, isReleased) ?? []);
-  // Ranks fail when a peer is taken away, and may be reported before it. Before the release they cannot notice.
+  // After the release, blame a killed or lost rank first: its peers then fail, and may be
+  // reported before it. Before the release they cannot notice.
   const order = ({ isOwn }: Loss): number => Number(isOwn === isReleased);
   const [first] = losses.sort((a, b) => order(a) - order(b) || a.atMs - b.atMs);
   if (first === undefined) return null;
@@ -49,7 +53,7 @@ export function firstLoss(
   const isShutDown = verdict?.kind === 'ended' && verdict.attempt.outcome === 'stopped';
   if (isShutDown || (!isReleased && !isOwn))
     return { kind: 'interruption', message: `${title(member)}: ${why}` };
-  // The masters learn that an agent stops a rank for a shutdown only when that rank has ended.
+  // Blame a host that shuts down, since the masters learn that its agent stops a rank only when that rank has ended.
   const leaving = sights.find(
     (one) => one.verdict?.kind === 'live' && world.agent(one.member.agentId)?.shutdown,
   );
@@ -81,7 +85,7 @@ function lossOf(world: World, { member, task, verdict }: RankObservation, isRele
     const isOwn = verdict.agentOk === false || member.fault !== undefined;
     return outcome === 'succeeded' ? null : { member, why: message, isOwn, atMs: endedMs };
   }
-  // The gang's own kills follow its cause, so this is another's.
+  // The gang kills its ranks only after it has a cause, so someone else asked for this kill.
   if (task!.killRequested) return taken(killCause(world, member, task!));
   return !isReleased && task!.state === 'TASK_UNREACHABLE' ? taken('its agent is unreachable') : null;
 }
@@ -98,7 +102,7 @@ export function timeLimitCause(sights: readonly RankObservation[]): GangCause | 
       };
 }
 
-/** `late` are the ranks that have missed the limit for the start. */
+/** Returns the cause for ranks that were not ready within `gang.startTimeLimit`. `late` has those ranks. */
 export function slowStart(world: World, late: readonly RankObservation[], limitSeconds: number): GangCause {
   const { member } = late[0]!;
   const why = `it was not ready within ${limitSeconds} s (gang.startTimeLimit): ${delayOf(world, late[0]!)}`;

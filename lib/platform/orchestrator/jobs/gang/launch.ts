@@ -7,7 +7,7 @@ import { mpiSeat } from './mpi.js';
 import { GangRoster } from './peers.js';
 import type { GangRun, GangMember } from './state.js';
 
-/** The next attempt of a run, whose tasks are held until `releases` lets them start. */
+/** Returns the want for a gang's next attempt. Its tasks are held until `releases` lets them start. */
 export function gangWant(launcher: JobLauncher, run: GangRun, gang: GangSpec): GangWant {
   const request = launcher.request(run);
   return {
@@ -46,7 +46,7 @@ function launchGang(
   const write = (value: GangMember) => ({ key: taskKey(spec.name, value), value });
   const operations = [];
   for (const [rank, member] of members.entries()) {
-    // With a command for rank 0, that is the program which the run's arguments are meant for.
+    // If rank 0 has a command of its own, or the job is an MPI job, only rank 0 gets the run's arguments.
     const takesArguments = rank === 0 || (spec.gang?.rankZeroCommand === undefined && !mpi);
     try {
       const operation = launcher.operation(

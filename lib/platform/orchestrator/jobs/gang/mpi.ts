@@ -6,19 +6,25 @@ import type { GangMember, RankSeat } from './state.js';
 
 const SERVE = '"$TEPUI_MPI_LAUNCHER" --serve';
 
-/** The launcher's port is the last that a rank asks for. A rank has a slot for each GPU, or else for each whole CPU. */
+/**
+ * Returns a rank's launcher port, which is the last port that it asked for, and its MPI
+ * slots: one for each GPU, or else each whole CPU.
+ */
 export function mpiSeat({ gpus, cpus }: JobSpec, { ports }: PlacementGrant): NonNullable<RankSeat['mpi']> {
   return { port: ports.at(-1)!, slots: gpus > 0 ? gpus : Math.max(1, Math.floor(cpus)) };
 }
 
-/** Of a rank other than 0. It only waits for the commands of rank 0, unless the spec has a command for each of the two. */
+/**
+ * Returns the command of an MPI rank other than 0. It only serves rank 0's commands, unless
+ * the spec has both `command` and `rankZeroCommand`.
+ */
 export function servingCommand({ command, gang }: JobSpec): NonNullable<JobSpec['command']> {
   if (command === undefined || gang?.rankZeroCommand === undefined) return `exec ${SERVE}`;
   if (typeof command === 'string') return `(${SERVE} &)\n${command}`;
   return ['/bin/sh', '-c', `(${SERVE} &); exec "$@"`, 'sh', ...command];
 }
 
-/** Undefined unless the attempt is one of an MPI job. `members` is by rank. */
+/** Returns the peers that a rank's MPI launcher needs, or undefined if the job is not an MPI job. `members` is in order of rank. */
 export function mpiRelease(members: readonly GangMember[], member: GangMember): api.MpiRelease | undefined {
   if (member.seat.mpi === undefined) return undefined;
   const peers = (member.index === 0 ? members : [members[0]!, member]).map(

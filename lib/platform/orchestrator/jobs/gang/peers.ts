@@ -7,7 +7,7 @@ import type { GangMember } from './state.js';
 
 type Variables = Record<string, string>;
 
-/** What the ranks of one attempt are given. `members` is by rank. */
+/** Builds the variables, peers and commands that the ranks of one attempt get. `members` is in order of rank. */
 export class GangRoster {
   readonly peers: readonly Peer[];
   /** The variables that depend on the addresses of tasks. They are the same for all ranks. */
@@ -25,7 +25,7 @@ export class GangRoster {
     this.nodes = nodesOf(spec, members);
   }
 
-  /** With the names that `torchrun` gives its workers. */
+  /** Returns a rank's environment variables, with the names that `torchrun` gives its workers. */
   variables(rank: number): Variables {
     const node = this.nodes.findIndex((ranks) => ranks.includes(rank));
     const local = this.nodes[node]!;
@@ -41,7 +41,7 @@ export class GangRoster {
     };
   }
 
-  /** What templates see. The ports of `self` are the host's. */
+  /** Returns the values that a rank's templates see. The ports of `self` are host ports. */
   identity(rank: number): Pick<LaunchIdentity, 'self' | 'peers' | 'masterPort'> {
     const { ports, masterPort } = this.members[rank]!.seat;
     return { self: { ...this.peers[rank]!, ports }, peers: this.peers, masterPort };
@@ -55,7 +55,7 @@ export class GangRoster {
   }
 }
 
-/** A task in a container network has no name in DNS, so its address stands for its host too. */
+/** Returns a rank as its peers reach it. A task in a container network has no DNS name, so its address is also its `host`. */
 function reachableRank(spec: JobSpec, { index, taskIds, ended, hostname, seat, address }: GangMember): Peer {
   const name = ended?.taskId ?? taskIds[0] ?? '';
   if (address === undefined) return { ordinal: index, name, host: hostname, ip: seat.ip, ports: seat.ports };
@@ -75,7 +75,10 @@ function addressVariables(spec: JobSpec, peers: readonly Peer[]): Variables {
   };
 }
 
-/** Programs take LOCAL_RANK for the number of their GPU. A task sees only its own GPUs, so it is then a node by itself. */
+/**
+ * Groups the ranks into nodes, one for each agent. Programs use LOCAL_RANK as a GPU number
+ * and a task sees only its own GPUs, so with GPUs each rank is a node.
+ */
 function nodesOf({ gpus }: JobSpec, members: readonly GangMember[]): number[][] {
   const nodes = new Map<string | number, number[]>();
   for (const { index, agentId } of members) {

@@ -7,7 +7,10 @@ import { mpiRelease } from './mpi.js';
 import { GangRoster } from './peers.js';
 import type { GangMember } from './state.js';
 
-/** Lets the held tasks start. A delivery does not wait for its step's commit, so the phase `running` must be stored already. */
+/**
+ * Returns the deliveries that start the held tasks. A delivery does not wait for its step's
+ * commit, so the phase `running` must be stored already.
+ */
 export function releases(world: World, job: DesiredJob, members: readonly GangMember[]): Delivery[] {
   let roster: GangRoster | undefined;
   return members.flatMap((member) => {
@@ -22,7 +25,7 @@ export function releases(world: World, job: DesiredJob, members: readonly GangMe
   });
 }
 
-/** In a container network the addresses were unknown at the launch. */
+/** Returns the variables and files that depend on the ranks' addresses, which in a container network were unknown at the launch. */
 function addressedRelease(
   world: World,
   job: DesiredJob,

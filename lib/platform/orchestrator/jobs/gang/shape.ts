@@ -3,8 +3,8 @@ import type { RunRecord } from '../records.js';
 import { isGangRun, newGang } from './state.js';
 
 /**
- * For an open run without live tasks. Its next tasks have the job's present command, and one that was written for a gang
- * must not run as an array, nor the other way round.
+ * Adapts an open run without live tasks to a change between gang and array, or stops it if it has started. Its next tasks get
+ * the job's current command, and a command that was written for a gang must not run as an array, nor the other way round.
  */
 export function followShape(draft: JobDraft, run: RunRecord): void {
   const { gang, count } = draft.spec;

@@ -6,7 +6,7 @@ export type GangRun = RunRecord & { readonly gang: GangState };
 
 /** Where a rank was placed. */
 export interface RankSeat {
-  /** Of its agent. */
+  /** The IP address of the rank's agent. */
   readonly ip: string;
   /** Host ports by name. */
   readonly ports: Readonly<Record<string, number>>;
@@ -15,7 +15,7 @@ export interface RankSeat {
   readonly mpi?: { readonly port: number; readonly slots: number };
 }
 
-/** The record of a rank. It stays until the attempt is over, but claims its task only until that has ended. */
+/** The record of a rank. It stays until the attempt is over, but claims its task only until the task has ended. */
 export interface GangMember extends JobTaskRecord {
   /** See `RecordClaim.gang`. */
   readonly gang: string;
@@ -23,7 +23,7 @@ export interface GangMember extends JobTaskRecord {
   readonly until: GangSpec['until'];
   /** Only in a container network: the version of the job whose variables and templates the release completes. */
   readonly version?: number;
-  /** Its task's address in a container network, from the commit of the phase `running` on. */
+  /** The task's address in a container network. It is set by the commit that enters the phase `running`. */
   readonly address?: string;
   /** See `StatusDetails.Prepared.launcher_key`. It is committed with the phase `running` too. */
   readonly launcherKey?: string;

@@ -13,7 +13,7 @@ export function gangStatus(
   withRanks: boolean,
 ): api.JobGang {
   const { gang } = run;
-  // The core notes a placement in the step after it.
+  // A gang with records counts as placed, although the core changes its phase only in the next step.
   const isIdle = 'ranks' in gang && members.length === 0;
   const isPlaced = 'ranks' in gang && !isIdle;
   const ranks = isIdle ? gang.ranks.map(endedTask) : members.flatMap((one) => rankTask(world, run, one));
@@ -27,7 +27,7 @@ export function gangStatus(
   };
 }
 
-/** Empty for a task that was never launched. */
+/** Returns a rank's task as the API shows it, or an empty list if the task was never launched. */
 export function rankTask(world: Tasks, { gang }: GangRun, member: GangMember): api.JobTask[] {
   if (member.taskIds.length === 0) return member.ended === undefined ? [] : [endedTask(member.ended)];
   const shown = liveTask(world, member);
@@ -35,7 +35,7 @@ export function rankTask(world: Tasks, { gang }: GangRun, member: GangMember): a
   return [world.task(shown.task_id)?.prepared === undefined ? shown : { ...shown, state: 'prepared' }];
 }
 
-/** What the run waits for, apart from resources. */
+/** Returns sentences on what a gang's run waits for, apart from resources. */
 export function explainGang(
   world: Tasks,
   run: GangRun,

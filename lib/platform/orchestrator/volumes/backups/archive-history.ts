@@ -1,11 +1,12 @@
-// What the record of a volume says about its archive. It changes with faults and bases, and not with each file.
+// Updates what a volume's backup record says about its archive. The record changes with
+// faults and base backups, and not with each file.
 import { isDeepStrictEqual } from 'node:util';
 import type { RecoveryGap, IdleMark } from '../../../../workloads/restic/index.js';
 import type { api } from '../../../../protocol/wire/index.js';
 import type { ArchiveHistory, BackupHistory } from './records.js';
 
 const LONGEST_MESSAGE = 1_000;
-/** A task can ask for bases, which displace older backups. */
+/** The least time between base backups that a task or a gap in the archive requests, since each displaces older backups. */
 const BASE_AFTER_MS = { asked: 10_000, gap: 1_800_000 } as const;
 const GAP_SHOWN_MS = 86_400_000;
 
@@ -43,7 +44,10 @@ export function afterAgentLoss(history: BackupHistory, idle: IdleMark, nowMs: nu
   return changed(history, nowMs, { idle });
 }
 
-/** Files are dropped while backups are off, so the archive then needs a new base. */
+/**
+ * Returns the history after archiving has stopped. Spooled files are dropped while backups
+ * are off, so the archive needs a new base.
+ */
 export function afterStop(history: BackupHistory, nowMs: number): BackupHistory {
   return history.archive === undefined
     ? history
@@ -58,7 +62,7 @@ function mayRequest({ last, failure, running }: BackupHistory, quietSinceMs: num
   return Math.max(last?.startedMs ?? 0, failure?.atMs ?? 0, running?.startedMs ?? 0) <= quietSinceMs;
 }
 
-/** Returns its argument if nothing changes, which saves the write. */
+/** Returns the history with its archive changed, or the same object if nothing changes, which saves a write. */
 function changed(history: BackupHistory, nowMs: number, change: Partial<ArchiveHistory>): BackupHistory {
   const archive = { sinceMs: nowMs, ...history.archive, ...change };
   return JSON.stringify(archive) === JSON.stringify(history.archive) ? history : { ...history, archive };

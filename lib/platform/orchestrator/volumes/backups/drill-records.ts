@@ -1,4 +1,4 @@
-// What is stored about the drills of a volume, and how an attempt changes that.
+// What is stored about a volume's drills, which test a restore of its backup, and how an attempt changes that.
 import type { Doubts } from '../../../../workloads/restic/index.js';
 import type { StateMachine } from '../../../../consensus/state/index.js';
 import { readRecord, readSettings } from './records.js';
@@ -9,21 +9,21 @@ const LONGEST_MESSAGE = 1_000;
 export interface DrillRecord {
   readonly name: string;
   readonly role: string;
-  /** Results say nothing about another storage. */
+  /** The backup storage that the results are for. They are ignored once another storage is configured. */
   readonly location: string;
   /** When the leader first saw the volume with `backup.verify` and a backup, or got the first request. */
   readonly sinceMs: number;
-  /** A user waits for a drill that has not begun yet. */
+  /** Whether a user waits for a drill that has not begun yet. */
   readonly requested?: true | undefined;
   readonly running?: { readonly requested?: true | undefined } | undefined;
-  /** Only in the write that ends an attempt, which becomes an event. */
+  /** Set only in the write that ends an attempt, so that this write becomes an event. */
   readonly hasJustEnded?: true | undefined;
   readonly proof?: (Proof & { readonly atMs: number }) | undefined;
-  /** Of the drills since `proof`. */
+  /** The last failure since `proof`, and the number of such failures. */
   readonly failure?: (Failure & { readonly atMs: number; readonly count: number }) | undefined;
-  /** The proved backups before and after the last failures that are over. */
+  /** The times of the proved backups before and after the last series of failed drills. Backups between them are in doubt. */
   readonly failedBetweenMs?: readonly [number, number];
-  /** Of the last attempt. */
+  /** What kept the last attempt from testing the backup. */
   readonly obstacle?: (Obstacle & { readonly atMs: number }) | undefined;
 }
 
@@ -37,15 +37,15 @@ interface Failure {
   readonly kind: 'failure';
   readonly message: string;
   readonly output?: string;
-  /** Of the backup that was tried, which an earlier drill may have proved. */
+  /** The time of the backup that was tried, which an earlier drill may have proved. */
   readonly backupMs?: number;
 }
 
-/** It says nothing about the backup. */
+/** A reason why a drill could not run. It says nothing about the backup. */
 interface Obstacle {
   readonly kind: 'obstacle';
   readonly message: string;
-  /** Present if the drill had a task. The next attempt prefers another host. */
+  /** The host of the drill's task, if it had one. The next attempt prefers another host. */
   readonly hostname?: string;
 }
 

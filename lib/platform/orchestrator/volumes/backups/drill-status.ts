@@ -18,7 +18,7 @@ export function canBeDrilled({ volume }: Drilled): boolean {
   return volume !== undefined && volume.backup !== false;
 }
 
-/** Its spec asks for drills, and it has a backup with data. */
+/** Whether the volume's spec asks for drills, and the volume has a backup with data. */
 export function wantsDrills({ volume, history }: Drilled): boolean {
   const { verify } = volume?.backup || {};
   return verify !== undefined && history?.last !== undefined && history.last.empty !== true;
@@ -41,13 +41,14 @@ function plannedMs(subject: Drilled): number {
   return proof === undefined ? sinceMs : proof.atMs + everyMs;
 }
 
-/** Without the command's output. `isActive`: backups are on. */
+/** Returns the drill's status for the API, without the command's output. `isActive` says whether backups are on. */
 export function drillStatus(subject: Drilled, isActive: boolean, nowMs: number): { drill?: api.DrillStatus } {
   const { verify } = subject.volume?.backup || {};
   if (!canBeDrilled(subject) || (subject.drill ?? verify) === undefined) return {};
   const { proof, failure, obstacle, requested, running } = subject.drill ?? {};
   const nextMs = isActive ? drillDueMs(subject) : Infinity;
-  // A drill can be a day late from the start, as when `backup.verify` is added long after a requested drill.
+  // A first attempt is never overdue, since it can be a day late from the start, as when
+  // `backup.verify` is added long after a requested drill.
   const isFirstAttempt = running !== undefined && obstacle === undefined;
   const isOverdue = isActive && !isFirstAttempt && nowMs > plannedMs(subject) + DELAYS.overdueMs;
   return {

@@ -29,29 +29,29 @@ export interface BackupSettings {
   readonly keep: Retention;
 }
 
-/** Of the backups of a volume or of the cluster's state, or of the maintenance of a repository. */
+/** The history of the backups of a volume or of the cluster's state, or of the maintenance of a repository. */
 export interface BackupHistory {
   readonly name: string;
   readonly role: string;
-  /** When the leader first saw it. */
+  /** When the leader first saw the volume, state or repository. */
   readonly sinceMs: number;
-  /** Its last spec had `backup: false`, which still holds while the volume is only kept. */
+  /** Whether the volume's last spec had `backup: false`. That still holds while the volume is only kept. */
   readonly optedOut?: true | undefined;
-  /** A user waits for a run that has not begun yet. */
+  /** Whether a user waits for a run that has not begun yet. */
   readonly requested?: true | undefined;
   readonly running?: Running | undefined;
   readonly last?: Completed | undefined;
   readonly archive?: ArchiveHistory | undefined;
   readonly lastConsistentMs?: number | undefined;
-  /** Of the attempts since `last`. */
+  /** The last failure since `last`, and the number of such failures. */
   readonly failure?: Failure | undefined;
 }
 
 export interface ArchiveHistory {
-  /** The last that its agent reported before it was lost. */
+  /** The last idle mark that the volume's agent reported before it was lost. */
   readonly idle?: IdleMark | undefined;
   readonly sinceMs: number;
-  /** The task's last wish for a base that has led to a request. */
+  /** Identifies the task's last request for a base backup that was acted on. */
   readonly base?: string | undefined;
   readonly failure?: string | undefined;
   readonly gap?: RecoveryGap | undefined;
@@ -61,7 +61,7 @@ interface Failure {
   readonly atMs: number;
   readonly count: number;
   readonly message: string;
-  /** A user ended the last attempt, so the next one waits for the schedule. */
+  /** Whether a user cancelled the last attempt. The next one then waits for the schedule. */
   readonly cancelled?: true;
   /** Since when each attempt has found the repository locked. */
   readonly lockedSinceMs?: number;
@@ -78,18 +78,21 @@ export interface Running {
 export interface Completed {
   readonly startedMs: number;
   readonly bytes: number;
-  /** For the state: of the versions of its secrets and specs. */
+  /** For a backup of the cluster's state: a digest of the versions of its secrets and specs. */
   readonly digest?: string;
-  /** The volume had no files, so the repository has no snapshot of this run. */
+  /** Whether the volume had no files, so that the repository has no snapshot of this run. */
   readonly empty?: true | undefined;
-  /** The spec names a dump, and no instance was running. */
+  /** Whether the spec's dump was left out because no instance was running. */
   readonly withoutDump?: true | undefined;
   readonly inconsistency?: string | undefined;
 }
 
 type Records = Pick<StateMachine, 'store'>;
 
-/** Another role may use the name later. No role has a space in its name. */
+/**
+ * Returns the key of a volume's history. It includes the role, since another role may use
+ * the name later. No role contains a space.
+ */
 export function volumeKey({ role, name }: { readonly role: string; readonly name: string }): string {
   return `${VOLUME_PREFIX}${role} ${name}`;
 }
@@ -107,7 +110,7 @@ export function readHistory(stateMachine: Records, key: string): BackupHistory |
   return readRecord(stateMachine, key) as BackupHistory | undefined;
 }
 
-/** Also those of volumes that were removed and still have backups. */
+/** Returns the histories of all volumes, including removed ones that still have backups. */
 export function volumeHistories({ store }: Records): BackupHistory[] {
   return store
     .list(BACKUPS_NAMESPACE, VOLUME_PREFIX)
@@ -118,7 +121,7 @@ export function isRehearsal({ store }: Records): boolean {
   return store.get(BACKUPS_NAMESPACE, REHEARSAL_KEY) !== null;
 }
 
-/** Replaces the record as it is now. Null deletes it. */
+/** Returns a write that replaces the record's current version. A null value deletes the record. */
 export function backupsWrite({ store }: Records, key: string, value: object | null): RecordWrite {
   return {
     namespace: BACKUPS_NAMESPACE,

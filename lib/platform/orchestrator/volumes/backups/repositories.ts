@@ -18,7 +18,10 @@ import type { StateMachine, RecordWrite } from '../../../../consensus/state/inde
 import { ownCodec, type api } from '../../../../protocol/wire/index.js';
 import { BACKUPS_NAMESPACE, SETTINGS_KEY } from './records.js';
 
-/** No secret of a user can have such a name, so neither a policy on secrets nor a task reaches it. */
+/**
+ * The secret with the repositories' credentials. No user's secret can have this name, so
+ * neither a policy on secrets nor a task reaches it.
+ */
 const ACCESS_SECRET = '@backups/repository';
 /** The records that `tepui backups configure` writes together. */
 export const BACKUP_CONFIGURATION: readonly Pick<RecordWrite, 'namespace' | 'key'>[] = [
@@ -26,9 +29,9 @@ export const BACKUP_CONFIGURATION: readonly Pick<RecordWrite, 'namespace' | 'key
   { namespace: SECRETS_NAMESPACE, key: ACCESS_SECRET },
 ];
 const ACCESS = ownCodec<api.RepositoryAccess>('tepui.v1.RepositoryAccess');
-/** A caller may name any role. */
+/** The most listings that may wait. It needs a limit because a caller may name any role. */
 const QUEUED_LISTINGS = 1_000;
-/** restic runs in the master's cgroup, which outweighs all tasks together, whatever its nice value. */
+/** The cores that restic may use. It runs in the master's cgroup, which outweighs all tasks together, whatever its nice value. */
 const RESTIC_CORES = Math.ceil(availableParallelism() / 2);
 
 type Listing<Item> = (repository: Repository) => Promise<Item[]>;
@@ -40,12 +43,12 @@ export function notConfigured(): TepuiError {
   );
 }
 
-/** `Repositories.store` for a state that no master runs. */
+/** Returns the write that stores the credentials, like `Repositories.store`, for a state that no master is running. */
 export function accessWrite(keys: KeySet, cluster: api.RepositoryAccess, nowMs: number): RecordWrite {
   return secretWrite(keys, ACCESS_SECRET, ACCESS.encode(cluster), nowMs);
 }
 
-/** Empty if no access is stored. */
+/** Returns the write that deletes the stored credentials, or none if there are none. */
 export function accessDeletion({ store }: StateMachine): RecordWrite[] {
   const record = store.get(SECRETS_NAMESPACE, ACCESS_SECRET);
   if (record === null) return [];
@@ -66,7 +69,7 @@ export class Repositories {
     this.workDir = workDir;
   }
 
-  /** `alongside` gives other writes for the same commit. */
+  /** Stores the cluster's credentials for the storage. `alongside` returns other writes for the same commit. */
   async store(
     cluster: api.RepositoryAccess,
     principal: string,
@@ -75,7 +78,10 @@ export class Repositories {
     await this.secrets.set(ACCESS_SECRET, ACCESS.encode(cluster), principal, alongside);
   }
 
-  /** Takes about 50 ms off the event loop. An agent may get that of a role, and never that of ''. */
+  /**
+   * Returns the credentials of a role's repository, which takes about 50 ms off the event
+   * loop. Never give an agent those of the role ''.
+   */
   async access(role: string, area?: RepositoryArea): Promise<api.RepositoryAccess> {
     const stored = await this.secrets.valueOf(ACCESS_SECRET).catch((error: unknown) => {
       throw error instanceof TepuiError && error.code === 'UNKNOWN_SECRET' ? notConfigured() : error;
@@ -87,7 +93,10 @@ export class Repositories {
     return new Repository(await this.access(role, area), this.workDir, signal, RESTIC_CORES);
   }
 
-  /** Creates a role's repository if it is missing. Two runs of `restic init` at once would leave two different keys. */
+  /**
+   * Creates a role's repository if it is missing. Concurrent calls share one `restic init`,
+   * since two would leave two different keys.
+   */
   create(role: string, signal: AbortSignal, area: RepositoryArea = 'volumes'): Promise<void> {
     const key = `${area}/${role}`;
     const creation =
@@ -99,7 +108,7 @@ export class Repositories {
   private async createNow(role: string, signal: AbortSignal, area: RepositoryArea): Promise<void> {
     const repository = await this.open(role, signal, area);
     if (await repository.exists()) return;
-    // Otherwise the backups would go to the local disk below a mount point that has lost its storage.
+    // Require the cluster's repository, or backups would go to the local disk below a mount point that has lost its storage.
     if (!(await (await this.open('', signal)).exists()))
       throw new TepuiError(
         'BACKUP_FAILED',
@@ -108,7 +117,7 @@ export class Repositories {
     await repository.createIfMissing();
   }
 
-  /** Newest first, as of a moment after this call. It takes a second or more. */
+  /** Lists a role's backups, the newest first, as of a moment after this call. It takes a second or more. */
   list(role: string): Promise<StoredBackup[]> {
     return this.queueListing(role, 'volumes', (repository) => repository.list());
   }
@@ -139,7 +148,7 @@ export class Repositories {
     try {
       return await list(await this.open(role, undefined, area));
     } catch (error) {
-      // A role gets its repository with its first backup. If that of the cluster is missing too, the storage is at fault.
+      // A role gets its repository with its first backup. If the cluster's repository is missing too, the storage is at fault.
       if (resticCause(error) === 'missing' && (await (await this.open('')).exists())) return [];
       throw error;
     }

@@ -18,7 +18,7 @@ import type { HolderRef } from '../../volumes/volume.js';
 export interface RestoredHolder {
   readonly holder: HolderRef;
   readonly isShared: boolean;
-  /** All that it has. One without a backup keeps its files in place, and is empty anywhere else. */
+  /** All of the holder's volumes. One without a backup keeps its files in a restore in place, and is empty on any other agent. */
   readonly volumes: readonly {
     readonly path: string;
     readonly sizeMb: number;
@@ -26,10 +26,10 @@ export interface RestoredHolder {
   }[];
 }
 
-/** Holders that must be on one agent. */
+/** A group of holders whose volumes must be restored on one agent. */
 export interface RestoreUnit {
   readonly role: string;
-  /** Default: the placer chooses. */
+  /** The id of the target agent. By default the placer chooses one. */
   readonly to?: string | undefined;
   readonly holders: readonly RestoredHolder[];
   /** See `Restore.isLate`. */
@@ -44,13 +44,16 @@ export interface VolumeRestoreOptions {
   readonly demand?: RestoreMove['restore']['demand'];
 }
 
-/** All the units get their files together, or none does. A late unit follows the others. */
+/**
+ * Returns the writes that begin a restore. All units get their files together or not at all,
+ * except that a late unit follows the others.
+ */
 export function restoreWrites(
   world: World,
   units: readonly RestoreUnit[],
   options: VolumeRestoreOptions,
 ): Write[] {
-  // An unchanged slot makes this conflict with its removal.
+  // Rewrite the slot even if it is unchanged, so that this commit conflicts with the slot's removal.
   return plannedMoves(world, units, options).flatMap(({ holder, slot, move }) => [
     slotWrite(holder.name, slot),
     moveWrite(holder.name, move),
@@ -109,7 +112,7 @@ export function isIntactOn(world: World, holder: HolderRef, agentId: string | un
   );
 }
 
-/** The holders that are mounted together with this one, which is the first. */
+/** Returns this holder, followed by the holders whose volumes are mounted together with its own. */
 export function companionHolders(world: World, holder: HolderRef, role: string): HolderRef[] {
   const spec = sharedVolume(world, holder.name) === null ? liveSpec(world, volumeOwner(holder.name)) : null;
   const { volumes, users } = companionsOf(world, spec?.sharedVolumes[0]?.from ?? holder.name, role);

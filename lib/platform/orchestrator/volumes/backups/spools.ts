@@ -1,4 +1,4 @@
-// Asks agents about the spools of their volumes.
+// Asks agents about their volumes' spools: the directories whose files are archived continuously.
 import type { AgentId } from '../../../../base/primitives/index.js';
 import type { api } from '../../../../protocol/wire/index.js';
 import { askEach, callVolumes, type VolumeParts } from '../../volumes/agent-calls.js';
@@ -6,11 +6,11 @@ import { volumesUnder } from '../../compat/stored-volumes.js';
 import { parseVolumeName, type WorkloadVolume } from '../../volumes/volume.js';
 import { spoolOf } from './subjects.js';
 
-/** A host that has just died still counts as connected. */
+/** How long to wait for an agent's report, since a host that has just died still counts as connected. */
 const AGENT_WAIT_MS = 3_000;
 const DRAIN = { pollMs: 250, longestMs: 45_000 } as const;
 
-/** Those of all instances of the named volumes' services. */
+/** Returns the volumes with a spool among all instances of the named volumes' services. */
 export function spoolingVolumes(
   parts: VolumeParts,
   role: string,

@@ -26,7 +26,7 @@ const MINUTE_MS = 60_000;
 const HOUR_MS = 60 * MINUTE_MS;
 const DAY_MS = 24 * HOUR_MS;
 const EVERY_MS = { cluster: HOUR_MS, prune: DAY_MS, check: 7 * DAY_MS } as const;
-/** A new volume's application has usually set up its files by then. */
+/** The delay before a new volume's first backup. Its application has usually set up its files by then. */
 const FIRST_AFTER_MS = 5 * MINUTE_MS;
 const OVERDUE_MS = { waiting: HOUR_MS, running: 12 * HOUR_MS } as const;
 const FIRST_RETRY_MS = 30_000;
@@ -38,10 +38,10 @@ export interface BackupItem {
   readonly kind: 'volume' | 'cluster' | 'prune' | 'check';
   readonly key: string;
   readonly name: string;
-  /** That of its repository: '' for the cluster's. */
+  /** The role whose repository holds the item, or '' for the cluster's repository. */
   readonly role: string;
   readonly history: BackupHistory | undefined;
-  /** Absent for other kinds, and for a volume that was removed. */
+  /** The volume to back up. Absent for other kinds, and for a volume that was removed. */
   readonly volume?: WorkloadVolume | undefined;
   readonly drill?: DrillRecord | undefined;
 }
@@ -63,7 +63,7 @@ export function volumeSubject(stateMachine: Records, volume: WorkloadVolume): Ba
   };
 }
 
-/** The cluster's state, the volumes, and then the maintenance of each repository that has a backup. */
+/** Lists the items to work on: the cluster's state, the volumes, and then the maintenance of each repository that has a backup. */
 export async function listSubjects({
   replica,
   view,
@@ -111,13 +111,13 @@ export function isWanted({ kind, volume }: BackupItem): boolean {
   return kind !== 'volume' || (volume !== undefined && volume.place !== null && volume.backup !== false);
 }
 
-/** Undefined while nothing runs. */
+/** Returns the settings of backups, or undefined if backups are off or a rehearsal is running. */
 export function activeSettings(stateMachine: Records): BackupSettings | undefined {
   const settings = readSettings(stateMachine);
   return settings?.enabled === true && !isRehearsal(stateMachine) ? settings : undefined;
 }
 
-/** When it should next begin. Slots that were missed make one run. */
+/** Returns when the item's next run should begin, or Infinity if never. Several missed slots make one run. */
 export function dueMs(subject: BackupItem, settings: BackupSettings): number {
   const { kind, history } = subject;
   if (history === undefined || !isWanted(subject)) return Infinity;
@@ -125,7 +125,7 @@ export function dueMs(subject: BackupItem, settings: BackupSettings): number {
   if (running !== undefined || requested === true) return 0;
   if (failure?.cancelled === true) return nextSlotMs(subject, settings, failure.atMs);
   if (failure !== undefined) {
-    // A check that follows a failed one reads the whole repository.
+    // A check backs off for longer, since one that follows a failed check reads the whole repository.
     const [firstMs, maxMs] = kind === 'check' ? [HOUR_MS, EVERY_MS.check] : [FIRST_RETRY_MS, HOUR_MS / 2];
     return failure.atMs + exactBackoffMs({ firstMs, maxMs, factor: 2 }, failure.count - 1);
   }
@@ -133,7 +133,7 @@ export function dueMs(subject: BackupItem, settings: BackupSettings): number {
   const slotMs = nextSlotMs(subject, settings, last?.startedMs ?? sinceMs);
   if (kind !== 'volume') return slotMs;
   if (last === undefined) return Math.min(slotMs, sinceMs + FIRST_AFTER_MS);
-  // Looking at an empty volume costs nothing, and its first files should not wait for a day.
+  // Retry an empty volume hourly: looking at it costs nothing, and its first files should not wait for a day.
   return Math.max(
     last.empty === true ? Math.min(slotMs, last.startedMs + HOUR_MS) : slotMs,
     last.startedMs + FIRST_RETRY_MS,
@@ -148,7 +148,7 @@ function nextSlotMs({ kind, volume }: BackupItem, settings: BackupSettings, afte
   return parseSchedule(schedule, timeZone, 0)(afterMs) ?? Infinity;
 }
 
-/** A schedule may end, or begin in a far year. */
+/** Whether the next run is more than a year away, as when a schedule has ended or begins in a far year. */
 function isUnscheduled(nextMs: number, nowMs: number): boolean {
   return nextMs > nowMs + LONGEST_WAIT_MS;
 }
@@ -186,7 +186,7 @@ export function subjectStatus(
   };
 }
 
-/** Each backup that a host did not live to finish leaves a lock. */
+/** Whether the attempts fail on a repository lock that has yet to expire. A backup whose host died leaves such a lock. */
 function awaitsLock(history: BackupHistory | undefined): boolean {
   const { atMs = 0, lockedSinceMs = -Infinity } = history?.failure ?? {};
   return atMs - lockedSinceMs < LOCK_EXPIRY_MS;
@@ -214,7 +214,7 @@ function stateOf(subject: BackupItem, settings: BackupSettings | undefined, nowM
   return history.last.empty === true ? 'empty' : 'ok';
 }
 
-/** What lists of volumes show. Nothing if backups were never configured. */
+/** Returns a volume's backup status for lists of volumes. It is left out if backups were never configured. */
 export function backupOf(
   { replica: { stateMachine }, clock }: Pick<ApiParts, 'replica' | 'clock'>,
   volume: WorkloadVolume | undefined,

@@ -1,4 +1,4 @@
-// What the leader must ask of agents for a set, and what their answers change.
+// The calls that the leader must make to agents for a copy set, and how their answers change the set.
 import type { api } from '../../../../../protocol/wire/index.js';
 import { isHeard, type World } from '../../../engine/world.js';
 import { agentName } from '../../../services/problems.js';
@@ -25,7 +25,10 @@ export interface DueCall {
   readonly snapshot?: SnapshotId | undefined;
 }
 
-/** Each is repeated until it is done or refused. An answer counts only while an equal call is still due. */
+/**
+ * Returns the calls that are due. The driver repeats each until it is done or refused. An
+ * answer counts only while an equal call is still due.
+ */
 export function dueCalls(world: World, set: CopySet): DueCall[] {
   const mayDrop = isConfirmed(world, set) || presentMembers(world, set.members).length === 0;
   const drops = set.copies
@@ -52,7 +55,7 @@ function changeCalls(world: World, set: CopySet): DueCall[] {
   return change.phase === 'promoting' ? [{ ...common, verb: 'PROMOTE', snapshot: change.snapshot }] : [];
 }
 
-/** For an answer that is `done`. */
+/** Returns the set after an agent has answered that the call is `done`. */
 export function afterAnswer(
   world: World,
   set: CopySet,
@@ -78,7 +81,7 @@ export function afterAnswer(
   return withSwitch(set, { phase: 'fenced', sinceMs: nowMs, lossMs, snapshot: snapshotId(found) });
 }
 
-/** Not for a call that was lost on its way. */
+/** Returns the set after an agent has refused the call. Do not use it for a call that was lost on its way. */
 export function afterRefusal(set: CopySet, { verb }: DueCall, message: string, nowMs: number): CopySet {
   const { change } = set;
   if (verb === 'DROP' || change === undefined) return set;

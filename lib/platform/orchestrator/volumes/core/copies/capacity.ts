@@ -25,7 +25,7 @@ import { candidatesFor, diskMbOf, promotableCopies } from './places.js';
 import { copyOn, placeOf, setWrite, type CopySet } from './records.js';
 import { MOVE_RETRY_MS, beginMove, readyCopies } from './switches.js';
 
-/** The users go to a copy, or else move on from there. */
+/** Returns what the set's users need after a failover: on the agent of a copy, or else on an agent that they move on to. */
 export function failoverDemand(world: World, set: CopySet): CapacityDemand {
   const copies = promotableCopies(world, set).map(({ agentId }) => agentId);
   const others = copies.length === 0 ? [] : candidatesFor(world, set).map(({ id }) => id);
@@ -45,7 +45,7 @@ function capacityDemand(world: World, set: CopySet, agentIds: readonly string[])
     ...presentMembers(world, set.members).map((member) => {
       const spec = specs.find(({ name }, i) => name === member.name && member.ordinal < users[i]!.desired);
       const place = agentId === primary ? slotOf(world, member)! : placeOf(copyOn(set, agentId), member);
-      // Only a stateful instance waits for its volumes to grow.
+      // Only a stateful instance waits for its volumes to grow, so any other member with a place here lacks nothing.
       if (spec === undefined && place !== undefined) return [];
       const disk = scalars({ disk: diskMbOf(world, member, spec) });
       const held = place === undefined ? [] : holdingOf(world, place).all;
@@ -76,7 +76,10 @@ function capacityDemand(world: World, set: CopySet, agentIds: readonly string[])
   };
 }
 
-/** Those of the agents on which the users fit now. Without any, the first on which replicas could make way. */
+/**
+ * Returns the agents among `agentIds` on which the users fit now. If there are none, returns
+ * the first on which replicas could make way.
+ */
 export function capacitiesAmong(
   world: World,
   set: CopySet,
@@ -102,15 +105,15 @@ export function capacitiesAmong(
 }
 
 /**
- * After a failover, replicas make way for the users. If that is not enough, the set moves on to a copy whose agent has
- * capacity.
+ * Finds capacity for a set's users after a failover. Replicas on the new primary are asked
+ * to make way. If that is not enough, the set moves on to a copy whose agent has capacity.
  */
 export function seatUsers(pass: Pass, set: CopySet): Write[] {
   const { world, nowMs } = pass;
   if (set.awaitsUsers !== true || !takesTasks(world.agent(set.primary))) return [];
   const { sites, users } = capacityDemand(world, set, [set.primary]);
   if (sites[0]!.lacking.length === 0) return [setWrite({ ...set, awaitsUsers: undefined })];
-  // Nothing announces that a user has begun to wait.
+  // Poll for a while after the failover, since a user that begins to wait causes no step of this owner.
   if (!pass.hasAged(set.lastFailover!.atMs, MOVE_RETRY_MS)) pass.stepAgainIn(1_000);
   const waits = users.some((name) => launchObstacle(new Pass(name, world, nowMs)) === 'room');
   if (!waits || !world.capacities?.of(set.primary) || set.members.some((one) => isMoving(world, one)))

@@ -27,10 +27,13 @@ import {
   type SetMember,
 } from './records.js';
 
-/** Each attempt restarts the users. */
+/** The wait before a failed conversion is retried. It is long because each attempt restarts the users. */
 const RETRY_MS = 3_600_000;
 
-/** Nothing if a volume that is mounted with the slot's has a set, which then takes the slot in. */
+/**
+ * Returns the writes that create a copy set for the slot. None if a volume that is mounted
+ * with it has a set, which then takes the slot in.
+ */
 export function createSet(pass: Pass, slot: Slot): Write[] {
   const { world, records, nowMs } = pass;
   const { role, ordinal, reservation, agentId: primary } = slot;
@@ -90,7 +93,7 @@ function beginConversion(
   const changed = all.filter(
     (one) => !isDeepStrictEqual(volumesIn(members, one), volumesIn(set.members, one)),
   );
-  // Jobs are not stopped, and the services would be down until they end.
+  // Wait for the jobs that use these volumes. Jobs are not stopped, so the services would be down until they end.
   const jobs = borrowersIn(world).filter(({ owner }) => splitOwner(owner).kind === 'job');
   if (jobs.some(({ reservation }) => changed.some((one) => one.reservation === reservation))) return [];
   return [
@@ -124,7 +127,7 @@ export function stepConversion({ world }: Pass, set: CopySet, change: CopySetCon
       copies: set.copies.map((one) => ({ ...one, isCurrent: false })),
     });
   const primary = world.agent(set.primary);
-  // Once all volumes are gone, nothing depends on the outcome, and the copies should reach the trash.
+  // Once all volumes are gone the conversion may end too: nothing depends on its outcome, and the copies should reach the trash.
   const mayEnd = change.phase === 'stopping' || presentMembers(world, claimedMembers(set)).length === 0;
   if (primary === null || (mayEnd && !isHeard(primary))) return end(set);
   if (change.phase === 'converting' || !haveUsersStopped(world, set)) return [];

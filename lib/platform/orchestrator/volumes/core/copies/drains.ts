@@ -20,7 +20,10 @@ export function leaveDrainedAgent(pass: Pass, set: CopySet): Write[] {
   return beginMove(world, set, { id: `drain-${set.id}-${nowMs}`, nowMs });
 }
 
-/** Whether a drain of the primary must wait for the set to leave. It is known in advance, since a drain may end at once. */
+/**
+ * Whether a drain of the primary must wait for the set to leave. The answer is needed before
+ * any drain, since a drain may end at once.
+ */
 export function holdsDrain(world: World, set: CopySet): boolean {
   const primary = world.agent(set.primary);
   if (isLost(primary) || !isConfirmed(world, set)) return false;
@@ -31,7 +34,7 @@ export function holdsDrain(world: World, set: CopySet): boolean {
   return !hasFailed && readyCopies(world, set).length > 0;
 }
 
-/** A shutdown has no time for replicas to make way. */
+/** Moves a set off a host that shuts down, to a copy where its users fit now. There is no time for replicas to make way. */
 function leaveStoppingHost(pass: Pass, set: CopySet): Write[] {
   const { world, nowMs } = pass;
   const targets = shutdownTargets(world, set);
@@ -44,7 +47,10 @@ function leaveStoppingHost(pass: Pass, set: CopySet): Write[] {
   return [setWrite({ ...set, failure: { message, atMs: nowMs, inShutdown: true } })];
 }
 
-/** A set gets one attempt, and another if its target has begun to shut down too. */
+/**
+ * Returns the agents to which a set may move in a shutdown. It gets one attempt, and another
+ * if its target has begun to shut down too.
+ */
 function shutdownTargets(world: World, set: CopySet): string[] {
   const { inShutdown, to } = set.failure ?? {};
   const hasTried = inShutdown && (to === undefined || !world.agent(to)?.shutdown);

@@ -38,7 +38,7 @@ export interface Moment {
   readonly wallMs: number;
 }
 
-/** What each volume that asks for copies allows. Null stands for manual failover. */
+/** Returns the data loss that each volume with copies allows in an automatic failover. Null stands for manual failover. */
 function allowedLossesMs(world: World, set: CopySet): (number | null)[] {
   return presentMembers(world, set.members)
     .flatMap(({ name }) => {
@@ -51,7 +51,10 @@ function allowedLossesMs(world: World, set: CopySet): (number | null)[] {
     );
 }
 
-/** The volumes switch together, so the strictest one decides. */
+/**
+ * Returns the loss that an automatic failover may cause, or null if failover is manual. The
+ * volumes switch together, so the strictest decides.
+ */
 export function maxLossMs(world: World, set: CopySet): number | null {
   const allowed = allowedLossesMs(world, set);
   return allowed.length > 0 && allowed.every((one) => one !== null) ? Math.min(...allowed) : null;
@@ -104,7 +107,7 @@ export function failoverWrites(
   now: Moment,
 ): Write[] {
   const stored = leasedSet(world, set, now.revision);
-  // Perhaps only a copy that cannot take over has heard the announcement.
+  // Check all reports for a notice of shutdown, since perhaps only a copy that cannot take over has received it.
   const isAnnounced = [...reports.values()].some((one) => isNoticeInForce(stored, shutdownNotice(one)));
   const leased = { ...stored, isShutDown: stored.isShutDown || isAnnounced };
   const usable = usableCopies(world, set, reports);
@@ -131,7 +134,7 @@ export function failoverWrites(
     const roomy = usable.filter(({ agentId }) => copyOn(set, agentId)!.crampedMs === undefined);
     const better = lease.considerFailover(leased, roomy, now.monotonicMs);
     if (better.kind === 'proceed') step = better;
-    // The users would stay down on that copy, and would then have to move back.
+    // Wait for the reboot instead: the users would not fit beside that copy, and the set would have to move back.
     else if (mayBeRebooting(world, set, now.wallMs)) step = { kind: 'wait' };
   }
   if (step.kind === 'proceed') {
@@ -144,7 +147,7 @@ export function failoverWrites(
     return beginFailover(world, set, order);
   }
   const isSilent = leased.maxLossMs !== null && !isHeard(world.agent(set.primary));
-  // A new leader knows nothing new until its assumed lease has run out.
+  // While the lease is outstanding, keep the stored reason. A new leader knows nothing new until its assumed lease has run out.
   if (isSilent && lease.isOutstanding(now.monotonicMs)) return [];
   const declined = isSilent && step.kind === 'decline' ? step.reason : undefined;
   return declined === set.declined ? [] : [setWrite({ ...set, declined })];

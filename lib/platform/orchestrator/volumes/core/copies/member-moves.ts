@@ -23,7 +23,7 @@ export function isMoving(world: World, holder: HolderRef): boolean {
   return isUnderWay(lastMoveOf(world, holder));
 }
 
-/** The set with its new change, and the moves for that. */
+/** Returns the writes that store the set with its new change, and give each of `members` a move for that change. */
 export function beginChange(
   world: World,
   set: CopySet,
@@ -63,7 +63,7 @@ export function haveUsersStopped(world: World, set: CopySet): boolean {
   return movesIn(world, set).every(({ move }) => move.state === 'copying');
 }
 
-/** Without a mover, no spec asks for the volumes. */
+/** Advances a member's move as far as stopping its users. `mover` is null if no spec asks for the volumes. */
 export function stepMemberMove(
   pass: Pass,
   mover: Mover | null,
@@ -73,7 +73,7 @@ export function stepMemberMove(
   const set = pass.world.record<CopySet>(move.set)?.value;
   if (set?.change?.id !== move.id) return over(move, 'failed', 'a failover took its place');
   if (move.state === 'copying' || move.state === 'copied' || move.target === undefined) return move;
-  // Replicas may have to make way there too, and the users are down already.
+  // Skip the check of capacity: replicas may have to make way on the target too, and the users are down already.
   if (move.state === 'placing' && switchOf(set)?.seeksRoom) return { ...move, state: 'waiting', message: '' };
   if (move.state === 'placing') return makeSpace(pass, mover, move, move.target);
   if (mover !== null) return mover.stopUsers(move);
@@ -81,7 +81,7 @@ export function stepMemberMove(
   return isUsed ? move : closeShared(pass, move);
 }
 
-/** A copy reserves only disk. So that no user stops in vain, a planned move first asks for the rest. */
+/** Obtains the users' other resources on the target before they stop, so that none stops in vain. A copy reserves only disk. */
 function makeSpace(pass: Pass, mover: Mover | null, move: VolumeMove, target: Slot): VolumeMove {
   const { world, records } = pass;
   const first = followedMove(pass, move);
@@ -105,7 +105,7 @@ function makeSpace(pass: Pass, mover: Mover | null, move: VolumeMove, target: Sl
   return move;
 }
 
-/** It is granted if the users of a shared volume fit on the agent, and takes nothing. */
+/** Returns a want that takes nothing, and is granted only if the users of a shared volume fit on the target's agent. */
 function capacityCheck(
   world: World,
   mover: Mover,

@@ -19,13 +19,13 @@ import {
 } from './records.js';
 import { copiesIn } from '../../../launch/index.js';
 
-/** Null if the holder's volumes are only kept. */
+/** Returns how many copies the holder's spec asks for, or null if no spec has its volumes, so that they are only kept. */
 export function askedCopies(world: World, name: string, role: string): number | null {
   const spec = liveSpec(world, volumeOwner(name));
   return spec?.kind === 'service' && spec.stateful && spec.role === role ? copiesIn(spec) : null;
 }
 
-/** The holders that are mounted together with this one, itself included, and all specs that have a say in their place. */
+/** Returns the holders that are mounted together with this one, itself included, and all specs that constrain their agent. */
 export function mountGroup(
   world: World,
   holder: HolderRef,
@@ -63,18 +63,19 @@ export function memberAt(world: World, { name, ordinal }: HolderRef, slot: Slot)
   };
 }
 
-/** Without those that were removed, replaced, or restored on another agent. */
+/** Returns the members without those that were removed, replaced, or restored on another agent. */
 export function presentMembers(world: World, members: readonly SetMember[]): SetMember[] {
   return members.filter((one) => slotOf(world, one)?.reservation === one.reservation);
 }
 
-/** What agents call the members' directories. */
+/** Returns the names by which agents know the members' directories. */
 export function directoryNames(members: readonly SetMember[]): string[] {
   return members.flatMap((member) => member.volumes.map(({ path }) => instanceVolumeName(member, path)));
 }
 
 /**
- * A member stays while it or a volume that is mounted with it asks for copies, so a set never splits. When two sets come to be
+ * Returns the members that the set should have, and its number of copies. A member stays while it or
+ * a volume that is mounted with it asks for copies, so a set never splits. When two sets come to be
  * mounted together, the members of the one with the higher id leave it, and then join the other.
  */
 export function wantedMembers(
@@ -104,13 +105,13 @@ export function wantedMembers(
   return { members: directoryNames(sorted).length === 0 ? [] : sorted, count };
 }
 
-/** The slot is about to join a set, so a task that started now would have to stop again. */
+/** Whether the slot is about to join a set, so that a task which started now would have to stop again. */
 export function awaitsSet(world: World, name: string, slot: Slot): boolean {
   if ((askedCopies(world, name, slot.role) ?? 1) === 1 || claimingSet(world, slot) !== null) return false;
   return whyNoCopies(world.agent(slot.agentId)) === null && holdingOf(world, slot).volumes.length > 0;
 }
 
-/** For the launch of a task that has the volumes of these slots. */
+/** Returns the id and epoch of each copy set of these slots, for the launch of a task that mounts their volumes. */
 export function launchEpochs(world: World, slots: readonly (Slot | null)[]): api.TaskLaunchCopySetEpoch[] {
   const sets = new Set(slots.flatMap((slot) => copySetOf(world, slot) ?? []));
   return [...sets].map(({ id, epoch }) => ({ id, epoch }));
@@ -120,7 +121,7 @@ export function sharedSlots(world: World, uses: readonly { readonly from: string
   return uses.map(({ from }) => slotOf(world, { name: from, ordinal: 0 }));
 }
 
-/** A failover has left the instance on the former primary. */
+/** Whether a failover has left the instance behind on the former primary. */
 export function isLeftBehind(
   world: World,
   name: string,

@@ -31,7 +31,7 @@ import {
   type SetMember,
 } from './records.js';
 
-/** Gives why an agent could not become the set's primary, or null if it could. */
+/** Returns a test that says why an agent could not become the set's primary, or null if it could. */
 export function agentTest(world: World, set: CopySet): (agentId: string) => string | null {
   const tests = specsOf(world, set).map((spec) => specTest(world, spec));
   return (agentId) => {
@@ -95,7 +95,10 @@ export function diskMbOf(world: World, holder: HolderRef, spec: ReservedSizes | 
   return [...sizes.values()].reduce((sum, size) => sum + size, 0);
 }
 
-/** Gives a copy the members' present volumes and sizes, and takes back what it reserved as a primary. Null if all is right. */
+/**
+ * Returns a want that gives a copy the members' current volumes and sizes, or releases what
+ * it reserved as a primary. Null if neither is needed.
+ */
 export function adjustmentWant(world: World, set: CopySet, copy: CopyRecord): Want | null {
   const [want] = [
     diskWant(world, set, copy),
@@ -117,7 +120,7 @@ function needsOf(world: World, { role }: CopySet, member: SetMember): Reservatio
   return diskNeeds(role, sizes, volumes[0]?.isShared === true);
 }
 
-/** The disk that the copy lacks, for all members at once. */
+/** Returns one want for the disk that a copy lacks for all members, or null if it lacks none. Without `copy`, it is for a new copy. */
 export function diskWant(world: World, set: CopySet, copy: CopyRecord | undefined): Want | null {
   const parts = presentMembers(world, set.members).map((member) => {
     const place = placeOf(copy, member);
@@ -131,7 +134,7 @@ export function diskWant(world: World, set: CopySet, copy: CopyRecord | undefine
   if (parts.every(({ place, want }) => place !== undefined && want === null)) return null;
   const disk = parts.reduce((sum, { want }) => sum + (want?.request.scalars?.['disk'] ?? 0), 0);
   return {
-    // The allocator grants no empty request.
+    // Ask for at least 1 MB, since the allocator grants no empty request.
     request: { role: set.role, agentId: copy?.agentId, cpus: 0, memMb: 0, scalars: { disk: disk || 1 } },
     reserved: [],
     grant(grant) {

@@ -12,12 +12,12 @@ export interface CopySet {
   /** The service or shared volume whose steps include this set. It may have left the set, or have been deleted. */
   readonly home: string;
   readonly role: string;
-  /** How many agents should have the data, with the primary. */
+  /** How many agents should have the data, including the primary. */
   readonly count: number;
   readonly epoch: number;
   /** The id of the agent that has the writable volumes. */
   readonly primary: string;
-  /** What the primary has in the set's subvolume. */
+  /** The holders whose volumes the primary has in the set's subvolume. */
   readonly members: readonly SetMember[];
   readonly copies: readonly CopyRecord[];
   readonly change?: CopySetConversion | Switch | undefined;
@@ -31,7 +31,7 @@ export interface CopySet {
   /** Why there is no automatic failover, although the primary is silent. */
   readonly declined?: DeclineReason | undefined;
   readonly lastFailover?: FailoverRecord;
-  /** Since that failover, some users have not had their resources. */
+  /** Whether some users have not yet had their resources since the last failover. */
   readonly awaitsUsers?: true | undefined;
 }
 
@@ -41,14 +41,14 @@ export interface FailoverRecord {
   readonly from: string;
   readonly to: string;
   readonly isAutomatic: boolean;
-  /** The writes of at most this long are lost. Absent if an earlier release fenced the copy. */
+  /** The longest span of writes that may have been lost. Absent if an earlier release fenced the copy. */
   readonly lossMs?: number | undefined;
 }
 
 export interface SetMember extends HolderRef {
-  /** Of its slot on the primary. */
+  /** The label of the reservation of the member's slot on the primary. */
   readonly reservation: string;
-  /** Empty for a stateful instance that only mounts shared volumes. */
+  /** The member's own volumes. Empty for a stateful instance that only mounts shared volumes. */
   readonly volumes: readonly { readonly path: string; readonly id: string }[];
 }
 
@@ -56,21 +56,22 @@ export interface CopyRecord {
   readonly agentId: string;
   /** The disk that is reserved for each member. A switch exchanges these with the members' slots. */
   readonly places: readonly CopyPlace[];
-  /** Its agent has last reported a recent snapshot of this epoch, with every member. */
+  /** Whether the agent's last report showed a recent snapshot of this epoch, with every member. */
   readonly isCurrent?: boolean;
-  /** It is not current, and its agent reports a fault of its own, such as a full disk. */
+  /** Whether the copy is not current, and its agent reports a fault of its own, such as a full disk. */
   readonly isFaulty?: boolean;
-  /** Since when its agent has been silent, draining or faulty, or has lacked the space. */
+  /** Since when the copy's agent has been silent, draining or faulty, or has lacked the space. */
   readonly awayMs?: number | undefined;
-  /** It has been away since a failover left it, so no reboot is waited for. */
+  /** Whether the copy is a failed primary that has been away since the failover. It is replaced without waiting for a reboot. */
   readonly hasFailed?: true | undefined;
-  /** Since when the users would not fit on its agent. */
+  /** Since when the set's users would not fit on the copy's agent. */
   readonly crampedMs?: number | undefined;
-  /** `retired`: its agent is to delete it. `dropped`: it has, so the places can be released. */
+  /** How far the copy's removal is. `retired`: its agent is to delete it. `dropped`: the agent has, so the places can be released. */
   readonly end?: 'retired' | 'dropped';
   /**
-   * Its original may be lost, so it is unpacked into its places when it is dropped. `true`: the files stay there, since they
-   * may be newer than the backup that has replaced the original. `in-trash`: the release of the places puts them in the trash.
+   * Set if the original may be lost, so that the copy is unpacked into its places when it is
+   * dropped. `true`: the files stay there, since they may be newer than the backup that
+   * replaced the original. `in-trash`: releasing the places puts them in the trash.
    */
   readonly keepsFiles?: true | 'in-trash' | undefined;
 }
@@ -79,17 +80,17 @@ export interface CopyPlace extends Slot {
   readonly name: string;
 }
 
-/** The primary moves files into the subvolume, or out of it. The holders of those files have a move with this id. */
+/** A change in which the primary moves volumes into the set's subvolume, or out of it. Their holders each have a move with this id. */
 export interface CopySetConversion {
   readonly kind: 'conversion';
   readonly id: string;
   readonly phase: 'stopping' | 'converting' | 'done';
   readonly members: readonly SetMember[];
-  /** It has failed, and goes back to the set's present members. */
+  /** Whether the conversion has failed, and is going back to the set's present members. */
   readonly isUndone?: true;
 }
 
-/** A copy becomes the primary. Every member has a move with this id. */
+/** A change in which a copy becomes the primary. Every member has a move with this id. */
 export interface Switch {
   /** Only a failover goes on without the primary, and so may lose writes. */
   readonly kind: 'move' | 'failover';
@@ -97,19 +98,19 @@ export interface Switch {
   /** The commit from `fenced` to `promoting` changes `primary`, `epoch` and the slots. */
   readonly phase: 'filling' | 'stopping' | 'flushing' | 'fencing' | 'fenced' | 'promoting' | 'done';
   readonly sinceMs: number;
-  /** Absent until a move has chosen its copy. */
+  /** The id of the agent that becomes the primary. Absent until a move has chosen its copy. */
   readonly to?: string | undefined;
-  /** The coming epoch. */
+  /** The epoch that the set will have after the switch. */
   readonly epoch: number;
-  /** Nothing older may be promoted. */
+  /** The oldest snapshot that may be promoted. */
   readonly snapshot?: SnapshotId | undefined;
-  /** An automatic failover stays `fenced` until the leader has seen the old primary's lease run out. */
+  /** Keeps an automatic failover in the phase `fenced` until the leader has seen the old primary's lease run out. */
   readonly awaitsLease?: boolean | undefined;
-  /** The copy's age at its fence; 0 after a flush or a seal. */
+  /** The copy's age when it was fenced, which bounds the loss. 0 after a flush or a seal. */
   readonly lossMs?: number;
-  /** The move follows a failover to an agent without capacity for the users. */
+  /** Whether the move follows a failover to an agent without capacity for the users. */
   readonly seeksRoom?: true | undefined;
-  /** Why it is to be given up. */
+  /** Why the switch is to be given up. */
   readonly abort?: string;
   /** Why the last attempt at the promotion has failed. */
   readonly fault?: string;
@@ -123,13 +124,13 @@ export interface SnapshotId {
 export interface CopySetFailure {
   readonly message: string;
   readonly atMs: number;
-  /** What a conversion was to reach. */
+  /** The members that the failed conversion was to reach. */
   readonly members?: readonly SetMember[];
-  /** The primary was being drained. */
+  /** Whether the primary was being drained. */
   readonly inDrain?: boolean;
-  /** The primary's host was shutting down. The failure is forgotten when the host returns. */
+  /** Whether the primary's host was shutting down. The failure is then forgotten when the host returns. */
   readonly inShutdown?: boolean;
-  /** Where a switch was to go. */
+  /** The agent that the failed switch was to go to. */
   readonly to?: string | undefined;
 }
 

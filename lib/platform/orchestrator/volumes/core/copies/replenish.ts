@@ -19,12 +19,12 @@ import {
 } from './records.js';
 import { capacitiesAmong } from './capacity.js';
 
-/** Enough for a reboot, since a new copy needs all the data again. */
+/** How long a copy may be away before it is replaced. It allows for a reboot, since a new copy needs all the data again. */
 const REPLACE_AFTER_MS = 300_000;
-/** A set is stepped at least this often, since nothing announces a new user of its volumes. */
+/** A set is stepped at least this often, since a new user of its volumes causes no step. */
 export const REVIEW_MS = 5_000;
 
-/** It has at most one want that writes the set's record. */
+/** Takes the next step towards the wanted number of copies. It adds at most one want, since each want writes the set's record. */
 export function replenish(pass: Pass, set: CopySet): Write[] {
   const { world } = pass;
   for (const step of [releaseUnused, noteAbsences, retireSurplus]) {
@@ -38,17 +38,20 @@ export function replenish(pass: Pass, set: CopySet): Write[] {
       takesTasks(world.agent(copy.agentId)) ? adjustmentWant(world, set, copy) : null,
     ),
   ].filter((one) => one !== null);
-  // They take turns, so that one which fits nowhere does not block the others.
+  // The wants take turns, so that one which fits nowhere does not block the others.
   if (wants.length > 0) pass.wants.push(wants[Math.floor(pass.nowMs / REVIEW_MS) % wants.length]!);
   return [];
 }
 
-/** For the target of a move, for a copy that is missing, or for one whose agent has no capacity for the users. */
+/**
+ * Returns a want for a new copy, or null: for a move's target, for a missing copy, or in
+ * place of one whose agent lacks capacity for the users.
+ */
 function newCopyWant(pass: Pass, set: CopySet): Want | null {
   const { world } = pass;
   const hasLasted = (sinceMs?: number): boolean =>
     sinceMs !== undefined && pass.hasAged(sinceMs, REPLACE_AFTER_MS);
-  // After a shutdown of the whole cluster, the hosts return one by one.
+  // After a shutdown of the whole cluster the hosts return one by one, so count only the time that this leader has waited.
   const mayBeBooting = ({ agentId, awayMs }: CopyRecord): boolean =>
     Boolean(world.agent(agentId)?.shutdown) && !pass.hasLasted(awayMs!, REPLACE_AFTER_MS);
   const counted = liveCopies(set).filter(
@@ -68,7 +71,7 @@ function newCopyWant(pass: Pass, set: CopySet): Want | null {
       : 2;
   const candidates = candidatesFor(world, set).filter(({ id }) => (to ?? id) === id);
   const isMissing = to !== undefined || counted.length < set.count - 1;
-  // Unless the users are down, capacity is no reason to keep the data closer together.
+  // Unless the users are down, do not trade a copy in another zone or on another host for a closer one with more capacity.
   const rivals = isMissing ? candidates : counted.flatMap(({ agentId }) => world.agent(agentId) ?? []);
   const least = set.awaitsUsers && !isMissing ? 0 : Math.max(...rivals.map(distance));
   const apart = candidates.flatMap((one) => (distance(one) >= least ? one.id : []));
@@ -144,7 +147,10 @@ function retireSurplus({ world }: Pass, set: CopySet): Write[] {
   return [setWrite(withCopy(set, surplus.agentId, { end: 'retired', keepsFiles }))];
 }
 
-/** For a set whose volumes are all gone. A copy is the only data unless the primary has given up its members, and still answers. */
+/**
+ * Returns `keepsFiles` for a copy of a set whose volumes are all gone. It may be the only
+ * data, unless the primary answers and has given up its members.
+ */
 function keptFiles(world: World, set: CopySet, { places }: CopyRecord): CopyRecord['keepsFiles'] {
   if (isHeard(world.agent(set.primary))) return set.members.length === 0 ? undefined : 'in-trash';
   const isRestored = places.some(
