@@ -35,12 +35,15 @@ type WireLaunch = Extract<WireMasterMessage, { kind: 'launch' }> & Pick<TaskToRu
 
 /** Mesos's default from SIGTERM to SIGKILL (`KillPolicy` of mesos.proto). */
 const KILL_GRACE_MS = 3000;
-/** Longer periods do not fit a timer. */
+/** The cap on grace periods, which keeps them within the range of a timer. */
 const LONGEST_GRACE_MS = 24 * 3_600_000;
 
 const PAUSE: CommandToRun = { shell: true, value: 'exec sleep 2147483647', arguments: [], environment: {} };
 
-/** A launch as the agent runs it. What this release cannot honour makes a command unrunnable, rather than ignored. */
+/**
+ * Converts a launch message to the agent's order. A feature that this release lacks makes the command unrunnable
+ * instead of being ignored.
+ */
 export function launchOf(given: WireLaunch): LaunchOrder {
   const spec = mesosCodecs.taskInfo.encode(given.task);
   const message = withoutTrailer(given, spec);
@@ -55,7 +58,7 @@ export function launchOf(given: WireLaunch): LaunchOrder {
   return { kind: 'launch', task: { ...task, executor: { run, taskInfo } }, executor, revision };
 }
 
-/** Executors get the TaskInfo as its framework sent it. */
+/** Moves the masters' trailer out of the TaskInfo, since executors must get the TaskInfo as its framework sent it. */
 function withoutTrailer(message: WireLaunch, spec: Uint8Array): WireLaunch {
   const authorized = findAuthorizedLaunch(spec);
   return authorized === null ? message : { ...message, task: decodeTaskSpec(spec)!, authorized };
@@ -96,7 +99,7 @@ function uploadDir({ command, container }: mesos.TaskInfo): string | undefined {
   return hasImage(container) ? `${SANDBOX}/${UPLOAD_DIRECTORY}` : UPLOAD_DIRECTORY;
 }
 
-/** The executor's process runs as the agent's user, so that no task can change its sandbox. */
+/** Builds the launch of a pod's task. The executor's process runs as the agent's user, so that no task can change its sandbox. */
 function podLaunchOf(message: WireLaunch, given: ExecutorToRun): LaunchOrder {
   const { frameworkUser: _, authorized: __, ...executor } = given;
   const { task, shared } = splitPodTask(message.task);
@@ -138,7 +141,7 @@ function taskOf(message: WireLaunch, shared: readonly api.TaskLaunchSharedVolume
   };
 }
 
-/** Its mount would otherwise be an empty directory of the sandbox. */
+/** Refuses a launch whose shared volume is missing. The task would otherwise mount an empty directory of the sandbox. */
 function findMissingVolume(
   shared: readonly api.TaskLaunchSharedVolume[],
   uses: readonly VolumeUse[],
@@ -169,7 +172,10 @@ function executorOf(
   };
 }
 
-/** A volume that is read without being among the resources belongs to another task, which a job reads beside. */
+/**
+ * A read-only volume that is not among the resources counts as shared: it belongs to another task, and a job reads it
+ * meanwhile.
+ */
 function attachedVolumes(
   uses: readonly VolumeUse[],
   resources: readonly mesos.Resource[] = [],
@@ -184,7 +190,7 @@ function attachedVolumes(
     }
     const held = resources.find(({ disk }) => disk?.persistence?.id === use.volume.id);
     const isShared = held === undefined ? use.readOnly : held.shared !== undefined;
-    // A whole file system keeps to its size by itself.
+    // A MOUNT disk is a whole file system, so it needs no limit.
     const limitMb = use.readOnly || held?.disk?.source?.type === 'MOUNT' ? undefined : held?.scalar?.value;
     return { ...use, ...(isShared && { shared: true }), ...(limitMb !== undefined && { limitMb }) };
   });
@@ -228,7 +234,7 @@ export function commandOf(
     shell: command.shell ?? true,
     value: command.value ?? '',
     arguments: command.arguments ?? [],
-    // That of a secret stays empty until the start, since this is written to the agent's log.
+    // A secret's variable stays empty until the start, since this record is written to the agent's log.
     environment: Object.fromEntries(variables.map(({ name, value }) => [name, value ?? ''])),
     ...(command.user === undefined ? {} : { user: command.user }),
     ...(uris.length === 0 ? {} : { uris }),
@@ -240,7 +246,10 @@ function unsupported(part: string | undefined): Unrunnable | undefined {
   return part === undefined ? undefined : { problem: `this release does not support ${part}` };
 }
 
-/** A MESOS container that asks for nothing is a plain process. Spark gives one to every task. */
+/**
+ * Returns the first unsupported field of a container without an image. An empty MESOS container, which Spark gives to
+ * every task, runs as a plain process.
+ */
 function unsupportedOfContainer(container: mesos.ContainerInfo): string | undefined {
   if (!(container.volumes ?? []).every(isSecretVolume)) return 'container.volumes';
   for (const field of ['hostname', 'linux_info', 'tty_info'] as const) {

@@ -1,11 +1,14 @@
-// The one adapter that recognises the package `lb`. Its stored specs have no key that says what they are, so the agent reads
-// their command. It applies to each launch and to each task of the agent's log; all other code reads `TaskToRun.isBalancer`.
+// The only code that recognises the package `lb`. Its stored specs have no key that identifies them, so the agent
+// matches their command, at each launch and for each task in its log. All other code reads `TaskToRun.isBalancer`.
 import type { TaskToRun } from '../common/types.js';
 
-/** Every version of the package has this line. */
+/** Matches the command line that every version of the package has. */
 const COMMAND = /^exec "\$TEPUI_PROGRAM" lb /m;
 
-/** Anyone can copy the command. It counts only from an author who may launch everything, and so could take any priority anyway. */
+/**
+ * Sets `isBalancer`. Anyone can copy the command, so it counts only if the launch may be root and privileged, and so
+ * could take any priority anyway.
+ */
 export function withBalancerMark(task: TaskToRun): TaskToRun {
   const { authorized, command } = task;
   const isUnrestricted = authorized !== undefined && authorized.grant.root && authorized.grant.privileged;

@@ -15,28 +15,28 @@ import type { Outbox } from './updates/outbox.js';
 import { agentFaultStatus, withShutdownCause } from './statuses.js';
 
 export type Phase =
-  /** The launch is on its way to the disk. */
+  /** The launch is being written to the log. */
   | 'recording'
-  /** One of its volumes has another user: see `tasks/volume-guard.ts`. */
+  /** One of the task's volumes has another user: see `tasks/volume-guard.ts`. */
   | 'waiting'
-  /** Its runner has it. */
+  /** The task's runner has taken it over. */
   | 'active'
-  /** The terminal update is made, unless nobody wants it. */
+  /** The task has ended. Its terminal update is made, unless the task is `unwanted`. */
   | 'ended';
 
 export interface AgentTask {
   readonly ref: TaskRef;
   readonly record: AgentTaskRecord;
   phase: Phase;
-  /** The group does not know the task: it ends without updates. */
+  /** True if the masters do not know the task, so it ends without updates. */
   unwanted: boolean;
-  /** The agent stops it because the host shuts down. */
+  /** Set if the agent stops the task because the host shuts down. */
   endsWithHost?: true;
-  /** Kept for its last update, which comes after its container is gone. */
+  /** Cached for the task's last update, which is made after its container is gone. */
   imageDigest?: string | undefined;
   replacedVariables?: readonly string[] | undefined;
   architectureWarning?: string | undefined;
-  /** As last reported. */
+  /** The pull progress that was last reported. */
   pullSteps?: number | undefined;
 }
 
@@ -86,7 +86,7 @@ export class TaskLedger {
     return this.tasks.get(taskKey(ref));
   }
 
-  /** Tasks may be removed while this is gone through. */
+  /** Tasks may be removed during the iteration. */
   all(): IterableIterator<AgentTask> {
     return this.tasks.values();
   }
@@ -101,7 +101,7 @@ export class TaskLedger {
     }));
   }
 
-  /** Takes up the records of an earlier process of this agent, and sends their updates on. */
+  /** Loads the records of the previous agent process, and queues their uncommitted updates. */
   load(): void {
     for (const record of this.options.checkpoint.model.tasks.values()) {
       const phase = record.terminal ? 'ended' : firstPhase(record);
@@ -110,7 +110,10 @@ export class TaskLedger {
     }
   }
 
-  /** A new task. Calls back when its launch is durable, unless it has ended by then. It fails if the disk refuses it. */
+  /**
+   * Records a new task. Calls back when the launch is durable, unless the task has ended by then. The task fails if the
+   * disk refuses the write.
+   */
   add(launched: TaskToRun, revision: number, onDurable: () => void, waitsForVolumes = false): AgentTask {
     const { checkpoint } = this.options;
     const key = taskKey(launched);
@@ -166,7 +169,7 @@ export class TaskLedger {
     });
   }
 
-  /** Makes the terminal update of the task. A task that nobody wants is removed instead. */
+  /** Makes the task's terminal update. An `unwanted` task is removed instead. */
   end(task: AgentTask, status: AgentTaskStatus, onDurable?: () => void): void {
     assert(task.phase !== 'ended', () => `task ${task.ref.taskId} terminates twice`);
     task.phase = 'ended';

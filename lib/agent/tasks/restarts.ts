@@ -17,16 +17,19 @@ export interface RestartOptions {
   readonly confirmationMs: number;
 }
 
-/** A process that ran for this long had started well, so its end is not part of a crash loop. */
+/** A process that ran for this long counts as healthy, so its exit is not part of a crash loop. */
 const SETTLED_MS = 60_000;
-/** A delay of 0 must not keep the host busy. */
+/** The minimum backoff, so that a delay of 0 does not keep the host busy. */
 const SHORTEST_WAIT_MS = 100;
 const LONGEST_TIMER_MS = 2 ** 31 - 1;
-/** A stateful instance that was down for this long without an agent may have been given up by an operator. */
+/**
+ * If a stateful instance's restart is this overdue when the agent starts, an operator may have replaced it. It then
+ * restarts only once the masters confirm it.
+ */
 const ABANDONED_MS = 60_000;
-/** While so many updates of a task are not committed, no more are made. The next one says what holds then. */
+/** Restarts are not reported while a task has this many uncommitted updates. A later update carries the state at its time. */
 const BACKLOG = 4;
-/** What the host may have again at the next attempt. */
+/** Start errors from a shortage on the host, which may be over at the next attempt. */
 const SHORTAGES = new Set(['STORAGE', 'ENOSPC', 'EDQUOT', 'EAGAIN', 'ENOMEM', 'EMFILE', 'ENFILE']);
 
 /**
@@ -40,9 +43,9 @@ export class TaskRestarter {
   private readonly processes: Processes;
   private readonly checks: Checks;
   private readonly backingOff: Map<AgentTask, TimerHandle> = new Map();
-  /** Their back-off is over, and they wait for the masters: for a while, or until those answer. */
+  /** The tasks whose backoff is over. They wait for the masters, either for `confirmationMs` or until the masters answer. */
   private readonly due: Map<AgentTask, 'briefly' | 'until-confirmed'> = new Map();
-  /** This agent process has seen them run. */
+  /** The tasks that this agent process has seen running. */
   private readonly seen: WeakSet<AgentTask> = new WeakSet();
   private masters: 'awaited' | 'absent' | 'confirmed' = 'awaited';
   private confirmationTimer: TimerHandle | undefined;
@@ -54,7 +57,7 @@ export class TaskRestarter {
     this.checks = checks;
   }
 
-  /** The masters have said which tasks they no longer want. */
+  /** Called when the masters have said which tasks they no longer want. */
   confirmed(): void {
     this.masters = 'confirmed';
     this.startDue();
@@ -67,7 +70,7 @@ export class TaskRestarter {
       this.record(task, { ...restarts, down: false, sinceMs: this.options.clock.wallMs() });
   }
 
-  /** The process has ended, and its task is not to stop. Returns false if that ends the task. */
+  /** Schedules the restart of a process that has ended. Returns false if it is not restarted, so the task must end. */
   schedule(task: AgentTask, ending: Ending): boolean {
     const { restarts: before, task: launched } = task.record;
     const policy = launched.restartPolicy;
@@ -87,13 +90,13 @@ export class TaskRestarter {
     return true;
   }
 
-  /** Returns whether the task was waiting for its restart. */
+  /** Cancels a scheduled restart. Returns whether the task had one. */
   cancel(task: AgentTask): boolean {
     this.backingOff.get(task)?.cancel();
     return this.backingOff.delete(task) || this.due.delete(task);
   }
 
-  /** Makes an update if the last one is outdated. To be called again when an update is committed. */
+  /** Makes a status update if the restart state has changed since the last one. Call it again when an update is committed. */
   report(task: AgentTask): void {
     const { restarts, restartsReported, pending } = task.record;
     if (restarts === undefined || restartsReported === true || pending.length >= BACKLOG) return;
@@ -121,7 +124,7 @@ export class TaskRestarter {
       message: endingStatus(ending).message,
       ...ownExit(ending),
       failures,
-      // An end that nobody saw may be of any age.
+      // If the process was lost while no agent watched it, the time is unknown, and 0 makes it count as long ago.
       sinceMs: exitMs ?? (ending.kind === 'lost' && !this.seen.has(task) ? 0 : nowMs),
       waitMs: restartWaitMs(policy, failures),
     };
@@ -156,20 +159,23 @@ function ownExit(ending: Ending): Pick<RestartState, 'exitStatus'> {
   return isOwn && 'exitCode' in ending.exit ? { exitStatus: ending.exit.exitCode } : {};
 }
 
-/** The first failure is made up for at once. */
+/** Returns the backoff after this many consecutive failures. The first restart is immediate. */
 export function restartWaitMs({ delayMs, factor, maxDelayMs }: RestartPolicy, failures: number): number {
   if (failures === 1) return 0;
   const growth = Math.min(factor ** (failures - 2), Number.MAX_SAFE_INTEGER);
   return Math.max(SHORTEST_WAIT_MS, Math.round(Math.min(delayMs * growth, maxDelayMs)));
 }
 
-/** The supervisor tells each new connection how the last process ended, unless it has dropped that for the next one. */
+/**
+ * Whether this ending is already counted. The supervisor reports the last process's end on each new connection, unless
+ * it has dropped that record to start the next process.
+ */
 function isRepeat(ending: Ending, down: RestartState): boolean {
   if (ending.kind === 'exited') return ending.exit.atMs === down.sinceMs;
   return ending.kind === 'unrecorded' || (ending.kind === 'lost' && ending.reason !== 'rebooted');
 }
 
-/** Whether another process in the same container and sandbox may fare better. */
+/** Whether a restart in the same container and sandbox may succeed. */
 function isCurable(ending: Ending, { mayFinish }: RestartPolicy, hasRestarted: boolean): boolean {
   switch (ending.kind) {
     case 'exited':

@@ -13,19 +13,19 @@ const SECRETS_LIMIT_MS = 5_000;
 export interface RewritesOptions {
   readonly platform: Platform;
   readonly secrets: SecretIsolator;
-  /** Its user has fetched the container's files. */
+  /** Returns the container's order, whose user fetched its files and so owns them. */
   readonly orderOf: (container: Container) => SpawnOrder | undefined;
 }
 
 interface Running {
-  /** The pid alone may be another's by now, if the supervisor could not report an exit. */
+  /** Identifies the process by more than its pid, which may have been reused if the supervisor could not report an exit. */
   process: ProcessIdentity | undefined;
   revision: number;
-  /** A file has changed, and the signal has not been sent. */
+  /** True if a file has changed and the signal is not yet sent. */
   isOwed: boolean;
 }
 
-/** Gives a running instance of a service new files, and signals it if any differs. So a repeated call does nothing. */
+/** Rewrites the files of a service's running instance, and signals it if any changed. A repeated call therefore does nothing. */
 export class Rewrites implements Isolator {
   private readonly options: RewritesOptions;
   private readonly running: WeakMap<Container, Running> = new WeakMap();
@@ -56,7 +56,7 @@ export class Rewrites implements Isolator {
     const values = call.secrets
       ? await secrets.readFiles(container, AbortSignal.timeout(SECRETS_LIMIT_MS))
       : [];
-    // The call of a former leader may come late.
+    // Ignore a delayed call from a former leader.
     if (call.revision < state.revision) return;
     state.revision = call.revision;
     const { uid = process.getuid!(), gid = process.getgid!() } = order;
@@ -73,7 +73,7 @@ export class Rewrites implements Isolator {
       }
     }
     if (secrets.replaceFiles(container, values)) state.isOwed = true;
-    // Between two processes there is nobody to tell: the next one reads the new files.
+    // A container that is between two processes needs no signal, since the next process reads the new files.
     if (state.isOwed && state.process !== undefined && isAlive(platform, state.process))
       killProcess(state.process.pid, call.signal as NodeJS.Signals);
     state.isOwed = false;

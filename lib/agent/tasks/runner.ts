@@ -1,13 +1,13 @@
 import type { AgentTask } from './ledger.js';
 
-/** What gets a task done: a process of its own (`commands.ts`) or an executor (`executors/table.ts`). */
+/** Runs tasks, either in their own processes (`commands.ts`) or through an executor (`executors/table.ts`). */
 export interface TaskRunner {
-  /** An earlier agent process recorded the task. */
+  /** Resumes a task that an earlier agent process recorded. */
   recover(task: AgentTask): void;
-  /** The launch is durable. */
+  /** Starts a task, once its launch is durable. */
   start(task: AgentTask): void;
-  /** For a task that was started or recovered, and has not ended. */
+  /** Kills a task that was started or recovered, and has not ended. */
   kill(task: AgentTask, graceMs: number): void;
-  /** The task's record is gone. */
+  /** Called when the task's record has been removed. */
   removed(task: AgentTask): void;
 }

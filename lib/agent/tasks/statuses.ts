@@ -3,7 +3,7 @@ import type { Limitation, LossReason } from './supervisor/port.js';
 import type { Exit, PullReport, AgentTaskStatus } from '../common/types.js';
 import type { Ending } from './processes/processes.js';
 
-/** What the agent tells the masters about a task: states and reasons as Mesos pairs them. */
+/** The status of a command that is starting. In this file, states and reasons are paired as in Mesos. */
 
 export function startingStatus(): AgentTaskStatus {
   return { state: 'STARTING', source: 'EXECUTOR', message: 'Starting the command' };
@@ -69,7 +69,10 @@ export function restartedStatus({ count }: RestartState): AgentTaskStatus {
   return { state: 'RUNNING', source: 'EXECUTOR', message: `Command started again (restart ${count})` };
 }
 
-/** The reason tells this task from one whose process the kill has ended. */
+/**
+ * The status of a task that was killed while waiting to restart. Its `reason` distinguishes it from a kill of a running
+ * process.
+ */
 export function killedWhileDownStatus({ message }: RestartState): AgentTaskStatus {
   return {
     state: 'KILLED',
@@ -111,7 +114,7 @@ export function withShutdownCause(own: AgentTaskStatus): AgentTaskStatus {
   return { ...own, reason: 'AGENT_DRAINING', message: `The host shut down. ${own.message}` };
 }
 
-/** A task that was killed because its pod's executor failed reports that failure. */
+/** Adds the failure of a pod's executor to the status of a task that was killed because of it. */
 export function withPodFailure(own: AgentTaskStatus, failure: AgentTaskStatus | null): AgentTaskStatus {
   if (failure === null || own.state !== 'KILLED') return own;
   if (own.reason === 'TASK_KILLED_DURING_LAUNCH') return failure;
@@ -152,13 +155,16 @@ export function endingStatus(outcome: Ending): AgentTaskStatus {
   }
 }
 
-/** In Mesos the command executor watches the completion time, and the agent all other limits. */
+/**
+ * Returns the status of a task killed at a limit. As in Mesos, the completion time is the executor's, and all other
+ * limits the agent's.
+ */
 function limitedStatus(exit: Exit, limitation: Limitation): AgentTaskStatus {
   const source = limitation.reason === 'MAX_COMPLETION_TIME_REACHED' ? 'EXECUTOR' : 'AGENT';
   return { state: limitedState(limitation), source, ...limitation, exit };
 }
 
-/** An evicted task did nothing wrong. */
+/** Returns GONE for a preempted task, which did nothing wrong, and FAILED for all other limitations. */
 export function limitedState({ reason }: Limitation): AgentTaskStatus['state'] {
   return reason === 'CONTAINER_PREEMPTED' ? 'GONE' : 'FAILED';
 }

@@ -29,11 +29,11 @@ import {
 export interface TableOptions
   extends LedgerOptions, ProcessesOptions, CommandOptions, ChecksOptions, ExecutorTableOptions, GuardOptions {
   readonly logger: Logger;
-  /** Beyond this many tasks a launch fails; beyond twice as many it is not even recorded. */
+  /** The most tasks on the agent. Further launches fail, and beyond twice as many they are not even recorded. */
   readonly maxTasks: number;
   /** Why launches fail now; null if they do not. */
   readonly fault?: () => string | null;
-  /** A task that had to wait for its volumes may use them now. */
+  /** Called when a task that waited for its volumes may use them. */
   readonly onAdmitted?: (task: TaskToRun) => void;
 }
 
@@ -56,7 +56,10 @@ export class AgentTaskTable {
   private readonly ledger: TaskLedger;
   private readonly commands: CommandTasks;
   readonly checks: Checks;
-  /** By predecessor. They need no record: the masters repeat a launch that the agent does not report. */
+  /**
+   * The waiting launches, by predecessor. They need no record, since the masters repeat a launch that the agent does
+   * not report.
+   */
   private readonly successors: Map<AgentTask, Successor> = new Map();
   private ending = false;
 
@@ -98,7 +101,7 @@ export class AgentTaskTable {
     return this.ledger.reports();
   }
 
-  /** Takes up the tasks of an earlier process of this agent; `rebooted`: of an earlier boot of the host. */
+  /** Loads the tasks of the previous agent process. `rebooted` is true if the host has rebooted since. */
   load(rebooted: boolean): void {
     if (rebooted) this.processes.hostRebooted();
     this.ledger.load();
@@ -111,19 +114,22 @@ export class AgentTaskTable {
     }
   }
 
-  /** The masters have taken up this agent: what they still want may start. */
+  /** Lets tasks start. Called after a registration, once the masters have said which tasks they still want. */
   allowStarts(): void {
     this.setStartsAllowed(!this.ending);
     this.commands.confirmed();
   }
 
-  /** A master has applied this revision, and no member that has applied less may decide about the tasks from now on. */
+  /**
+   * Records that a master has applied this revision. From now on, a master that has applied less must not decide about
+   * the tasks.
+   */
   seen(revision: number): void {
     const { checkpoint } = this.options;
     if (checkpoint.model.knownRevision < revision) checkpoint.write({ op: 'known', revision });
   }
 
-  /** Ends every task and executor; the updates say so. Calls back when all have ended. */
+  /** Kills every task and executor, with status updates. Calls back when all have ended. */
   killAll(graceMs: number, onEnded: () => void): void {
     this.ending = true;
     this.setStartsAllowed(false);
@@ -136,20 +142,23 @@ export class AgentTaskTable {
     return [...this.ledger.all()].every(({ phase }) => phase === 'ended');
   }
 
-  /** The host shuts down, so nothing more starts. Returns the tasks that have not ended. */
+  /** Blocks further starts for the host's shutdown. Returns the tasks that have not ended. */
   closeForShutdown(): TaskToRun[] {
     this.ending = true;
     this.setStartsAllowed(false);
     const live = [...this.ledger.all()].filter(({ phase }) => phase !== 'ended');
     for (const task of live) {
       task.endsWithHost = true;
-      // A check that fails because another task has stopped must not change the order.
+      // Stop the checks, or one that fails because another task has stopped could kill this task out of turn.
       this.checks.pause(task);
     }
     return live.map(({ record }) => record.task);
   }
 
-  /** Resolves when the task has ended. A kill that is under way keeps its signal, and gets at most this grace. */
+  /**
+   * Stops a task, and resolves when it has ended. A kill that is under way keeps its signal, and gets at most
+   * `graceMs`.
+   */
   stopForShutdown(ref: TaskRef, graceMs: number): Promise<void> {
     const task = this.ledger.get(ref);
     if (task === undefined) return Promise.resolve();
@@ -158,7 +167,7 @@ export class AgentTaskTable {
     return new Promise((resolve) => this.ledger.whenEnded(task, resolve));
   }
 
-  /** The agent process ends: nothing more is started or sent. */
+  /** Called when the agent process exits. Nothing more is started or sent. */
   close(): void {
     this.setStartsAllowed(false);
     this.volumeGuard.close();
@@ -168,7 +177,7 @@ export class AgentTaskTable {
   }
 
   launch(order: LaunchOrder): void {
-    // The masters repeat it to the next process of this agent.
+    // Ignore a launch while the agent stops. The masters repeat it to the next agent process.
     if (this.ending) return;
     const earlier = this.ledger.get(order.task);
     if (earlier === undefined) return this.add(order);
@@ -192,19 +201,22 @@ export class AgentTaskTable {
     this.stop(task, grace);
   }
 
-  /** The task is held at the barrier. */
+  /** Reports that a gang's task waits at the start barrier. */
   prepared(ref: TaskRef, launcherKey: string | undefined): void {
     const task = this.ledger.get(ref);
     if (task?.phase === 'active') this.ledger.update(task, preparedStatus(launcherKey));
   }
 
-  /** Null: the task has its image. As in Mesos, the tasks of other frameworks report nothing during a pull. */
+  /**
+   * Reports the progress of an image pull; null means done. As in Mesos, other frameworks' tasks report nothing during
+   * a pull.
+   */
   pulling({ name, frameworkId, task: info }: Container, report: PullReport | null): void {
     this.processes.yieldStart(name);
     if (info) this.reportDownload({ frameworkId, taskId: info.task_id.value as TaskId }, pullStatus(report));
   }
 
-  /** Null: the task has its URIs. */
+  /** Reports how many bytes of a task's URIs are fetched; null means done. */
   fetching(name: TaskRef, bytes: number | null): void {
     this.reportDownload(taskOfProcess(name), fetchStatus(bytes));
   }
@@ -214,7 +226,7 @@ export class AgentTaskTable {
     if (ref.frameworkId !== ORCHESTRATOR_ID || task?.phase !== 'active') return;
     const { lastState, lastSequence, committedSequence } = task.record;
     if ((lastState ?? 'STARTING') !== 'STARTING') return;
-    // Reports must not pile up while the masters are away.
+    // Skip unchanged progress, and any progress while an update is uncommitted, so that reports do not pile up without a master.
     if (
       status.pullSteps !== undefined &&
       (status.pullSteps === task.pullSteps || committedSequence < lastSequence)
@@ -224,7 +236,7 @@ export class AgentTaskTable {
     this.ledger.update(task, status);
   }
 
-  /** This update of the task, and all before it, are replicated. */
+  /** Records that the masters have committed this update of the task, and all before it. */
   committed(order: UpdateCommitted): void {
     const { sequence, revision, launchRevision } = order;
     const task = this.ledger.get(order);
@@ -240,7 +252,7 @@ export class AgentTaskTable {
     this.commands.committed(task);
   }
 
-  /** A new stream has begun, and the masters do not know these tasks or no longer want them. */
+  /** Kills the tasks that the masters no longer know or want, without updates. Called after each registration. */
   abandon(refs: readonly TaskRef[]): void {
     this.successors.clear();
     for (const ref of refs) {
@@ -249,7 +261,7 @@ export class AgentTaskTable {
     }
   }
 
-  /** The masters have removed the agent. Calls back when no task and no executor is left. */
+  /** Kills everything on an agent that the masters have removed. Calls back when no task or executor is left. */
   abandonAll(onEmpty: () => void): void {
     this.setStartsAllowed(false);
     this.abandon(this.ledger.reports());
@@ -280,10 +292,13 @@ export class AgentTaskTable {
     else this.stop(task, 0);
   }
 
-  /** The masters launch a task id again only when they are done with the earlier task. */
+  /**
+   * Queues a launch that reuses a task id, and abandons the earlier task. The masters reuse an id only when they are
+   * done with it.
+   */
   private succeed(earlier: AgentTask, order: LaunchOrder): void {
     const { executor, ...withoutExecutor } = order;
-    // A run that exits while the launch waits must not be started a second time by it.
+    // Drop a known executor from the launch, or the launch would start that run again if it exits during the wait.
     const launch = executor !== undefined && this.executors.has(executor) ? withoutExecutor : order;
     if (this.successors.get(earlier)?.launch.revision !== order.revision)
       this.successors.set(earlier, { launch });
@@ -298,7 +313,7 @@ export class AgentTaskTable {
     else this.stop(task, task.record.task.killGraceMs);
   }
 
-  /** A kill that the agent decides: for a failed health check, for the task's pod, or for a shutdown. */
+  /** Kills a task on the agent's own decision: for a failed health check, for the task's pod, or for a shutdown. */
   private killOwn(task: AgentTask, graceMs: number = task.record.task.killGraceMs): void {
     const { checkpoint } = this.options;
     if (task.phase === 'ended' || task.record.killGraceMs !== null) return;
@@ -327,10 +342,7 @@ export class AgentTaskTable {
     if (successor.kill !== undefined) this.kill(successor.kill);
   }
 
-  /**
-   * A kill overtook its launch, or the launch never came. The answer is final: the record keeps a launch that
-   * comes later from starting anything.
-   */
+  /** Handles a kill whose launch has not arrived. It records the task as killed, so that a late launch starts nothing. */
   private killUnseen(ref: TaskRef, killRevision: number): void {
     const command = { problem: 'killed before it was launched' };
     const resources = { cpus: 0, memMb: 0, diskMb: 0 };
@@ -348,8 +360,8 @@ export class AgentTaskTable {
   private commitNext(task: AgentTask, sequence: number, revision: number): void {
     const last = task.record.terminal && sequence === task.record.lastSequence;
     this.options.checkpoint.attempt({ op: 'committed', ref: task.ref, sequence, revision }, () => {
-      // Only now is it durable that the agent knows this revision: no older member can bring the task back.
-      // If the disk refused, the supervisor's record sees to that: see `Processes.release`.
+      // Remove the task only now that the revision is durable, so that a lagging master cannot bring it back. If the
+      // disk refused the write, the supervisor's record prevents that instead: see `Processes.release`.
       if (last) this.ledger.remove(task);
     });
   }

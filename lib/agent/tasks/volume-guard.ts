@@ -15,7 +15,7 @@ export interface GuardOptions {
 }
 
 export interface GuardHooks {
-  /** The task may start, and that is durable. */
+  /** Called when the task may start, once that decision is durable. */
   readonly onAdmitted: (task: AgentTask) => void;
   /** Whether processes are being killed of which the agent has no record. They may use any volume. */
   readonly hasUnrecorded: () => boolean;
@@ -24,7 +24,7 @@ export interface GuardHooks {
 interface User {
   /** The key of a task, or of an executor run. The tasks of a run share its volumes. */
   readonly owner: string;
-  /** For people. */
+  /** The user's name in status messages. */
   readonly name: string;
   readonly graceMs: number;
 }
@@ -36,9 +36,9 @@ interface Claim {
 }
 
 interface Wait {
-  /** Monotonic. */
+  /** When the wait began, by the monotonic clock. */
   readonly sinceMs: number;
-  /** The longest grace period of the users that it has met. */
+  /** The longest grace period among the users that the task has waited for. */
   graceMs: number;
 }
 
@@ -46,14 +46,14 @@ const LOOK_MS = 50;
 const UNRECORDED: User = { owner: '', name: 'a process of which the agent has no record', graceMs: 0 };
 
 /**
- * Gives each unshared volume one user at a time, whatever the masters believe. The users follow from the agent's records:
- * a task's lasts until the supervisor has seen all its processes gone.
+ * Gives each unshared volume one user at a time, whatever the masters believe. The users are derived from the agent's
+ * records. A task uses its volumes until the supervisor has seen all its processes exit.
  */
 export class VolumeGuard {
   private readonly options: GuardOptions;
   private readonly ledger: TaskLedger;
   private readonly hooks: GuardHooks;
-  /** In the order of their launches. */
+  /** The waiting tasks, in the order of their launches. */
   private readonly waiting: Map<AgentTask, Wait> = new Map();
   private timer: TimerHandle | null = null;
 
@@ -63,7 +63,7 @@ export class VolumeGuard {
     this.hooks = hooks;
   }
 
-  /** For a task that is about to be recorded. Its executor run must be. */
+  /** Whether a task that is about to be recorded must wait for a volume. Its executor run must already be recorded. */
   mustWait(task: TaskToRun): boolean {
     return this.claimsOf(task).length > 0 && this.conflictOf(task, this.claims()) !== undefined;
   }
@@ -77,7 +77,7 @@ export class VolumeGuard {
     return this.isUsed(volume) || this.hooks.hasUnrecorded();
   }
 
-  /** For a task in the phase `waiting`. */
+  /** Holds a task in the phase `waiting` until its volumes are free, or its wait times out. */
   hold(task: AgentTask): void {
     this.waiting.set(task, { sinceMs: this.options.clock.monotonicMs(), graceMs: 0 });
     this.schedule();
@@ -138,7 +138,7 @@ export class VolumeGuard {
     return undefined;
   }
 
-  /** The present users, by volume. */
+  /** Returns the current users, by volume. */
   private claims(): Map<string, User[]> {
     const { model } = this.options.checkpoint;
     const claims = new Map<string, User[]>();
@@ -154,7 +154,10 @@ export class VolumeGuard {
     return claims;
   }
 
-  /** The tasks of a pod use their executor's volumes, and may outlive its process. */
+  /**
+   * Returns a task's claims, including its executor's volumes: a pod's tasks use those, and may outlive the executor's
+   * process.
+   */
   private claimsOf(task: TaskToRun): Claim[] {
     const run = runOfTask(task);
     const ofRun = run && this.options.checkpoint.model.executors.get(runKey(run))?.executor.volumes;

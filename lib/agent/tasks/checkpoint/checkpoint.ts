@@ -11,37 +11,38 @@ export interface AgentCheckpointOptions {
   readonly file: string;
   readonly timers: Timers;
   readonly logger: Logger;
-  /** A change cannot be made durable, and the disk is neither full nor read-only. Nothing that depends on it may happen: the process ends. */
+  /**
+   * Called when a write fails although the disk is neither full nor read-only. The process must exit without acting on
+   * the change.
+   */
   readonly onFatal: (error: TepuiError) => void;
   readonly io?: FileIo;
 }
 
 const FORMAT = 2;
 const RETRY_MS = 1000;
-/** A disk that has answered no write for this long counts as one that refuses them. */
+/** A disk that completes no write for this long is treated like one that refuses writes. */
 const STALL_MS = 30_000;
 
-/** Nothing outside the agent waits for these changes, so they do not need a sync of their own. */
+/** The changes that need no sync of their own, because nothing outside the agent waits for them. */
 const CAN_WAIT: ReadonlySet<CheckpointChange['op']> = new Set(['committed', 'removed']);
 
-/** The disk is full or read-only, or hangs. */
+/** A period in which the disk is full, read-only or hanging. */
 interface Outage {
   readonly message: string;
-  /** Of changes that it refused, in order: a few for each task at most. */
+  /** The callbacks of the changes that the disk refused, in order. Each task has a few at most. */
   readonly waiting: (() => void)[];
   retry: TimerHandle | null;
 }
 
 /**
- * The agent's memory across its own death. Changes show in `model` at once and are durable when they are called
- * back: a start waits for that. They become durable in the order made.
- *
- * A disk that takes no writes is a slow one: any task can fill it, and an agent that ended for that would be lost with
- * all the others.
+ * The agent's state that survives its restart. A change shows in `model` at once, and its callback runs once it is
+ * durable; a task's start waits for that. Changes become durable in order. A full or read-only disk is treated as slow
+ * instead of fatal: any task can fill the disk, and exiting would cut off all the other tasks too.
  */
 export class AgentCheckpoint {
   readonly model: AgentModel = emptyModel();
-  /** Bytes of a last, half-written batch that were cut off on opening. */
+  /** The size of the half-written last batch that was truncated when the log was opened. */
   readonly tornBytes: number;
   private readonly log: RecordLog;
   private readonly options: AgentCheckpointOptions;
@@ -52,7 +53,7 @@ export class AgentCheckpoint {
   private unanswered = 0;
   private stall: TimerHandle | null = null;
 
-  /** Errors: NEWER_FORMAT, DAMAGED, STORAGE. */
+  /** Opens the log and rebuilds the model. Throws NEWER_FORMAT, DAMAGED or STORAGE. */
   constructor(options: AgentCheckpointOptions) {
     this.options = options;
     const { log, records, tornBytes } = RecordLog.open({
@@ -80,7 +81,10 @@ export class AgentCheckpoint {
     });
   }
 
-  /** Calls back once, without waiting for a disk that takes no writes. The change still becomes durable when it does again. */
+  /**
+   * Like `write`, but calls back with false instead of waiting while the disk refuses writes. The change still becomes
+   * durable when the disk recovers.
+   */
   attempt(change: CheckpointChange, onOutcome: (durable: boolean) => void): void {
     const attempt = { onOutcome };
     this.attempts.add(attempt);
@@ -89,7 +93,7 @@ export class AgentCheckpoint {
     });
   }
 
-  /** Calls back at once, unless changes have been refused: then when those are durable. */
+  /** Calls back at once or, during an outage, when the refused changes are durable. */
   afterOutage(callback: () => void): void {
     if (this.outage === null) callback();
     else this.barrier(callback);
@@ -133,7 +137,10 @@ export class AgentCheckpoint {
     if (--this.unanswered > 0) this.watchForStall(STALL_MS);
   }
 
-  /** It counts in steps, so that a pause of this process is not taken for one of the disk. */
+  /**
+   * Starts an outage if no write completes within `afterMs`. It counts in steps, so that a stalled event loop is not
+   * mistaken for a stalled disk.
+   */
   private watchForStall(afterMs: number): void {
     this.stall ??= this.options.timers.after(RETRY_MS, () => {
       this.stall = null;
@@ -147,7 +154,7 @@ export class AgentCheckpoint {
     });
   }
 
-  /** After a failure the log writes the whole model, so what was refused before is durable too. */
+  /** Ends an outage. After a failure the log rewrites the whole model, so the refused changes are now durable too. */
   private written(): void {
     const { outage } = this;
     if (outage === null) return;
@@ -160,7 +167,7 @@ export class AgentCheckpoint {
   private refused(trouble: string): void {
     const outage = this.beginOutage(trouble);
     outage.retry?.cancel();
-    // Any change will do for another attempt.
+    // Any change makes the log try the disk again.
     outage.retry = this.options.timers.after(RETRY_MS, () => this.barrier());
   }
 
@@ -172,7 +179,10 @@ export class AgentCheckpoint {
   }
 }
 
-/** Null for a failure that will not pass. The I/O error of one write is often what makes a file system read-only. */
+/**
+ * Describes a disk problem that may pass, or returns null for a fatal one. EIO counts if the file system has become
+ * read-only, which one I/O error often causes.
+ */
 function troubleOf({ cause }: TepuiError, file: string): string | null {
   const code = (cause as NodeJS.ErrnoException | undefined)?.code;
   if (code === 'ENOSPC' || code === 'EDQUOT') return 'is full';

@@ -24,7 +24,7 @@ export interface FrameScan {
   readonly records: unknown[];
   /** Bytes of whole, correct frames from the start of the file. */
   readonly goodBytes: number;
-  /** What follows them: nothing, a frame that a crash tore, or damage to something that had been synced. */
+  /** What follows the valid frames: nothing, a frame that a crash tore, or damage to data that had been synced. */
   readonly tail: 'clean' | 'torn' | 'damaged';
 }
 
@@ -41,7 +41,7 @@ export function scanFrames(file: Buffer): FrameScan {
   return { records, goodBytes: at, tail: 'clean' };
 }
 
-/** Bytes of the frame at `at`, undefined when it is not whole and correct. */
+/** Returns the size of the frame at `at`, or undefined if it is incomplete or fails its checksum. */
 function frameSize(file: Buffer, at: number): number | undefined {
   if (file.length - at < FRAME_HEAD_BYTES) return undefined;
   const size = file.readUInt32LE(at);
@@ -52,8 +52,8 @@ function frameSize(file: Buffer, at: number): number | undefined {
 }
 
 /**
- * A torn frame is the last of the file, or begins with a block that never reached the disk (zeros). A bad frame
- * that ends before the file does had a successor, so it had been synced: that is damage.
+ * Classifies a bad frame. A torn frame is the file's last, or begins with a block of zeros that never reached the disk.
+ * A bad frame with a successor had been synced, so it is damaged.
  */
 function tailAt(file: Buffer, at: number): 'torn' | 'damaged' {
   if (file.length - at < FRAME_HEAD_BYTES) return 'torn';
@@ -63,8 +63,8 @@ function tailAt(file: Buffer, at: number): 'torn' | 'damaged' {
 }
 
 /**
- * Whether a correct frame begins anywhere from `from` on: then it is the size of the bad one that was damaged. Few
- * places need their checksum: four bytes of JSON make a size beyond any file.
+ * Whether a valid frame begins at or after `from`, which means that the bad frame's size field was damaged. The scan is
+ * cheap: four bytes of JSON read as a size beyond any file, so few offsets need a checksum.
  */
 function frameFollows(file: Buffer, from: number): boolean {
   for (let at = from; at + FRAME_HEAD_BYTES < file.length; at++) {

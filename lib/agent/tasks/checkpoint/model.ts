@@ -15,75 +15,75 @@ import {
 } from '../../common/types.js';
 import { RunTaskIndex } from './run-tasks.js';
 
-/** What the agent must not forget about a task. */
+/** The durable record of a task. */
 export interface AgentTaskRecord {
   readonly task: TaskToRun;
-  /** The grace period of the kill that was asked for; null: none was. */
+  /** The grace period of the requested kill; null if no kill was requested. */
   killGraceMs: number | null;
   /** Updates made and not yet known to be committed, in order. */
   readonly pending: StatusUpdate[];
-  /** 0 ≤ committedSequence ≤ lastSequence. */
+  /** The sequence number of the latest update. 0 ≤ committedSequence ≤ lastSequence. */
   lastSequence: number;
   committedSequence: number;
-  /** The last update made is terminal. */
+  /** True if the latest update is terminal. */
   terminal: boolean;
-  /** State of the last update made. Records of format 1 lack it, as they do the fields below. */
+  /** The state of the latest update. Records of format 1 lack this field and those below. */
   lastState?: AgentTaskState;
-  /** The kill came with a grace period of its own. */
+  /** True if the kill order had its own grace period. */
   killOverridesPolicy?: boolean;
-  /** The task may have been sent to its executor. */
+  /** True if the task may have been sent to its executor. */
   delivered?: boolean;
-  /** Of the latest updates from its executor, to recognise repeats. */
+  /** The uuids of the executor's latest updates, to recognise repeats. */
   uuids?: string[];
-  /** It has not started, since one of its volumes had another user. */
+  /** True while the task cannot start because one of its volumes has another user. */
   waitsForVolumes?: boolean;
-  /** Absent until the process of a task with a restart policy first ends. */
+  /** The state of restarts in place. Absent until the process of a task with a restart policy first ends. */
   restarts?: RestartState;
-  /** An update was made since `restarts` changed. */
+  /** True if a status update was made since `restarts` last changed. */
   restartsReported?: boolean;
 }
 
 export interface RestartState extends Omit<RestartReport, 'dueMs'> {
-  /** In a row. */
+  /** The number of consecutive failures. */
   readonly failures: number;
   /** Unix time at which the process started or, while it is down, ended. 0: unknown. */
   readonly sinceMs: number;
-  /** From the last end to the next start. */
+  /** The backoff between the last exit and the next start. */
   readonly waitMs: number;
 }
 
 export interface ExecutorProgress {
   started: boolean;
-  /** A task may have been sent to it. */
+  /** True if a task may have been sent to the executor. */
   used: boolean;
   shuttingDown: boolean;
-  /** For the tasks that are left when it exits. Set before the exit if the agent has a reason to end it. */
+  /** The status for the tasks that are left when the executor exits. It is set earlier if the agent has a reason to kill it. */
   taskStatus: AgentTaskStatus | null;
   exit: { readonly waitStatus: number | null } | null;
 }
 
 interface ExecutorIdentity {
   readonly executor: ExecutorToRun;
-  /** The secret with which it authenticates. */
+  /** The secret with which the executor authenticates. */
   readonly token: string;
   readonly containerId: string;
 }
 
-/** What the agent must not forget about an executor run. */
+/** The durable record of an executor run. */
 export interface ExecutorRecord extends ExecutorIdentity, ExecutorProgress {}
 
-/** An executor sends again only what was not acknowledged, which is the last few updates. */
+/** An executor resends only unacknowledged updates, so the latest few uuids are enough. */
 const UUIDS_KEPT = 256;
 
 export interface AgentModel {
   agentId: AgentId | null;
   clusterId: ClusterId | null;
   bootId: string | null;
-  /** Highest revision seen on any member. */
+  /** The highest revision that the agent has seen from any master. */
   knownRevision: number;
   readonly tasks: Map<string, AgentTaskRecord>;
   readonly executors: Map<string, ExecutorRecord>;
-  /** Derived from `tasks`, and not stored. */
+  /** An index of `tasks` by executor run. It is not stored. */
   readonly runTasks: RunTaskIndex<AgentTaskRecord>;
 }
 
@@ -133,7 +133,7 @@ export function emptyModel(): AgentModel {
   };
 }
 
-/** Takes one change in. Changes of a task without a record, and repeated ones, have no effect. */
+/** Applies one change to the model. A repeated change, or one for a task without a record, has no effect. */
 export function applyChange(model: AgentModel, change: CheckpointChange): void {
   if ('revision' in change) model.knownRevision = Math.max(model.knownRevision, change.revision);
   switch (change.op) {

@@ -6,11 +6,11 @@ export interface RecordLogOptions {
   readonly file: string;
   /** What the file is for; a file of another kind is refused. */
   readonly kind: string;
-  /** A file of an older format is read, and rewritten in this one before anything is appended. */
+  /** The format to write. A file of an older format is read, and rewritten before anything is appended. */
   readonly format: number;
   /**
-   * All records that rebuild the present state, those of unfinished appends included: what is rewritten on
-   * compaction. Called between batches.
+   * Returns the records that rebuild the current state, including unfinished appends. Compaction writes them as the new
+   * file. Called between batches.
    */
   readonly snapshot: () => readonly unknown[];
   /** The file is rewritten when it passes this size and four times its size after the last rewrite. */
@@ -47,7 +47,7 @@ export class RecordLog {
   private compactAtBytes: number;
   private pending: { records: unknown[]; done: Appended[] } = { records: [], done: [] };
   private state: 'idle' | 'writing' | 'closed' = 'idle';
-  /** After a failed write or sync nobody knows what the file holds: only a rewrite makes it usable. */
+  /** True after a failed write or sync. The file's content is then unknown, so the next batch rewrites it. */
   private broken = false;
   /** Whether a pending record must be written as soon as possible. */
   private isDue = false;
@@ -59,7 +59,7 @@ export class RecordLog {
     this.io = options.io ?? diskIo;
     this.fd = fd;
     this.sizeBytes = sizeBytes;
-    // Not by its present size: nobody knows how much of that is state, and each start would put the rewrite off.
+    // Ignore the file's current size: it includes obsolete records, and each start would postpone the compaction.
     this.compactAtBytes = format < options.format ? 0 : nextCompaction(options, 0);
   }
 
@@ -72,7 +72,7 @@ export class RecordLog {
     }
   }
 
-  /** A record that is appended `with-next` waits briefly for one that is appended `now`. The order stays the same. */
+  /** Appends a record. One appended `with-next` waits briefly to share a sync with one appended `now`. Order is kept. */
   append(record: unknown, done: Appended, when: 'now' | 'with-next' = 'now'): void {
     assert(this.state !== 'closed', () => `append to ${this.options.file} after it was closed`);
     this.pending.records.push(record);
@@ -88,7 +88,7 @@ export class RecordLog {
     else this.whenIdle.push(callback);
   }
 
-  /** Waits for what is under way, then closes the file. */
+  /** Waits for pending appends, then closes the file. */
   close(): Promise<void> {
     return new Promise((resolve) => {
       this.flushed(() => {
@@ -173,7 +173,7 @@ function openLog(
     throw new TepuiError('DAMAGED', `${options.file} is damaged at byte ${goodBytes} of ${bytes.length}`);
   }
   if (tail === 'torn') io.truncate(fd, goodBytes);
-  // The last frame may be whole without having been synced; what is read is acted upon, so sync it first.
+  // The last frame may be complete but not synced. Sync it before the caller acts on its records.
   io.syncNow(fd);
   return { log: make(fd, goodBytes, format), records, tornBytes: bytes.length - goodBytes };
 }

@@ -5,7 +5,7 @@ import { runKey, runOfTask, type RunRef, type TaskToRun } from '../../common/typ
 /** The tasks of one executor run that are not terminal. */
 export interface LiveRunTasks<Task> {
   readonly live: Set<Task>;
-  /** The next two fields leave out the tasks of a pod, which have containers of their own. */
+  /** This field and `demand` omit a pod's tasks, which have their own containers. */
   readonly withVolumes: Set<Task>;
   readonly demand: DemandSum;
 }
@@ -32,7 +32,7 @@ export class RunTaskIndex<Task extends { readonly task: TaskToRun }> {
     if (task.volumes !== undefined) tasks.withVolumes.add(record);
   }
 
-  /** Does nothing for a record that is not in the index. */
+  /** Removes a record from the index, if it is there. */
   delete(record: Task): void {
     const { task } = record;
     const run = runOfTask(task);
@@ -44,7 +44,7 @@ export class RunTaskIndex<Task extends { readonly task: TaskToRun }> {
   }
 }
 
-/** Returns the same object for each call with one task. */
+/** Returns the task's resources and limits. Callers rely on getting the same object for the same task. */
 export function demandOfTask(task: TaskToRun): ResourceConsumer {
   let demand = demands.get(task);
   if (demand === undefined) {

@@ -4,7 +4,7 @@ import { agentDirectory } from '../../common/names.js';
 import { scanFrames } from './frames.js';
 import type { CheckpointChange } from './model.js';
 
-/** Null if the agent has not registered, or knows that it was removed. The agent may be running. */
+/** Reads the agent's id from its log, even while the agent runs. Null if it has not registered, or knows that it was removed. */
 export function storedAgentId(dataDir: string): AgentId | null {
   const { checkpoint } = agentDirectory(dataDir);
   if (!fs.existsSync(checkpoint)) return null;

@@ -7,12 +7,12 @@ interface Periods {
   readonly timeout_seconds?: number;
 }
 
-/** An interval of 0 must not keep the agent busy. */
+/** The minimum time between probes, so that an interval of 0 does not keep the agent busy. */
 const SHORTEST_INTERVAL_MS = 100;
 const SLOWDOWN = 1.5;
 const LONGEST_TIMER_MS = 2 ** 31 - 1;
 
-/** Runs one probe again and again, each an interval after the end of the one before. */
+/** Runs a probe repeatedly. The interval counts from the end of the previous probe. */
 export class Checker<Result> {
   private readonly timers: Timers;
   private readonly periods: Periods;
@@ -27,8 +27,8 @@ export class Checker<Result> {
   private suspensions = 0;
 
   /**
-   * `probe` must settle soon after its signal is aborted, and never reject. From the start, and for as long as `isAwaited`
-   * holds of each result, probes follow each other more quickly than the interval.
+   * `probe` must settle soon after its signal is aborted, and never reject. Probes run more often than the interval
+   * until `isAwaited` first returns false for a result.
    */
   constructor(
     timers: Timers,
@@ -44,7 +44,7 @@ export class Checker<Result> {
     this.isAwaited = isAwaited;
   }
 
-  /** The defaults are Mesos's. */
+  /** Schedules the first probe. The defaults for the delay, interval and timeout are Mesos's. */
   start(): void {
     this.after((this.periods.delay_seconds ?? 15) * 1000, () => void this.run());
   }
@@ -55,7 +55,7 @@ export class Checker<Result> {
     this.running = null;
   }
 
-  /** Until `resume`, no probe starts. One that is under way does not count. */
+  /** Starts no probe until `resume`, and discards the result of a running one. */
   suspend(): void {
     this.isSuspended = true;
     this.suspensions++;

@@ -30,36 +30,39 @@ import {
 export interface ChecksOptions {
   readonly clock: Clock;
   readonly timers: Timers;
-  /** Throws when the task's container is not running. */
+  /** Returns the target of a task's probes. Throws if the task's container is not running. */
   readonly probeTarget: (task: TaskToRun) => CheckTarget;
-  /** A process in the task's own network. */
+  /** Returns a process in the task's network namespace. */
   readonly networkPidOf?: (task: TaskToRun) => number | undefined;
   readonly sandboxOf: (task: TaskToRun) => string;
   readonly imageHealthcheckOf?: (task: TaskToRun) => ImageHealthcheck | undefined;
 }
 
-/** While so many updates of a task are not committed, results are not reported. The next one says what holds then. */
+/**
+ * Check results are not reported while a task has this many uncommitted updates. A later update carries the state at
+ * its time.
+ */
 const BACKLOG = 8;
-/** A port that opens this long after the port check has passed is opened on demand, so no update is to wait for it. */
+/** How long the other ports are still probed after the port check has passed. A port that opens later is opened on demand. */
 const LATE_PORT_MS = 60_000;
-/** A port that has no listener after `endMs` is taken for unused. */
+/** A port without a listener after `endMs` is assumed to be unused. */
 const LISTENERS = { periods: { delay_seconds: 0.5, interval_seconds: 5 }, endMs: 600_000 } as const;
 
 interface Checked {
   readonly checkers: Pick<Checker<unknown>, 'start' | 'stop' | 'suspend' | 'resume'>[];
-  /** A deployment waits for its first success. */
+  /** True for a service's task. A deployment waits for its first success, so it is probed more often until then. */
   readonly hurried: boolean;
-  /** The health checks that have no result yet, or failed last. The task is healthy once there is none. */
+  /** The health checks that have no result yet, or whose last result failed. The task is healthy once this is empty. */
   readonly notPassing: Set<mesos.HealthCheck>;
   readonly failed: FailedChecks;
   readonly loopback: LoopbackCheck;
-  /** As last reported. */
+  /** The results that were last reported. */
   results: NonNullable<AgentTaskStatus['results']>;
-  /** As last reported. Absent while no port is open. */
+  /** The open ports that were last reported. Absent while no port is open. */
   openPorts?: readonly string[];
-  /** As last reported. */
+  /** The loopback-only ports that were last reported. */
   loopbackPorts: readonly string[];
-  /** Set when the task is killed for it. */
+  /** The failure's message, once the task is being killed for a failed health check. */
   fatal: string | null;
 }
 
@@ -76,7 +79,7 @@ export class Checks {
     this.kill = kill;
   }
 
-  /** The task's process runs. After a restart of the agent, delay and grace period begin anew. */
+  /** Starts the checks of a task whose process runs. After an agent restart, the delay and the grace period begin again. */
   start(task: AgentTask): void {
     const { info, frameworkId, checked: wanted } = task.record.task;
     if (wanted !== true || info === undefined || task.record.killGraceMs !== null) return;
@@ -91,7 +94,7 @@ export class Checks {
       hurried: launch.service !== undefined,
       results: {
         ...(check && { check_status: emptyStatus(check.type) }),
-        // The masters may never hear that it was down, and must not go by the last process's health.
+        // Start a restarted process as unhealthy. The masters may never learn that it was down, and must not keep its old health.
         ...(health && task.record.restarts?.down === true && { healthy: false }),
       },
       loopbackPorts: [],
@@ -123,7 +126,7 @@ export class Checks {
     return areOpen.includes(true);
   }
 
-  /** The status with the task's latest results. */
+  /** Returns the status with the task's latest check results added. */
   annotate(task: AgentTask, status: AgentTaskStatus): AgentTaskStatus {
     const checked = this.checked.get(task);
     if (checked === undefined) return status;
@@ -132,12 +135,12 @@ export class Checks {
     return { ...status, message: `${checked.fatal}. ${status.message}`, results: { healthy: false } };
   }
 
-  /** A task that is being killed is not checked. */
+  /** Stops the checks of a task that is being killed. */
   pause(task: AgentTask): void {
     for (const checker of this.checked.get(task)?.checkers ?? []) checker.stop();
   }
 
-  /** For tasks that are about to be frozen. Returns what resumes their checks. */
+  /** Suspends the checks of tasks that are about to be frozen. Returns a function that resumes them. */
   suspend(isChosen: (task: TaskToRun) => boolean): () => void {
     const chosen = [...this.checked].flatMap(([{ record }, { checkers }]) =>
       isChosen(record.task) ? checkers : [],
@@ -150,7 +153,7 @@ export class Checks {
 
   forget(task: AgentTask): void {
     this.pause(task);
-    // The checks of a process that exited by itself say only that it is gone.
+    // If the process exited by itself, discard its checks' failures, which show only that it was gone.
     const checked = this.checked.get(task);
     if (checked?.fatal === null && task.record.killGraceMs === null) checked.failed.clear();
     this.checked.delete(task);
@@ -222,7 +225,10 @@ export class Checks {
     return checker;
   }
 
-  /** It never fails a task, since a port may be meant for its own host only. */
+  /**
+   * Reports the ports on which the task listens only on loopback. It never fails the task, since a port may be meant
+   * for local use.
+   */
   private listenerChecker(
     task: AgentTask,
     checked: Checked,
@@ -261,7 +267,7 @@ export class Checks {
     const onResult = (): void => {
       const message = 'The image has no health check';
       this.report(task, checked, { healthy: true }, 'TASK_HEALTH_CHECK_STATUS_UPDATED', message);
-      // A backlog of updates holds the report back.
+      // Stop only once the report was made, which a backlog of updates delays.
       if (checked.results.healthy === true) checker.stop();
     };
     const periods = { delay_seconds: 0, interval_seconds: 1 };
@@ -275,7 +281,10 @@ export class Checks {
     return checker;
   }
 
-  /** Mesos reports each failure, and kills after enough in a row. Docker says nothing until then, and never kills. */
+  /**
+   * With `atLimit` `kill`, follows Mesos: reports each failure, and kills after enough in a row. With `report`, follows
+   * Docker: reports nothing until that limit, and never kills.
+   */
   private healthChecker(
     task: AgentTask,
     checked: Checked,
@@ -314,7 +323,7 @@ export class Checks {
       checked.fatal = message;
       this.kill(task, message);
     };
-    // Failures that count keep their interval.
+    // Probe faster only during the grace period. Failures that count towards the limit keep the configured interval.
     const isAwaited = (fault: CheckFailure | null): boolean =>
       checked.hurried && fault !== null && clock.monotonicMs() < graceEndMs;
     return new Checker(timers, check, probe, onResult, isAwaited);

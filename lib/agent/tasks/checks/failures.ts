@@ -9,7 +9,7 @@ const OUTPUT_LINES = 20;
 export class FailedChecks {
   private readonly sandbox: string;
   private readonly texts: Map<object, string> = new Map();
-  /** Null at first, since an earlier agent may have left a file. */
+  /** The file's current text. Null at first, since an earlier agent process may have left a file. */
   private written: string | null = null;
 
   constructor(sandbox: string) {
@@ -43,7 +43,7 @@ export class FailedChecks {
       }
       this.written = text;
     } catch {
-      // The disk is full, or the task has put a directory there. The check's result counts all the same.
+      // The disk is full, or the task has put a directory at that path. The check's result still counts.
     }
   }
 }

@@ -1,7 +1,7 @@
-// A health check by Docker's rules, with the image's HEALTHCHECK for what the task leaves out.
+// Builds a health check by Docker's rules. The image's HEALTHCHECK supplies what the task's own check leaves out.
 import type { mesos } from '../../../protocol/wire/index.js';
 
-/** As in an image's configuration: periods are nanoseconds, and 0 stands for the default. */
+/** The HEALTHCHECK of an image's configuration. Periods are in nanoseconds, and 0 means the default. */
 export interface ImageHealthcheck {
   readonly Test?: readonly string[] | null | undefined;
   readonly Interval?: number | undefined;
@@ -18,7 +18,7 @@ function commandOf([form, ...words]: readonly string[]): mesos.CommandInfo | und
   return form === 'CMD' ? { shell: false, value: words[0]!, arguments: words } : undefined;
 }
 
-/** Null if there is nothing to check. */
+/** Merges the task's health check with the image's. Returns null if there is no command to run. */
 export function withImageCheck(
   own: mesos.HealthCheck,
   source: 'image' | 'command',
@@ -36,7 +36,7 @@ export function withImageCheck(
     interval_seconds: interval,
     timeout_seconds: own.timeout_seconds ?? (seconds(image.Timeout) || DOCKER_DEFAULTS.seconds),
     consecutive_failures: retries,
-    // Docker waits an interval before its first check. Here checks begin at once, and must not count any sooner.
+    // Docker waits one interval before its first check. Tepui checks at once, so failures in that interval must not count.
     grace_period_seconds: (own.grace_period_seconds ?? seconds(image.StartPeriod)) + interval,
   };
 }

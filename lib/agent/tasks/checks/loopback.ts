@@ -4,7 +4,7 @@ import type { CheckFailure } from './results.js';
 
 /** Finds a routed port on which a task in the host's network listens only on loopback. */
 export class LoopbackCheck {
-  /** A port that has accepted a connection at the host's address is not tried again. */
+  /** The ports that have not yet accepted a connection at the host's address. Only these are probed. */
   private readonly unreached: Set<number>;
 
   constructor(ports: readonly number[] = []) {
@@ -15,7 +15,7 @@ export class LoopbackCheck {
     const host = this.unreached.size > 0 && target.address === null ? target.hostAddress() : undefined;
     if (host === undefined) return null;
     for (const port of this.unreached) {
-      // In this order, a program that begins to listen on all addresses between the two probes does not fail.
+      // Probe loopback first, so that a program that starts listening on all addresses between the two probes does not fail.
       const isOnLoopback = await probeTcp('127.0.0.1', port, signal);
       if (await probeTcp(host, port, signal)) this.unreached.delete(port);
       else if (isOnLoopback && !signal.aborted)

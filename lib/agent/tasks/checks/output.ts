@@ -4,16 +4,16 @@ import type { IncomingMessage } from 'node:http';
 import net from 'node:net';
 import { drain, openPipe } from '../nested/stdio.js';
 
-/** As much as Docker keeps. */
+/** How much of a check's output is kept, which is as much as Docker keeps. */
 const KEPT_BYTES = 4096;
-/** A command that prints without end must not keep the agent busy, so it waits after each such amount. */
+/** Reading pauses after this many bytes, so that a command that prints endlessly cannot keep the agent busy. */
 const BURST_BYTES = 2 ** 20;
 const PAUSE_MS = 20;
-/** The status has decided the check, so a slow body is not awaited. */
+/** How long to read a response's body. Its status has already decided the check. */
 const BODY_MS = 500;
 
 export interface OutputCapture {
-  /** For the command's stdout and stderr. */
+  /** The descriptor to pass as the command's stdout and stderr. */
   readonly fd: number;
   /** Returns the end of the output. Call it once. */
   close(): string;
@@ -21,7 +21,7 @@ export interface OutputCapture {
 
 export function captureOutput(): OutputCapture {
   const { read, write } = openPipe();
-  // The task's user may open it again, as /dev/stderr.
+  // Let the task's user reopen the pipe as /dev/stderr.
   if (process.platform === 'linux') fs.fchmodSync(write, 0o622);
   const stream = new net.Socket({ fd: read, readable: true, writable: false });
   let kept = Buffer.alloc(0);

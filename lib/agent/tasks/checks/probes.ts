@@ -10,13 +10,13 @@ import { identityOf, thisPlatform, type ProcessIdentity } from '../../common/pla
 import { killDescendants } from '../processes/descendants.js';
 import { captureOutput, readBody } from './output.js';
 
-/** From SIGTERM to SIGKILL for a check command that takes too long. */
+/** The time from SIGTERM to SIGKILL for a check command that takes too long. */
 const KILL_AFTER_MS = 1000;
 const REDIRECTS = 10;
-/** Has a new value in each run of a check, by which its descendants are found. */
+/** Gets a new value in each run of a check command, so that the command's descendants can be found. */
 const RUN_VARIABLE = 'TEPUI_CHECK_ID';
 
-/** What a probe is aimed at. */
+/** The task that a probe checks. */
 export interface CheckTarget {
   /** The task's address if it has a network of its own; otherwise null. */
   readonly address: string | null;
@@ -95,7 +95,7 @@ function signalGroup(pid: number | undefined, name: NodeJS.Signals): void {
   try {
     if (pid !== undefined) process.kill(-pid, name);
   } catch {
-    // Nothing is left of the group.
+    // The process group has already exited.
   }
 }
 
@@ -111,8 +111,8 @@ export function probeTcp(host: string, port: number, signal: AbortSignal): Promi
 }
 
 /**
- * The output is the body of an error, if `mayRead`. Redirects are followed only to the same host and port, since
- * the agent must not call whatever a task names.
+ * Sends a GET. The output is the body of an error response, if `mayRead` allows that. Redirects are followed only to
+ * the same origin, since a task must not make the agent call other addresses.
  */
 export async function probeHttp(
   first: URL,
@@ -136,7 +136,7 @@ export async function probeHttp(
 
 function get(url: URL, signal: AbortSignal): Promise<http.IncomingMessage | null> {
   return new Promise((resolve) => {
-    // As in Mesos: a task's certificate names its service, not the address that the agent calls.
+    // Like Mesos, do not verify the certificate: it names the task's service, not the address that the agent calls.
     const options = { agent: false, signal, rejectUnauthorized: false } as const;
     const request = (url.protocol === 'https:' ? https : http).get(url, options, resolve);
     request.on('error', () => resolve(null));

@@ -12,7 +12,7 @@ export function emptyStatus(type: mesos.CheckInfo['type']): mesos.CheckStatusInf
 }
 
 export interface CheckFailure {
-  /** Goes into status messages, so it has none of the task's text. */
+  /** Appears in status messages, so it must not contain the task's output. */
   readonly reason: string;
   readonly output: string;
 }
@@ -92,7 +92,7 @@ export function unanswered(type: mesos.CheckInfo['type'], reason: string, output
 type TcpCheck = NonNullable<mesos.HealthCheck['tcp']>;
 type HttpCheck = NonNullable<mesos.HealthCheck['http']>;
 
-/** In the host's network, a task may listen on loopback, or only on the address that it was given. */
+/** Yields the addresses to probe. In the host's network, a task may listen on loopback, or only on its given address. */
 function* hostsOf(target: CheckTarget, protocol: string = 'IPv4'): Generator<string> {
   const first = target.address ?? (protocol === 'IPv6' ? '::1' : '127.0.0.1');
   yield first;
@@ -117,7 +117,8 @@ async function askHttp(
   check: HttpCheck,
   signal: AbortSignal,
 ): Promise<CheckProbeResult> {
-  // A check can name any port of the host, and must not show the task what another program answers there.
+  // A check can name any port of the host. Read the body only from the task's own ports, or it would see other
+  // programs' responses.
   const isOwn = (): boolean => target.address !== null || target.holdsPort(check.port);
   for (const host of hostsOf(target, check.protocol)) {
     const answer = await probeHttp(urlOf(host, check), signal, isOwn);

@@ -8,7 +8,7 @@ import type { Gauge } from './watch.js';
 
 const MEGABYTE = 2 ** 20;
 const DIRECTORIES_PER_RUN = 200;
-/** Of the threshold. */
+/** A change in free space below this share of the threshold is noise. */
 const NOISE_SHARE = 1 / 256;
 
 type Unit = 'bytes' | 'inodes';
@@ -17,14 +17,14 @@ type Walk = (directories: readonly string[]) => Promise<ReadonlyMap<string, numb
 export interface DiskUser {
   readonly container: Container;
   readonly stateful: boolean;
-  /** The writable layer of its image, if it has one. */
+  /** The writable layer of the container's image, if it has one. */
   readonly layers: readonly string[];
-  /** Those that it can write to. */
+  /** The volumes that the container can write to. */
   readonly volumes: readonly { readonly directory: string; readonly limitMb?: number }[];
 }
 
 export interface WatchedDisk {
-  /** Its file system is the one that is watched. */
+  /** A directory on the file system to watch. */
   readonly directory: string;
   readonly users: () => readonly DiskUser[];
   readonly reclaim: (isShort: () => Promise<boolean>) => Promise<void>;
@@ -36,7 +36,10 @@ interface Trees extends Omit<TaskConsumption<Container>, 'used'> {
   readonly directories: readonly string[];
 }
 
-/** A file system that does not count blocks or inodes reports 0 of them. */
+/**
+ * Returns the gauges for disk space and inodes. A file system that reports a total of 0 does not count them, and gets
+ * no threshold.
+ */
 export function diskGauges(settings: EvictionSettings, disk: WatchedDisk): Gauge<Container>[] {
   const space: Gauge<Container> = {
     resource: 'disk space',
@@ -67,7 +70,10 @@ export function diskGauges(settings: EvictionSettings, disk: WatchedDisk): Gauge
   return [space, inodes];
 }
 
-/** Repeats its last result while the disk is far from its threshold, and as full as it was. */
+/**
+ * Returns a function that measures directories. It reuses its last result while the free space is far above the
+ * threshold and has barely changed.
+ */
 function walker(disk: WatchedDisk, unit: Unit, gauge: Gauge<Container>): Walk {
   let last: { readonly key: string; readonly free: number; readonly sizes: Map<string, number> } | undefined;
   return async (directories) => {
@@ -94,7 +100,7 @@ async function measure(
   walk: Walk,
 ): Promise<Map<string, TaskConsumption<Container>>> {
   const users = disk.users();
-  // Sandboxes come last, so that large volumes do not make their sizes stale.
+  // Measure sandboxes last, so that their sizes do not go stale while large volumes are measured.
   const all = [...volumeTrees(users), ...users.map(sandboxTrees)];
   const sizes = await walk(all.flatMap(({ directories }) => directories));
   return new Map(
@@ -116,7 +122,7 @@ function sandboxTrees({ container, stateful, layers }: DiskUser): Trees {
   };
 }
 
-/** Without the volumes that several services or tasks write to: their size does not show which of them is the cause. */
+/** Omits volumes that several services or tasks write to, since their growth does not show which writer caused it. */
 function volumeTrees(users: readonly DiskUser[]): Trees[] {
   const owner = ({ launch, id }: Container): string => launch.service ?? id;
   const trees = new Map<string, Trees>();
@@ -139,7 +145,10 @@ function volumeTrees(users: readonly DiskUser[]): Trees[] {
 
 const BTRFS = 0x9123683e;
 
-/** Leaves out those that do not exist. Each subvolume of btrfs has a device number of its own. */
+/**
+ * Returns the directories that exist on the file system of `watched`. Each btrfs subvolume has its own device number,
+ * so btrfs is identified by its size.
+ */
 async function onFileSystemOf(watched: string, directories: readonly string[]): Promise<string[]> {
   const identify = async (directory: string): Promise<string> => {
     const { type, blocks } = await fs.statfs(directory);

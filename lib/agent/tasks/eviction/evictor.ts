@@ -21,7 +21,10 @@ export interface EvictorOptions extends Pick<WatchedDisk, 'directory' | 'reclaim
 
 type Resource = Gauge<Container>['resource'];
 
-/** A task may fill the disk and exit between two polls, so its sandbox is still measured for a while. */
+/**
+ * How long, and how many, ended tasks' sandboxes are still measured. A task may fill the disk and exit between two
+ * polls.
+ */
 const ENDED = { keptMs: 60_000, most: 100 } as const;
 const OUTPUT_FILES: ReadonlySet<string> = new Set(['stdout', 'stderr', 'exit.json']);
 const OUTPUT_KEPT_BYTES = 64 * 2 ** 20;
@@ -36,7 +39,7 @@ export class Evictor implements Isolator {
   /** The writers that were evicted for the growth of a volume, by `writerKey`. */
   private readonly held: Map<string, { readonly gauge: Gauge<Container>; readonly message: string }> =
     new Map();
-  /** A later task of the same id gets the sandbox's path, but not its inode. */
+  /** The containers that ended recently. The inode tells a sandbox from that of a later task with the same id and path. */
   private ended: { readonly container: Container; readonly atMs: number; readonly inode: number }[] = [];
 
   constructor(options: EvictorOptions, ports: WatchPorts) {
@@ -56,7 +59,10 @@ export class Evictor implements Isolator {
     for (const watch of this.watches) watch.start();
   }
 
-  /** An eviction frees nothing of a volume, so its writer would take the rest of the disk. */
+  /**
+   * Refuses to start a writer that was evicted for its volume while the disk is still short. An eviction frees nothing
+   * in a volume, so the writer would fill the rest of the disk.
+   */
   prepare(container: Container, order: SpawnOrder): SpawnOrder | Promise<SpawnOrder> {
     const hold = this.held.size === 0 ? undefined : this.held.get(this.writerKey(container));
     if (hold === undefined) return order;
@@ -70,7 +76,7 @@ export class Evictor implements Isolator {
     });
   }
 
-  /** The kill may have come between two processes of the container. */
+  /** Repeats the kill of an evicted container, since the first kill may have come while it was between two processes. */
   check(container: Container): Limitation | undefined {
     return this.evictedForDisk.get(container);
   }
@@ -115,7 +121,7 @@ export class Evictor implements Isolator {
     }
   }
 
-  /** Another job may still mount the volume, to clean it up. */
+  /** Identifies a workload together with its volumes, so that another job can still mount a volume to clean it up. */
   private writerKey(container: Container): string {
     const { launch, frameworkId } = container;
     const directories = this.options.writableVolumes(container).map(({ directory }) => directory);
@@ -135,7 +141,7 @@ export class Evictor implements Isolator {
       }));
   }
 
-  /** Their sandboxes may have results that somebody waits for. */
+  /** Ended tasks count as stateful, since their sandboxes may hold results that somebody waits for. */
   private endedUsers(): DiskUser[] {
     const sinceMs = this.ports.clock.monotonicMs() - ENDED.keptMs;
     return this.ended
@@ -158,7 +164,7 @@ export class Evictor implements Isolator {
     );
   }
 
-  /** The task's last output stays, since it may say what went wrong. */
+  /** Deletes the sandbox's files, except for the task's last output, which may show what went wrong. */
   private freeSandbox({ sandbox }: Container): void {
     let keptBytes = 0;
     const keep = (name: string): boolean => {

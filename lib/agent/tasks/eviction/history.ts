@@ -1,14 +1,14 @@
 // Finds the task that took the last of a resource. It is pure, and the same for memory, disk space and inodes.
 
-/** Something of a task that grows: its memory, its sandbox, or one of its volumes. */
+/** What a task uses of a resource in one place: its memory, its sandbox, or one of its volumes. */
 export interface TaskConsumption<Task> {
   readonly task: Task;
-  /** NaN if it could not be measured. */
+  /** The amount in use, or NaN if it could not be measured. */
   readonly used: number;
   readonly reserved: number;
-  /** False for a volume, which may have been large before the first sample that has it. */
+  /** False for a volume, which may already be large when it is first sampled. */
   readonly startsEmpty: boolean;
-  /** Its task may have data to lose. */
+  /** True if the task may have data to lose. */
   readonly stateful: boolean;
 }
 
@@ -24,15 +24,15 @@ export interface Cause<Task> extends TaskConsumption<Task> {
   readonly withinMs: number;
 }
 
-/** A stateful task that needs longer than this for its growth counts as steady. */
+/** A stateful task whose growth took longer than this counts as steady, and is not evicted. */
 const STEADY_MS = 600_000;
-/** Together with the spacing, the samples cover at least the threshold. */
+/** With `SAMPLES_PER_THRESHOLD` as their spacing, the kept samples span at least the threshold. */
 const SAMPLES_KEPT = 128;
 const SAMPLES_PER_THRESHOLD = 64;
 
-/** Samples are kept by how much was free, and not by age, so a leak that takes a week is found like one that takes a second. */
+/** Keeps samples by the amount that was free instead of by age, so a leak over a week is found as well as one over a second. */
 export class UsageHistory<Task> {
-  /** Oldest first. Each had more free than all later ones. */
+  /** Oldest first. Each sample has more `free` than all later ones. */
   private samples: EvictionSample<Task>[] = [];
 
   get latest(): EvictionSample<Task> | undefined {
@@ -49,12 +49,13 @@ export class UsageHistory<Task> {
     this.samples = [];
   }
 
-  /** What to evict. Undefined if enough is free, or if no task is to blame. */
+  /** Returns what to evict. Undefined if enough is free, or if no task caused the shortage. */
   cause(threshold: number): Cause<Task> | undefined {
     const now = this.latest;
     if (now === undefined || now.free >= threshold) return undefined;
     const amount = Math.min(Math.max(now.free, threshold / 8), threshold / 2);
-    // A task that grew and then settled is in the longer period only. One that is merely busy is in the shorter only.
+    // Require growth in both periods. A task that grew and then settled shows only in the longer, and a merely busy one
+    // only in the shorter.
     const stillGrowing = new Set(this.takersOfLast(amount / 4, now).map(({ key }) => key));
     const causes = this.takersOfLast(amount, now).filter(
       ({ key, used, reserved }) => stillGrowing.has(key) && used > reserved,
@@ -64,7 +65,10 @@ export class UsageHistory<Task> {
     return causes.find(({ withinMs }) => withinMs <= STEADY_MS);
   }
 
-  /** Those that grew most while the last `amount` was used up, in that order. None unless tasks took half of it. */
+  /**
+   * Returns what grew most while the last `amount` was used up, largest growth first. Empty unless tasks caused half of
+   * that loss.
+   */
   private takersOfLast(amount: number, now: EvictionSample<Task>): Cause<Task>[] {
     const before = this.samples.findLast(({ free }) => free >= now.free + amount);
     if (before === undefined) return [];

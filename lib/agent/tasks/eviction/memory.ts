@@ -18,7 +18,10 @@ export interface MemoryUser {
   readonly stateful: boolean;
 }
 
-/** One for the host, and one for each cgroup that limits the agent together with its tasks, as that of a container does. */
+/**
+ * Returns a reader for the host's memory, and one for each cgroup that limits the agent together with its tasks, as
+ * when the agent runs in a container.
+ */
 export function memoryReaders(): (() => HostMemory)[] {
   return [hostMemory, ...limitingCgroups().map((cgroup) => () => cgroupMemory(cgroup))];
 }
@@ -39,7 +42,10 @@ export function memoryGauges(
   }));
 }
 
-/** Mapped files and shared memory do not count: each process of a database would add the same buffers again. */
+/**
+ * Measures each container's anonymous memory. With mapped files and shared memory, a database's buffers would count
+ * once per process.
+ */
 function measure(users: readonly MemoryUser[]): Map<string, TaskConsumption<Container>> {
   const holdings = new Map<string, TaskConsumption<Container>>();
   const processes = users.length === 0 ? [] : processUsage();

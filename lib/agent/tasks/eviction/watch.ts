@@ -3,20 +3,20 @@ import { UsageHistory, type Cause, type EvictionSample } from './history.js';
 
 export interface Level {
   readonly free: number;
-  /** Below it the host is under pressure. 0: never. */
+  /** The host is under pressure when `free` is below this. 0 turns eviction off. */
   readonly threshold: number;
 }
 
 /** One resource of the host. */
 export interface Gauge<Task> {
   readonly resource: 'memory' | 'disk space' | 'inodes';
-  /** How fast a task can use it up. */
+  /** The fastest rate at which a task can use the resource up. It sets the polling interval. */
   readonly fastestPerSecond: number;
-  /** Cheap. */
+  /** Reads the free amount, which is cheap. */
   level(): Promise<Level>;
-  /** Expensive. */
+  /** Measures what each task uses, which is expensive. */
   holdings(): Promise<EvictionSample<Task>['holdings']>;
-  /** Frees what no task needs, for as long as `isShort` says so. */
+  /** Frees what no task needs while `isShort` returns true. */
   readonly reclaim?: (isShort: () => Promise<boolean>) => Promise<void>;
 }
 
@@ -93,24 +93,24 @@ export class PressureWatch<Task> {
     const { free, threshold } = await gauge.level();
     const atMs = clock.monotonicMs();
     this.nextSampleMs = atMs + Math.max(IDLE.intervalMs, (atMs - startedMs) / IDLE.timeShare);
-    // What was taken during the measurement may be missing from it.
+    // The level moved during the measurement, which may therefore be incomplete. Measure again at the next poll.
     if (hasMoved(before.free, { free, threshold })) this.nextSampleMs = atMs;
     history.add({ atMs, free, holdings }, threshold);
     const cause = history.cause(threshold);
     if (cause === undefined) return;
-    // Reclaiming moves the level, so this sample says nothing about the next poll.
+    // Reclaiming changes the level, so measure again at the next poll.
     this.nextSampleMs = atMs;
     const isShort = async (): Promise<boolean> => !this.closed && (await gauge.level()).free < threshold;
     await gauge.reclaim?.(isShort);
     const level = await gauge.level();
     if (this.closed || level.free >= (cause.stateful ? threshold / 2 : threshold)) return;
-    // The next eviction needs growth after this one, however long the resource takes to come back.
+    // Forget the samples, so that another eviction needs new growth, even if the resource is freed slowly.
     history.clear();
     this.evict(cause, level);
   }
 }
 
-/** The closer the threshold, the less counts as a move. */
+/** Whether the level has changed enough to measure again. Near the threshold, a smaller change is enough. */
 function hasMoved(freeBefore: number, { free, threshold }: Level): boolean {
   return Math.abs(free - freeBefore) >= Math.max(threshold / 16, (free - threshold) / 4);
 }

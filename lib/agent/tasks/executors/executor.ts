@@ -41,7 +41,7 @@ export interface ExecutorContext extends ExecutorOptions {
   readonly deliveriesAllowed: () => boolean;
   /** Kills a task of a pod, unless it is being killed or has ended. */
   readonly killTask: (task: AgentTask) => void;
-  /** The exit of the process is durable, or the disk has refused it. */
+  /** Called once the process's exit is durable, or the disk has refused to record it. */
   readonly onExited: (executor: Executor) => void;
 }
 
@@ -55,12 +55,12 @@ export class Executor implements ProcessOwner {
   readonly record: ExecutorRecord;
   readonly processName: TaskRef;
   readonly tasks: ExecutorTasks;
-  /** Null until the task supervisor has reported the start, and after the exit. */
+  /** The executor's pid. Null until the task supervisor has reported the start, and after the exit. */
   pid: number | null = null;
-  /** Whether it has subscribed to this agent process. */
+  /** Whether the executor has subscribed to this agent process. */
   hasSubscribed = false;
   private readonly context: ExecutorContext;
-  /** Its process is held back until one of its tasks has its volumes. */
+  /** True while the process's start waits for one of the executor's tasks to get its volumes. */
   private deferred = false;
   private stream: AgentEventStream | null = null;
   private subscribeTimer: TimerHandle | null = null;
@@ -79,7 +79,7 @@ export class Executor implements ProcessOwner {
     return this.record.exit === null && !this.record.shuttingDown;
   }
 
-  /** The record is durable. A run whose tasks have all ended by now gets no process. */
+  /** Starts the process, once the run's record is durable. A run whose tasks have all ended by then gets no process. */
   start(): void {
     this.deferred = this.awaitsVolumes;
     if (this.deferred) return;
@@ -87,12 +87,12 @@ export class Executor implements ProcessOwner {
     else this.onEnded({ kind: 'cancelled' });
   }
 
-  /** One of its tasks has ended, or has got its volumes. */
+  /** Retries a deferred start. Called when one of the executor's tasks has ended or has got its volumes. */
   resume(): void {
     if (this.deferred) this.start();
   }
 
-  /** An earlier agent process wrote the record. */
+  /** Resumes a run that an earlier agent process recorded. */
   recover(): void {
     this.deferred = this.awaitsVolumes;
     if (this.deferred) return;
@@ -107,7 +107,7 @@ export class Executor implements ProcessOwner {
     return () => void this.waiting.delete(callback);
   }
 
-  /** Replaces the stream that the executor had before. */
+  /** Handles a SUBSCRIBE call. The new stream replaces the executor's previous one. */
   subscribe(stream: AgentEventStream, unacknowledged: Unacknowledged): void {
     const { executor, containerId } = this.record;
     this.stream?.close();
@@ -128,7 +128,7 @@ export class Executor implements ProcessOwner {
     this.advance();
   }
 
-  /** To be called when a launch or a kill has come for one of its tasks. */
+  /** Delivers waiting tasks, or shuts down an unused executor. Call it after a launch or a kill of one of its tasks. */
   advance(): void {
     if (!this.acceptsTasks || !this.hasSubscribed) return;
     // Like Mesos, the agent tolerates an executor without a stream, but only while it has nothing to send.
@@ -137,8 +137,7 @@ export class Executor implements ProcessOwner {
     else if (this.context.deliveriesAllowed()) this.tasks.deliver();
   }
 
-  /** Best effort. */
-  /** False if it was dropped. */
+  /** Sends a framework message to the executor, best effort. Returns false if the message was dropped. */
   message(data: Uint8Array): boolean {
     if (!this.acceptsTasks || this.stream === null) return false;
     this.stream.send({ kind: 'message', data });
@@ -161,8 +160,8 @@ export class Executor implements ProcessOwner {
   }
 
   /**
-   * Does what Mesos's default executor does with its tasks, from their records alone: a task that fails or is killed
-   * takes its group with it, and the executor and its tasks end together.
+   * Applies the rules of Mesos's default executor, using only the tasks' records: if a task fails or is killed, the
+   * rest of its group is killed, and the executor and its tasks end together.
    */
   alignPods(): void {
     if (!this.isBuiltin) return;
@@ -177,7 +176,7 @@ export class Executor implements ProcessOwner {
     this.killAfter(0);
   }
 
-  /** Lets go of the stream and the timers. */
+  /** Closes the stream and cancels the timers. */
   close(): void {
     this.closeStream();
     this.cancelSubscribeTimer();
@@ -219,7 +218,7 @@ export class Executor implements ProcessOwner {
     return this.record.executor.builtin === true;
   }
 
-  /** All its tasks were killed before it got any. Many executors would wait for a first task for ever. */
+  /** Whether all tasks ended before any was delivered. Many executors would then wait for a first task for ever. */
   private get isUnused(): boolean {
     return !this.record.used && this.tasks.allEnded;
   }

@@ -3,7 +3,7 @@ import type { Ending } from '../processes/processes.js';
 import { endingStatus, limitedState } from '../statuses.js';
 import type { AgentTaskStatus } from '../../common/types.js';
 
-/** What the agent itself reports about the tasks of an executor: states and reasons as Mesos pairs them. */
+/** The status of a task that was killed before delivery. In this file, states and reasons are paired as in Mesos. */
 
 export function killedUndeliveredStatus(): AgentTaskStatus {
   const message = 'Killed before delivery to the executor';
@@ -39,7 +39,7 @@ export function reregistrationTimeoutStatus(limitMs: number): AgentTaskStatus {
   return { state: 'GONE', source: 'AGENT', reason: 'EXECUTOR_REREGISTRATION_TIMEOUT', message };
 }
 
-/** For the tasks that an executor leaves behind. */
+/** Returns the status of the tasks that are left when their executor ends. */
 export function executorEndingStatus(ending: Ending): AgentTaskStatus {
   switch (ending.kind) {
     case 'exited': {
@@ -61,7 +61,7 @@ export function executorEndingStatus(ending: Ending): AgentTaskStatus {
   }
 }
 
-/** As waitpid(2) reports it; null if the process never started or its exit is unknown. */
+/** Returns the status as waitpid(2) reports it, or null if the process never started or its exit is unknown. */
 export function waitStatusOf(ending: Ending): number | null {
   if (ending.kind !== 'exited') return null;
   const { exit } = ending;

@@ -24,9 +24,9 @@ import { Executor, type ExecutorContext, type ExecutorOptions } from './executor
 import { agentStoppedStatus, executorGoneStatus, unauthorizedStatus } from './statuses.js';
 
 export interface ExecutorTableOptions extends ExecutorOptions {
-  /** Must be unpredictable: it draws the executors' tokens. */
+  /** Must be unpredictable, since it generates the executors' tokens. */
   readonly random: Random;
-  /** The records of a run are gone; its sandbox is only of interest to people. */
+  /** Called when a run's records are removed. The agent no longer needs its sandbox. */
   readonly onExecutorRemoved: (run: RunRef) => void;
 }
 
@@ -35,7 +35,7 @@ const TOKEN_BYTES = 32;
 
 /** The executor runs of the agent, from the first launch that names one until the masters have committed its exit. */
 export class AgentRunTable implements TaskRunner {
-  /** Between schedulers and executors, in both directions. An invalid one was dropped. */
+  /** Counts framework messages in both directions. `invalid` counts the dropped ones. */
   readonly messages = { valid: 0, invalid: 0 };
   private readonly options: ExecutorTableOptions;
   private readonly context: ExecutorContext;
@@ -73,7 +73,10 @@ export class AgentRunTable implements TaskRunner {
     return [...this.runs.values()].map(({ ref }) => ref);
   }
 
-  /** Runs of custom executors that have not exited. There are two only while one that the masters do not know is shutting down. */
+  /**
+   * Returns a custom executor's runs that have not exited. There are two only while a run that the masters do not know
+   * is shutting down.
+   */
   live(ref: ExecutorRef): Executor[] {
     return [...(this.byExecutor.get(executorKey(ref)) ?? [])].filter(isLiveCustom);
   }
@@ -82,7 +85,7 @@ export class AgentRunTable implements TaskRunner {
     return [...this.runs.values()].filter(isLiveCustom);
   }
 
-  /** Takes up the runs of an earlier agent process. To be called before their tasks are recovered. */
+  /** Loads the runs of the previous agent process. Call it before their tasks are recovered. */
   load(): void {
     for (const record of this.options.checkpoint.model.executors.values()) {
       const executor = this.track(record);
@@ -117,7 +120,10 @@ export class AgentRunTable implements TaskRunner {
     if (task.record.task.executor !== undefined) executor!.advance();
   }
 
-  /** A custom executor runs a task as its own user, and an earlier launch may have been allowed more than this one. */
+  /**
+   * Refuses a task whose launch may not run as the executor's user. A custom executor runs every task as its own user,
+   * and the launch that started it may have had more rights.
+   */
   private refusal({ record }: Executor, { record: { task } }: AgentTask): AgentTaskStatus | null {
     const { authorized, launchRevision } = task;
     const { agentId } = this.options.checkpoint.model;
@@ -129,7 +135,8 @@ export class AgentRunTable implements TaskRunner {
 
   recover(task: AgentTask): void {
     const executor = this.executorOf(task);
-    // Damage to the last record of the log looks like a torn write, and that record may have been a delivery.
+    // After a torn write, assume that the task was sent: damage to the log's last record looks the same, and that
+    // record may have been the delivery.
     executor?.tasks.add(task, task.record.delivered === true || this.options.checkpoint.tornBytes > 0);
     if (task.phase === 'ended') return;
     if (executor?.record.exit !== null) {
@@ -137,7 +144,7 @@ export class AgentRunTable implements TaskRunner {
     } else if (task.record.killGraceMs !== null) executor.tasks.kill(task);
   }
 
-  /** To be called once all tasks are recovered. */
+  /** Reconnects the tasks of pods with their executors. Call it once all tasks are recovered. */
   recoverPods(): void {
     for (const task of this.context.ledger.all()) {
       if (task.record.task.pod !== undefined) this.executorOf(task)?.tasks.add(task, true);
@@ -166,7 +173,7 @@ export class AgentRunTable implements TaskRunner {
     });
   }
 
-  /** A task may start, so its run must have a process. */
+  /** Starts the task's executor if its start was deferred. */
   resume(task: AgentTask): void {
     this.executorOf(task)?.resume();
   }
@@ -208,7 +215,7 @@ export class AgentRunTable implements TaskRunner {
   }
 
   shutDown(run: RunRef): void {
-    // A run that never reached the agent is reported as exited too, and a late launch cannot start it.
+    // For a run that never reached the agent, record a placeholder. Its exit is then reported, and a late launch cannot start it.
     const unseen = {
       ...runOf(run),
       command: { problem: 'never launched' },
@@ -228,18 +235,18 @@ export class AgentRunTable implements TaskRunner {
     this.messages[delivered.includes(true) ? 'valid' : 'invalid']++;
   }
 
-  /** Best effort: dropped while the agent has no master. */
+  /** Sends a framework message to the scheduler, best effort. It is dropped while the agent has no master. */
   toScheduler({ frameworkId, executorId }: ExecutorRef, data: Uint8Array): void {
     this.messages[this.send === null ? 'invalid' : 'valid']++;
     this.send?.({ kind: 'executor-message', frameworkId, executorId, data });
   }
 
-  /** The agent stops with its tasks. */
+  /** Shuts down all executors, when the agent stops together with its tasks. */
   shutDownAll(graceMs: number): void {
     for (const executor of this.runs.values()) executor.shutDown(agentStoppedStatus(), graceMs);
   }
 
-  /** The masters have removed the agent, so no exit is reported. Calls back when no run is left. */
+  /** Shuts down all executors of a removed agent, without reporting their exits. Calls back when no run is left. */
   abandonAll(onEmpty: () => void): void {
     for (const executor of this.runs.values()) executor.shutDown();
     this.allExited(() => {
@@ -297,7 +304,7 @@ export class AgentRunTable implements TaskRunner {
     });
   }
 
-  /** One record drops the run and raises the known revision, so no older member can launch the run again. */
+  /** One record both drops the run and raises the known revision, so that a lagging master cannot launch the run again. */
   private remove(executor: Executor, revision: number): void {
     this.exited.delete(executor);
     this.runs.delete(runKey(executor.ref));
@@ -316,7 +323,10 @@ function isLiveCustom({ record }: Executor): boolean {
   return record.exit === null && !record.executor.builtin;
 }
 
-/** A read-only volume is a mount, which a custom executor gets only at its start. A later task would get a writable link. */
+/**
+ * Refuses a task that needs a new read-only volume in a running custom executor. Such a volume is a mount, which the
+ * executor gets only at its start, so the task would get a writable link.
+ */
 function readOnlyRefusal(
   { record, tasks }: Executor,
   { record: { task } }: AgentTask,

@@ -9,7 +9,7 @@ import type { AgentEventStream, ExecutorUpdate, Unacknowledged } from './types.j
 /** Why an update is refused. */
 export type UpdateRefusal = 'foreign-task' | 'too-many-updates';
 
-/** Of one task, recorded here and not yet committed by the masters. A terminal update is always accepted. */
+/** The limits on one task's updates that the masters have not yet committed. A terminal update is always accepted. */
 export const PENDING_LIMITS: { readonly updates: number; readonly bytes: number } = {
   updates: 1000,
   bytes: 4 << 20,
@@ -19,7 +19,7 @@ export interface ExecutorTasksOptions {
   readonly checkpoint: AgentCheckpoint;
   readonly ledger: TaskLedger;
   readonly logger: Logger;
-  /** The executor's present stream. */
+  /** Returns the executor's current event stream. */
   readonly stream: () => AgentEventStream | null;
 }
 
@@ -30,11 +30,11 @@ export interface ExecutorTasksOptions {
 export class ExecutorTasks {
   private readonly run: RunRef;
   private readonly options: ExecutorTasksOptions;
-  /** Until their records are removed. */
+  /** A task stays here until its record is removed. */
   private readonly tasks: Map<TaskId, AgentTask> = new Map();
   /** The tasks that certainly were not sent. */
   private readonly unsent: Set<AgentTask> = new Set();
-  /** The unsent tasks whose delivery is not on its way to the disk. */
+  /** The unsent tasks whose delivery is not yet being written to the log. */
   private readonly queued: Set<AgentTask> = new Set();
 
   constructor(run: RunRef, options: ExecutorTasksOptions) {
@@ -42,7 +42,7 @@ export class ExecutorTasks {
     this.options = options;
   }
 
-  /** No task is left, so all terminal updates are committed. */
+  /** True once all tasks are removed, which means that their terminal updates are committed. */
   get isEmpty(): boolean {
     return this.tasks.size === 0;
   }
@@ -107,7 +107,7 @@ export class ExecutorTasks {
     };
     if (task?.phase !== 'active' || this.unsent.has(task) || task.record.uuids?.includes(uuid) === true) {
       logger.debug({ ...this.run, taskId, state }, 'a repeated or late update of an executor is ignored');
-      // The first copy may still be on its way to the disk.
+      // Acknowledge after a barrier, since the first copy of the update may not be durable yet.
       checkpoint.barrier(acknowledge);
       return null;
     }
@@ -120,7 +120,7 @@ export class ExecutorTasks {
 
   /** Brings the tasks in line with what a subscribing executor says it has. */
   reconcile({ tasks, updates }: Unacknowledged): void {
-    // A refused one stays unacknowledged.
+    // A refused update stays unacknowledged.
     for (const update of updates) this.update(update, () => {});
     const received = new Set([...tasks, ...updates.map(({ taskId }) => taskId)]);
     for (const task of this.live()) {

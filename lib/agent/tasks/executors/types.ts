@@ -28,22 +28,22 @@ export interface ExecutorUpdate {
   readonly encoded: string;
 }
 
-/** What an executor has not had acknowledged when it subscribes. */
+/** The unacknowledged tasks and updates that an executor lists in its SUBSCRIBE. */
 export interface Unacknowledged {
   readonly tasks: readonly TaskId[];
   readonly updates: readonly ExecutorUpdate[];
 }
 
 export interface ExecutorTiming {
-  /** From the start of an executor's process to its SUBSCRIBE. */
+  /** The time allowed from the start of an executor's process to its SUBSCRIBE. */
   readonly registrationTimeoutMs: number;
-  /** From an agent's restart to the next SUBSCRIBE of an executor. */
+  /** The time allowed from an agent's restart to an executor's next SUBSCRIBE. */
   readonly reregistrationTimeoutMs: number;
-  /** From SHUTDOWN to SIGKILL, unless the ExecutorInfo has a `shutdown_grace_period`. */
+  /** The time from SHUTDOWN to SIGKILL, unless the ExecutorInfo has a `shutdown_grace_period`. */
   readonly shutdownGraceMs: number;
 }
 
-/** Mesos's defaults, except that it waits 2 s for a re-registration. pymesos backs off for up to 15 s. */
+/** Mesos's defaults, except for re-registration: Mesos waits only 2 s, but pymesos backs off for up to 15 s. */
 export const EXECUTOR_TIMING: ExecutorTiming = {
   registrationTimeoutMs: 60_000,
   reregistrationTimeoutMs: 30_000,

@@ -30,7 +30,7 @@ export class AccessIsolator implements Isolator {
     this.options = options;
   }
 
-  /** Earlier releases left these directories open. Whoever runs in one is admitted before it is closed. */
+  /** Closes the directories that earlier releases left open to all users, after admitting the users whose tasks run in them. */
   recover(containers: readonly Container[]): void {
     const { existing, sharedWith, platform } = this.options;
     const open = new Set(existing().filter(isOpenToOthers));
@@ -58,7 +58,7 @@ export class AccessIsolator implements Isolator {
     return order;
   }
 
-  /** The tasks of a running executor bring volumes with them. */
+  /** Admits a running executor to the volumes of its new tasks. */
   update(container: Container): void {
     if (container.executor !== undefined) this.admitTo(this.options.sharedWith(container), container);
   }
@@ -72,7 +72,7 @@ export class AccessIsolator implements Isolator {
     const owner = ownerOf(container.sandbox) ?? 0;
     const accounts = owner === 0 ? this.options.accountsOf(container) : [];
     for (const directory of added) {
-      // The task was given this directory, and cannot do without it.
+      // If the ACL cannot be set, open the directory to all, since the task cannot run without it.
       if (!this.tryAdmit(directory, [owner])) openToAll(directory);
       this.tryAdmit(directory, accounts);
     }
@@ -120,7 +120,7 @@ function ownerOf(directory: string): number | undefined {
   return fs.statSync(directory, { throwIfNoEntry: false })?.uid;
 }
 
-/** No release made one writable by all, so that is its owner's choice, and stays. */
+/** A world-writable directory does not count: no release created one, so its owner chose that mode. */
 function isOpenToOthers(directory: string): boolean {
   const mode = fs.statSync(directory, { throwIfNoEntry: false })?.mode ?? 0;
   return (mode & 0o005) !== 0 && (mode & 0o002) === 0;

@@ -18,7 +18,10 @@ export function balancerSandboxIsolator(directory: string, logger: Logger): Isol
   };
 }
 
-/** A load balancer must start on a full disk too. */
+/**
+ * Records the new sandbox, and returns the previous one. Errors are only logged, since a load balancer must also start
+ * on a full disk.
+ */
 async function exchange(file: string, sandbox: string, logger: Logger): Promise<string> {
   const previous = await readFile(file, 'utf8').catch(() => '');
   await writeFile(file, sandbox, { mode: 0o600 }).catch((error: unknown) =>

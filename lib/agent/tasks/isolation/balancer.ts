@@ -6,7 +6,7 @@ import { lowerOomScore } from '../../common/platform/oom-score.js';
 import { markOf } from './containers.js';
 import type { Container, Isolator } from './types.js';
 
-/** A process may fork between the listing and its change. */
+/** Several passes are needed, because a process may fork between being listed and being changed. */
 const MOST_PASSES = 4;
 
 /** Protects the load balancer's processes from the OOM killer, and raises their priority. Its cgroup's weight is set with its limits. */
@@ -17,7 +17,7 @@ export class BalancerIsolator implements Isolator {
     this.cgroupOf = cgroupOf;
   }
 
-  /** The variable saves the package of release 0.5.0 a start of `tepui lb --help`. */
+  /** Sets LB_HAS_STOP_FLAGS, so that the `lb` package of 0.5.0 need not look for the flags with `tepui lb --help`. */
   prepare({ isBalancer }: Container, order: SpawnOrder): SpawnOrder {
     return isBalancer ? { ...order, env: { ...order.env, LB_HAS_STOP_FLAGS: '1' } } : order;
   }
@@ -33,14 +33,17 @@ export class BalancerIsolator implements Isolator {
     }
   }
 
-  /** HAProxy is no descendant of the leader. Any process can give itself a task's mark, so the user must match too. */
+  /**
+   * Returns the load balancer's processes. HAProxy does not descend from the leader, so without a cgroup it is found by
+   * the task's mark. Any process can give itself that mark, so the user must match too.
+   */
   private members(container: Container, leader: number): number[] {
     const cgroup = this.cgroupOf(container);
     if (cgroup !== undefined) return processesIn(cgroup);
     const platform = thisPlatform();
     const identity = identityOf(platform, leader);
     if (identity === undefined) return [];
-    // With the leader, older processes do not count. The supervisor is one, and has the mark while it starts the task.
+    // Passing the leader excludes older processes, such as the supervisor, which has the mark while it starts the task.
     const marked = platform.membersOf([{ leader: identity, leaderIsOurs: false, mark: markOf(container) }]);
     return marked.filter((pid) => realUser(pid) === realUser(leader));
   }

@@ -30,7 +30,8 @@ export class ClosedParentIsolator implements Isolator {
     if (uid === 0 || hasImage((task ?? executor)?.container)) return order;
     const closed = parentsOf(this.directory.root).find((one) => !mayEnter(one, uid, groups));
     if (closed === undefined) return order;
-    // Root in a container often may not mount. A task that uses only relative paths still works there.
+    // Root inside a container often may not mount. The task then starts without the cover, and works if it uses only
+    // relative paths.
     this.mayMount ??= canUnshareMounts();
     return this.mayMount ? this.withCover(closed, order) : order;
   }
@@ -58,7 +59,7 @@ function canUnshareMounts(): boolean {
   }
 }
 
-/** From the outermost one on. */
+/** Returns the directory's ancestors, outermost first. */
 function parentsOf(directory: string): string[] {
   const parent = path.dirname(directory);
   return parent === directory ? [] : [...parentsOf(parent), parent];

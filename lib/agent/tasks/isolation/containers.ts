@@ -51,12 +51,12 @@ export class Containers {
     return [...this.live.values()];
   }
 
-  /** Those whose process has started. */
+  /** Returns the containers whose process has started. */
   running(): Container[] {
     return [...this.live.values()].filter(({ pid }) => pid !== null);
   }
 
-  /** By the name of its process: see `tasks/processes/names.ts`. */
+  /** Finds a container by the name of its process: see `tasks/processes/names.ts`. */
   get(name: TaskRef): Container | undefined {
     return this.live.get(taskKey(name));
   }
@@ -73,7 +73,7 @@ export class Containers {
     return load;
   }
 
-  /** Empty for a container in the host's network. */
+  /** Returns the networks in which the container has its own address. Empty in the host's network. */
   networks(container: Container): mesos.NetworkInfo[] {
     return this.options.isolators.flatMap((isolator) => isolator.networks?.(container) ?? []);
   }
@@ -90,7 +90,7 @@ export class Containers {
     return this.options.isolators.flatMap((isolator) => isolator.imageObstacle?.() ?? [])[0];
   }
 
-  /** A process inside the container. That of the task supervisor's child is the runtime's, if the task has an image. */
+  /** Returns a process inside the container. With an image, `container.pid` is not one: it is the OCI runtime. */
   programPid(container: Container): number | undefined {
     const [inner] = this.options.isolators.flatMap((isolator) => isolator.programPid?.(container) ?? []);
     return inner ?? container.pid ?? undefined;
@@ -144,7 +144,10 @@ export class Containers {
     return process.getuid?.() === 0 && isRoot({ uid, gid, groups });
   }
 
-  /** For a caller who may not run commands as root. Throws PERMISSION_DENIED if the container's user is root by another name. */
+  /**
+   * Throws PERMISSION_DENIED if the container's user is root by another name. Used for callers who may not exec as
+   * root.
+   */
   checkNotRoot(container: Container): void {
     if (this.runsAsRoot(container))
       throw new TepuiError(
@@ -153,7 +156,7 @@ export class Containers {
       );
   }
 
-  /** To be called when the resources of a container have grown, before its new task may use them. */
+  /** Applies a container's current resources. Call it after they have grown, before a new task may use them. */
   update(name: TaskRef): void {
     const container = this.get(name);
     if (container === undefined || container.pid === null) return;
@@ -161,7 +164,7 @@ export class Containers {
   }
 
   async prepare(given: SpawnOrder, signal: AbortSignal): Promise<SpawnOrder> {
-    // An earlier order was lost with the connection to the supervisor.
+    // A container that already exists belongs to an earlier order, which was lost with the connection to the supervisor.
     if (this.live.has(taskKey(given))) await this.destroy(given);
     const container = this.track(given);
     if (container === undefined) return given;
@@ -202,7 +205,10 @@ export class Containers {
     return false;
   }
 
-  /** A supervisor is connected, and these are all the processes that it has or is about to get. */
+  /**
+   * Reconciles the containers with a supervisor that has connected. `held` lists every process that it has or is about
+   * to get.
+   */
   align(held: readonly HeldTask[]): void {
     for (const task of held) if (task.state.kind === 'ended') this.noteOutcome(task, task.state.outcome);
     const alive = held.filter(({ state }) => state.kind !== 'ended');
@@ -230,14 +236,14 @@ export class Containers {
     if (container) this.options.onMemoryKill?.(container, outcome.limitation.message, outcome.exit.atMs);
   }
 
-  /** Its process is gone, or was never started. */
+  /** Called when a container's process has ended, or was never started. */
   exited(name: TaskRef): void {
     const container = this.get(name);
     if (container?.restartable === true) container.pid = null;
     else void this.destroy(name);
   }
 
-  /** Never rejects. */
+  /** Removes a container by undoing its isolators. Never rejects. */
   async destroy(name: TaskRef): Promise<void> {
     const container = this.get(name);
     if (container === undefined) return;
@@ -251,7 +257,10 @@ export class Containers {
     this.destructions.delete(destruction);
   }
 
-  /** Like `destroy`, but resolves as soon as no process is left for certain. Without cgroups, only a complete removal proves that. */
+  /**
+   * Like `destroy`, but resolves as soon as all processes are certainly gone. Without cgroups, only the complete
+   * removal proves that.
+   */
   vacate(name: TaskRef): Promise<void> {
     const container = this.get(name);
     const hadCgroup = container !== undefined && this.cgroup(container) !== undefined;
@@ -285,7 +294,7 @@ export class Containers {
     }
   }
 
-  /** Kept, since making it runs the host's tools to look the user up. */
+  /** Caches the order, since building it runs the host's tools to look up the user. */
   private orderForChecks(container: Container): SpawnOrder | undefined {
     const order = this.checkOrders.get(container) ?? this.options.records.orderOf(container);
     this.checkOrders.set(container, order);
@@ -353,7 +362,7 @@ export class Containers {
   }
 }
 
-/** Far above any limit that somebody would set, and exact in a double. */
+/** Returns the rlimit value that marks a container's processes. It is far above any real limit, and exact in a double. */
 export function markOf({ id }: Container): number {
   return 2 ** 52 + Number.parseInt(id.slice(0, 13), 16);
 }

@@ -6,7 +6,7 @@ export function requestOf(container: Container, name: string): number {
   return add(sumsOf(container).map((sum) => sum.request(name)));
 }
 
-/** What it may use at most. A task's `limits` replace its request, and may be infinite. */
+/** Returns the most that a container may use of a resource. A task's `limits` replace its request, and may be infinite. */
 export function limitOf(container: Container, name: string): number {
   return add(sumsOf(container).map((sum) => sum.limit(name)));
 }
@@ -23,7 +23,7 @@ function sumsOf(container: Container): readonly DemandSum[] {
   return container.sums?.() ?? [DemandSum.of([container.executor ?? {}, ...container.tasks()])];
 }
 
-/** Mesos counts in thousandths. */
+/** Sums the amounts, rounded to thousandths as in Mesos. */
 function add(amounts: readonly number[]): number {
   return Math.round(1000 * amounts.reduce((total, one) => total + one, 0)) / 1000;
 }

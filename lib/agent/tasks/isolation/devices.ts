@@ -8,11 +8,11 @@ import type { IsolationSettings } from './settings.js';
 import type { Container, Isolator } from './types.js';
 
 const VISIBLE_GPUS = 'CUDA_VISIBLE_DEVICES';
-/** CUDA opens these beside the file of a GPU. All containers share them. */
+/** The device files that CUDA opens besides a GPU's own. All containers share them. */
 const CONTROL_FILES = ['nvidiactl', 'nvidia-uvm', 'nvidia-uvm-tools'];
 
 export interface GivenGpus {
-  /** Device files, or else numbers. */
+  /** The container's GPUs, as device files or else as numbers. */
   readonly own: readonly string[];
   /** The agent's other GPUs. */
   readonly others: readonly string[];
@@ -27,10 +27,10 @@ export interface GivenGpus {
 export class DevicesIsolator implements Isolator {
   readonly enforces: readonly string[];
   private readonly declared: IsolationSettings['devices'];
-  /** "0", "1", … Empty if the GPUs have files. */
+  /** The GPUs' numbers: "0", "1", … Empty if the GPUs are declared with device files. */
   private readonly gpuNumbers: readonly string[];
   private readonly hides: boolean;
-  /** Keeps the assignments across agent restarts. It is not synced, since no container outlives the host. */
+  /** The file that keeps the assignments across agent restarts. It is not synced, since no container survives a reboot. */
   private readonly file: string;
   /** Container ids by device file or GPU number. */
   private readonly owners: Map<string, string> = new Map();
@@ -67,7 +67,7 @@ export class DevicesIsolator implements Isolator {
     for (const [name, devices] of Object.entries(this.declared)) {
       env[`TEPUI_DEVICES_${name.toUpperCase()}`] = devices.filter(isOwn).join(',');
       if (name !== 'gpus') continue;
-      // CUDA numbers the GPUs that it can open.
+      // CUDA numbers only the GPUs that it can open, so the indexes count within those.
       const openable = this.opensAll(container) ? devices : devices.filter(isOwn);
       env[VISIBLE_GPUS] = openable.flatMap((one, i) => (isOwn(one) ? [i] : [])).join(',');
     }
@@ -122,8 +122,8 @@ export class DevicesIsolator implements Isolator {
   }
 
   /**
-   * Not for a task that chooses its GPUs itself or shares one, nor for an executor, whose later tasks may bring more.
-   * A container with its own /dev can do none of that.
+   * Picks free GPU numbers. Picks none for a task that chooses its own GPUs or shares one, or for an executor, whose
+   * later tasks may bring more. These exceptions do not apply to a container with its own /dev.
    */
   private chooseNumbers(container: Container, { env }: SpawnOrder): string[] {
     if (this.gpuNumbers.length === 0) return [];
@@ -137,7 +137,7 @@ export class DevicesIsolator implements Isolator {
   }
 }
 
-/** A container with an image has only its own device files, unless it is privileged. */
+/** Whether the container sees only its own device files, which is so if it has an image and is not privileged. */
 function hasOwnDev({ task, executor }: Container): boolean {
   const info = (task ?? executor)?.container;
   return hasImage(info) && !parseContainerSpec(info!).privileged;

@@ -10,12 +10,13 @@ const TIMEOUT_MS = 10_000;
 const RETRY_MS = 250;
 
 /**
- * Binds the mapped host ports that are no resources of the agent, as Docker does. A mapping redirects packets before they reach
- * any socket, so without this it would silently take the clients of a program on the host, such as sshd.
+ * Binds the mapped host ports that are not among the agent's resources, as Docker does. A mapping redirects packets
+ * before they reach any socket, so without the bind it could silently take over the clients of a host program such as
+ * sshd.
  */
 export class DirectPortIsolator implements Isolator {
   private readonly logger: Logger;
-  /** By container id. Aborting closes the container's sockets. */
+  /** A controller for each container id. Aborting it closes the container's sockets. */
   private readonly bound: Map<string, AbortController> = new Map();
 
   constructor(logger: Logger) {
@@ -68,7 +69,10 @@ export class DirectPortIsolator implements Isolator {
   }
 }
 
-/** After a change to `mode: host`, the load balancer has the port for a few more seconds. */
+/**
+ * Retries a TCP port that is in use, because after a change to `mode: host` the load balancer holds it for a few more
+ * seconds.
+ */
 async function bindWhenFree(
   { port, protocol, host }: { readonly port: number; readonly protocol: string; readonly host: string },
   signal: AbortSignal,
@@ -78,7 +82,7 @@ async function bindWhenFree(
       protocol === 'udp'
         ? createSocket({ type: 'udp4', signal }).bind(port, host)
         : createServer((client) => client.destroy()).listen({ port, host, signal });
-    // It serves nobody, so an error after the bind does not matter.
+    // The socket serves no clients, so an error after the bind does not matter.
     socket.on('error', () => {});
     try {
       return void (await once(socket, 'listening', { signal }));

@@ -29,7 +29,7 @@ export class DiskIsolator implements Isolator {
   private readonly onMeasured: (volumes: api.MeasuredVolume[]) => void;
   private readonly sizes: TreeSizes;
   private readonly watched: Set<Container> = new Set();
-  /** The highest that the container has had: the files of an executor's finished tasks stay. */
+  /** Each container's highest disk limit so far. It never falls, since the files of an executor's finished tasks stay. */
   private readonly limits: WeakMap<Container, number> = new WeakMap();
   private readonly closed: AbortController = new AbortController();
   private nextMs = -Infinity;
@@ -104,11 +104,11 @@ export class DiskIsolator implements Isolator {
   private enforcedLimit(container: Container): number {
     // A task that release 0.1.0 launched has neither field, and keeps running as it did.
     const enforced = this.settings.enforce && (container.task ?? container.executor) !== undefined;
-    // The disk of a drill is for its restored files, and the drill ends when the host runs short.
+    // A drill has no limit: its disk holds the restored files, and the drill ends if the host runs short.
     return enforced && container.launch.drill !== true ? this.limitOf(container) : 0;
   }
 
-  /** Undefined before the first measurement. */
+  /** Returns the size of the sandbox with its writable layers, or undefined before the first measurement. */
   private usedBy(container: Container): number | undefined {
     if (!this.watched.has(container) || this.sizes.bytesIn(container.sandbox) === undefined) return undefined;
     return this.sizes.total(this.directoriesOf(container));
@@ -116,7 +116,7 @@ export class DiskIsolator implements Isolator {
 
   private watch(container: Container): void {
     if (this.watched.has(container)) return;
-    // A volume may have been emptied or replaced since its last user.
+    // Forget old sizes, since a volume may have been emptied or replaced since its last user.
     const volumes = this.volumesOf(container).map(({ directory }) => directory);
     const isShared = (volume: string): boolean =>
       [...this.watched].flatMap(this.volumesOf).some(({ directory }) => directory === volume);
@@ -136,7 +136,7 @@ export class DiskIsolator implements Isolator {
 
   private async measureAll(): Promise<void> {
     this.nextMs = Infinity;
-    // The other containers of this round of checks join first.
+    // Yield once, so that the other containers in this round of checks are added to `watched` first.
     await Promise.resolve();
     const startedMs = this.clock.monotonicMs();
     await this.sizes.update([...this.watched].flatMap((container) => this.quotasOf(container)));
@@ -161,7 +161,10 @@ export class DiskIsolator implements Isolator {
   }
 }
 
-/** The path of a Compose volume is made from its name, as its id is, and users know only the name. */
+/**
+ * Returns the volume's name for messages. A Compose volume's path and id are derived from its name, and users know only
+ * that name.
+ */
 function shownName({ volume, containerPath }: VolumeLimit): string {
   const flatName = /^volumes\/(.+)$/.exec(containerPath)?.[1];
   return flatName !== undefined && volume.id.startsWith(`${flatName}-0.`)

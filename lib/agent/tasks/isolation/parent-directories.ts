@@ -1,5 +1,6 @@
-// A container chooses the owners and modes of its sandbox and volumes, and its uids are also those of accounts on the host.
-// Only a directory above them can keep those accounts out. A container gets its files by mounts, and so needs no way through it.
+// A container chooses the owners and modes of its sandbox and volumes, and its uids also belong to accounts on the
+// host. Only a parent directory can keep those accounts out. A container gets its files by mounts, so it needs no
+// access to that parent.
 import fs from 'node:fs';
 import type { Logger } from '../../../base/primitives/index.js';
 import { hasImage } from '../../../protocol/wire/index.js';
@@ -19,12 +20,12 @@ export interface ParentDirectoryOptions {
   readonly usedBy: (container: Container) => readonly string[];
   /** The accounts that may always pass through a directory. `*` opens it to all. */
   readonly accountsFor: (parent: string) => readonly string[];
-  /** An agent that cannot run images has no container's data, and leaves the directories open. */
+  /** Whether the agent can run images. If not, it has no containers' data to protect, and leaves the directories open. */
   readonly runsImages: () => boolean;
   readonly logger: Logger;
 }
 
-/** The users with which a task without an image passes through these directories. */
+/** The uids of a task without an image, and the parent directories that they must be able to enter. */
 interface Passage {
   readonly uids: readonly number[];
   readonly parents: readonly string[];
@@ -43,7 +44,10 @@ export class ParentDirectories implements Isolator {
     this.options = options;
   }
 
-  /** A running task that has switched from root to another user keeps its way. */
+  /**
+   * Also admits the current users of running tasks, so that a task that has switched from root to another user keeps
+   * its access.
+   */
   recover(containers: readonly Container[]): void {
     const { platform, ofSandboxes, ofVolumes, usedBy } = this.options;
     this.runsImages = this.options.runsImages();
@@ -70,7 +74,7 @@ export class ParentDirectories implements Isolator {
     return order;
   }
 
-  /** The tasks of a running executor bring volumes with them. */
+  /** Admits a running executor to the parents of its new tasks' volumes. */
   update(container: Container): void {
     const before = this.passages.get(container);
     if (container.executor === undefined || before === undefined) return;
@@ -84,7 +88,7 @@ export class ParentDirectories implements Isolator {
     for (const parent of this.replace(container, undefined)) this.tryApply(parent);
   }
 
-  /** Returns the directories that have lost a user. */
+  /** Replaces a container's passage. Returns the directories that have lost a user. */
   private replace(container: Container, passage: Passage | undefined): Set<string> {
     const before = this.passages.get(container);
     if (passage === undefined) this.passages.delete(container);

@@ -3,7 +3,10 @@ import type { SpawnOrder } from '../supervisor/port.js';
 import { exceedsOwnLimit, hasRlimit, type Rlimit } from '../../common/platform/rlimits.js';
 import type { Container, Isolator } from './types.js';
 
-/** `rlimit_info` and `max_completion_time`. A framework asks for these, so they hold with enforcement off too. */
+/**
+ * Applies `rlimit_info` and `max_completion_time`. A framework asks for these explicitly, so they apply even with
+ * enforcement off.
+ */
 export const processLimitsIsolator: Isolator = {
   prepare: (container, order) => {
     const time = container.task?.max_completion_time;

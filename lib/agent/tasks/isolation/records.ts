@@ -65,13 +65,13 @@ export class ContainerRecords {
     return this.taskOf(name)?.pod;
   }
 
-  /** Of the launch that brought the container about. */
+  /** Returns the revision of the launch that created the container. */
   revisionOf({ name }: Container): number {
     return this.executorOf(name)?.executor.revision ?? this.taskOf(name)?.launchRevision ?? 0;
   }
 
   private executorOf({ frameworkId, taskId }: TaskRef): ExecutorRecord | undefined {
-    // The name of an executor's process is the rest of its run's key.
+    // An executor's process name is its run's key without the framework id. See `runKey`.
     return this.model.executors.get(frameworkId + taskId);
   }
 

@@ -41,21 +41,21 @@ export class SandboxReaders implements Isolator {
       this.eachDirectory((one) => dismiss(one, uid));
   }
 
-  /** `ParentDirectories` decides who passes through the directory above these. */
+  /** Visits each framework's directory and each sandbox. `ParentDirectories` controls access to the directory above them. */
   private eachDirectory(change: (directory: string) => void): void {
     const { tasks } = this.directory;
     for (const one of [...directoriesIn(tasks), ...listSandboxes(this.directory)]) {
       try {
         change(one);
       } catch (error) {
-        // The agent removes old sandboxes on other threads.
+        // An old sandbox may be removed concurrently, on another thread.
         if ((error as NodeJS.ErrnoException).code !== 'ENOENT') throw error;
       }
     }
   }
 }
 
-/** An agent that is not root runs all tasks as one user. */
+/** Always false on an agent that is not root, since it runs all tasks as one user. */
 function isReader({ launch }: Container): boolean {
   return launch.reads_sandboxes === true && process.getuid?.() === 0;
 }

@@ -14,7 +14,7 @@ export class SavedOrders implements Isolator {
   private readonly directory: string;
   private readonly memoryOf: (container: Container) => string | undefined;
 
-  /** `memoryOf`: the directory in memory of a container with secrets, which its order may contain. */
+  /** `memoryOf` returns a container's in-memory directory of secrets. Its order is saved there, since it may contain them. */
   constructor(directory: string, memoryOf: (container: Container) => string | undefined) {
     this.directory = directory;
     this.memoryOf = memoryOf;
@@ -28,7 +28,7 @@ export class SavedOrders implements Isolator {
 
   prepare(container: Container, given: SpawnOrder): SpawnOrder {
     if (container.restartable !== true) return given;
-    // The network and the secrets must outlast a crash.
+    // Move the clean-up from each exit to the final stop, since the network and the secrets must survive a crash of the process.
     const order = { ...given, afterExit: [], afterStop: given.afterExit ?? [] };
     fs.mkdirSync(this.directory, { recursive: true, mode: 0o700 });
     fs.writeFileSync(this.fileOf(container), JSON.stringify(order), { mode: 0o600 });
@@ -40,7 +40,7 @@ export class SavedOrders implements Isolator {
     return { ...order, appendsOutput: true };
   }
 
-  /** One in memory goes with the secrets. */
+  /** Deletes the saved order. An order in the directory of secrets is deleted with that directory. */
   destroy(container: Container): void {
     if (container.restartable === true) removeFile(this.directory, container.id);
   }

@@ -1,11 +1,11 @@
 export interface IsolationSettings {
   /** Whether limits on CPU, memory, processes, disk and devices are enforced. */
   readonly enforce: boolean;
-  /** From the root of each hierarchy. Absent: the agent's own cgroup with v1, /tepui with v2. */
+  /** Relative to the root of each hierarchy. Default: the agent's own cgroup with v1; a systemd scope or /tepui with v2. */
   readonly cgroupParent?: string | undefined;
   /** Whether a container without a CPU limit of its own is held to its request. */
   readonly cpuQuota: boolean;
-  /** Processes and threads of one container. */
+  /** The most processes and threads of one container. */
   readonly maxPids: number;
   /** Whether tasks of limited callers may gain privileges through setuid programs. */
   readonly allowNewPrivileges: boolean;

@@ -2,7 +2,7 @@ import type { Logger } from '../../../base/primitives/index.js';
 import { NO_RESOURCES, add, fromMesos, shortages, type Resources } from '../../../base/resources/index.js';
 import type { Container } from './types.js';
 
-/** An agent may restart with fewer resources than its tasks hold. They keep running. */
+/** Warns if the agent has restarted with fewer resources than its tasks hold. The tasks keep running. */
 export function warnOfShortage(
   { resources, logger }: { readonly resources: Resources; readonly logger: Logger },
   containers: readonly Container[],

@@ -1,11 +1,11 @@
 import fs from 'node:fs/promises';
 import type { Clock } from '../../../base/primitives/index.js';
 
-/** A smaller change of a file system is no reason to walk trees that are far from their limits. */
+/** A file system's usage must change by this much before trees that are far from their limits are walked. */
 const NOISE_BYTES = 2 ** 20;
 /** The pause between two walks for the same reason, as a multiple of the time that a walk took. */
 const PAUSE_FACTORS = { mayExceed: 10, mayDiffer: 200, isOld: 2000 } as const;
-/** A reflink, or a deletion of the same size elsewhere, hides growth. */
+/** Trees are walked again at this age, because a reflink, or a deletion of the same size elsewhere, can hide their growth. */
 const OLD_MS = 600_000;
 const TREES_PER_RUN = 200;
 
@@ -28,11 +28,11 @@ interface Tree {
   readonly device: number;
   bytes?: number | undefined;
   walkedMs: number;
-  /** Of its file system: now, and the extremes since the last walk began. */
+  /** The used space of the tree's file system: now, and its extremes since the last walk began. */
   used: { readonly now: number; readonly least: number; readonly most: number };
 }
 
-/** Knows the sizes of trees with few walks: a tree grows only as its file system fills, and that is cheap to read. */
+/** Tracks the sizes of directory trees with few walks. A tree can grow only as its file system fills, which is cheap to read. */
 export class TreeSizes {
   private readonly ports: TreeSizesPorts;
   private readonly trees: Map<string, Tree> = new Map();
@@ -46,7 +46,7 @@ export class TreeSizes {
     this.ports = ports;
   }
 
-  /** Undefined before the first walk, and if that failed. */
+  /** Returns a tree's size. Undefined before its first walk, and if the walk failed. */
   bytesIn(directory: string): number | undefined {
     return this.trees.get(directory)?.bytes;
   }
@@ -59,7 +59,7 @@ export class TreeSizes {
     for (const directory of directories) this.trees.delete(directory);
   }
 
-  /** Walks the trees that need it, and forgets those of no quota. Calls must not overlap. */
+  /** Walks the trees that need it, and forgets those that are in no quota. Calls must not overlap. */
   async update(quotas: readonly TreeQuota[]): Promise<void> {
     await this.track(new Set(quotas.flatMap(({ directories }) => directories)));
     await this.readUsedSpace();
@@ -67,7 +67,7 @@ export class TreeSizes {
     const urgent = new Set(quotas.filter((one) => this.mayExceed(one)).flatMap((one) => one.directories));
     await this.walk('mayExceed', ({ directory }) => urgent.has(directory));
     await this.walk('mayDiffer', (tree) => tree.walkedMs < nowMs && mayDiffer(tree));
-    // A tree that may differ waits for its turn already.
+    // Skip the trees that may differ, which already wait for the walk above.
     if ([...this.trees.values()].some((tree) => nowMs - tree.walkedMs >= OLD_MS && !mayDiffer(tree)))
       await this.walk('isOld', (tree) => tree.walkedMs < nowMs && !mayDiffer(tree));
   }
@@ -90,7 +90,7 @@ export class TreeSizes {
     }
   }
 
-  /** What is not known is NaN, and may exceed any limit. */
+  /** Whether the trees may have grown beyond their limit. An unknown size is NaN, and counts as exceeding it. */
   private mayExceed({ directories, limitBytes }: TreeQuota): boolean {
     const trees = directories.flatMap((directory) => this.trees.get(directory) ?? []);
     return !(

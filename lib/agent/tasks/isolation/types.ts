@@ -7,28 +7,28 @@ import type { TaskRef } from '../../common/types.js';
 
 /** One supervised process with all its descendants: a command task or a custom executor. */
 export interface Container {
-  /** 32 hexadecimal digits. Unique on the host, and the same after an agent restart. */
+  /** The container's id, of 32 hexadecimal digits. It is unique on the host, and the same after an agent restart. */
   readonly id: string;
-  /** Its name at the task supervisor. */
+  /** The container's name at the task supervisor. */
   readonly name: TaskRef;
   readonly frameworkId: FrameworkId;
-  /** As in Mesos, that of a command task is its task id. */
+  /** As in Mesos, a command task's executor id is its task id. */
   readonly executorId: string;
-  /** The role that the masters allocated to. Absent if they did not say. */
+  /** The role that the container's resources are allocated to. Absent if the masters did not send it. */
   readonly role?: string | undefined;
   readonly sandbox: string;
-  /** Of a command task, without `data`. Absent if release 0.1.0 launched it. */
+  /** A command task's TaskInfo, without `data`. Absent if release 0.1.0 launched the task. */
   readonly task?: mesos.TaskInfo;
   readonly executor?: mesos.ExecutorInfo;
-  /** What the orchestrator asks for. Empty for every other framework. */
+  /** The orchestrator's launch options. Empty for every other framework. */
   readonly launch: api.TaskLaunch;
   /** The inputs of a scheduler's task, or a stored upload. */
   readonly stored?: StoredInputs;
-  /** It outlives its process, which is started again in it, and lasts until its task ends. */
+  /** Set if the container outlives its process, which is restarted in it. The container then lasts until its task ends. */
   readonly restartable?: true;
-  /** It runs the cluster's load balancer, which has precedence over other tasks. */
+  /** Set if the container runs the cluster's load balancer, which has precedence over other tasks. */
   readonly isBalancer?: true;
-  /** It waits at the barrier before its start. */
+  /** Set for a gang's task, which waits at the start barrier. */
   readonly held?: true;
   /** The process that the supervisor started; null while there is none. */
   pid: number | null;
@@ -40,81 +40,87 @@ export interface Container {
 
 export type ContainerUsage = Omit<mesos.ResourceStatistics, 'timestamp'>;
 
-/** The few numbers that are read all the time. All but `memoryBytes` count from the start of the container's process. */
+/** The few usage figures that are sampled continuously. All but `memoryBytes` count from the start of the container's process. */
 export interface ContainerLoad {
   readonly cpuSeconds?: number;
-  /** The length of the scheduler's periods in which it used up its CPU quota. */
+  /** The total length of the scheduling periods in which the container used up its CPU quota. */
   readonly throttledSeconds?: number;
-  /** Without the page cache. */
+  /** The memory in use, without the page cache. */
   readonly memoryBytes?: number;
-  /** How long all its processes waited for memory. Only cgroups v2 knows that. */
+  /** How long all of the container's processes were stalled on memory. Only cgroups v2 reports this. */
   readonly stalledSeconds?: number;
   readonly majorFaults?: number;
 }
 
 /** One aspect of a container's isolation. The isolators of the chain are called in order, and destroyed in reverse. */
 export interface Isolator {
-  /** The resources to which it holds containers on this host. */
+  /** The resources whose limits this isolator enforces on this host. */
   readonly enforces?: readonly string[];
-  /** Called once, with the containers that outlived the previous agent process. What belongs to no such container is garbage. */
+  /**
+   * Called once, with the containers that outlived the previous agent process. The isolator should delete what belongs
+   * to others.
+   */
   recover?(containers: readonly Container[]): void;
   /** Adds to the order, after the URIs are fetched. An error fails the launch with its message. */
   prepare?(container: Container, order: SpawnOrder, signal: AbortSignal): SpawnOrder | Promise<SpawnOrder>;
   /** Makes the order for the next process of a restartable container. Called in reverse, and in place of `prepare`. */
   restart?(container: Container, order: SpawnOrder, signal: AbortSignal): SpawnOrder | Promise<SpawnOrder>;
-  /** Whether `prepare` waits for something that has a time limit of its own. That time does not count as the start's. */
+  /** Whether `prepare` waits for something that has its own time limit. That wait does not count towards the start timeout. */
   isProgressing?(container: Container): boolean;
-  /** Present if the container's image is for another processor than the host's. */
+  /** Returns a warning if the container's image is built for another CPU architecture than the host's. */
   architectureWarning?(container: Container): string | undefined;
   /** Whether the process that the supervisor has started is still setting the container up. */
   isSettingUp?(container: Container): boolean;
-  /** That process has exited. Returns, once, why it could not set the container up. */
+  /** After the supervised process has exited, returns why it could not set the container up. Only the first call returns it. */
   takeStartFailure?(container: Container): string | undefined;
-  /** The disk is nearly full: deletes one thing that no container needs. False if there is none. */
+  /** Deletes one thing that no container needs, when the disk is nearly full. Resolves with false if there is none. */
   reclaim?(): Promise<boolean>;
-  /** Changes the order of a further command so that it runs inside the container. */
+  /** Changes the order of an extra command, such as a check or `exec`, so that it runs inside the container. */
   enter?(container: Container, order: SpawnOrder): SpawnOrder;
-  /** Called each second while the process of such a command runs. */
+  /** Called every second while the process of an extra command runs. */
   reviewCommand?(container: Container, pid: number): void;
-  /** If that process only relays signals, signals the process group of the command itself and returns true. */
+  /** If an extra command's process only relays signals, signals the process group of the command itself and returns true. */
   signalCommand?(container: Container, pid: number, signal: number): boolean;
-  /** That process has exited. */
+  /** Called when the process of an extra command has exited. */
   finishCommand?(container: Container, pid: number): void;
-  /** The container runs, and its resources may have changed. */
+  /** Called for a running container whose resources may have changed. */
   update?(container: Container): void;
   /** Called every second. A limitation kills the container and is the reason of its tasks' failure. */
   check?(container: Container): Limitation | undefined;
-  /** Later isolators overwrite the fields of earlier ones. */
+  /** Returns usage statistics. Later isolators overwrite the fields of earlier ones. */
   usage?(container: Container): ContainerUsage;
   load?(container: Container): ContainerLoad;
   /** The networks in which the container has an address of its own. */
   networks?(container: Container): mesos.NetworkInfo[];
   /** Further directories that count as part of its sandbox. */
   writableLayers?(container: Container): string[];
-  /** A cgroup that has all its processes. */
+  /** Returns a cgroup that contains all of the container's processes. */
   cgroup?(container: Container): string | undefined;
   /** The digest of the container's image. */
   imageDigest?(container: Container): string | undefined;
-  /** The paths at which its image declares a volume, and nothing is mounted. */
+  /** Returns the paths at which the image declares a volume but nothing is mounted. */
   unkeptVolumes?(container: Container): readonly string[] | undefined;
   /** The first process inside the container, if a runtime has started it. */
   programPid?(container: Container): number | undefined;
-  /** The variables of its image that those of its ports replace. */
+  /** Returns the image's environment variables that the task's port variables override. */
   replacedVariables?(container: Container): readonly string[] | undefined;
   imageHealthcheck?(container: Container): ImageHealthcheck | undefined;
   /** Why this agent cannot run images now. */
   imageObstacle?(): string | undefined;
-  /** Called as soon as all its processes are gone, since the next task may be launched while `destroy` is still under way. */
+  /** Called as soon as the container's processes are gone, since the next task may launch before `destroy` has finished. */
   vacate?(container: Container): void;
-  /** The container is gone or was never started. Not called if the agent dies first: see `recover` and `afterExit`. */
+  /**
+   * Cleans up after a container that has ended or never started. Not called if the agent dies first: see `recover` and
+   * `afterExit`.
+   */
   destroy?(container: Container): void | Promise<void>;
-  /** The agent process exits. */
+  /** Called when the agent process exits. */
   close?(): void;
 }
 
-/** What to spawn for a further command in a container. */
+/** The process to spawn for an extra command in a container, such as a check or `exec`. */
 export interface InnerCommand extends ProcessCommand {
-  /** To be called with the spawned process. Returns what to call when it has exited. */
+  /** Call this with the spawned process. Returns a function to call when that process has exited. */
   follow(pid: number): () => void;
   /** See `Isolator.signalCommand`. */
   signal(pid: number, signal: number): boolean;

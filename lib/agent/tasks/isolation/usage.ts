@@ -4,7 +4,7 @@ import { limitOf, requestOf } from './demand.js';
 import type { Container, Isolator, ContainerLoad, ContainerUsage } from './types.js';
 
 const MEGABYTE = 2 ** 20;
-/** One look through the host's processes serves all containers that are asked about together. */
+/** A scan of the host's processes is reused for this long, so that one scan serves all containers in a request. */
 const FRESH_MS = 200;
 
 /** Reports each container's requests and limits, and adds up the processes of those that have no cgroups. */

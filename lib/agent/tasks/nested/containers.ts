@@ -12,7 +12,7 @@ export interface NestedContainer {
   readonly id: mesos.ContainerID;
   readonly parent: Container;
   readonly process: NestedProcess;
-  /** When its client was last heard of. Null: it needs no client, or a connection stands for it. */
+  /** When the client last renewed its lease. Null if the container needs no client, or an open connection replaces the lease. */
   leasedAtMs: number | null;
 }
 
@@ -20,8 +20,8 @@ const LIMITS = { containers: 256, leaseMs: 30_000, sweepMs: 1000 } as const;
 const ID = /^[A-Za-z0-9_-]{1,242}$/;
 
 /**
- * Further commands inside the containers of tasks, as the task's user and within its limits. They are children of the agent
- * process, which keeps no record of them on disk.
+ * Runs extra commands inside tasks' containers, as the task's user and within its limits. The commands are children of
+ * the agent process, which keeps no record of them on disk.
  */
 export class NestedContainers {
   private readonly containers: Containers;
@@ -53,7 +53,7 @@ export class NestedContainers {
     );
   }
 
-  /** Does nothing if the id is in use. A session is killed and removed unless its lease is renewed. */
+  /** Starts a nested container, unless its id is in use. A session is killed and removed unless its lease is renewed. */
   launch(call: agent.CallLaunchContainer, session: boolean): void {
     const id = call.container_id;
     if (this.has(id)) return;
@@ -74,7 +74,7 @@ export class NestedContainers {
     if (container.leasedAtMs !== null) container.leasedAtMs = this.clock.monotonicMs();
   }
 
-  /** Kills it if it runs. */
+  /** Removes a nested container, and kills its process if that still runs. */
   destroy({ id, process }: NestedContainer): void {
     process.stop();
     if (this.byKey.get(keyOf(id))?.process === process) this.byKey.delete(keyOf(id));
@@ -126,7 +126,7 @@ export class NestedContainers {
     const nowMs = this.clock.monotonicMs();
     if (container.parent.pid === null) {
       container.process.kill();
-      // Its exit status stays readable for one more lease.
+      // The parent has ended. Keep the exit status readable for one more lease period.
       container.leasedAtMs ??= nowMs;
     }
     if (nowMs - (container.leasedAtMs ?? nowMs) > LIMITS.leaseMs) this.destroy(container);

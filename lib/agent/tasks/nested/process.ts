@@ -9,7 +9,7 @@ import { signalNumber } from '../../common/platform/signal-names.js';
 import { drain, type NestedOutput, type Stdio } from './stdio.js';
 
 const KEPT_BYTES = 1 << 20;
-/** Counted for each chunk, so that the limit also bounds their number. */
+/** The size added for each chunk, so that `KEPT_BYTES` also bounds the number of chunks. */
 const CHUNK_OVERHEAD_BYTES = 256;
 const STOP_GRACE_MS = 1000;
 const CANNOT_EXECUTE = 126 << 8;
@@ -18,7 +18,7 @@ type Chunk = Required<agent.ProcessIOData>;
 
 /** The process of a nested container, with its latest output. A position counts chunks from the start. */
 export class NestedProcess {
-  /** As waitpid(2) reports it; null while it runs. */
+  /** The status as waitpid(2) reports it; null while the process runs. */
   waitStatus: number | null = null;
   readonly pid: number | undefined;
   private readonly command: InnerCommand;
@@ -27,7 +27,7 @@ export class NestedProcess {
   private readonly chunks: Chunk[] = [];
   private firstPosition = 0;
   private keptBytes = 0;
-  /** Output from here on is never dropped: the process waits for its reader instead. */
+  /** Output from this position on is never dropped: the process waits for its reader instead. */
   private acknowledged: number;
   private inputSequence = 0;
 
@@ -60,7 +60,7 @@ export class NestedProcess {
     stdio.spawned();
   }
 
-  /** Signals its process group. */
+  /** Signals the process's group. */
   kill(signal: number = constants.signals.SIGKILL): void {
     if (this.waitStatus !== null || this.pid === undefined) return;
     try {
@@ -71,14 +71,14 @@ export class NestedProcess {
     }
   }
 
-  /** SIGTERM comes first, since a container runtime can pass only that on. */
+  /** Sends SIGTERM before SIGKILL, since a container runtime cannot pass SIGKILL on. */
   stop(): void {
     if (this.waitStatus !== null) return;
     this.kill(constants.signals.SIGTERM);
     setTimeout(() => this.kill(), STOP_GRACE_MS).unref();
   }
 
-  /** Resolves with null if `signal` aborts first. */
+  /** Resolves with the wait status, or with null if `signal` aborts first. */
   async wait(signal: AbortSignal): Promise<number | null> {
     await this.until(() => this.waitStatus !== null, signal);
     return this.waitStatus;
@@ -105,7 +105,10 @@ export class NestedProcess {
     this.trim();
   }
 
-  /** False: `signal` aborted while the process took no input, and nothing was written. A repeated `sequence` is dropped. */
+  /**
+   * Writes input. Resolves with false, having written nothing, if `signal` aborts while the input is full. A repeated
+   * `sequence` is dropped.
+   */
   async write(io: agent.ProcessIO, signal: AbortSignal, sequence?: number): Promise<boolean> {
     const { input } = this.stdio;
     if (io.type === 'CONTROL') {

@@ -9,7 +9,7 @@ import { closeOnExec, libc } from '../../common/platform/libc.js';
 export interface NestedOutput {
   readonly type: 'STDOUT' | 'STDERR';
   readonly stream: Readable;
-  /** Non-blocking; closed with the stream. */
+  /** The stream's descriptor. It is non-blocking, and is closed with the stream. */
   readonly fd: number;
 }
 
@@ -20,7 +20,7 @@ export interface Stdio {
   readonly childFds: readonly number[];
   readonly input: Writable;
   readonly outputs: readonly NestedOutput[];
-  /** After the spawn, also a failed one. */
+  /** Call this after the spawn, even if it failed. */
   spawned(): void;
   resize(size: mesos.TTYInfoWindowSize): void;
   close(): void;
@@ -32,7 +32,7 @@ const TIOCSWINSZ = process.platform === 'linux' ? 0x5414 : 0x80087467;
 const END_OF_FILE = Buffer.from([0x04]);
 const RETRY_MS = 20;
 
-/** Real pipes that belong to the task's user. Node's own are sockets, which `> /dev/stderr` cannot open. */
+/** Opens real pipes that belong to the task's user. Node's own pipes are sockets, which `> /dev/stderr` cannot open. */
 export function openPipes(owner: Owner): Stdio {
   const [stdin, stdout, stderr] = [openPipe(owner), openPipe(owner), openPipe(owner)];
   const childFds = [stdin.read, stdout.write, stderr.write];
@@ -59,7 +59,7 @@ export function openPipes(owner: Owner): Stdio {
   };
 }
 
-/** `isRelayed`: a container runtime copies between this terminal and one of the container's own. */
+/** Opens a pseudo-terminal. With `isRelayed`, a container runtime copies between it and the container's own terminal. */
 export function openTerminal(owner: Owner, isRelayed: boolean): Stdio {
   const { O_RDWR, O_NOCTTY, O_NONBLOCK } = fs.constants;
   const fd = fs.openSync('/dev/ptmx', O_RDWR | O_NOCTTY | O_NONBLOCK);
@@ -68,11 +68,11 @@ export function openTerminal(owner: Owner, isRelayed: boolean): Stdio {
   libc('unlockpt', fd);
   libc('ptsname_r', fd, name, name.length);
   const device = name.toString('latin1', 0, name.indexOf(0));
-  // Kept open to the end: after a hang-up, libuv drops output that was not yet read.
+  // Keep the child's end open until `close`, because after a hang-up libuv drops unread output.
   const child = fs.openSync(device, O_RDWR | O_NOCTTY);
   giveTo(owner, child);
   const stream = new tty.ReadStream(fd);
-  // The runtime sets raw mode only once the command runs. Earlier input would be echoed twice, and its end would be lost.
+  // The runtime sets raw mode only once the command runs. Until then, input would be echoed twice, and end-of-file would be lost.
   if (isRelayed) stream.setRawMode(true);
   const input = terminalInput(fd, stream);
   return {
@@ -109,7 +109,10 @@ function giveTo({ uid, gid }: Owner, fd: number): void {
   if (process.getuid!() === 0) fs.fchownSync(fd, uid, gid);
 }
 
-/** libuv's own writes to a terminal block, which would stall the agent when the process does not read. */
+/**
+ * Returns a non-blocking writer. libuv's writes to a terminal block, and would stall the agent if the process does not
+ * read.
+ */
 function terminalInput(fd: number, reader: Readable): Writable {
   const write = (data: Buffer, done: (error?: Error) => void): void => {
     if (reader.destroyed) return done();
@@ -128,7 +131,10 @@ function terminalInput(fd: number, reader: Readable): Writable {
   });
 }
 
-/** What an exited process has left in its pipe or terminal. A descendant may still hold that open, so no end is awaited. */
+/**
+ * Reads what an exited process left in its pipe or terminal. It does not wait for end-of-file, since a descendant may
+ * keep that open.
+ */
 export function drain({ stream, fd }: NestedOutput): Buffer[] {
   const chunks: Buffer[] = [];
   if (stream.destroyed) return chunks;

@@ -21,12 +21,12 @@ import type { Estimator, Quantities } from './estimator.js';
 export const ESTIMATE_INTERVAL_MS = 15_000;
 
 export interface OversubscriptionOptions {
-  /** Undefined: the agent has no revocable resources. */
+  /** Estimates the revocable resources. Without an estimator, the agent has none. */
   readonly estimator: Estimator | undefined;
   readonly intervalMs: number;
   readonly resources: Resources;
   readonly containers: Pick<Containers, 'running' | 'usage'>;
-  /** Higher for a container that was launched later. */
+  /** Returns a container's launch revision, which is higher for a later launch. */
   readonly revisionOf: (container: Container) => number;
   readonly kill: (container: Container, limitation: Limitation) => void;
   readonly timers: Timers;
@@ -41,7 +41,7 @@ interface Holding {
 
 /** Asks the estimator at intervals, reports the estimate to the masters, and evicts what exceeds it. */
 export class Oversubscription {
-  /** Null before the first one. */
+  /** The latest estimate; null before the first. */
   estimate: Resources | null = null;
   evictions = 0;
   private readonly options: OversubscriptionOptions;
@@ -54,7 +54,7 @@ export class Oversubscription {
     this.options = options;
   }
 
-  /** To be called once the containers of an earlier agent process are recovered. */
+  /** Starts estimating. Call it once the containers of the previous agent process are recovered. */
   start(): void {
     this.timer = this.options.timers.after(this.options.intervalMs, () => this.start());
     if (!this.estimating) void this.refresh();
@@ -65,7 +65,7 @@ export class Oversubscription {
     this.timer = null;
   }
 
-  /** A registration clears the agent's revocable resources at the masters. */
+  /** Reports the estimate again, since a registration clears the agent's revocable resources at the masters. */
   connected(send: (message: AgentMessage) => void): void {
     this.send = send;
     this.report();
@@ -121,7 +121,7 @@ export class Oversubscription {
     }
   }
 
-  /** Oldest first. A task that has a container of its own inside its executor's counts once. */
+  /** Returns each container's resources, oldest launch first. A task with its own container inside its executor's counts once. */
   private holdings(): Holding[] {
     const { containers, revisionOf } = this.options;
     const counted = new Set<object>();
@@ -152,7 +152,7 @@ function quantitiesOf(resources: Resources): Quantities {
   );
 }
 
-/** Throws INVALID_ARGUMENT: an estimator may be a user's module. */
+/** Validates the estimate, since an estimator may be a user's module. Throws INVALID_ARGUMENT. */
 function revocableOf(quantities: Quantities): Resources {
   const listed = Object.entries(quantities).map(([name, value]): mesos.Resource => ({
     name,

@@ -1,6 +1,6 @@
 import type { EstimatedContainer, Estimator, EstimatorInput, Quantities } from './estimator.js';
 
-/** What a container's recent measurements were, oldest first. */
+/** A container's recent measurements, oldest first. */
 interface History {
   readonly atSeconds: number;
   readonly cpuSeconds: number;
@@ -8,9 +8,9 @@ interface History {
   readonly mem: readonly number[];
 }
 
-/** Five minutes at the default interval. */
+/** The number of samples kept per container: five minutes at the default interval. */
 const SAMPLES = 20;
-/** A container keeps this much more than its recent peak. */
+/** A container keeps this multiple of its recent peak. Only the rest of its allocation is offered as revocable. */
 const HEADROOM = 1.25;
 
 /** Offers the CPUs and memory that containers hold and have not used lately. */
@@ -32,7 +32,8 @@ export class UsageEstimator implements Estimator {
         ? 0
         : Math.max(0, (one.allocated[name] ?? 0) - HEADROOM * Math.max(...samples));
     });
-    // Unallocated resources are offered as usual. Until somebody takes them, they spare revocable tasks an eviction.
+    // Unallocated resources are offered as non-revocable. Until they are taken, revocable tasks may use them instead of
+    // being evicted.
     const unallocated = Math.max(0, (total[name] ?? 0) - sum(({ allocated }) => allocated[name]));
     const held = sum(({ revocable }) => revocable[name]);
     return Math.max(Math.floor(100 * unused) / 100, Math.min(held, unused + unallocated));
@@ -48,7 +49,7 @@ function measured(container: EstimatedContainer, before: History | undefined): H
   const usage = container.usage();
   const cpuSeconds = (usage.cpus_user_time_secs ?? 0) + (usage.cpus_system_time_secs ?? 0);
   const now = { atSeconds: usage.timestamp, cpuSeconds };
-  // Less CPU time than before: another task has taken the id, or a busy process has left the measurement.
+  // Start again if the CPU time fell: another task has taken the id, or a busy process is no longer measured.
   const continues =
     before !== undefined && now.atSeconds > before.atSeconds && cpuSeconds >= before.cpuSeconds;
   if (!continues || usage.mem_rss_bytes === undefined) return { ...now, cpus: [], mem: [] };

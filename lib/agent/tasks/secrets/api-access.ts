@@ -24,7 +24,10 @@ export interface ApiSetup {
   readonly mounts: readonly BindMount[];
 }
 
-/** Resolves with null for a container without `api`. A token takes a commit, so this waits for an election to end. */
+/**
+ * Asks the masters for a task's API credentials; null if it has no `api`. Issuing a token needs a commit, so this
+ * retries during an election.
+ */
 export async function askForCredentials(
   questions: Questions,
   { frameworkId, task, launch }: Container,
@@ -46,7 +49,7 @@ export async function askForCredentials(
   }
 }
 
-/** Writes the CA into the container's `directory` of secrets. Its path is absolute, so the task may change its directory. */
+/** Writes the CA into the container's `directory` of secrets. TEPUI_TLS_CA is absolute, so the task may change its directory. */
 export function setUpApiAccess(
   { task }: Container,
   directory: string,
@@ -56,7 +59,7 @@ export function setUpApiAccess(
     TEPUI_MASTERS: masters.join(','),
     TEPUI_TOKEN: token,
     TEPUI_TLS_CA: '',
-    // Without TLS, the token has already crossed the network in this way.
+    // Allow the token in plaintext if the cluster has no TLS, since it has already crossed the network that way.
     TEPUI_ALLOW_PLAINTEXT_TOKEN: token !== '' && ca === '' ? '1' : '',
   };
   if (ca === '') return { variables, mounts: [] };

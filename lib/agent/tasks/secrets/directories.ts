@@ -19,7 +19,7 @@ export class SecretDirectories {
     this.parent = parent;
   }
 
-  /** The ids of the containers that have one. */
+  /** Returns the ids of the containers that have a directory. */
   list(): string[] {
     return fs.existsSync(this.links) ? fs.readdirSync(this.links) : [];
   }
@@ -32,7 +32,10 @@ export class SecretDirectories {
     return directory;
   }
 
-  /** After a reboot the directory is gone, and another user may have taken its name. */
+  /**
+   * Returns a container's directory if this user still owns it. After a reboot it is gone, and another user may have
+   * taken its name.
+   */
   find(containerId: string): string | undefined {
     const link = path.join(this.links, containerId);
     if (fs.lstatSync(link, { throwIfNoEntry: false }) === undefined) return undefined;
@@ -48,7 +51,10 @@ export class SecretDirectories {
   }
 }
 
-/** When a user logs out, systemd-logind deletes that user's files in /dev/shm (`RemoveIPC`), and a task's user owns its secrets. */
+/**
+ * Prefers /run. When a user logs out, systemd-logind deletes that user's files in /dev/shm (`RemoveIPC`), and a task's
+ * user owns its secrets.
+ */
 function memoryDirectory(): string {
   if (isWritableTmpfs(RUN)) return RUN;
   return fs.existsSync(SHARED_MEMORY) ? SHARED_MEMORY : tmpdir();

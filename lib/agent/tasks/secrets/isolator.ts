@@ -11,7 +11,7 @@ import { secretReader, variableText } from './values.js';
 
 type Variables = Record<string, string>;
 
-/** For checks and `exec`, also after a restart of the agent while no master is reachable. */
+/** Stores the secret variables for checks and `exec`, which must also work after an agent restart without a master. */
 const VARIABLES_FILE = 'variables.json';
 
 /** Gives a container its secrets as variables and files. Their values are in memory only, and only while it runs. */
@@ -40,7 +40,7 @@ export class SecretIsolator implements Isolator {
     return use && secretReader(this.questions, container, signal)(use.source);
   }
 
-  /** Where other isolators keep files that have the container's environment; undefined if it has no secrets. */
+  /** Returns the container's directory of secrets, if any. Other isolators keep files with its environment there. */
   directoryOf(container: Container): string | undefined {
     return this.owners.has(container) ? this.directories.find(container.id) : undefined;
   }
@@ -76,7 +76,7 @@ export class SecretIsolator implements Isolator {
     };
   }
 
-  /** The present values of the secrets that it has as files, in their order. */
+  /** Fetches the latest values of the secrets that the container has as files, in the order of its spec. */
   async readFiles(container: Container, signal: AbortSignal): Promise<Buffer[]> {
     const read = secretReader(this.questions, container, signal, true);
     const values: Buffer[] = [];
@@ -84,7 +84,7 @@ export class SecretIsolator implements Isolator {
     return values;
   }
 
-  /** Takes what `readFiles` gave, and returns whether a file has changed. */
+  /** Writes the values from `readFiles`, and returns whether a file has changed. */
   replaceFiles(container: Container, values: readonly Buffer[]): boolean {
     const directory = this.directoryOf(container);
     if (directory === undefined) return false;
@@ -113,13 +113,16 @@ function usesOf({ task, executor }: Container): SecretUse[] {
   return secretUsesOf(task ?? executor ?? {});
 }
 
-/** The order has each of them as an empty variable, unless the agent or a further command gave that name a value. */
+/** Fills in the secret variables that are empty in the order. A value from the agent or from an extra command is kept. */
 function withVariables(order: SpawnOrder, variables: Variables): SpawnOrder {
   const unset = Object.entries(variables).filter(([name]) => order.env[name] === '');
   return { ...order, env: { ...order.env, ...Object.fromEntries(unset) } };
 }
 
-/** Only root reaches the file on the host. By default every user of the container may read it, since many images drop privileges. */
+/**
+ * Writes a secret for a bind mount. On the host, only root can reach the file. By default every user in the container
+ * may read it, since many images drop privileges.
+ */
 function asMount(
   { launch }: Container,
   order: SpawnOrder,
@@ -135,7 +138,7 @@ function asMount(
   return { source: file, target: path.resolve(order.sandbox, containerPath), readOnly: true };
 }
 
-/** The agent serves no file through a link that leaves the sandbox. */
+/** Writes a secret, and links it into the sandbox. The file API cannot leak it, since it follows no link out of the sandbox. */
 function asLink(order: SpawnOrder, file: string, value: Buffer, containerPath: string): void {
   fs.writeFileSync(file, value, { mode: 0o400 });
   giveToUser(order, file);

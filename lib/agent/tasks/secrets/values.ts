@@ -2,7 +2,7 @@ import type { SecretUse, mesos } from '../../../protocol/wire/index.js';
 import type { Container } from '../isolation/types.js';
 import type { Questions } from '../../common/questions.js';
 
-/** Linux takes 128 KiB for `NAME=value` and its NUL. */
+/** The longest `NAME=value`. Linux allows 128 KiB, including the final NUL. */
 const LONGEST_VARIABLE_BYTES = 128 * 1024 - 1;
 
 /** Asks the masters for the secrets of one container, each once, so that two keys of a secret are of the same version. */
@@ -33,7 +33,7 @@ export function secretReader(
   };
 }
 
-/** No message here may quote the value: it becomes a status update. */
+/** Returns the value, or the JSON field that `key` names. Errors must not quote the value, since they become status updates. */
 function partOf(value: Buffer, { name, key = '' }: mesos.SecretReference): Buffer {
   if (key === '') return value;
   const fields = fieldsOf(value);

@@ -12,9 +12,9 @@ import {
 import { taskKey, type StatusUpdate, type TaskRef } from '../../common/types.js';
 
 export interface OutboxOptions {
-  /** Unanswered updates at once, over all tasks. */
+  /** The most unacknowledged updates in flight, over all tasks. */
   readonly window: number;
-  /** Updates of at most this many tasks. */
+  /** The most tasks that may have queued updates. */
   readonly maxTasks: number;
   readonly retry: BackoffOptions;
   readonly clock: Clock;
@@ -22,7 +22,7 @@ export interface OutboxOptions {
   readonly random: Random;
 }
 
-/** Updates of one task that are durable here and not yet committed there, in order. */
+/** One task's updates that the agent has recorded and the masters have not yet committed, in order. */
 interface Stream {
   readonly key: string;
   readonly updates: StatusUpdate[];
@@ -44,7 +44,7 @@ export class Outbox {
 
   constructor(options: OutboxOptions) {
     this.options = options;
-    // Streams that were answered while they waited stay in the queue until their turn.
+    // Doubled, because a stream that is committed while it waits stays in the queue until its turn.
     this.ready = new BoundedQueue(2 * options.maxTasks);
   }
 
@@ -52,7 +52,7 @@ export class Outbox {
     return this.streams.size;
   }
 
-  /** The update has become durable. */
+  /** Queues an update that has become durable. */
   add(update: StatusUpdate): void {
     const key = taskKey(update);
     const stream = this.streams.get(key);
@@ -68,7 +68,7 @@ export class Outbox {
     this.pump();
   }
 
-  /** The updates of the task up to this one are committed; the next may go. Anything else is an old answer. */
+  /** Drops the task's updates up to `sequence`, and sends the next. An outdated acknowledgement is ignored. */
   committed(ref: TaskRef, sequence: number): void {
     const stream = this.streams.get(taskKey(ref));
     if (stream === undefined || stream.updates[0]!.sequence > sequence) return;
@@ -82,7 +82,7 @@ export class Outbox {
     this.pump();
   }
 
-  /** Nobody wants to hear of this task. */
+  /** Drops all updates of a task that the masters no longer want. */
   discard(ref: TaskRef): void {
     const stream = this.streams.get(taskKey(ref));
     if (stream === undefined) return;
@@ -92,7 +92,7 @@ export class Outbox {
     this.pump();
   }
 
-  /** A stream to a master is registered: everything unanswered goes again, at once. */
+  /** Called after each registration. Resends all unacknowledged updates at once. */
   connected(send: (update: StatusUpdate) => void): void {
     this.send = send;
     for (const stream of this.underWay) {
@@ -129,7 +129,7 @@ export class Outbox {
       const stream = this.ready.shift();
       if (stream === undefined) break;
       const update = stream.updates[0];
-      // Committed or discarded while it waited.
+      // The stream was committed or discarded while it was queued.
       if (update === undefined || this.streams.get(stream.key) !== stream) continue;
       this.underWay.add(stream);
       this.transmit(stream, update, 0);

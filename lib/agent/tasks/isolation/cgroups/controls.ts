@@ -4,10 +4,10 @@ import { lineage, type CgroupParent } from './hierarchies.js';
 
 /** The limits of one container. Infinity: none. */
 export interface Limits {
-  /** Its share of busy CPUs; 1024 for one CPU. */
+  /** The container's weight when the CPUs are busy; 1024 for one CPU. */
   readonly cpuShares: number;
   readonly maxCpus: number;
-  /** Memory is reclaimed first from containers that use more than this. */
+  /** The memory request. The kernel reclaims first from containers that use more than this. */
   readonly requestBytes: number;
   readonly maxBytes: number;
   readonly maxPids: number;
@@ -18,7 +18,7 @@ const MIN_QUOTA_US = 1000;
 /** The unit of `cpuacct.stat`. */
 const TICKS_PER_SECOND = 100;
 
-/** The files to write, of those that the parent's cgroups have. */
+/** Returns the control files and values for the limits, without the files that this kernel lacks. */
 export function settingsOf(parent: CgroupParent, limits: Limits): Cgroup['settings'] {
   const all = parent.version === 1 ? settingsV1(parent, limits) : settingsV2(limits);
   return Object.entries(all).filter(([file]) => parent.files.has(file));
@@ -63,7 +63,7 @@ function cpusOfAncestors(parent: CgroupParent): number {
   return Math.min(...quotas.filter((cpus) => cpus > 0));
 }
 
-/** A limit that is too large to be exact is none. */
+/** Formats a limit. One that is too large for an exact integer counts as unlimited. */
 function written(value: number, unlimited: string): string {
   return Number.isSafeInteger(value) ? String(value) : unlimited;
 }
@@ -72,13 +72,13 @@ function clamp(value: number, least: number, most: number): number {
   return Math.min(most, Math.max(least, Math.round(value)));
 }
 
-/** Infinity if it has none. */
+/** Returns the cgroup's memory limit in bytes, or Infinity if it has none. */
 export function memoryLimitOf(cgroup: string): number {
   const bytes = Number(readControl(cgroup, 'memory.max') ?? readControl(cgroup, 'memory.limit_in_bytes'));
   return Number.isSafeInteger(bytes) ? bytes : Infinity;
 }
 
-/** The fields that the controllers of one cgroup know. */
+/** Reads the usage fields that this cgroup's controllers provide. */
 export function usageOf(
   { version, controllers }: CgroupParent,
   cgroup: string,
@@ -131,7 +131,10 @@ export function readLoad(
   return Object.fromEntries(Object.entries(fields).filter(([, value]) => Number.isFinite(value)));
 }
 
-/** Throttling is counted where the quota ran out, which may be an inner cgroup with a copy of it. */
+/**
+ * Takes each counter's maximum over the cgroup and its inner ones. The kernel counts throttling where the quota ran
+ * out, which may be an inner cgroup's copy of the quota.
+ */
 function cpuCounters(cgroup: string, inner: readonly string[]): Partial<Record<string, number>> {
   const counters = readCounters(cgroup, 'cpu.stat');
   for (const one of inner)

@@ -16,9 +16,9 @@ const DISSOLVE_ROUNDS = 1000;
 /** The processes of a container. It has cgroups only if its limits are enforced. */
 export type Freezable = { readonly id: string } & ({ readonly cgroup: string } | { readonly task: TaskMark });
 
-/** Stops processes without their noticing. Any process can thaw what another has frozen. */
+/** Pauses processes without their noticing. Any process can thaw what another has frozen. */
 export interface Freezer {
-  /** Call it until `isFrozen`. */
+  /** Call this repeatedly until `isFrozen` returns true. */
   freeze(): void;
   isFrozen(): boolean;
   thaw(): void;
@@ -34,7 +34,7 @@ export function freezerOf(target: Freezable): Freezer {
   return new MovingFreezer(target);
 }
 
-/** For a container without a cgroup that can be frozen. For the pause, each process moves to a child of the cgroup that it is in. */
+/** Freezes a container that has no freezable cgroup. For the pause, each process moves into a child of its current cgroup. */
 class MovingFreezer implements Freezer {
   private readonly target: Freezable;
   private readonly hierarchy: Hierarchy | undefined;
@@ -95,7 +95,7 @@ function familyOf(task: TaskMark): number[] {
   return [...family];
 }
 
-/** A cgroup has the file of one version only. */
+/** Writes the files of both cgroup versions. A cgroup has only one of them. */
 function setFrozen(cgroup: string, frozen: boolean): void {
   writeUnlessGone(cgroup, 'freezer.state', frozen ? 'FROZEN' : 'THAWED');
   writeUnlessGone(cgroup, 'cgroup.freeze', frozen ? '1' : '0');

@@ -12,20 +12,20 @@ export interface Hierarchy {
   readonly version: 1 | 2;
   readonly controllers: readonly Controller[];
   readonly mountPoint: string;
-  /** The cgroup that is mounted there. It is not `/` in some containers. */
+  /** The cgroup that is mounted at `mountPoint`. It is not `/` in some containers. */
   readonly root: string;
 }
 
 /** A directory in which the agent can create cgroups. */
 export interface CgroupParent extends Hierarchy {
   readonly directory: string;
-  /** The files that a cgroup has there. They depend on the kernel's configuration. */
+  /** The control files that a new cgroup has here. They depend on the kernel's configuration. */
   readonly files: ReadonlySet<string>;
 }
 
 export const DEFAULT_V2_PARENT = '/tepui';
 
-/** From the text of /proc/self/mountinfo. On a hybrid host the controllers are those of version 1. */
+/** Parses the text of /proc/self/mountinfo. On a hybrid host, the controllers are those of version 1. */
 export function hierarchiesIn(mountinfo: string, wanted: readonly Controller[] = CONTROLLERS): Hierarchy[] {
   const found: Hierarchy[] = [];
   for (const line of mountinfo.split('\n')) {
@@ -78,7 +78,7 @@ function defaultV2Parent(mountPoint: string): string {
   return unit === undefined ? DEFAULT_V2_PARENT : openScope(mountPoint, unit);
 }
 
-/** From the mount point down to the directory. */
+/** Returns the cgroups from the mount point down to `directory`, inclusive. */
 export function lineage({ mountPoint }: Hierarchy, directory: string): string[] {
   const names = path.relative(mountPoint, directory).split('/').filter(Boolean);
   return [mountPoint, ...names.map((_, i) => path.join(mountPoint, ...names.slice(0, i + 1)))];

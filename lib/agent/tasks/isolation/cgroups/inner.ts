@@ -3,18 +3,18 @@
 import path from 'node:path';
 import { readControl, writeControl, type Cgroup } from '../../../common/platform/cgroup-files.js';
 
-/** With version 2, processes live in this child, so that a container runtime can add cgroups beside it. */
+/** The child cgroup that holds the processes with version 2, so that a container runtime can add cgroups beside it. */
 export const LEAF = 'leaf';
 
-/** They divide the CPU among siblings. Older JVMs would take a small one for a limit. */
+/** Weights are not copied. They only divide the CPU among siblings, and older JVMs would take a small weight for a limit. */
 const WEIGHTS = new Set(['cpu.shares', 'cpu.weight']);
 
-/** The child that runc makes. */
+/** Returns the name of the child cgroup that runc creates. */
 export function runtimeCgroup(containerId: string): string {
   return `oci-${containerId}`;
 }
 
-/** Either may be missing, or have no controllers. */
+/** Returns the two possible inner cgroups. Either may be missing, or have no controllers. */
 export function innerCgroups(cgroup: string, containerId: string): string[] {
   return [runtimeCgroup(containerId), LEAF].map((name) => path.join(cgroup, name));
 }

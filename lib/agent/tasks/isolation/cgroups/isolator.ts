@@ -26,13 +26,16 @@ interface Placement {
 }
 
 const MEGABYTE = 2 ** 20;
-/** These three are Mesos's. */
+/** This constant and the next two have Mesos's values. */
 const MIN_MEMORY_MB = 32;
 const SHARES_PER_CPU = 1024;
 const SHARES_PER_REVOCABLE_CPU = 10;
-/** The load balancer weighs four times as much as tasks that have all CPUs, and at least as much as a thread of the agent. */
+/** The load balancer's weight in CPUs: four times that of tasks that hold all CPUs, and at least that of an agent's thread. */
 const BALANCER_CPUS = Math.max(10, 4 * availableParallelism());
-/** The OCI runtime runs in the container's outer cgroup, once for its program and once for each check or command. */
+/**
+ * Extra pids for the OCI runtime, which runs in the container's outer cgroup: once for the program, and once per check
+ * or command.
+ */
 const RUNTIME_THREADS = 32;
 const ENTRY = { 1: 'tasks', 2: `${LEAF}/cgroup.procs` } as const;
 /** The file that shows whether the kernel can enforce each limit. */
@@ -50,9 +53,9 @@ export class CgroupsIsolator implements Isolator {
   private readonly protection: MemoryProtection;
   private readonly logger: Logger;
   private readonly placements: WeakMap<Container, readonly Placement[]> = new WeakMap();
-  /** As JSON. */
+  /** The limits that were last applied to each container, as JSON. */
   private readonly applied: WeakMap<Container, string> = new WeakMap();
-  /** Each process of a container gets its cgroups anew. */
+  /** The pid for which memory protection was last updated. A restarted process gets new cgroups, which need it again. */
   private readonly protectedPids: WeakMap<Container, number | null> = new WeakMap();
 
   constructor(
@@ -80,7 +83,7 @@ export class CgroupsIsolator implements Isolator {
 
   prepare(container: Container, order: SpawnOrder): SpawnOrder {
     if (this.parents.length === 0) return order;
-    // Someone may have stopped the scope.
+    // Recreate a missing parent, since someone may have stopped its systemd scope.
     for (const parent of this.parents)
       if (!fs.existsSync(parent.directory)) this.subordinate(openParent(parent, this.settings.cgroupParent));
     const limits = this.limitsOf(container);
@@ -108,7 +111,8 @@ export class CgroupsIsolator implements Isolator {
       const maxBytes = Math.max(limits.maxBytes, memoryLimitOf(cgroup));
       const settings = settingsOf(parent, { ...limits, maxBytes });
       const inner = innerCgroups(cgroup, container.id);
-      // Version 1 refuses a quota below a child's. In reverse, since the limit with swap must rise first.
+      // Lift the inner limits first, since version 1 refuses a quota below a child's. Write in reverse, since the limit
+      // with swap must rise first.
       writeCopies(
         inner,
         settingsOf(parent, { ...limits, maxCpus: Infinity, maxBytes: Infinity }).toReversed(),
@@ -119,7 +123,10 @@ export class CgroupsIsolator implements Isolator {
     }
   }
 
-  /** With version 1 the kernel kills one process only, and the rest of the container would run on without it. */
+  /**
+   * Reports an OOM kill under version 1, where the kernel kills only one process and the rest of the container would
+   * keep running.
+   */
   check(container: Container): Limitation | undefined {
     const placement = this.placementsOf(container).find(({ parent }) =>
       parent.files.has('memory.oom_control'),
@@ -162,7 +169,7 @@ export class CgroupsIsolator implements Isolator {
     this.protection.close();
   }
 
-  /** A configured parent is the operator's. */
+  /** Lowers the CPU weight of all tasks, unless the operator configured their parent cgroup. */
   private subordinate(parent: CgroupParent): void {
     if (this.settings.cgroupParent === undefined) void subordinate(parent, this.logger);
   }
@@ -187,7 +194,10 @@ export class CgroupsIsolator implements Isolator {
     return { ...order, cgroups };
   }
 
-  /** A container of an earlier agent process is found by its process: it may have started without cgroups, or under another parent. */
+  /**
+   * Returns the container's cgroups. After an agent restart they are read from its process, which may have started
+   * without cgroups or under another parent.
+   */
   private placementsOf(container: Container): readonly Placement[] {
     const known = this.placements.get(container);
     if (known !== undefined || container.pid === null) return known ?? [];
@@ -213,7 +223,7 @@ export class CgroupsIsolator implements Isolator {
   }
 }
 
-/** Those of the host's hierarchies that the agent may use. Logs why it cannot use the others. */
+/** Opens a parent cgroup in each hierarchy that the agent may use. Logs why it cannot use the others. */
 export function openParents({ enforce, cgroupParent }: IsolationSettings, logger: Logger): CgroupParent[] {
   if (!enforce || process.platform !== 'linux') return [];
   const causes: string[] = [];
@@ -234,7 +244,10 @@ export function openParents({ enforce, cgroupParent }: IsolationSettings, logger
   return parents;
 }
 
-/** Limits matter more than systemd's consent. */
+/**
+ * Falls back to `DEFAULT_V2_PARENT` if systemd delegates no scope. Enforcing limits matters more than systemd's
+ * ownership of cgroups.
+ */
 function openOrFallBack(hierarchy: Hierarchy, configured: string | undefined, logger: Logger): CgroupParent {
   try {
     return openParent(hierarchy, configured);

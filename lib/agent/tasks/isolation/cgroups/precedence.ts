@@ -8,12 +8,15 @@ import type { CgroupParent } from './hierarchies.js';
 import { isTasksScope, setScopeProperty } from './systemd.js';
 
 const DEFAULT_WEIGHT = '100';
-/** Beside the default weight of `system.slice`, tasks keep a fifth of the CPU at worst. */
+/** The CPU weight of all tasks together. Beside the default weight of `system.slice`, they keep at least a fifth. */
 const TASKS_WEIGHT = '25';
-/** Beside the tasks, with the weight of one CPU. */
+/** The cgroup of the agent's long-running tools. It is a sibling of the tasks' cgroups, with the weight of one CPU. */
 const TOOLS = 'tools';
 
-/** Puts all tasks, and the agent's long-running tools, behind the host's services. A weight that the operator chose stays. */
+/**
+ * Gives all tasks, and the agent's long-running tools, a lower CPU weight than the host's services. Keeps a weight that
+ * the operator chose.
+ */
 export async function subordinate(
   { version, files, directory }: CgroupParent,
   logger: Logger,
@@ -21,7 +24,7 @@ export async function subordinate(
   if (version === 1 || !files.has('cpu.weight')) return;
   try {
     fs.mkdirSync(path.join(directory, TOOLS), { recursive: true });
-    // The tool may have exited.
+    // Ignore errors, since the tool may have exited.
     demoteWith((pid) => fs.writeFile(path.join(directory, TOOLS, 'cgroup.procs'), String(pid), () => {}));
     if (readControl(directory, 'cpu.weight') !== DEFAULT_WEIGHT) return;
     if (isTasksScope(directory)) await setScopeProperty(directory, `CPUWeight=${TASKS_WEIGHT}`);

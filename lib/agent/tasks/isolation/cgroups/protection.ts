@@ -7,8 +7,8 @@ import { isTasksScope, setScopeProperty } from './systemd.js';
 const GATHER_MS = 1000;
 
 /**
- * With cgroups v2, `memory.low` protects no more than that of every cgroup above. So each parent of containers gets the
- * sum of theirs. Any more, and the kernel would share the rest among containers that exceed their requests.
+ * With cgroups v2, a cgroup's `memory.low` is capped by that of its ancestors. So each parent of containers gets the
+ * sum of their values. If it got more, the kernel would share the surplus among containers that exceed their requests.
  */
 export class MemoryProtection {
   private readonly timers: Timers;
@@ -23,7 +23,7 @@ export class MemoryProtection {
     this.logger = logger;
   }
 
-  /** A container's cgroup has come, changed or gone. */
+  /** Call this when a container's cgroup was created, changed or removed. */
   changed(cgroup: string): void {
     this.due.add(path.dirname(cgroup));
     this.schedule();
@@ -58,7 +58,7 @@ export class MemoryProtection {
   }
 }
 
-/** Read from the cgroups, since several agents may share a parent. */
+/** Sets the parent's `memory.low`. The sum is read from the cgroups, since several agents may share a parent. */
 async function protect(parent: string): Promise<void> {
   const containers = fs.readdirSync(parent).filter((name) => name.startsWith('tepui-'));
   const bytes = containers.reduce(

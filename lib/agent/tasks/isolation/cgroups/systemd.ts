@@ -7,20 +7,23 @@ import { readControl, writeControl } from '../../../common/platform/cgroup-files
 
 const LIMIT_MS = 30_000;
 const POLL_MS = 20;
-/** Holds the process that keeps the scope alive while it has no tasks. */
+/** The child cgroup for the process that keeps the scope alive while it has no tasks. */
 const IDLE = 'idle';
 
-/** The service that this process belongs to, if it is one of the system's with `Delegate=yes`. */
+/** Returns this process's systemd unit, if it is a system service with `Delegate=yes`. */
 export function delegatingUnit(membership: string): string | undefined {
   const unit = /^0::(?:\/[^/\n]+\.slice)*\/([\w:.@-]+\.service)(?:\/|$)/m.exec(membership)?.[1];
   if (unit === undefined || process.getuid?.() !== 0 || !fs.existsSync('/run/systemd/system'))
     return undefined;
-  // Every user's own service manager is such a unit.
+  // Skip a user's own service manager, which also has `Delegate=yes`.
   if (unit.startsWith('user@')) return undefined;
   return systemctl('show', '--property=Delegate', '--value', unit) === 'yes' ? unit : undefined;
 }
 
-/** Has systemd delegate a scope for the tasks of `unit`, unless it has. Returns the scope's name, which is also its cgroup's. */
+/**
+ * Starts a delegated scope for the tasks of `unit`, unless it is active. Returns the scope's name, which is also its
+ * cgroup's.
+ */
 export function openScope(mountPoint: string, unit: string): string {
   const scope = `${unit.replace(/\.service$/, '').replace('@', '-')}-tasks.scope`;
   const directory = path.join(mountPoint, scope);
@@ -35,7 +38,7 @@ export function isTasksScope(directory: string): boolean {
   return directory.endsWith('-tasks.scope');
 }
 
-/** The scope's own files belong to systemd, which would overwrite them at its next reload. */
+/** Sets a property through systemd, which owns the scope's control files and would overwrite them at its next reload. */
 export async function setScopeProperty(directory: string, assignment: string): Promise<void> {
   await runTool('systemctl', ['set-property', '--runtime', path.basename(directory), assignment], {
     timeoutMs: LIMIT_MS,
@@ -50,7 +53,7 @@ function startScope(directory: string, unit: string): void {
     '--collect',
     `--unit=${scope}`,
     `--description=Tasks of ${unit}`,
-    // No slice above it limits its protection from reclaim.
+    // In the root slice, no parent slice caps the scope's memory protection.
     '--slice=-.slice',
     // `Before`: at a shutdown, the agent stops first.
     ...['Delegate=yes', 'TasksMax=infinity', `Before=${unit}`].map((one) => `--property=${one}`),
