@@ -32,7 +32,7 @@ export interface AgentProcessStatus {
   readonly agentId: string | null;
   readonly registered: boolean;
   readonly tasks: number;
-  /** Tasks whose last updates are not yet known to be committed. */
+  /** The number of tasks whose last status updates are not yet known to be committed. */
   readonly unreported: number;
 }
 
@@ -41,15 +41,15 @@ type State =
   | { readonly kind: 'starting' | 'running'; readonly parts: AgentParts; readonly session: AgentSession }
   | { readonly kind: 'stopping' | 'stopped' };
 
-/** Runs tasks for a group of masters: a composition of the parts, and the order of their start and stop. */
+/** Runs this host's tasks for the masters. Creates the agent's parts, and starts and stops them in the right order. */
 export class Agent {
   private readonly options: AgentOptions;
   private readonly timing: AgentTiming;
   private readonly startedAtMs: number;
   private incarnation: string;
-  /** How long it took to find the tasks of the earlier process; null until then. */
+  /** How long it took to recover the tasks of the previous agent process; null until they are recovered. */
   private recoveryMs: number | null = null;
-  /** Of the present stream to a master. */
+  /** Serves the calls that arrive on the current stream to a master. */
   private relayed: RelayedCalls | undefined;
   private state: State = { kind: 'new' };
   private stopped: Promise<void> | undefined;
@@ -64,7 +64,7 @@ export class Agent {
   }
 
   /**
-   * Resolves once the tasks of an earlier process are found again and the way to the masters is being sought.
+   * Resolves once the previous process's tasks are recovered, without waiting for the registration with a master.
    * Errors: FOLDER_IN_USE, HOST_NOT_READY, NEWER_FORMAT, DAMAGED, STORAGE, PORT_IN_USE, CONFIG.
    */
   start(): Promise<void> {
@@ -83,7 +83,10 @@ export class Agent {
     });
   }
 
-  /** The host shuts down: moves what can move, stops the other tasks, and sends the last snapshots. Only `stop` may follow. */
+  /**
+   * Prepares for the host's shutdown: waits for the masters to move tasks away, stops the other tasks, and sends the
+   * volumes' last snapshots. Only `stop` may be called afterwards.
+   */
   handOver(): Promise<void> {
     const { state, options } = this;
     if (state.kind !== 'running') return Promise.resolve();
@@ -94,7 +97,7 @@ export class Agent {
     ).run());
   }
 
-  /** Asked again, it waits for the stop that is under way. */
+  /** Stops the agent. A second call waits for the first one, and its `mode` is ignored. */
   stop(mode: StopMode): Promise<void> {
     this.stopped ??= this.end(mode);
     return this.stopped;
@@ -106,7 +109,8 @@ export class Agent {
     if (state.kind !== 'running' && state.kind !== 'starting') return;
     this.state = { kind: 'stopping' };
     const { parts, session } = state;
-    // The supervisor, the resolver and the lease guard would keep the data directory's disk from being unmounted.
+    // After a hand-over, also stop the supervisor, the resolver and the lease guard, or the data directory's disk could
+    // not be unmounted.
     const isHostDone = this.handedOver !== undefined && parts.table.haveAllEnded;
     if (mode === 'end-tasks' || isHostDone) await this.endTasks(parts, session);
     await this.awaitRemovals(parts);
@@ -150,7 +154,7 @@ export class Agent {
     await supervisor.shutDown(endSupervisorMs);
   }
 
-  /** What is left after the limit, the next agent process removes. */
+  /** Waits up to `REMOVALS_MS` for containers that are being removed. The next agent process removes the rest. */
   private async awaitRemovals({ containers }: AgentParts): Promise<void> {
     if (!containers.isDestroying) return;
     const { timers, logger } = this.options;
@@ -179,7 +183,7 @@ export class Agent {
     const { bridgeSubnet } = { ...CONTAINER_SETTINGS, ...containers };
     if (parts.network.isEncrypted) await parts.network.restoreEncryption();
     if (parts.copySets.all().length > 0) await parts.copySets.mount();
-    // An earlier configuration may have had the listener.
+    // A resolver outlives its agent, so one may still run from an earlier configuration.
     if (dns === undefined) void parts.dns.stop();
     else await parts.dns.serve({ ...dns, kind: 'host', bridgeSubnet });
     if (http === undefined || this.state.kind !== 'starting') return;
@@ -333,7 +337,10 @@ export class Agent {
     };
   }
 
-  /** Nothing of the old agent may use what the new one is going to offer: it registers when all tasks ended. */
+  /**
+   * Kills all tasks of an agent that the masters have removed. It registers as a new agent only after they have ended,
+   * because it will offer their resources again.
+   */
   private removed(
     { checkpoint, table, network, directory }: AgentParts,
     code: string,
@@ -343,7 +350,8 @@ export class Agent {
       { code, message, tasks: table.size },
       'removed from the cluster: killing all tasks',
     );
-    // The former one may be the id that was removed: then each registration whose answer is lost would leave an agent behind.
+    // An agent's id is its first incarnation, so draw a new one. With the removed id, every registration whose reply is
+    // lost would create another agent.
     this.incarnation = randomHex(this.options.random, 8);
     void network.withdraw();
     table.abandonAll(() => {
@@ -356,7 +364,7 @@ export class Agent {
   }
 }
 
-/** Closes every connection. Tasks and executors run on. */
+/** Closes the agent's connections and stops its background work. Tasks and executors keep running. */
 function letGo(
   {
     nested,

@@ -1,4 +1,4 @@
-// Hands what happens on the stream to a master to the parts of the agent that it concerns.
+// Dispatches the events of the stream to a master to the agent's parts.
 import { ORCHESTRATOR_ID } from '../base/primitives/index.js';
 import type { AgentMessage, MasterOrder, Registered } from './common/link.js';
 import type { AgentParts } from './wiring/parts.js';
@@ -64,7 +64,7 @@ export function onOrder(
     case 'describeVolume':
       return volumes.describe(order.volume, order.resource);
     case 'deleteVolume':
-      // The masters ask again.
+      // Ignore the order while the volume is in use. The masters will repeat it.
       if (table.volumeGuard.isUsed(order) || volumeUsers.isUsed(volumes.pathOf(order))) return;
       return void volumes.delete(order);
     case 'update-committed':

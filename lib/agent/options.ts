@@ -22,11 +22,11 @@ import { SESSION_TIMING, type SessionTiming } from './control/session/timing.js'
 import type { VolumeSettings } from './data/volumes/settings.js';
 
 export interface AgentLimits {
-  /** Tasks at once; further launches fail. */
+  /** The most tasks that the agent holds at once. Further launches fail. */
   readonly maxTasks: number;
-  /** Starts that the task supervisor was asked for and has not yet answered. */
+  /** The most start requests that may wait for the task supervisor's answer. */
   readonly maxStarts: number;
-  /** Status updates sent and not yet known to be committed. */
+  /** The most status updates that may be sent and not yet known to be committed. */
   readonly updateWindow: number;
 }
 
@@ -34,7 +34,7 @@ export const AGENT_LIMITS: AgentLimits = {
   // What the masters allow (`tasksPerAgent` of the replicated state machine).
   maxTasks: 10_000,
   maxStarts: 32,
-  // With repeats, well below what a master takes of one stream (`updatesInFlight` of its agent service).
+  // Even with retries, this stays well below the master's limit per stream (`updatesInFlight` of its agent service).
   updateWindow: 128,
 };
 
@@ -45,17 +45,17 @@ export interface AgentTiming {
   readonly confirmationMs: number;
   /** How much longer than its grace period a launch waits for the earlier user of a volume. */
   readonly volumeWaitMs: number;
-  /** `stop('end-tasks')`: from SIGTERM to SIGKILL, at most. */
+  /** The longest time from SIGTERM to SIGKILL in `stop('end-tasks')`. */
   readonly endGraceMs: number;
-  /** … until every task has ended. */
+  /** How long `stop('end-tasks')` waits for all tasks to end. */
   readonly endTasksMs: number;
-  /** … until their last updates are committed, if masters are there to do so. */
+  /** How long `stop('end-tasks')` waits for the last updates to be synced, and again for the masters to commit them. */
   readonly endReportMs: number;
-  /** … until the task supervisor has exited. */
+  /** How long `stop('end-tasks')` waits for the task supervisor to exit. */
   readonly endSupervisorMs: number;
 }
 
-/** The last three follow each other: together they stay below 4 s. */
+/** `endTasksMs`, `endReportMs` and `endSupervisorMs` elapse in sequence, so their sum must stay below 4 s. */
 export const AGENT_TIMING: AgentTiming = {
   session: SESSION_TIMING,
   updateRetry: { firstMs: 500, maxMs: 10_000, factor: 2 },
@@ -72,15 +72,15 @@ export interface AgentOptions {
   readonly directory: string;
   readonly hostname: string;
   readonly resources: Resources;
-  /** The plain `disk` among them comes from the free space, and not from the configuration. */
+  /** True if the plain `disk` in `resources` was measured from the free space instead of configured. */
   readonly diskIsMeasured?: boolean | undefined;
   readonly attributes: readonly MesosAttribute[];
   readonly domain?: mesos.DomainInfo | undefined;
   /** The masters' gRPC addresses (host:port), tried in turn. */
   readonly masters: readonly string[];
-  /** Those of `masters` that are tried first. */
+  /** The addresses in `masters` to try first. */
   readonly presentMasters?: readonly string[];
-  /** A master has named all masters of the cluster. `reachesThem`: the agent's stream uses such an address. */
+  /** Called when a master lists all masters' addresses. `reachesThem` is true if the agent connected by such an address. */
   readonly onMasters?: (addresses: readonly string[], reachesThem: boolean) => void;
   readonly connector: MasterConnector;
   readonly logger: Logger;
@@ -88,11 +88,11 @@ export interface AgentOptions {
   readonly timers: Timers;
   readonly random: Random;
   /**
-   * The agent can go no further and has let go of its tasks, which run on. STORAGE, DAMAGED and NEWER_FORMAT:
-   * its disk; FOREIGN_CLUSTER: wrong masters. The process must end.
+   * Called after the agent has stopped for a fatal error; its tasks keep running, and the process must exit. STORAGE,
+   * DAMAGED and NEWER_FORMAT concern its disk. FOREIGN_CLUSTER means that the masters belong to another cluster.
    */
   readonly onFatal: (error: Error) => void;
-  /** Passed to the task supervisor. The agent's own process watches it in `run-process.ts`. */
+  /** The lifeline's descriptor, which the task supervisor inherits. `run-process.ts` watches it for the agent itself. */
   readonly lifelineFd?: number;
   /** What tasks get as PATH, HOME and LANG. Default: that of this process. */
   readonly host?: HostEnvironment;
@@ -100,7 +100,7 @@ export interface AgentOptions {
   readonly monitor?: HostMonitor;
   /** The version and commit, for the masters and for `/version`. */
   readonly release?: string;
-  /** Absent: the agent has no revocable resources. */
+  /** Estimates the revocable resources. Without an estimator, the agent has none. */
   readonly estimator?: Estimator | undefined;
   readonly estimateIntervalMs?: number | undefined;
   readonly fetcher?: Partial<FetcherLimits>;
@@ -108,30 +108,30 @@ export interface AgentOptions {
   readonly containers?: Partial<ContainerSettings>;
   readonly network?: AgentNetworkSettings;
   readonly executors?: Partial<ExecutorTiming>;
-  /** Absent: output is not rotated. */
+  /** The settings of log rotation. If absent, output is not rotated. */
   readonly logs?: LogSettings;
   readonly sandboxes?: Partial<SandboxSettings>;
   readonly diskPressure?: DiskPressureSettings;
-  /** Absent: no task is evicted. */
+  /** The thresholds for eviction. If absent, no task is evicted. */
   readonly eviction?: EvictionSettings;
-  /** Default: unless the operator removed the agent for good. */
+  /** Whether a removed agent registers again as a new one. By default it does, unless the operator removed it for good. */
   readonly rejoinAfterRemoval?: boolean | undefined;
   readonly startTimeoutMs?: number;
   readonly shutdownTimeoutMs?: number;
   readonly volumes?: Partial<VolumeSettings>;
-  /** For the name server of the cluster network. */
+  /** The settings of the cluster network's name server. */
   readonly resolver?: ResolverSettings;
-  /** host:port for the snapshots of other agents. Undefined: port 5056 of every address. */
+  /** The host:port that receives snapshots from other agents. Default: port 5056 on every address. */
   readonly copiesListen?: string | undefined;
-  /** Absent: no DNS listener. */
+  /** The settings of the DNS listener. If absent, the agent has none. */
   readonly dns?: AgentDnsOptions | undefined;
-  /** Absent: no HTTP listener, and so no executors. */
+  /** The settings of the HTTP listener. Without a listener, the agent cannot run executors. */
   readonly http?: {
-    /** host:port. Port 0: any free one, the same after a restart. Undefined: 127.0.0.1:5051, or a free port. */
+    /** host:port. Port 0 picks a free port, and reuses it after a restart. Default: 127.0.0.1:5051, or else a free port. */
     readonly listen: string | undefined;
-    /** With it the listener takes TLS too, and takes credentials from other hosts only that way. */
+    /** If set, the listener also accepts TLS, and requires it for credentials from other hosts. */
     readonly tls?: TlsFiles | undefined;
-    /** Absent: only executors and status are served. */
+    /** The rules for who may use the listener. If absent, it serves only executors and the agent's status. */
     readonly access?: AgentAccess;
   };
   readonly timing?: Partial<AgentTiming>;

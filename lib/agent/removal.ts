@@ -45,11 +45,11 @@ export async function removeAgentFromHost(dataDir: string): Promise<void> {
     for (const id of directories.list()) directories.remove(id);
   }
   fs.rmSync(path.join(dataDir, COPIES, 'identity.pem'), { force: true });
-  // `volumes` describes the volumes that stay.
+  // Keep `meta/volumes`, since it describes the volumes that stay on the host.
   for (const name of fs.readdirSync(meta)) if (name !== 'volumes') await removeTree(path.join(meta, name));
 }
 
-/** Resolves once the process has exited. */
+/** Sends the signal, and resolves once the process has exited. */
 export async function stopProcess(pid: number | undefined, signal: 'SIGTERM' | 'SIGKILL'): Promise<void> {
   const platform = thisPlatform();
   const identity = pid === undefined ? undefined : identityOf(platform, pid);
@@ -61,7 +61,7 @@ export async function stopProcess(pid: number | undefined, signal: 'SIGTERM' | '
   }
 }
 
-/** All agents of a host share the bridge, so it stays while any container is attached. */
+/** Deletes the containers' bridge, unless a container is attached. All agents of a host share the bridge. */
 async function removeIdleBridge(): Promise<void> {
   if (process.getuid?.() !== 0 || findTool('ip') === undefined) return;
   const links = JSON.parse(await toolOutput('ip', ['-json', 'link', 'show'])) as {

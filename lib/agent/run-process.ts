@@ -5,7 +5,10 @@ import { Agent, type StopMode } from './agent.js';
 import { watchLifeline } from './common/lifeline.js';
 import { withConnector, type AgentSetup } from './setup.js';
 
-/** A stop that takes longer than this hangs; what it wanted to end has its own watch on the lifeline. */
+/**
+ * A stop that takes longer is abandoned. The task supervisor watches the lifeline itself, so it still ends its tasks if
+ * that closes.
+ */
 const STOP_LIMIT_MS = 4500;
 
 const EXIT_CODES: Partial<Record<ErrorCode, number>> = {
@@ -23,9 +26,9 @@ function exitCodeOf(error: unknown): number {
 }
 
 /**
- * Runs an agent as the business of this process. SIGTERM: exits 0 and leaves the tasks running. SIGINT, or the
- * end of the lifeline: ends the tasks, and exits 0 within 5 s. SIGUSR2: hands over for a shutdown of the host, and exits 0.
- * Errors of its disk or its own: exits 6.
+ * Runs an agent as this process's main program. On SIGTERM, it exits 0 and leaves the tasks running. On SIGINT, or when
+ * the lifeline closes, it ends the tasks and exits 0 within 5 s. On SIGUSR2, it hands over for the host's shutdown and
+ * exits 0. The errors in `EXIT_CODES` exit 2, and all others 6.
  */
 export async function runAgentProcess(options: Omit<AgentSetup, 'onFatal'>): Promise<void> {
   const { logger, lifelineFd } = options;
@@ -62,7 +65,7 @@ async function stop(agent: Agent, mode: StopMode, logger: Logger): Promise<void>
   }
 }
 
-/** As every command of `tepui` ends: what happened, its code, and what to do. */
+/** Prints the error with its code and remedy, like every `tepui` command, and exits. */
 function die(logger: Logger, error: unknown): never {
   const code = error instanceof TepuiError ? error.code : 'INTERNAL';
   logger.error(

@@ -3,10 +3,10 @@ import { grpcConnector } from './control/grpc/connector.js';
 import type { MasterConnector } from './common/link.js';
 import type { AgentOptions } from './options.js';
 
-/** Options of an agent that finds its own way to the masters: over gRPC, unless another one is given. */
+/** An agent's options with an optional `connector`. The default connector uses gRPC. */
 export interface AgentSetup extends Omit<AgentOptions, 'connector'> {
   readonly connector?: MasterConnector;
-  /** Certificate of this agent, its key, and the authority of the masters; null or absent: no TLS. */
+  /** The agent's certificate and key, and the masters' CA. Null or absent: no TLS. */
   readonly tls?: TlsFiles | null;
 }
 

@@ -1,4 +1,4 @@
-/** Resolves with undefined if the signal aborts first. The work itself is not cancelled. */
+/** Awaits `work`, or resolves with undefined if the signal aborts first. The work itself is not cancelled. */
 export function unlessAborted<T>(work: Promise<T>, signal: AbortSignal): Promise<T | undefined> {
   return new Promise((resolve, reject) => {
     const onAbort = (): void => resolve(undefined);

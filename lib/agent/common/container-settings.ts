@@ -8,7 +8,7 @@ export interface RegistrySettings {
 }
 
 export interface ContainerSettings {
-  /** Absent: runc, or else crun. */
+  /** The OCI runtime. Default: runc, or else crun. */
   readonly runtime?: 'runc' | 'crun' | undefined;
   readonly defaultRegistry: string;
   readonly registries: readonly RegistrySettings[];
@@ -18,7 +18,7 @@ export interface ContainerSettings {
   readonly readOnlyHostPaths: readonly string[];
   readonly devices: readonly string[];
   readonly allowPrivileged: boolean;
-  /** Beyond the default ones; without `CAP_`. */
+  /** The capabilities that tasks may add to the default ones, without the prefix `CAP_`. */
   readonly allowedCapabilities: readonly string[];
   readonly bridgeSubnet: string;
   readonly cniPluginDirs: readonly string[];

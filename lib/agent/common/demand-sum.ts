@@ -1,14 +1,14 @@
 import type { mesos } from '../../protocol/wire/index.js';
 
-/** What an executor or a task has been given. */
+/** The resource requests and limits of an executor or a task. */
 export type ResourceConsumer = Pick<mesos.TaskInfo, 'resources' | 'limits'>;
 
-/** Amounts are in thousandths, as in Mesos, so that subtracting a consumer leaves no rounding error. */
+/** The sums for one resource. Amounts are in thousandths, as in Mesos, so subtracting leaves no rounding error. */
 interface Total {
   requested: number;
   /** The sum of the finite limits. A consumer without a limit counts with its request. */
   limited: number;
-  /** The remaining fields count consumers. */
+  /** This field and the next two are numbers of consumers, not amounts. */
   unlimited: number;
   withLimit: number;
   revocable: number;
@@ -34,12 +34,12 @@ export class DemandSum {
     this.count(consumer, -1);
   }
 
-  /** Volumes do not count, since they are not in the sandbox. */
+  /** Returns the sum of the requests. Volumes do not count, since they are not in the sandbox. */
   request(name: string): number {
     return this.read(name).requested / 1000;
   }
 
-  /** A consumer's limit replaces its request, and may be infinite. */
+  /** Returns the sum of the limits, which may be Infinity. A consumer without a limit counts with its request. */
   limit(name: string): number {
     const { limited, unlimited } = this.read(name);
     return unlimited > 0 ? Infinity : limited / 1000;
@@ -64,7 +64,7 @@ export class DemandSum {
     for (const [name, { value }] of Object.entries(limits)) {
       const total = this.totalOf(name);
       total.withLimit += sign;
-      // A limit beyond the exact integers could not be subtracted again, and no host has that much.
+      // Treat a huge limit as unlimited: it could not be subtracted exactly, and no host has that much.
       if (Number.isSafeInteger(Math.round(1e6 * value))) total.limited += sign * Math.round(1000 * value);
       else total.unlimited += sign;
     }

@@ -4,9 +4,9 @@ import { formatSize } from '../../base/primitives/index.js';
 import { DISK_PRESSURE, type DiskPressureSettings } from './host-settings.js';
 
 export interface DiskFault {
-  /** It has no figure that changes, since the masters record each new text. */
+  /** Must not contain a number that keeps changing, since the masters record each new text. */
   readonly message: string;
-  /** Deleting files helps. */
+  /** True if deleting files would help. */
   readonly isShortage: boolean;
 }
 
@@ -32,7 +32,10 @@ export async function probeDisk(
   return shortage === null ? null : { message: `${where} ${shortage}`, isShortage: true };
 }
 
-/** A file system that does not count blocks or inodes reports 0 of them. */
+/**
+ * Describes a lack of space or inodes, or returns null. A file system that reports a total of 0 does not count them,
+ * and passes.
+ */
 export function shortageIn(
   { bsize, blocks, bavail, files, ffree }: Omit<StatsFs, 'type' | 'bfree'>,
   settings: DiskPressureSettings,
@@ -49,7 +52,7 @@ export function shortageIn(
   return null;
 }
 
-/** Only a write shows a quota, or a file system that has shut down after an error. */
+/** Writes a small file, since only a write reveals an exceeded quota, or a file system that has shut down after an error. */
 async function tryToWrite(directory: string): Promise<undefined> {
   await fs.access(directory, constants.W_OK);
   if (process.platform !== 'linux') return;

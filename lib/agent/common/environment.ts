@@ -15,12 +15,12 @@ export function sandboxVariable(sandbox: string): string {
   return `MESOS_SANDBOX=${sandbox}`;
 }
 
-/** What a task gets of its host. */
+/** The values that a task inherits from the agent's environment. */
 export interface HostEnvironment {
   readonly path: string;
   readonly home: string;
   readonly lang: string;
-  /** Absent for an account without a name, as in containers. */
+  /** The agent's user name. Absent for an account without a name, as in containers. */
   readonly user?: string;
   /** The agent's own `tepui`, which need not be on the PATH. */
   readonly program?: string;
@@ -40,7 +40,7 @@ function ownName(): { user?: string } {
   return orElse({}, () => ({ user: userInfo().username }));
 }
 
-/** An account without an entry, as in containers, has none unless HOME is set. */
+/** Returns the home directory, or `/` if HOME is unset and the account has no passwd entry, as in containers. */
 function homeDirectory(): string {
   return orElse('/', homedir);
 }
@@ -54,7 +54,7 @@ export interface ProcessSetting {
   readonly sandbox: string;
   /** The variables of its CommandInfo. */
   readonly declared: Readonly<Record<string, string>>;
-  /** The agent's default. */
+  /** The agent's default grace period for an executor's shutdown. */
   readonly shutdownGraceMs: number;
 }
 
@@ -84,7 +84,7 @@ type Identity = Pick<ExecutorToRun, 'frameworkId' | 'checkpoint' | 'shutdownGrac
   readonly executorId: string;
 };
 
-/** Later entries win. Nothing else of the agent's own environment reaches the process. */
+/** Builds the variables that tasks and executors share. Later entries win. No other variable of the agent reaches the process. */
 function processEnvironment(setting: ProcessSetting, identity: Identity): Record<string, string> {
   const { host, agentId, endpoint, sandbox } = setting;
   const { frameworkId, executorId, checkpoint = false, shutdownGraceMs = setting.shutdownGraceMs } = identity;

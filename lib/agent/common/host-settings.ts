@@ -1,4 +1,7 @@
-/** Below either figure the agent takes no tasks. Absent: the default, which is smaller on a small file system. */
+/**
+ * Below either threshold, the agent takes no tasks. The defaults are in `DISK_PRESSURE`, and are lower on a small file
+ * system.
+ */
 export interface DiskPressureSettings {
   readonly minFreeMb?: number | undefined;
   readonly minFreeInodes?: number | undefined;

@@ -2,8 +2,8 @@ import net from 'node:net';
 import { TepuiError } from '../../base/primitives/index.js';
 
 /**
- * A lifeline is the reading end of a pipe whose other end a parent keeps open as long as it lives: its end means
- * that the parent is gone, however it died. Nothing is ever sent through it.
+ * A lifeline is the reading end of a pipe whose other end the parent process keeps open. End-of-file means that the
+ * parent has exited, however it died. No data is ever sent through it.
  */
 export interface Lifeline {
   close(): void;

@@ -25,9 +25,9 @@ export interface Registered {
   readonly clusterId: ClusterId;
   readonly revision: number;
   readonly heartbeatMs: number;
-  /** Without a heartbeat for this long the group takes the agent for lost. */
+  /** The masters consider the agent lost after this long without a heartbeat. */
   readonly timeoutMs: number;
-  /** Reported tasks that the group does not know or no longer wants: end them, send no update. */
+  /** Reported tasks that the masters do not know or no longer want. The agent kills them and sends no updates. */
   readonly unknownTasks: readonly TaskRef[];
   /** The master's `auth.mode`; empty or absent if it has no `auth`. */
   readonly authMode?: string;
@@ -38,14 +38,14 @@ export interface Registered {
 export interface LaunchOrder {
   readonly kind: 'launch';
   readonly task: TaskToRun;
-  /** What to start if the task names an executor run that is new to the agent. */
+  /** The executor to start, if the task names a run that is new to the agent. */
   readonly executor?: ExecutorToRun;
   readonly revision: number;
 }
 
 export interface KillOrder extends TaskRef {
   readonly kind: 'kill';
-  /** Absent: the kill policy of the task. */
+  /** Absent: the task's kill policy applies. */
   readonly graceMs?: number;
   readonly revision: number;
 }
@@ -54,7 +54,7 @@ export interface UpdateCommitted extends TaskRef {
   readonly kind: 'update-committed';
   readonly sequence: number;
   readonly revision: number;
-  /** Absent: whichever launch the agent has. */
+  /** Identifies the task's launch. Absent: the message applies to whichever launch the agent has. */
   readonly launchRevision?: number;
 }
 
@@ -86,7 +86,7 @@ export interface RegistrationRefused {
 export interface MasterHeartbeat {
   readonly kind: 'heartbeat';
   readonly revision: number;
-  /** Unless it is 0, it replaces the interval of `Registered`. */
+  /** The new heartbeat interval, which replaces that of `Registered` unless it is 0. */
   readonly intervalMs?: number;
   /** The addresses of all masters. Empty if they have not changed. */
   readonly masters?: readonly string[];
@@ -108,16 +108,16 @@ export interface LinkEvents {
   /** The master's host has taken the TCP connection. The master itself may not have accepted it yet. */
   onConnected?(): void;
   onMessage(message: MasterMessage): void;
-  /** The stream ended and was not closed by us. Called at most once; no message follows. */
+  /** Called at most once, when the stream ends other than by `close()`. No message follows. */
   onClosed(reason: string): void;
 }
 
-/** One stream to one master. The caller bounds what it sends before it is answered. */
+/** One stream to one master. The caller must limit how many unanswered messages it sends. */
 export interface MasterLink {
   send(message: AgentMessage): void;
   /** Asks whether the master is older than the previous release. Resolves with false if it does not answer. */
   isMasterOutdated?(): Promise<boolean>;
-  /** Calls the same master's store of files once. A call fails when the stream ends. */
+  /** Calls the file store of the same master, without retries. A call fails when the stream ends. */
   readonly callFiles: FileCall;
   /** Ends the stream. No event follows. */
   close(): void;

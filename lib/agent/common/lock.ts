@@ -4,10 +4,9 @@ import { TepuiError, must } from '../../base/primitives/index.js';
 import { identityOf, isAlive, type Platform, type ProcessIdentity } from './platform/index.js';
 
 /**
- * A lock file that names its owner by pid, start time and boot id, so that the lock of a process that was killed
- * is free at once, and a stranger with the same pid does not hold it. Node has no flock(2).
- *
- * Made by link(2): it appears whole or not at all. Throws FOLDER_IN_USE with the owner's pid.
+ * Takes a lock file, since Node has no flock(2). The file names its owner by pid, start time and boot id, so a killed
+ * process's lock is free at once, even if its pid is reused. link(2) creates the file atomically. Throws FOLDER_IN_USE
+ * with the owner's pid.
  */
 export function acquireLock(file: string, platform: Platform): DirectoryLock {
   const self = must(identityOf(platform, process.pid), 'a process must find itself');

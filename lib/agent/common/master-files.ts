@@ -18,7 +18,7 @@ interface FileLink {
 const RETRY = { firstMs: 100, maxMs: 5000 } as const;
 
 /**
- * The agent's way to the masters' store of files. Calls go to the master that has the agent's stream, so they follow
+ * The agent's client for the masters' file store. Calls go to the master that has the agent's stream, so they follow
  * the agent's failover, and wait while it has no master.
  */
 export class MasterFiles {
@@ -39,7 +39,7 @@ export class MasterFiles {
     this.link = null;
   }
 
-  /** Each call is repeated until the masters answer or refuse it, or `signal` aborts. */
+  /** Returns a Transfer that retries each call until the masters answer or refuse it, or `signal` aborts. */
   transferFor({ frameworkId, taskId }: TaskRef, signal: AbortSignal): Transfer {
     const call: FileCall = async (method, request, timeoutMs) => {
       for (let failures = 0; ; failures++) {
@@ -66,7 +66,7 @@ export class MasterFiles {
     return { call, signal };
   }
 
-  /** Ends early at a new stream, or when `signal` aborts. */
+  /** Waits for `ms`, or until a new stream connects or `signal` aborts. */
   private pause(ms: number, signal: AbortSignal): Promise<void> {
     return new Promise((resolve) => {
       const wake = (): void => {

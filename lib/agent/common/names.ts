@@ -4,13 +4,13 @@ import path from 'node:path';
 import type { RunRef, TaskRef } from './types.js';
 
 const PLAIN = /^[A-Za-z0-9_-]$/;
-/** File systems take 255 bytes; the rest is left for suffixes. */
+/** File systems allow 255 bytes in a name. The rest is reserved for suffixes. */
 const LONGEST = 180;
 
 /**
- * An id as the name of a file: letters, digits, `_`, `-` and inner dots stay, all other bytes become `%XX`.
- * Different ids get different names; the result is never empty, `.`, `..` or hidden, and holds no separator.
- * A name too long for a file system keeps its beginning and gets the digest of the whole.
+ * Turns an id into a file name: letters, digits, `_`, `-` and inner dots stay, and other bytes become `%XX`. Different
+ * ids get different names. A name is never empty, `.`, `..` or hidden, and has no separator. A name that is too long
+ * keeps its beginning and gets the digest of the whole id.
  */
 export function fileName(id: string): string {
   let name = '';
@@ -30,7 +30,7 @@ function percent(character: string): string {
   return text;
 }
 
-/** Where everything of one agent lies. Owned by one agent process at a time (see `lock.ts`). */
+/** The paths in an agent's data directory, which one agent process owns at a time (see `lock.ts`). */
 export interface AgentDirectory {
   readonly root: string;
   readonly meta: string;
@@ -44,7 +44,7 @@ export interface AgentDirectory {
   readonly httpAddress: string;
   readonly catalogue: string;
   readonly networkPlan: string;
-  /** While it exists, the agent does not register. */
+  /** The file that marks a removed agent. While it exists, the agent does not register. */
   readonly removalMark: string;
   readonly wireguardKey: string;
   readonly fetcherCache: string;
@@ -79,12 +79,12 @@ export function sandboxOf(directory: AgentDirectory, ref: TaskRef): string {
   return path.join(directory.tasks, fileName(ref.frameworkId), fileName(ref.taskId));
 }
 
-/** Beside the sandboxes of the framework's tasks, whose names never contain an `@`. */
+/** Returns an executor run's sandbox. It cannot collide with a task's, since `fileName` escapes `@`. */
 export function executorSandboxOf(directory: AgentDirectory, run: RunRef): string {
   return path.join(directory.tasks, fileName(run.frameworkId), `${fileName(run.executorId)}@${run.revision}`);
 }
 
-/** Those that are there, of tasks that run or ran. */
+/** Lists the sandboxes on disk, of both running and ended tasks. */
 export function listSandboxes({ tasks }: AgentDirectory): string[] {
   return directoriesIn(tasks).flatMap(directoriesIn);
 }
@@ -97,7 +97,7 @@ export function directoriesIn(directory: string): string[] {
     .map((entry) => path.join(directory, entry.name));
 }
 
-/** Of those that exist. Only for directories of the agent's, whose paths no task can change. */
+/** Resolves links, and omits missing directories. Use it only for the agent's own directories, whose paths no task can change. */
 export function realPaths(directories: readonly string[]): string[] {
   return directories.filter((one) => fs.existsSync(one)).map((one) => fs.realpathSync(one));
 }

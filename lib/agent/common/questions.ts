@@ -12,7 +12,7 @@ interface Pending {
   readonly settle: (answer: AgentAnswer) => void;
 }
 
-/** What the agent asks its master. A question is safe to repeat, so it is asked again on each new stream until it is answered. */
+/** Sends the agent's questions to its master. A question is safe to repeat, so each new stream resends the unanswered. */
 export class Questions {
   private readonly pending: Map<number, Pending> = new Map();
   private send: Send | null = null;
@@ -31,7 +31,7 @@ export class Questions {
     this.pending.get(answer.id)?.settle(answer);
   }
 
-  /** Rejects with the master's refusal, or with the signal's reason. */
+  /** Resolves with the master's answer. Rejects with its refusal, or with the signal's reason. */
   async ask(question: Question, signal: AbortSignal): Promise<AgentAnswer> {
     signal.throwIfAborted();
     const id = ++this.lastId;

@@ -15,13 +15,13 @@ import type {
   mesos,
 } from '../../protocol/wire/index.js';
 
-/** What names a task: its id is unique within its framework only. */
+/** Identifies a task. A task id is unique only within its framework. */
 export interface TaskRef {
   readonly frameworkId: FrameworkId;
   readonly taskId: TaskId;
 }
 
-/** One text per task, for maps. Ids never hold a NUL (`tasks/processes/order.ts` refuses them). */
+/** Returns a task's key for maps. Ids never contain a NUL (`tasks/processes/order.ts` refuses them). */
 export function taskKey(ref: TaskRef): string {
   return `${ref.frameworkId}\0${ref.taskId}`;
 }
@@ -37,7 +37,7 @@ export interface ExecutorRef {
 
 /** One run of an executor. The executor's id may be used again after it. */
 export interface RunRef extends ExecutorRef {
-  /** Revision of the launch that brought the run about. */
+  /** The revision of the launch that started the run. */
   readonly revision: number;
 }
 
@@ -56,15 +56,15 @@ export interface CommandToRun {
   readonly value: string;
   readonly arguments: readonly string[];
   readonly environment: Readonly<Record<string, string>>;
-  /** Absent: `frameworkUser` of its task, or else the user of the agent. */
+  /** The Unix user. Default: the task's `frameworkUser`, or else the agent's user. */
   readonly user?: string;
-  /** It runs in a container image, whose entrypoint may stand in for `value`. */
+  /** Set if the command runs in a container image, whose entrypoint may replace `value`. */
   readonly inImage?: true;
-  /** Fetched into the sandbox before the start. Absent if there are none. */
+  /** The URIs to fetch into the sandbox before the start. Absent if there are none. */
   readonly uris?: NonNullable<mesos.CommandInfo['uris']>;
 }
 
-/** A specification that this release cannot run, with the reason for people. */
+/** A spec that this release cannot run, with a reason to show to the user. */
 export interface Unrunnable {
   readonly problem: string;
 }
@@ -84,18 +84,18 @@ export interface SharedVolume {
 }
 
 export interface AttachedVolume extends VolumeUse {
-  /** Others may use it at the same time. */
+  /** Set if several tasks may use the volume at the same time. */
   readonly shared?: true;
-  /** Of a shared volume: tasks with the same lock take turns all the same. */
+  /** Tasks that name the same lock take turns, although the volume is shared. */
   readonly lock?: string;
-  /** Its users have equal rights, so a launch does not make its task's user the owner. */
+  /** Set if the volume's users have equal rights, so a launch does not make its task's user the owner. */
   readonly keepsOwner?: true;
-  /** Absent if an earlier release launched the task, which then keeps running as it did. */
+  /** The size limit to enforce. Absent for a read-only volume or a MOUNT disk, and if an earlier release launched the task. */
   readonly limitMb?: number;
 }
 
 export interface AgentPod {
-  /** Of the default executor. */
+  /** The run of the pod's default executor. */
   readonly run: RunRef;
   /** The id of the group's first task. */
   readonly group: string;
@@ -106,21 +106,21 @@ export interface TaskToRun extends TaskRef {
   readonly name: string;
   readonly command: CommandToRun | Unrunnable;
   readonly resources: ResourceAmounts;
-  /** From SIGTERM to SIGKILL when the task is killed. */
+  /** The time from SIGTERM to SIGKILL when the task is killed. */
   readonly killGraceMs: number;
-  /** Its persistent volumes. Absent if there are none. */
+  /** The task's persistent volumes. Absent if there are none. */
   readonly volumes?: readonly AttachedVolume[];
-  /** Counts where the agent can switch users. */
+  /** `FrameworkInfo.user`. It applies only if the agent can switch users. */
   readonly frameworkUser?: string;
-  /** Absent if it was launched at a master that does not say. */
+  /** What the masters authorized for this launch. Absent if the launching master did not send it. */
   readonly authorized?: AuthorizedLaunch;
-  /** The role that the masters allocated to. Absent if they did not say. */
+  /** The role that the task's resources are allocated to. Absent if the masters did not send it. */
   readonly role?: string;
   /** The name and the principal of its framework at the launch. Absent in records of release 0.3.0. */
   readonly launchedBy?: { readonly framework: string; readonly owner: string };
   /** `FrameworkInfo.checkpoint`. */
   readonly checkpoint?: boolean;
-  /** Tells tasks of one id apart. Absent in records of release 0.1.0, and if a kill came first. */
+  /** Distinguishes tasks with the same id. Absent in records of release 0.1.0, and if a kill arrived before the launch. */
   readonly launchRevision?: number;
   /** Revision of a kill that came before any launch. */
   readonly killRevision?: number;
@@ -131,7 +131,7 @@ export interface TaskToRun extends TaskRef {
   readonly info?: string;
   /** Whether `info` has a check or a health check. */
   readonly checked?: true;
-  /** Of a service's task. Without it, the command runs at most once. */
+  /** Only a service's task has a restart policy. Without one, the command runs at most once. */
   readonly restartPolicy?: RestartPolicy;
   /** Set for a scheduler's task, whose `info` has a `TaskLaunch.Work`. */
   readonly work?: {
@@ -141,13 +141,13 @@ export interface TaskToRun extends TaskRef {
   };
   /** See `SpawnOrder`. */
   readonly workingDir?: string;
-  /** Of a gang's task: see `gangs/barrier.ts`. */
+  /** Set for a gang's task, which waits at the start barrier. See `gangs/barrier.ts`. */
   readonly held?: true;
-  /** It runs an admin's load balancer. Only `tasks/lb-package.ts` sets it. */
+  /** Set if the task runs an admin's load balancer. Only `tasks/lb-package.ts` sets it. */
   readonly isBalancer?: true;
-  /** For a command task that was launched in a group. */
+  /** Set for a command task that was launched in a task group. */
   readonly pod?: AgentPod;
-  /** The run that gets the task instead of a command, and the TaskInfo for it: protobuf as base64. */
+  /** For a custom executor's task: the executor run, and the TaskInfo to send to it (protobuf as base64). */
   readonly executor?: { readonly run: RunRef; readonly taskInfo: string };
 }
 
@@ -163,16 +163,16 @@ export interface ExecutorToRun
       TaskToRun,
       'command' | 'volumes' | 'frameworkUser' | 'authorized' | 'checkpoint' | 'role' | 'launchedBy'
     > {
-  /** The default executor: the agent runs its tasks, and its process only holds the pod's container. */
+  /** Set for the default executor. The agent runs its tasks, and its process only holds the pod's container. */
   readonly builtin?: true;
-  /** Absent: the agent's default. */
+  /** The time from SHUTDOWN to SIGKILL. If absent, the agent's default applies. */
   readonly shutdownGraceMs?: number;
-  /** For the SUBSCRIBED event: protobuf as base64. */
+  /** The ExecutorInfo for the SUBSCRIBED event, as base64 of protobuf. `frameworkInfo` is encoded the same way. */
   readonly executorInfo: string;
   readonly frameworkInfo: string;
 }
 
-/** How a process ended. 137 and SIGKILL are different: one was chosen by the program, the other was done to it. */
+/** How a process ended. Exit code 137 differs from SIGKILL: a program chooses its code, but not the signal that kills it. */
 export type Exit = ({ readonly exitCode: number } | { readonly signal: string }) & {
   /** Unix time in milliseconds. */
   readonly atMs: number;
@@ -214,7 +214,7 @@ export type Reason =
 
 export interface AgentTaskStatus {
   readonly state: AgentTaskState;
-  /** EXECUTOR: seen at the process. AGENT: concluded about it. */
+  /** EXECUTOR if the state was observed at the task's process; AGENT if the agent inferred it. */
   readonly source: 'AGENT' | 'EXECUTOR';
   readonly message: string;
   readonly reason?: Reason;
@@ -224,13 +224,13 @@ export interface AgentTaskStatus {
   readonly openPorts?: readonly string[];
   /** See `StatusDetails.loopback_ports` in launch.proto. */
   readonly loopbackPorts?: readonly string[];
-  /** The task is held at the barrier. */
+  /** Set while a gang's task waits at the start barrier. */
   readonly prepared?: { readonly launcherKey?: string | undefined };
-  /** The task waits for its image. */
+  /** Set while the task waits for its image. See `PullReport.steps`. */
   readonly pullSteps?: number;
   /** The TaskProducts of a scheduler's task: protobuf as base64. */
   readonly produced?: string;
-  /** Chosen by an executor; otherwise the agent draws one. */
+  /** The update's uuid, if an executor chose it. Otherwise the agent generates one. */
   readonly uuid?: string;
   /** An executor's whole TaskStatus, which goes to the masters as it is: protobuf as base64. */
   readonly encoded?: string;
@@ -238,23 +238,23 @@ export interface AgentTaskStatus {
 
 /** One status update of a task, written ahead before it is sent. */
 export interface StatusUpdate extends TaskRef, AgentTaskStatus {
-  /** 1, 2, 3, … per task, without a gap. */
+  /** The update's number within its task: 1, 2, 3, … without a gap. */
   readonly sequence: number;
   /** 16 bytes as hexadecimal. */
   readonly uuid: string;
   /** Unix time in milliseconds. */
   readonly timestampMs: number;
   readonly launchRevision?: number;
-  /** Of the task's container, or else of its executor's. Absent while there is none. */
+  /** The id of the task's container, or else of its executor's. Absent while there is none. */
   readonly containerId?: string;
-  /** Absent in the host's network. */
+  /** Absent if the task uses the host's network. */
   readonly networks?: readonly mesos.NetworkInfo[];
   readonly imageDigest?: string;
   readonly architectureWarning?: string;
   readonly unkeptVolumes?: readonly string[];
-  /** The variables of its image that those of its ports replace. */
+  /** The image's environment variables that the task's port variables override. */
   readonly replacedVariables?: readonly string[];
-  /** Absent for a command task. */
+  /** The id of the task's executor. Absent for a command task. */
   readonly executorId?: ExecutorId;
   readonly restarts?: RestartReport;
 }
@@ -264,19 +264,19 @@ export function isTerminal(state: AgentTaskState): boolean {
 }
 
 export interface TaskReport extends TaskRef {
-  /** Sequence of the last update made; 0: accepted, no update yet. */
+  /** The sequence number of the task's latest update; 0 if it has none yet. */
   readonly lastSequence: number;
   readonly terminal: boolean;
-  /** 0: not recorded. */
+  /** 0 if the revision was not recorded. */
   readonly launchRevision: number;
-  /** All its updates are known to be committed. */
+  /** True if all of the task's updates are known to be committed. */
   readonly settled?: boolean;
 }
 
-/** What an agent has and is, as operators see it. */
+/** An agent's name, resources and attributes, as operators see them. */
 export interface AgentDescription {
   readonly hostname: string;
-  /** Of the HTTP listener, if there is one. */
+  /** The port of the HTTP listener, if there is one. */
   readonly port?: number | undefined;
   readonly resources: Resources;
   readonly attributes: readonly MesosAttribute[];
@@ -286,14 +286,17 @@ export interface AgentDescription {
 
 /** The first message of every stream to a master. */
 export interface AgentRegistration {
-  /** Null at the very first registration. */
+  /** The agent's id, which is null at the very first registration. */
   readonly agentId: AgentId | null;
   readonly clusterId: ClusterId | null;
   readonly description: AgentDescription;
   readonly bootId: string;
-  /** Drawn by each agent process, and anew when the group removed the agent. */
+  /** A random id, drawn at each start of the agent process and again when the masters remove the agent. */
   readonly incarnation: string;
-  /** Highest revision seen on any member: one that has applied less would take new tasks for unknown. */
+  /**
+   * The highest revision that the agent has seen from any master. A master that has applied less would not know its
+   * newest tasks.
+   */
   readonly knownRevision: number;
   readonly tasks: readonly TaskReport[];
   readonly executors: readonly RunRef[];
@@ -304,9 +307,9 @@ export interface AgentRegistration {
   readonly release?: string | undefined;
 }
 
-/** What a container that waits for its image reports. */
+/** The progress report of a container that waits for its image. */
 export interface PullReport {
   readonly message: string;
-  /** Changes with each progress of the pull, or of the pulls that it waits for. */
+  /** A counter that changes whenever the pull, or a pull that it waits for, makes progress. */
   readonly steps: number;
 }

@@ -3,7 +3,7 @@
 import { applyChange, type AgentModel } from '../tasks/checkpoint/model.js';
 import { withBalancerMark } from '../tasks/lb-package.js';
 
-/** Release 0.4.0 and earlier ones did not record which tasks are load balancers. */
+/** Marks the tasks that are load balancers, which releases up to 0.4.0 did not record. */
 export function markBalancers(model: AgentModel): void {
   for (const record of model.tasks.values())
     applyChange(model, { op: 'task', record: { ...record, task: withBalancerMark(record.task) } });

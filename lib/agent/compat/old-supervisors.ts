@@ -11,7 +11,7 @@ import { killGroup, killProcess } from '../tasks/supervisor/signals.js';
 
 /** The name of the task supervisor's files in the first builds of 0.1.0. */
 const FORMER_NAME = 'holder';
-/** Agents start their task supervisors with this flag of Node's from 0.2.0 on. */
+/** Agents pass this Node flag to their task supervisors from 0.2.0 on, so its absence identifies one of 0.1.0. */
 const FLAG_SINCE_0_2 = '--no-opt';
 
 /** The lock files of every task supervisor that can run in an agent's data directory. */
@@ -48,8 +48,9 @@ export function replaceOldSupervisor({ root, supervisorJournal }: AgentDirectory
 }
 
 /**
- * Releases 0.2.0 to 0.5.0 ran a second supervisor beside the former one, and a running supervisor cannot take over
- * another journal. The agent will report that the former one's tasks have failed, so none of them may keep running.
+ * Kills the tasks in a former supervisor's journal, and deletes it. Releases 0.2.0 to 0.5.0 ran a second supervisor
+ * beside the former one, and a running supervisor cannot take over another journal. The agent will report these tasks
+ * as failed, so none may keep running.
  */
 function discardJournal(file: string): void {
   const journal = new Journal(file);

@@ -9,7 +9,7 @@ import { RotatingFile } from '../tasks/supervisor/rotating-file.js';
 const { O_NONBLOCK, O_WRONLY } = fs.constants;
 const POLLERR = 8;
 
-/** Resumes copying the output of such a task. Only on Linux can its pipes be found again. */
+/** Resumes copying the output of a task that a supervisor of 0.1.0 started. Only Linux can find its pipes again. */
 export function rescueOutput(sandbox: string, pid: number): void {
   const { uid, gid } = fs.statSync(sandbox);
   const rotation = { maxBytes: LOG_SETTINGS.maxFileMb * 2 ** 20, maxFiles: LOG_SETTINGS.maxFiles };
@@ -21,7 +21,7 @@ export function rescueOutput(sandbox: string, pid: number): void {
   }
 }
 
-/** The task may have put a pipe of its own in that place. */
+/** Whether some process reads the pipe, as when the task has redirected its output to a pipe of its own. */
 function hasReader(pipe: string): boolean {
   const fd = fs.openSync(pipe, O_WRONLY | O_NONBLOCK);
   try {

@@ -10,9 +10,12 @@ import type { MpiLaunchers } from './mpi.js';
 type Variables = Readonly<Record<string, string>>;
 
 export interface BarrierOptions {
-  /** For the variables of each release, which checks and `exec` need too. Nothing is synced, since a reboot ends the task. */
+  /**
+   * Stores the variables that each task got when it was released, which checks and `exec` need too. Nothing is synced,
+   * since a reboot ends the task.
+   */
   readonly directory: string;
-  /** Undefined in the host's network. */
+  /** Returns the container's IP address, or undefined if it uses the host's network. */
   readonly addressOf: (container: Container) => string | undefined;
   readonly launchers: MpiLaunchers;
   readonly onPrepared: (container: Container, launcherKey: string | undefined) => void;
@@ -60,7 +63,7 @@ export class GangBarrier implements Isolator {
     return { ...order, env: { ...order.env, ...env } };
   }
 
-  /** A repeat has no effect. Throws UNKNOWN_TASK if the task is not prepared. */
+  /** Lets a held task start. A repeated call has no effect. Throws UNKNOWN_TASK if the task is not prepared. */
   release(container: Container | undefined, call: api.RewriteCall): void {
     if (container !== undefined && this.released.has(container)) return;
     const proceed = container && this.waiting.get(container);
@@ -68,7 +71,10 @@ export class GangBarrier implements Isolator {
     proceed(call);
   }
 
-  /** The gang's `startTimeLimit` bounds the wait. */
+  /**
+   * Waiting at the barrier counts as progress, so the start timeout does not apply. The gang's `startTimeLimit` bounds
+   * the wait.
+   */
   isProgressing(container: Container): boolean {
     return this.waiting.has(container);
   }

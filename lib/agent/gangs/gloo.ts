@@ -4,8 +4,9 @@ import { givenHostAddress } from '../common/host-address.js';
 import type { Isolator } from '../tasks/isolation/types.js';
 
 /**
- * Gloo, PyTorch's backend for CPUs, advertises the address that its host's name resolves to. On Debian that is 127.0.1.1,
- * which no other host reaches. So a rank in the host's network is given the interface of its agent's address.
+ * Sets GLOO_SOCKET_IFNAME to the interface of the agent's address, for a rank in the host's network. Gloo, PyTorch's
+ * CPU backend, would advertise what the host's name resolves to. On Debian that is 127.0.1.1, which no other host
+ * reaches.
  */
 export const glooIsolator: Isolator = {
   prepare({ held, task }, order) {

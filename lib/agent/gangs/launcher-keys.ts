@@ -13,8 +13,8 @@ const SEED_BYTES = 32;
 const PKCS8_PREFIX = Buffer.from('302e020100300506032b656e04220420', 'hex');
 
 /**
- * An X25519 key for each container, from which two ranks agree on a secret. Only public keys leave the agent. They derive
- * from one seed, so a task that is prepared again has the key that the other ranks were given.
+ * Derives an X25519 key for each container, from which two ranks agree on a secret. Only public keys leave the agent.
+ * All keys come from one seed, so a task that is prepared again has the key that the other ranks were given.
  */
 export class LauncherKeys {
   private readonly file: string;
@@ -28,7 +28,7 @@ export class LauncherKeys {
     return createPublicKey(this.privateKey(containerId)).export({ format: 'jwk' }).x!;
   }
 
-  /** As hexadecimal. */
+  /** Returns the secret that the container shares with the owner of `peerKey`, in hexadecimal. */
   sharedSecret(containerId: string, peerKey: string): string {
     const publicKey = createPublicKey({ format: 'jwk', key: { kty: 'OKP', crv: 'X25519', x: peerKey } });
     const shared = diffieHellman({ privateKey: this.privateKey(containerId), publicKey });
@@ -44,7 +44,7 @@ export class LauncherKeys {
 
   private loadSeed(): Buffer {
     const stored = fs.existsSync(this.file) ? fs.readFileSync(this.file) : undefined;
-    // A crash of the host may leave less, or zeros. It ends all tasks too.
+    // A host crash may leave the file short or zeroed. The crash also ended all tasks, so a new seed is safe.
     if (stored?.length === SEED_BYTES && stored.some((byte) => byte !== 0)) return stored;
     const seed = randomBytes(SEED_BYTES);
     fs.writeFileSync(this.file, seed, { mode: 0o600 });

@@ -17,7 +17,7 @@ const IN_IMAGE = '/.tepui-mpi';
 
 export interface MpiInstallation {
   readonly order: SpawnOrder;
-  /** Those of the spec win. */
+  /** Defaults, which the variables in the job's spec override. */
   readonly variables: Readonly<Record<string, string>>;
   readonly files: readonly api.RewriteCallFile[];
 }
@@ -40,7 +40,7 @@ export class MpiLaunchers implements Isolator {
   async install(container: Container, order: SpawnOrder, mpi: api.MpiRelease): Promise<MpiInstallation> {
     const inImage = hasImage(container.task?.container);
     const node = inImage ? await portableNode(IN_IMAGE) : { mounts: [], argv: [process.execPath] };
-    // Not in the sandbox, where the right to read files would become one to run commands.
+    // The credential stays outside the sandbox, or anyone who may read the task's files could run commands in its ranks.
     const directory = this.directories.create(container.id);
     const file = path.join(directory, CREDENTIAL);
     fs.writeFileSync(file, JSON.stringify(this.credentialOf(container, mpi)), { mode: 0o400 });

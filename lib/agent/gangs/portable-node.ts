@@ -7,8 +7,8 @@ const LOADER = /^ld(?:64)?[-.]/;
 let libraries: readonly string[] | undefined;
 
 /**
- * The agent's Node for a container whose image has none, or another C library: the program with its own loader and
- * libraries, mounted below `directory`, and the command that starts it there.
+ * Returns the mounts and the command that run the agent's Node in an image, which may lack Node or have another C
+ * library. Node, its loader and its libraries are mounted below `directory`.
  */
 export async function portableNode(directory: string): Promise<{ mounts: BindMount[]; argv: string[] }> {
   libraries ??= await findLibraries();
@@ -26,7 +26,7 @@ export async function portableNode(directory: string): Promise<{ mounts: BindMou
   };
 }
 
-/** Asks a new process, since this one has loaded add-ons too. */
+/** Lists the shared libraries that Node needs. It asks a new process, since this one has also loaded add-ons. */
 async function findLibraries(): Promise<string[]> {
   const script = 'JSON.stringify(process.report.getReport().sharedObjects)';
   const stdout = String(await runTool(process.execPath, ['-p', script], { cleanEnv: true }));

@@ -18,7 +18,10 @@ export interface WiringContext {
   readonly later: LaterParts;
 }
 
-/** The parts that earlier parts call back. Each function throws until its part exists, so use them only in callbacks. */
+/**
+ * Getters for parts that are created later than their users. Each throws until its part exists, so call them only in
+ * callbacks.
+ */
 interface LaterParts {
   readonly leases: () => AgentLeases;
   readonly containers: () => Containers;

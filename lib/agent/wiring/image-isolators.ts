@@ -32,13 +32,13 @@ export interface ImageIsolatorParts {
 }
 
 export interface ImageIsolators {
-  /** Before the isolators that need to know the container's user. */
+  /** Must come before the isolators that need to know the container's user. */
   readonly image: Isolator;
-  /** After all that add mounts or namespaces. */
+  /** Must come after all isolators that add mounts or namespaces. */
   readonly network: readonly Isolator[];
-  /** After all that change the command or its environment. */
+  /** Must come after all isolators that change the command or its environment. */
   readonly runtime: Isolator;
-  /** The directory with what a container has written over its image, if it has one. */
+  /** Returns the directory of a container's writable layer, or nothing if it has no image. */
   readonly layersOf: (container: Container) => string[];
   /** The uids of the service accounts of a container's image, if it has one. */
   readonly accountsOf: (container: Container) => number[];

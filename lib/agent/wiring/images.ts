@@ -11,7 +11,7 @@ import { ImageStore, type PullListener } from '../images/store/store.js';
 import { imageObstacle } from '../images/tools.js';
 import type { WiringContext } from './context.js';
 
-/** Fetching beforehand stops at this multiple of the thresholds of `diskPressure`. */
+/** Prefetching stops when the free space is below this multiple of the `diskPressure` thresholds. */
 const DISK_MARGIN = 4;
 
 export interface ImageCache {

@@ -20,7 +20,7 @@ export interface NetworkParts {
   readonly network: ClusterNetwork;
   readonly names: AgentClusterNames;
   readonly bridgeResolver: BridgeResolver;
-  /** For `listen.dns`. */
+  /** The resolver that serves `listen.dns`. */
   readonly dns: Resolver;
 }
 

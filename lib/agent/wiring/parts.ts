@@ -26,7 +26,7 @@ import { makeNetworkServices, openNetwork, type NetworkParts, type NetworkServic
 import { openTaskState, type TaskStateParts } from './task-state.js';
 import { loadTasks, makeEvictor, makeTaskRunners, type TaskRunners } from './tasks.js';
 
-/** What a running agent consists of, besides its way to the masters. */
+/** The parts of a running agent, except for its session with the masters. */
 export interface AgentParts
   extends
     Pick<WiringContext, 'directory' | 'platform' | 'questions'>,
@@ -42,7 +42,7 @@ export interface AgentParts
     ControlParts {
   readonly lock: DirectoryLock;
   readonly containers: Containers;
-  /** Started only if the options ask for it. */
+  /** The HTTP listener. It is started only if the options have `http`. */
   readonly listener: AgentListener;
 }
 
@@ -66,7 +66,7 @@ export function openParts(options: AgentOptions, onFatal: (error: TepuiError) =>
   }
 }
 
-/** The order matters: the steps read and repair what an earlier process left in the data directory. */
+/** Creates the parts. The order matters, because the steps read and repair what an earlier process left in the data directory. */
 function makeParts(
   { options, directory, platform }: Pick<WiringContext, 'options' | 'directory' | 'platform'>,
   onFatal: (error: TepuiError) => void,

@@ -58,7 +58,8 @@ export function makeTable(options: AgentOptions, parts: TableParts): AgentTaskTa
     confirmationMs,
     volumeWaitMs,
     onAdmitted: ({ executor }) => executor && containers.update(executorProcess(executor.run)),
-    // The next user of its volumes need not wait for the container's network and files.
+    // A task with volumes only vacates its container, so that their next user need not wait for the removal of its
+    // network and files.
     destroyContainer: (task) =>
       task.volumes === undefined
         ? containers.destroy(taskProcess(task))

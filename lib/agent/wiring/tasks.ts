@@ -90,7 +90,7 @@ export function makeTaskRunners(
   return { supervisor, fitness, oversubscription, outbox, table, nested, locator };
 }
 
-/** Takes up the tasks of an earlier process of this agent, and notes whether the host has restarted since. */
+/** Loads the tasks of the previous agent process, and records whether the host has rebooted since. */
 export function loadTasks(
   { logger }: AgentOptions,
   platform: Platform,
@@ -141,7 +141,7 @@ function makeOutbox(options: AgentOptions): Outbox {
   const { maxTasks, updateWindow } = { ...AGENT_LIMITS, ...options.limits };
   const { updateRetry } = { ...AGENT_TIMING, ...options.timing };
   const { clock, timers, random } = options;
-  // Launches beyond the limit are answered too: see `TableOptions.maxTasks`.
+  // Doubled, because launches beyond `maxTasks` also get a status update. See `TableOptions.maxTasks`.
   return new Outbox({
     window: updateWindow,
     maxTasks: 2 * maxTasks,

@@ -14,7 +14,7 @@ import type { AdvertisedNames } from './advertised.js';
 import { HttpRefusal } from './exchange.js';
 
 export interface AgentAccess extends Omit<HttpAccess, 'members'> {
-  /** Opens a loopback listener to the connections that it admits, as `open` does to all. */
+  /** Selects connections to a loopback listener that get the access which `open` gives to everyone. */
   readonly check?: ConnectionCheck | undefined;
 }
 
@@ -28,10 +28,13 @@ const CLOSED =
   "`files`, `exec` and `top`, which go through the masters, or set `localUsers` or `http.open: true` in the agent's configuration.";
 
 const LIMITS = {
-  /** Questions at the master. Other requests wait for their turn, so that a flood locks nobody out. */
+  /**
+   * The most access questions in flight to the master. Further requests queue instead of failing, so a flood locks
+   * nobody out.
+   */
   waiting: 256,
   answerMs: 5000,
-  /** Access to a response that is still open, such as that of an exec session, is checked again this often. */
+  /** How often access is checked again while a response, such as that of an exec session, is open. */
   reviewMs: 2000,
 } as const;
 
@@ -43,7 +46,10 @@ export class Gate {
   private readonly questions: Questions;
   private readonly file: string;
   private readonly logger: Logger;
-  /** The masters' `auth.mode`; empty if they have no `auth`. It is kept on disk, so that a restart opens nothing. */
+  /**
+   * The masters' `auth.mode`; empty if they have no `auth`. It is kept on disk, so that it also applies right after a
+   * restart.
+   */
   private mode: string;
   private readonly waiting: Semaphore = new Semaphore(LIMITS.waiting);
 
@@ -72,7 +78,10 @@ export class Gate {
     }
   }
 
-  /** Resolves with the agent as this client may see it. Rejects with an HttpRefusal or a TepuiError. */
+  /**
+   * Authorizes a request, and resolves with a context that lists only what the client may see. Rejects with an
+   * HttpRefusal or a TepuiError.
+   */
   async admit(
     client: Client,
     action: Action,
@@ -91,14 +100,14 @@ export class Gate {
       address: socket.remoteAddress ?? '',
       route: `${method} ${url.split('?')[0]!.slice(0, 100)}`,
       action,
-      // What was closed before the mode `log` needs valid credentials during it.
+      // A request that would be refused without `auth` needs valid credentials even in the mode `log`.
       strict: closed !== null,
       subject,
       listed: LISTINGS.has(action) ? allSubjects(calls) : [],
       again: false,
     };
     if (this.mode === 'log' && closed === null) {
-      // Only so that the master logs what it would refuse.
+      // The answer is ignored. The question only lets the master log what it would refuse.
       if (!this.waiting.isFull) this.ask(question).catch(() => {});
       return calls;
     }
@@ -115,13 +124,16 @@ export class Gate {
     return { ...calls, sees: (one) => keys.has(keyOf(one)) };
   }
 
-  /** By default an agent does not trust loopback: it may be root, and every task can reach it there. */
+  /**
+   * Returns why the request would be refused without `auth`, or null. Loopback is not trusted by default, because the
+   * agent may be root and every task can reach it there.
+   */
   private async refusalWithoutAuth(
     { headers, socket }: IncomingMessage,
     action: Action,
   ): Promise<string | null> {
     const { rules } = this;
-    // Each call behind `agent.call` has an action of its own.
+    // `agent.call` covers only the route. Each call in it is checked later, with its own action.
     if (action === 'agent.call') return null;
     if (rules === undefined) return action === 'metrics.read' ? null : CLOSED;
     const refusal = accessRefusal(headers, { ...rules, open: true });
@@ -129,7 +141,7 @@ export class Gate {
     return rules.check === undefined ? CLOSED : (refusal ?? rules.check(socket));
   }
 
-  /** What needs no token must not be open to every page in a browser on this host. */
+  /** Refuses requests that web pages make through a browser on this host, which could otherwise use whatever needs no token. */
   refuseWebPages({ headers }: IncomingMessage, action: Action): void {
     if (this.rules === undefined || action === 'agent.call') return;
     const refusal = accessRefusal(headers, { ...this.rules, open: true });
@@ -151,7 +163,7 @@ export class Gate {
     }
   }
 
-  /** Only a verdict ends the response. A failover of the masters does not. */
+  /** Rechecks access while the response is open. Only a refusal closes the connection; a failover of the masters does not. */
   private review(client: Client, question: AgentAccessQuestion): void {
     const { request, response } = client;
     setTimeout(() => {

@@ -7,7 +7,7 @@ import type { AgentDirectory } from '../../common/names.js';
 const DEFAULT_HOST = '127.0.0.1';
 const DEFAULT_PORT = 5051;
 
-/** The address at which processes on this host reached the agent last; null if it never listened. */
+/** Returns the listener's last local address, or null if the agent has never listened. */
 export function rememberedAddress({ httpAddress }: AgentDirectory): string | null {
   try {
     const address = fs.readFileSync(httpAddress, 'utf8').trim();
@@ -18,14 +18,14 @@ export function rememberedAddress({ httpAddress }: AgentDirectory): string | nul
   }
 }
 
-/** Not synced: only executors depend on it, and a loss of power ends them too. */
+/** Saves the address without a sync: only running executors depend on it, and a power failure ends them too. */
 export function rememberAddress({ httpAddress }: AgentDirectory, address: string): void {
   swapFileSync(httpAddress, `${address}\n`);
 }
 
 /**
- * Where to listen: the ports in the order in which to try them, 0 being any free one. Running executors know only the
- * remembered port, so it comes first while there are any.
+ * Returns the host and the ports to try, in order; 0 means any free port. Running executors know only the remembered
+ * port, so it comes first while there are any.
  */
 export function candidates(
   configured: string | undefined,
@@ -41,14 +41,14 @@ export function candidates(
   return { host, ports: port === 0 ? [...earlier, 0] : [port] };
 }
 
-/** How a process on this host reaches a listener. */
+/** Returns the host:port at which a process on this host reaches the listener. */
 export function localAddress({ address, port }: AddressInfo): string {
   // A listener on :: accepts IPv4 too, and many executors cannot parse an IPv6 address.
   if (address === '0.0.0.0' || address === '::') return `${DEFAULT_HOST}:${port}`;
   return isIPv6(address) ? `[${address}]:${port}` : `${address}:${port}`;
 }
 
-/** A client on this host that dials one of the host's addresses has that address, or one of loopback, as its own. */
+/** Whether the client runs on this host. Its source address is then a loopback address, or the address that it dialled. */
 export function isOnThisHost({ remoteAddress = '', localAddress: dialled }: Socket): boolean {
   return remoteAddress === dialled || /^(::1$|(::ffff:)?127\.)/.test(remoteAddress);
 }

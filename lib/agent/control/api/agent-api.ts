@@ -37,7 +37,7 @@ export function isStreamed(request: IncomingMessage): boolean {
   return request.headers['content-type']?.toLowerCase().startsWith(RECORD_IO) ?? false;
 }
 
-/** `POST /api/v1`, with Mesos's status codes. */
+/** Serves `POST /api/v1`, with Mesos's status codes. */
 export async function serveAgentCall(exchange: AgentExchange, context: AgentApiContext): Promise<void> {
   const { request, response, body } = exchange;
   if (isStreamed(request)) return attachInput(exchange, context);
@@ -85,7 +85,10 @@ function closing(response: ServerResponse): AbortSignal {
   return abort.signal;
 }
 
-/** Newer clients accept RecordIO and name the records' type apart; older ones accept that type itself. */
+/**
+ * Negotiates the media type of streamed output. Newer clients accept RecordIO and give the records' type in
+ * `Message-Accept`. Older clients give that type in `Accept`.
+ */
 function outputTypes({ headers }: IncomingMessage): {
   mediaType: ReturnType<typeof agreed>;
   headers: Record<string, string>;
@@ -115,7 +118,10 @@ async function sendOutput(exchange: AgentExchange, output: Output, signal: Abort
   response.end();
 }
 
-/** Only the reader that launched a session sets the pace of its process. */
+/**
+ * Yields a nested container's output. Only the client that `launched` the session acknowledges output, so only it can
+ * slow the process.
+ */
 async function* nestedOutput({ process }: NestedContainer, signal: AbortSignal, launched: boolean): Output {
   for (let position = 0; !signal.aborted;) {
     const output = await process.read(position, signal);
@@ -165,7 +171,7 @@ async function attachInput(exchange: AgentExchange, { calls, gate }: AgentApiCon
   if (!response.headersSent) respond(response, 200);
 }
 
-/** As in Mesos, the request is answered when the container exits, even if its client goes on sending. */
+/** Answers the request when the container exits, even if the client is still sending, as Mesos does. */
 function attach(
   { response, ...exchange }: AgentExchange,
   container: NestedContainer,

@@ -5,7 +5,7 @@ import type { Executor } from '../../tasks/executors/executor.js';
 import type { Platform } from '../../common/platform/index.js';
 import { HttpRefusal } from './exchange.js';
 
-/** What the system has said about each connection. Asking it takes milliseconds. */
+/** Caches whether a connection belongs to an executor, since asking the operating system takes milliseconds. */
 const verdicts: WeakMap<Socket, WeakMap<Executor, boolean>> = new WeakMap();
 
 /**
@@ -31,7 +31,7 @@ export function executorWithToken(
   return token === undefined ? undefined : executors.find(({ record }) => sameToken(token, record.token));
 }
 
-/** For a request that comes from no run of the executor that it names. */
+/** Returns the refusal for a request that does not come from the executor that it names. */
 export function notTheExecutor(request: IncomingMessage): HttpRefusal {
   if (bearerToken(request) !== undefined) {
     return new HttpRefusal(403, 'The token is not that of the executor named in the call');

@@ -7,7 +7,10 @@ export interface AgentExchange {
   readonly request: IncomingMessage;
   readonly body: Buffer;
   readonly response: ServerResponse;
-  /** The client is authenticated, so strangers cannot displace its connection. `owner` defaults to its credentials. */
+  /**
+   * Marks the client as authenticated, so that unauthenticated connections cannot evict it. `owner` defaults to its
+   * credentials.
+   */
   keepConnection(owner?: string): void;
 }
 
@@ -23,7 +26,7 @@ export class HttpRefusal extends Error {
   }
 }
 
-/** Whatever a codec throws at a client's input is that client's error, and must not end the agent. */
+/** Turns any error from decoding a client's input into a 400 or 413, so that bad input cannot crash the agent. */
 export function codecRefusal(error: unknown): HttpRefusal {
   const tooLarge = error instanceof TepuiError && error.code === 'TOO_LARGE';
   return new HttpRefusal(tooLarge ? 413 : 400, errorMessage(error));

@@ -26,9 +26,9 @@ export interface ExecutorApiContext {
   readonly executors: AgentRunTable;
   readonly platform: Platform;
   readonly clock: Clock;
-  /** Not null while there are executors. */
+  /** Returns the agent's id, which is never null while there are executors. */
   readonly agentId: () => AgentId | null;
-  /** Without the id. */
+  /** Returns the AgentInfo without its `id`. */
   readonly agentInfo: () => mesos.AgentInfo;
 }
 
@@ -36,7 +36,7 @@ type CallOf<T extends api.Call['type']> = api.Call & { readonly type: T };
 
 const MESSAGE_LIMIT_BYTES = 1 << 20;
 
-/** `POST /api/v1/executor`, with Mesos's status codes. */
+/** Serves `POST /api/v1/executor`, with Mesos's status codes. */
 export function serveExecutorCall(exchange: AgentExchange, context: ExecutorApiContext): void {
   const call = decodeCall(exchange);
   // Mesos's own library sends made-up ids in a heartbeat.
@@ -62,7 +62,7 @@ function serveWhenKnown(exchange: AgentExchange, call: api.Call, context: Execut
   }
   const executor = runs.find((run) => run.pid !== null && isFrom(run, request, context.platform));
   if (executor !== undefined) return serve(exchange, call, executor, context);
-  // An executor can be faster than the task supervisor's report of its start, also after a restart of the agent.
+  // An executor may call before the task supervisor has reported its pid, also after an agent restart. Wait for that report.
   const starting = runs.find(({ pid }) => pid === null);
   if (starting === undefined) throw notTheExecutor(request);
   const cancel = starting.whenSettled(() => guarded(response, () => serveWhenKnown(exchange, call, context)));
@@ -101,7 +101,7 @@ function subscribe(
     try {
       return [updateOf(status, 'status', origin)];
     } catch (error) {
-      // Its UPDATE was refused too. It must not keep the executor from subscribing.
+      // Skip an invalid update, which was also refused as an UPDATE call. It must not keep the executor from subscribing.
       if (error instanceof HttpRefusal) return [];
       throw error;
     }
@@ -114,7 +114,7 @@ function subscribe(
   executor.subscribe(stream, { tasks, updates });
 }
 
-/** Answers once the update is durable, since some executors never send one again. */
+/** Serves an UPDATE call. It answers once the update is durable, since some executors never resend one. */
 function update(
   { response }: AgentExchange,
   call: CallOf<'UPDATE'>,

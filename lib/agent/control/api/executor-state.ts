@@ -1,4 +1,4 @@
-// `/state` for an executor. Some read it at their start, without credentials, and exit if it is refused.
+// Serves `/state` to executors. Some read it at start-up without credentials, and exit if it is refused.
 import type { IncomingMessage } from 'node:http';
 import type { CallContext } from '../calls/context.js';
 import { executorSubject, isSameSubject, taskSubject } from '../calls/subjects.js';
@@ -11,7 +11,7 @@ import { stateJson } from './legacy.js';
 /** How long a request waits for the task supervisor to report the processes of executors that are starting. */
 const START_REPORT_MS = 5000;
 
-/** The executor whose processes hold the connection of a request without credentials. */
+/** For a request without credentials, finds the executor whose processes hold the client's end of the connection. */
 export async function executorOnConnection(
   { socket, headers }: IncomingMessage,
   { executors, platform }: ExecutorApiContext,
@@ -40,7 +40,7 @@ function anySettled(executors: readonly Executor[], signal: AbortSignal): Promis
   });
 }
 
-/** The agent with this run of the executor and its tasks, and no others: the executor API tells it as much. */
+/** Returns `/state` with only this executor run and its tasks, which reveals no more than the executor API does. */
 export function executorStateJson(calls: CallContext, { ref, record }: Executor): object {
   const own = [...calls.model.tasks.values()].flatMap(({ task }) =>
     task.executor !== undefined && runKey(task.executor.run) === runKey(ref) ? taskSubject(task) : [],

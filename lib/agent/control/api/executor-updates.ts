@@ -5,13 +5,14 @@ import { TASK_STATES, type AgentTaskState } from '../../common/types.js';
 import { HttpRefusal, codecRefusal } from './exchange.js';
 
 /**
- * The masters' limits (`specBytes` and `messageBytes` of the state machine). They end the stream of an agent that exceeds
- * one, and the agent would send that update for ever, so everything they check is checked here first.
+ * The masters' limits (`specBytes` and `messageBytes` of the state machine). A master closes the stream on an update
+ * that exceeds them, and the agent would resend that update for ever. So this file checks everything that the masters
+ * check.
  */
 const STATUS_LIMIT_BYTES = 256 << 10;
 const MESSAGE_LIMIT_BYTES = 4 << 10;
 const UUID_BYTES = 16;
-/** A status with only these fields is too shallow and too small for the decoder's limits. */
+/** A status with only these fields cannot reach the decoder's limits on depth and size, so it skips `checkDecodes`. */
 const SIMPLE_FIELDS: ReadonlySet<string> = new Set([
   'task_id',
   'agent_id',
@@ -34,7 +35,10 @@ export interface UpdateOrigin {
   readonly nowMs: number;
 }
 
-/** An executor's status with the fields that the agent fills in. Throws a refusal that names the field under `path`. */
+/**
+ * Validates an executor's status, and fills in the agent's fields. Throws a refusal that names the bad field, prefixed
+ * with `path`.
+ */
 export function updateOf(status: mesos.TaskStatus, path: string, origin: UpdateOrigin): ExecutorUpdate {
   const { uuid, message, timestamp = origin.nowMs / 1000 } = status;
   const invalid = (field: string, problem: string): HttpRefusal =>
@@ -73,7 +77,10 @@ function encode(path: string, status: mesos.TaskStatus): string {
   return bytes.toString('base64');
 }
 
-/** The masters will decode the status as deeply nested as it is in a call. What came as JSON has not passed that test yet. */
+/**
+ * Throws if the masters could not decode the status at its depth inside a call. A status that came as JSON has not yet
+ * passed the protobuf decoder.
+ */
 function checkDecodes(status: mesos.TaskStatus): void {
   const ids = { framework_id: { value: '' }, executor_id: { value: '' } };
   mesosCodecs.executorCall.decode(
@@ -81,7 +88,7 @@ function checkDecodes(status: mesos.TaskStatus): void {
   );
 }
 
-/** Never splits a character. */
+/** Truncates the message to `MESSAGE_LIMIT_BYTES` without splitting a character. */
 function truncated(message: string): string {
   const space = new Uint8Array(MESSAGE_LIMIT_BYTES);
   return Buffer.from(space.buffer, 0, new TextEncoder().encodeInto(message, space).written).toString();

@@ -19,7 +19,7 @@ export async function browseJson({ locator }: CallContext, query: URLSearchParam
   }));
 }
 
-/** An offset of -1, which is the default, asks for the size of the file. */
+/** Serves `/files/read`. An offset of -1, which is the default, asks for the size of the file. */
 export function readJson({ locator }: CallContext, query: URLSearchParams): object {
   const [offset, length] = [numberOf(query, 'offset'), numberOf(query, 'length')];
   const maxBytes = offset < 0 ? 0 : length < 0 ? RELAY_CHUNK_BYTES : Math.min(length, RELAY_CHUNK_BYTES);
@@ -28,7 +28,10 @@ export function readJson({ locator }: CallContext, query: URLSearchParams): obje
   return { data: data.toString('latin1'), offset: offset < 0 ? size : Math.min(offset, size) };
 }
 
-/** Always as an attachment of no type: a page that a task wrote must not run with the agent's origin. */
+/**
+ * Sends a file as an `application/octet-stream` attachment, so that a page that a task wrote cannot run with the
+ * agent's origin.
+ */
 export async function serveDownload(
   { request, response }: AgentExchange,
   { calls }: { readonly calls: CallContext },

@@ -20,7 +20,7 @@ import { executorProcess, taskProcess } from '../../tasks/processes/names.js';
 
 // The bodies of the unversioned endpoints of a Mesos agent.
 
-/** With `containerId`, no other container is listed. */
+/** Returns the body of `/state`. If `containerId` is given, only that container is listed. */
 export function stateJson(context: CallContext, containerId?: string): object {
   const { id, hostname, resources = [], attributes = [] } = agentInfoOf(context);
   const tasks = new Map<Container | undefined, AgentTaskRecord[]>();
@@ -107,7 +107,7 @@ function taskJson(task: mesos.Task): object {
 }
 
 function resourcesJson(resources: readonly mesos.Resource[]): object {
-  // Without their reservations, amounts of one name add up.
+  // Drop the reservations, so that resources with the same name are summed.
   const plain = resources.map(({ name, type, scalar, ranges, set }) => ({
     name,
     type,

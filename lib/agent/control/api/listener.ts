@@ -30,11 +30,11 @@ export interface AgentListenerOptions {
 }
 
 const LIMITS = {
-  /** One more takes the place of the oldest that has not authenticated. */
+  /** At this limit, a new connection evicts the oldest unauthenticated one. */
   connections: 4096,
-  /** A SUBSCRIBE repeats every task that is not acknowledged. */
+  /** Large, because a SUBSCRIBE call repeats every unacknowledged task. */
   bodyBytes: 16 << 20,
-  /** Of all requests that are being read. Beyond it, whoever sends most is refused. */
+  /** The total for all bodies that are being read. Beyond it, the client with the most buffered bytes is refused. */
   bufferedBytes: 64 << 20,
   headersMs: 10_000,
   requestMs: 30_000,
@@ -45,19 +45,19 @@ const NEEDS_TLS =
 
 /** The agent's HTTP listener. It serves `routes.ts`. */
 export class AgentListener {
-  /** Where processes on this host reach it; null until it listens. */
+  /** The host:port at which processes on this host reach the listener; null until it listens. */
   address: string | null = null;
   port: number | undefined;
   private readonly options: AgentListenerOptions;
   private readonly server: Server = createServer({
     headersTimeout: LIMITS.headersMs,
-    // Input for a container streams for any time. `limitTime` limits all other requests.
+    // ATTACH_CONTAINER_INPUT may stream indefinitely. `limitTime` limits all other requests.
     requestTimeout: 0,
     // Mesos never closes an idle connection, and pymesos loses an update that it sends on a closed one.
     keepAliveTimeout: 0,
   });
   private readonly places: ConnectionSlots = new ConnectionSlots(LIMITS.connections);
-  /** The bodies that are being read, each with what refuses it. */
+  /** The sizes of the bodies that are being read, keyed by the function that refuses each request. */
   private readonly bodies: Shares<(status: number, message: string) => void> = new Shares();
   private closed = false;
 
@@ -65,11 +65,11 @@ export class AgentListener {
     this.options = options;
   }
 
-  /** Rejects with PORT_IN_USE, TLS or CONFIG. */
+  /** Starts listening. Rejects with PORT_IN_USE, TLS or CONFIG. */
   async start(context: RouteContext): Promise<void> {
     const { listen, tls, directory, logger } = this.options;
     paceRequests(this.server);
-    // Executors speak plain HTTP, and those that are running know only this port.
+    // TLS shares the port with plain HTTP, because executors speak only plain HTTP and running ones know only this port.
     if (tls !== undefined) acceptTlsToo(this.server, tls, LIMITS.headersMs);
     this.server.on('connection', (socket: Socket) => this.places.take(socket));
     this.server.on('request', (request, response) => this.accept(request, response, context));
@@ -113,7 +113,7 @@ export class AgentListener {
   }
 
   private accept(request: IncomingMessage, response: ServerResponse, context: RouteContext): void {
-    // The rest of a body that is still coming after the answer gets a limited time.
+    // If the response finishes first, the client gets a limited time to send the rest of its body.
     response.once('finish', () => limitTime(request));
     guarded(response, () => {
       const route = routeOf(request);
@@ -154,7 +154,7 @@ export class AgentListener {
     });
   }
 
-  /** Whether the connection crosses the network in the clear, though it could have TLS. */
+  /** Whether the connection comes from another host without TLS, although the listener offers TLS. */
   private isExposed(socket: Socket): boolean {
     return this.options.tls !== undefined && !(socket instanceof TLSSocket) && !isOnThisHost(socket);
   }

@@ -21,11 +21,14 @@ export interface RouteContext extends ExecutorApiContext, AgentApiContext {
 
 export interface AgentRoute extends RoutePattern {
   readonly path: string;
-  /** What a client does by it. `executor.call` is open only to that executor. Behind `agent.call`, each call has an action of its own. */
+  /**
+   * The action that a client must be allowed. `executor.call` is open only to the executor that the call names. With
+   * `agent.call`, each call is authorized by its own action.
+   */
   readonly action: Action | 'executor.call';
   /** Whether the route reads this request's body itself, for as long as it takes. */
   readonly streams?: (request: IncomingMessage) => boolean;
-  /** The JSON for an executor, which needs no right to `action`. */
+  /** Returns the JSON that an executor gets instead, without needing the right to `action`. */
   readonly forExecutor?: (calls: CallContext, executor: Executor) => object;
   readonly serve: (exchange: AgentExchange, context: RouteContext) => void | Promise<void>;
 }
@@ -60,10 +63,10 @@ function jsonRoute(
   return { path, methods: READ, action, serve };
 }
 
-/** Mesos serves each route under the name of its agent process too. Some clients escape the brackets. */
+/** Matches the prefix `/slave(1)`, under which Mesos also serves each route. Some clients escape the brackets. */
 const PROCESS_PREFIX = /^\/slave(?:\(|%28)1(?:\)|%29)(?=\/)/;
 
-/** Throws a refusal with status 404 or 405. */
+/** Returns the request's route, or throws a refusal with status 404 or 405. */
 export function routeOf(request: IncomingMessage): AgentRoute {
   const { method = '' } = request;
   const path = requestPath(request).replace(PROCESS_PREFIX, '').replace(/\/$/, '');
@@ -75,7 +78,7 @@ export function routeOf(request: IncomingMessage): AgentRoute {
   throw new HttpRefusal(405, `Expecting ${allowed}, but received ${method}`, { Allow: allowed });
 }
 
-/** The series of a task show its id, so they are only for a client that may read that task. */
+/** Serves `/metrics`. A task's series show its id, so only a client that may read the task gets them. */
 async function serveMetrics(exchange: AgentExchange, { calls, gate }: RouteContext): Promise<void> {
   const wanted = requestQuery(exchange.request).get('tasks') !== 'false';
   const seen = wanted ? await gate.admit(exchange, 'task.read', calls).catch(() => null) : null;

@@ -29,7 +29,7 @@ export interface CallContext {
   readonly nested: NestedContainers;
   readonly locator: Locator;
   readonly sandboxRecords: SandboxRecords;
-  /** How many files of a stream rotation keeps. */
+  /** How many files log rotation keeps for each of stdout and stderr. */
   readonly maxLogFiles: number;
   readonly declaredVolumes: DeclaredVolumes;
   readonly earlyPulls: EarlyPulls;
@@ -46,20 +46,20 @@ export interface CallContext {
   readonly monitor?: HostMonitor | undefined;
   readonly clock: Clock;
   readonly startedAtMs: number;
-  /** Without the id. */
+  /** Returns the AgentInfo without its `id`. */
   readonly agentInfo: () => mesos.AgentInfo;
   readonly isRegistered: () => boolean;
   readonly advertised: AdvertisedNames;
   /** See `control/host/part-metrics.ts`. */
   readonly partMetrics: () => Record<string, number>;
-  /** What listings may show. Absent: everything. */
+  /** Whether a listing may show this task or executor to the caller. Absent: listings show everything. */
   readonly sees?: (subject: TaskOrExecutor) => boolean;
 }
 
-/** One call. */
+/** What is specific to one call. */
 export interface CallScope {
   /** See `AgentRequest.task` in relay.proto. */
   readonly task: api.TaskTarget | null;
-  /** Aborts when nobody waits for the answer. */
+  /** Aborts when the caller no longer waits for the answer. */
   readonly signal: AbortSignal;
 }

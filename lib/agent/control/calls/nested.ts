@@ -25,7 +25,10 @@ export function launch(
   return null;
 }
 
-/** The parent of a task's nested container may have ended, so it is matched by ids. Other tasks of a pod may have other users. */
+/**
+ * Finds the nested container that a call names. Its parent may have ended, so the parent is matched by task or executor
+ * id. A task does not match its pod's executor, since the pod's other tasks may run as other users.
+ */
 export function find(
   { container_id: id }: Named,
   { nested }: CallContext,

@@ -27,7 +27,7 @@ import { find } from './nested.js';
 import { rowOf } from './table.js';
 
 const LIMITS = {
-  /** Being served, or with a reply that waits to be sent. */
+  /** The most calls that are being served or whose replies wait to be sent. */
   calls: 256,
   /** How long a call waits for output, an exit or buffer space for input. */
   waitMs: 1000,
@@ -36,7 +36,7 @@ const LIMITS = {
 
 const NO_BYTES = new Uint8Array(0);
 
-/** Resolves when the reply has left, or is lost. */
+/** Resolves when the reply has been sent or dropped. */
 export type SendReply = (reply: RelayedCall) => Promise<void>;
 
 /** Serves the calls that one stream to a master brings. Replies go one at a time, so a status update waits behind one at most. */
@@ -52,7 +52,7 @@ export class RelayedCalls {
   }
 
   async serve(call: RelayedCall): Promise<void> {
-    // Not even refusals can be sent: the caller's master gives up after its time limit.
+    // So many replies are queued that the call is dropped without a refusal. The caller's master will time out.
     if (this.open >= 2 * LIMITS.calls) return;
     this.open++;
     const reply = await this.answer(call.body).then(
@@ -78,7 +78,7 @@ export class RelayedCalls {
   }
 }
 
-/** A failure of the system, such as a lack of file descriptors, fails the call and not the agent. */
+/** Wraps an error without a code as INTERNAL, so that a system error such as EMFILE fails the call and not the agent. */
 export function codedError(error: unknown): TepuiError {
   return error instanceof TepuiError
     ? error
@@ -189,7 +189,7 @@ async function awaitOutput(
   { locator }: CallContext,
   signal: AbortSignal,
 ): Promise<api.AgentReplyOutput> {
-  // Stays the same object when the agent drops it after the task's end.
+  // Keep the record, since the agent removes it from its table after the task has ended.
   let record = locator.record(task);
   for (;;) {
     record ??= locator.record(task);
@@ -203,7 +203,7 @@ async function awaitOutput(
     const isChange = output.data.length > 0 || output.more || output.cursor !== request.cursor;
     if (isChange || ended || !request.wait || signal.aborted) return { ...output, ended };
     await sleep(LIMITS.pollMs);
-    // Its launch is on the way, or it has ended and the caller's master is about to hear of that.
+    // The agent does not know the task: its launch is on the way, or the caller's master has yet to learn that it ended.
     if (record === undefined) return { ...output, ended };
   }
 }

@@ -54,7 +54,7 @@ export function tasksOf(context: CallContext): agent.ResponseGetTasks {
   return { launched_tasks: those(false), terminated_tasks: those(true) };
 }
 
-/** As in Mesos, a command task has an executor with its own id. */
+/** Returns a container's ExecutorInfo. As in Mesos, a command task has an executor whose id is the task id. */
 export function executorOf({ executor, task, executorId, frameworkId }: Container): mesos.ExecutorInfo {
   const name = `Command Executor (Task: ${executorId})`;
   const command = task?.command === undefined ? {} : { command: task.command };
@@ -65,7 +65,7 @@ export function executorOf({ executor, task, executorId, frameworkId }: Containe
 
 export function executorsOf(context: CallContext): agent.ResponseGetExecutors {
   const infos = visibleContainers(context).map(executorOf);
-  // For a client of the agent's own listener, the masters say only which executors it may see.
+  // Hide the commands' values from clients of the agent's own listener: the masters decide only which executors they may see.
   const shown = context.sees === undefined ? infos : infos.map(withHiddenCommandValues);
   return { executors: shown.map((executor_info) => ({ executor_info })) };
 }
@@ -123,7 +123,7 @@ export function flagsOf({ directory, agentInfo }: CallContext): Record<string, s
   return { hostname, work_dir: directory.root, ...(port === undefined ? {} : { port: String(port) }) };
 }
 
-/** The metrics of a Mesos agent that mean the same here. */
+/** Returns those of a Mesos agent's metrics that have the same meaning in Tepui. */
 export function metricsOf(context: CallContext): Record<string, number> {
   const { model, containers, clock } = context;
   const records = [...model.tasks.values()];
@@ -143,7 +143,7 @@ export function metricsOf(context: CallContext): Record<string, number> {
       ({ lastState }) => (lastState ?? 'STAGING') === state,
     ).length;
   const total = scalarsOf(context.agentInfo().resources ?? []);
-  // A pod's task has a container inside that of its executor, and counts once.
+  // A pod's task appears in its own container and in its executor's. The Set counts its resources once.
   const held = [...new Set(containers.running().flatMap(resourcesOf))];
   const firm = scalarsOf(held.filter((one) => one.revocable === undefined));
   const revocable = scalarsOf(held.filter((one) => one.revocable !== undefined));

@@ -6,7 +6,7 @@ import type { Container } from '../../tasks/isolation/types.js';
 import type { ExecutorRef, TaskRef } from '../../common/types.js';
 import type { CallContext } from './context.js';
 
-/** Only a caller without restrictions may act on it, and so learn that it does not exist. */
+/** The subject of a call whose target does not exist. Only an unrestricted caller is authorized for it, and so learns that. */
 const UNKNOWN: TaskOrExecutor = { frameworkId: '', taskId: '', executorId: '' };
 
 export function taskSubject({ frameworkId, taskId }: TaskRef): TaskOrExecutor {
@@ -33,7 +33,7 @@ export function allSubjects({ model }: CallContext): TaskOrExecutor[] {
   ];
 }
 
-/** The owner of the sandbox that a path leads into. See `names.ts`. */
+/** Returns the task or executor whose sandbox contains the path. `common/names.ts` defines the sandboxes' names. */
 export function pathSubject({ locator }: CallContext, given: string): TaskOrExecutor {
   try {
     const { directory } = locator.resolve(given, null).sandbox;
@@ -49,7 +49,7 @@ export function pathSubject({ locator }: CallContext, given: string): TaskOrExec
   }
 }
 
-/** The task or executor in whose container this one is nested, or whose container it is. */
+/** Returns the task or executor that owns the container `id`, or its parent if it is nested. */
 export function parentSubject({ containers, nested }: CallContext, id: mesos.ContainerID): TaskOrExecutor {
   const parent = nested.has(id)
     ? nested.get(id).parent
@@ -57,7 +57,10 @@ export function parentSubject({ containers, nested }: CallContext, id: mesos.Con
   return parent === undefined ? UNKNOWN : containerSubject(parent);
 }
 
-/** Null for a call about the agent as a whole. Only the part that `type` names counts, as it does for the call. */
+/**
+ * Returns the task or executor that a call is about, or null for the whole agent. Like the call's handler, it reads
+ * only the field that `type` names.
+ */
 export function callSubject(context: CallContext, call: agent.Call): TaskOrExecutor | null {
   if (call.type === 'LIST_FILES') return pathSubject(context, call.list_files.path);
   if (call.type === 'READ_FILE') return pathSubject(context, call.read_file.path);

@@ -23,7 +23,7 @@ interface Row<T extends agent.CallType> {
   ) => Answer | Promise<Answer>;
 }
 
-/** HTTP streams these two itself. */
+/** Refuses an ATTACH call through a master. Over HTTP, `api/agent-api.ts` streams these calls without using this table. */
 function attach(): never {
   throw new TepuiError(
     'UNSUPPORTED',
@@ -127,7 +127,7 @@ export const AGENT_CALLS: { readonly [T in agent.CallType]?: Row<T> } = {
   ATTACH_CONTAINER_OUTPUT: { serve: attach },
 };
 
-/** Throws UNSUPPORTED. */
+/** Returns the call's entry in `AGENT_CALLS`. Throws UNSUPPORTED if it has none. */
 export function rowOf({ type }: agent.Call): Row<agent.CallType> {
   const row = AGENT_CALLS[type] as Row<agent.CallType> | undefined;
   if (row === undefined) throw new TepuiError('UNSUPPORTED', `agents do not implement the call ${type}`);

@@ -2,7 +2,7 @@ import { isPlainScalar, toMesos } from '../../../base/resources/index.js';
 import type { RegisterAgent, mesos } from '../../../protocol/wire/index.js';
 import type { AgentDescription } from '../../common/types.js';
 
-/** Masters expect the plain scalar resources in `info`, and the others in `moreResources`. */
+/** Builds the registration's AgentInfo. Masters expect plain scalars in `info`, and all else in `moreResources`. */
 export function agentInfo(description: AgentDescription): Pick<RegisterAgent, 'info' | 'moreResources'> {
   const { hostname, port, resources, attributes, domain } = description;
   return {
@@ -17,7 +17,7 @@ export function agentInfo(description: AgentDescription): Pick<RegisterAgent, 'i
   };
 }
 
-/** With all its resources, as executors see it. */
+/** Returns the AgentInfo with all resources, as executors see it. */
 export function wholeAgentInfo(description: AgentDescription): mesos.AgentInfo {
   return { ...agentInfo(description).info, resources: toMesos(description.resources) };
 }

@@ -16,7 +16,7 @@ import { agentMessage, masterMessage, refusalOfClosing, registerMessage } from '
 
 type Stream = ClientStream<wire.WireAgentMessage, wire.WireMasterMessage>;
 
-/** Framework messages beyond this are dropped: heartbeats and updates wait behind them. */
+/** Framework messages are dropped while this many bytes of them are unsent, since heartbeats and updates wait behind them. */
 const MESSAGES_LIMIT_BYTES = 8 << 20;
 const MESSAGE_OVERHEAD_BYTES = 512;
 
@@ -63,7 +63,10 @@ export function grpcConnector(tls: TlsFiles | null): MasterConnector {
   };
 }
 
-/** Reads the files for each connection. While they do not fit each other, the last ones that did are used. */
+/**
+ * Returns a function that reloads the TLS files for each connection. While they are invalid, as in the middle of a
+ * renewal, it returns the last valid context.
+ */
 function renewing(files: TlsFiles): () => SecureContext {
   const load = (): SecureContext => channelCredentials(loadTls(files), true)!;
   let context = load();
@@ -77,17 +80,17 @@ function renewing(files: TlsFiles): () => SecureContext {
   };
 }
 
-/** One stream on a connection of its own, which ends with it. */
+/** One stream to a master. It has its own connection, which closes with the stream. */
 class GrpcLink implements MasterLink {
   private readonly channel: GrpcChannel;
   private readonly stream: Stream;
   private readonly events: LinkEvents;
   private readonly onEnded: () => void;
   private readonly openFileChannel: () => GrpcChannel;
-  /** Files have their own connection, so that heartbeats and updates do not wait behind them. */
+  /** A second connection for files, so that heartbeats and updates do not wait behind them. */
   private fileChannel: GrpcChannel | undefined;
   private open = true;
-  /** Of framework messages that wait to be sent. */
+  /** The size of the framework messages that wait to be sent. */
   private messageBytes = 0;
 
   constructor(
@@ -122,7 +125,7 @@ class GrpcLink implements MasterLink {
     this.stream.writeThen(agentMessage(message), () => (this.messageBytes -= bytes));
   }
 
-  /** The stream of a master of 0.4.0 looks like that of 0.5.0, but its health service does not know `Znodes`. */
+  /** Detects a master of 0.4.0. Its stream looks like that of 0.5.0, but its health service does not know `Znodes`. */
   isMasterOutdated(): Promise<boolean> {
     return this.channel.call(HEALTH_CHECK, 'tepui.v1.Znodes').then(
       () => false,
@@ -145,7 +148,7 @@ class GrpcLink implements MasterLink {
     this.onEnded();
   }
 
-  /** A message that cannot be encoded ends the stream: the masters' side of the limits was broken here. */
+  /** Writes to the stream, and cancels the stream if the message exceeds the protocol's limits and so cannot be encoded. */
   private write(message: wire.WireAgentMessage): void {
     try {
       this.stream.write(message);

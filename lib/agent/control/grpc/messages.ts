@@ -12,12 +12,12 @@ import { runOf, type Exit, type AgentRegistration, type StatusUpdate } from '../
 import { agentInfo } from './agent-info.js';
 import { clampGrace, launchOf } from '../../tasks/launch-of.js';
 
-/** Characters, of up to four bytes. */
+/** In characters. Each takes up to four bytes, so a message stays below the masters' 4 KiB. */
 const LONGEST_MESSAGE = 1000;
-/** Characters of base64: three quarters of the 256 KiB that masters take. */
+/** The longest executor's status to which fields are added, in base64 characters: three quarters of the masters' 256 KiB. */
 const ROOMY_STATUS = 256 << 10;
 
-/** The domain's messages as the protocol has them, and the other way round. */
+/** Converts a registration to its wire message. */
 
 export function registerMessage(registration: AgentRegistration): wire.WireAgentMessage {
   const { agentId, clusterId, description, bootId, incarnation, knownRevision, tasks } = registration;
@@ -97,7 +97,7 @@ function withWarning(failure: string, { architectureWarning }: StatusUpdate): st
   return architectureWarning === undefined ? failure : `${failure}; ${architectureWarning}`;
 }
 
-/** An executor's status that is near the masters' limit on size stays as it is. */
+/** Adds the container's id and networks to a status, unless it is an executor's status near the masters' size limit. */
 function withContainer(
   status: wire.mesos.TaskStatus,
   { containerId, networks, encoded = '' }: StatusUpdate,
@@ -131,8 +131,8 @@ function statusOf(update: StatusUpdate): wire.mesos.TaskStatus {
 }
 
 /**
- * Masters refuse messages above 4 KiB with the stream, and the agent would send the update for ever. A reason may
- * quote what a framework wrote, which is longer.
+ * Truncates a status message, which may quote a framework's long text. A master closes the stream on a message above
+ * 4 KiB, and the agent would resend that update for ever.
  */
 function shortened(message: string): string {
   const characters = Array.from(message);
@@ -149,7 +149,7 @@ function wireExit(exit: Exit): wire.WireTaskExit {
 export function masterMessage(message: wire.WireMasterMessage): MasterMessage {
   switch (message.kind) {
     case 'registered':
-      // A master that lacks this flag would end the stream at the agent's first questions.
+      // A master without `servesHistory` is too old: it would close the stream at the agent's first questions.
       return message.servesHistory === true
         ? message
         : { kind: 'refused', code: 'UNSUPPORTED', message: OUTDATED_MASTER };
@@ -182,7 +182,7 @@ export function masterMessage(message: wire.WireMasterMessage): MasterMessage {
   }
 }
 
-/** What a master may say by the way it ends a stream, instead of in a message; all else is a lost connection. */
+/** The errors that count as a refusal when a master closes the stream with them. Any other is a lost connection. */
 const VERDICTS: ReadonlySet<ErrorCode> = new Set<ErrorCode>([
   'AGENT_REMOVED',
   'FOREIGN_CLUSTER',

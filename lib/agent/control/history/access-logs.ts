@@ -12,10 +12,13 @@ import {
 import { openConfined, readAt } from '../../common/confined/index.js';
 import type { SandboxRecord } from '../../tasks/logs/records.js';
 
-/** Where the package `lb` keeps the files `OWNER.OFFSET`. Each task takes it over from the one before. */
+/**
+ * The directory in which the package `lb` keeps its access logs, named `OWNER.OFFSET`. Each task inherits it from its
+ * predecessor.
+ */
 const DIRECTORY = 'routes.access';
 
-/** The access logs of one load balancer service on this agent. Each belongs to the service that was requested. */
+/** The access logs of one load balancer service on this agent. Each log belongs to the service that received the requests. */
 export class AccessLogs {
   readonly sandboxes: Set<SandboxRecord> = new Set();
   private readonly balancer: string;
@@ -32,13 +35,13 @@ export class AccessLogs {
     this.clock = clock;
   }
 
-  /** Looks for new files. A log waits until the masters have said whose it is. */
+  /** Looks for new and deleted logs. A log is shipped only once `routes`, from the masters, names its owner. */
   scan(shipper: Shipper, routes: RouteOwners): void {
     this.routes = routes;
     const supervisor = [...this.sandboxes]
       .sort((a, b) => Number(a.ended) - Number(b.ended))
       .find(({ directory }) => fs.existsSync(path.join(directory, DIRECTORY)));
-    // The directory may be on its way to the next task.
+    // The directory may be moving to the next task's sandbox, so do not treat its logs as deleted.
     if (supervisor === undefined && this.sandboxes.size > 0) return;
     const names = supervisor === undefined ? [] : fs.readdirSync(path.join(supervisor.directory, DIRECTORY));
     this.sandbox = supervisor?.directory ?? '';
@@ -63,7 +66,7 @@ export class AccessLogs {
 
   private filesOf(owner: string, route: RouteOwners[string]): LogFiles {
     const offsets = (): number[] => [...(this.offsets.get(owner) ?? [])].sort((a, b) => a - b);
-    // Who may read the requests changes with the service's tasks.
+    // Look the route up each time, because who may read the log changes with the service's tasks.
     const fields = (): SourceFields => {
       route = this.routes[owner] ?? route;
       return { source: 'access', kind: 'service', ...route, ...this.agent };
@@ -85,7 +88,7 @@ export class AccessLogs {
     };
   }
 
-  /** A log has up to 64 files, so each is opened only to be read. */
+  /** Describes one file of a log. A log has up to 64 files, so each is open only during a read. */
   private segmentOf(owner: string, file: number): LogFileSegment {
     const relative = `${DIRECTORY}/${owner}.${file}`;
     const { size, mtimeMs } = fs.lstatSync(path.join(this.sandbox, relative));
@@ -93,7 +96,7 @@ export class AccessLogs {
       const open = openConfined({ directory: this.sandbox, volumes: [] }, relative);
       if (open === null) throw new Error(`${relative} is gone`);
       try {
-        // After a crash, the file before may end in a part of a line.
+        // Mark each file's start as a restart, since after a crash the previous file may end in a partial line.
         const marks = [{ offset: 0, time_ms: 0, restart: offset === 0 }];
         return { data: readAt(open, offset, Math.min(maxBytes, size - offset)), marks };
       } finally {

@@ -5,7 +5,7 @@ import type { Questions } from '../../common/questions.js';
 
 const ASK_AGAIN_MS = 2000;
 
-/** The stores as the agent's master describes them. Without a master, the agent goes on with those that it knows. */
+/** The history stores, as the agent's master reports them. Without a master, the agent keeps using the last known stores. */
 export class HistoryLink extends StoreSet {
   routes: RouteOwners = {};
   private readonly questions: Questions;

@@ -6,7 +6,7 @@ import { openNewestFirst } from '../../tasks/logs/output.js';
 import type { SandboxRecord } from '../../tasks/logs/records.js';
 import { OutputTimes } from '../../tasks/logs/times.js';
 
-/** A task's stdout or stderr. */
+/** Describes a task's stdout or stderr for shipping. */
 export function taskOutput(
   record: SandboxRecord,
   stream: 'stdout' | 'stderr',
@@ -39,7 +39,7 @@ export function taskOutput(
   };
 }
 
-/** A task that tidies its sandbox may delete the index of a file, which must not look like a rotation. */
+/** Returns a file's id, which stays the same if the task deletes the file's time index. A new id would look like a rotation. */
 function lastingId(file: OpenFile, times: OutputTimes, byInode: ReadonlyMap<number, number>): number {
   const [id, { ino }] = [times.fileId(file), file.stats];
   return id === fileNumber(0, ino) ? (byInode.get(ino) ?? id) : id;

@@ -17,7 +17,10 @@ interface Watched {
   readonly volumes: VolumeStore;
 }
 
-/** Joins `AgentFitness` to the agent's directories and caches. Of volumes, only the trash is collected. */
+/**
+ * Connects `AgentFitness` to the agent's directories and caches. To free space, it deletes no volumes except those in
+ * the trash.
+ */
 export function makeFitness(
   { diskPressure = {}, monitor, timers, logger }: AgentOptions,
   { directory, checkpoint, fetcher, containers, sandboxes, volumes }: Watched,
@@ -26,7 +29,7 @@ export function makeFitness(
     volumes.trash.reclaim(
       (await probeDisk(directory.meta, diskPressure, 1)) ? directory.meta : directory.tasks,
     );
-  // What can be downloaded again goes before the output of tasks.
+  // Delete what can be downloaded again before deleting the output of tasks.
   const sources = [
     () => fetcher.reclaim?.(),
     () => containers.reclaim(),
@@ -34,7 +37,7 @@ export function makeFitness(
     reclaimTrash,
   ];
   return new AgentFitness({
-    // Each of them may be a mount of its own.
+    // `meta` and `tasks` may be on different file systems.
     probe: async (margin) =>
       (await probeDisk(directory.meta, diskPressure, margin)) ??
       probeDisk(directory.tasks, diskPressure, margin),

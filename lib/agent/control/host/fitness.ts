@@ -2,20 +2,20 @@ import type { Logger, TimerHandle, Timers } from '../../../base/primitives/index
 import type { DiskFault } from '../../common/disk-probe.js';
 
 export interface FitnessOptions {
-  /** `margin` multiplies the thresholds. Never rejects. */
+  /** Checks the disk, with the thresholds multiplied by `margin`. Never rejects. */
   readonly probe: (margin: number) => Promise<DiskFault | null>;
   /** Why the agent's log cannot be written; null if it can. */
   readonly logFault: () => string | null;
-  /** Deletes what the agent can do without, for as long as `isShort` says so. */
+  /** Deletes caches, old sandboxes and trashed volumes while `isShort` returns true. */
   readonly collect: (isShort: () => Promise<boolean>) => Promise<void>;
-  /** Called with the first verdict, and with each change. */
+  /** Called with the first result and with each change. `fault` is null if the agent can start tasks. */
   readonly onVerdict: (fault: string | null) => void;
   readonly timers: Timers;
   readonly logger: Logger;
 }
 
 export const PROBE_MS = 2000;
-/** A disk that was at fault must pass this many probes in a row, with this much more free than the thresholds. */
+/** A faulty disk recovers after `probes` good probes in a row, with the thresholds multiplied by `margin`. */
 export const RECOVERY = { probes: 3, margin: 1.5 } as const;
 
 /** Decides whether the agent can start tasks: its disk must take writes and have space, and its supervisor must answer. */
@@ -23,7 +23,7 @@ export class AgentFitness {
   private readonly options: FitnessOptions;
   private disk: { readonly message: string; passed: number } | null = null;
   private supervisor: string | null = null;
-  /** Undefined before the first probe. */
+  /** The fault that was last reported, or null for none. Undefined before the first report. */
   private verdict: string | null | undefined;
   private timer: TimerHandle | null = null;
   private busy: Set<'probing' | 'collecting'> = new Set();
@@ -40,7 +40,7 @@ export class AgentFitness {
   start(): void {
     this.timer = this.options.timers.after(PROBE_MS, () => this.start());
     const logFault = this.options.logFault();
-    // A disk that hangs never answers the probe.
+    // A probe of a hanging disk never returns, so report the log's fault without waiting for it.
     if (logFault !== null && this.busy.has('probing')) this.evaluate(logFault);
     void this.once('probing', () => this.probe());
   }
@@ -50,7 +50,7 @@ export class AgentFitness {
     this.timer = null;
   }
 
-  /** Deletes what the agent can do without, for as long as `isShort` says so. */
+  /** Deletes caches, old sandboxes and trashed volumes while `isShort` returns true. */
   reclaim(isShort: () => Promise<boolean>): Promise<void> {
     return this.options.collect(isShort);
   }
@@ -79,7 +79,7 @@ export class AgentFitness {
 
   private announce(): void {
     const { logger, onVerdict } = this.options;
-    // A disk at fault is the likely reason for a supervisor that cannot start.
+    // Report the disk's fault first, since it is the likely reason why a supervisor cannot start.
     const fault = this.disk?.message ?? this.supervisor;
     if (fault === this.verdict) return;
     if (fault !== null) logger.warn({ why: fault }, 'this agent cannot start tasks');

@@ -7,7 +7,7 @@ export interface HostCheckSettings {
   readonly command: string;
   readonly intervalMs: number;
   readonly timeoutMs: number;
-  /** Results in a row that turn a passing check into a failing one, and back. */
+  /** How many `failures` in a row make a passing check fail. `successes` is the reverse. */
   readonly failures: number;
   readonly successes: number;
 }
@@ -25,10 +25,10 @@ export interface HealthChecksOptions {
 
 const MESSAGE_LENGTH = 200;
 
-/** Runs the checks of an agent's host. The first result of a check counts at once, so a sick host does not start as healthy. */
+/** Runs the host's health checks. A check's first result counts at once, so that an unhealthy host does not start as healthy. */
 export class HealthChecks {
   private readonly options: HealthChecksOptions;
-  /** Null for a check that passes. The message is that of the result which made it fail. */
+  /** For each check, the message of the result that made it fail, or null while it passes. */
   readonly verdicts = new Map<string, string | null>();
 
   constructor(options: HealthChecksOptions) {
@@ -47,7 +47,7 @@ export class HealthChecks {
     return { checked, failing: failing.sort((a, b) => (a.name < b.name ? -1 : 1)) };
   }
 
-  /** `against`: how many results in a row have contradicted the verdict. */
+  /** Runs a check and schedules its next run. `against` counts the results in a row that contradicted the current verdict. */
   private async check(name: string, against: number): Promise<void> {
     const { checks, run, timers, logger, changed } = this.options;
     const check = checks[name]!;
@@ -89,7 +89,7 @@ export function runCommand({ command, timeoutMs }: HostCheckSettings): Promise<s
       try {
         if (child.pid !== undefined) process.kill(-child.pid, 'SIGKILL');
       } catch {
-        // Nothing is left of it.
+        // The process group has already exited.
       }
     };
     const finish = (how: string | null): void => {
@@ -106,7 +106,7 @@ export function runCommand({ command, timeoutMs }: HostCheckSettings): Promise<s
     if (!process.listeners('exit').includes(killRunning)) process.on('exit', killRunning);
     running.add(killGroup);
     child.once('error', (error) => finish(`could not be started (${error.message})`));
-    // What it left in the background would keep the pipes open.
+    // Kill the command's background processes, which would keep the pipes open.
     child.once('exit', killGroup);
     child.once('close', (code, signal) => finish(code === 0 ? null : (signal ?? `exit ${code}`)));
     for (const stream of [child.stdout, child.stderr]) stream.setEncoding('utf8').on('data', take);

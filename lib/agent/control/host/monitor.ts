@@ -15,7 +15,7 @@ import { VolumeMeasurements } from './volume-use.js';
 
 export interface HostMonitorOptions extends HostSource {
   readonly checks: Readonly<Record<string, HostCheckSettings>>;
-  /** Answers a master's question about this process; both are JSON. */
+  /** Answers a master's diagnostic question about this process. The question and the answer are JSON. */
   readonly diagnose: (question: string, metrics: (withTasks: boolean) => Promise<string>) => Promise<string>;
   readonly timers: Timers;
   readonly logger: Logger;
@@ -25,19 +25,19 @@ const MEASURE_MS = 15_000;
 
 /** Watches the agent's host for as long as the process lives. */
 export class HostMonitor {
-  /** The encoded HostReport. It is another object after each change. */
+  /** The encoded HostReport. Each change replaces the object, so callers can compare by identity. */
   report: Uint8Array | undefined;
   readonly checks: HealthChecks;
   readonly diagnose: HostMonitorOptions['diagnose'];
-  /** From the order to start a process until it runs. */
+  /** The time from the order to start a process until it runs. */
   readonly starts = new Histogram(LONG_BUCKETS_MS);
-  /** The lines for the history stores, while there are any. */
+  /** Counts the lines for the history stores. Undefined while the cluster has no stores. */
   shipped: { readonly sent: number; readonly dropped: number } | undefined;
   readonly volumes: VolumeMeasurements = new VolumeMeasurements();
   private readonly options: HostMonitorOptions;
   private loopDelay = new Histogram();
   private facts: HostMetrics | null = null;
-  /** Null until it is known, so that an agent at fault does not start as a sound one. */
+  /** Why the agent cannot start tasks; empty if it can. Null until that is known, which holds back the first report. */
   private fault: string | null = null;
   private shortages: Pick<api.HostReport, 'shortages'> = {};
   private images: Pick<api.HostReport, 'images'> = {};
@@ -118,7 +118,7 @@ export class HostMonitor {
 
   private async measure(): Promise<void> {
     const facts = await hostFacts(this.options);
-    // Rounded, so that a busy disk does not make every report a new one.
+    // Round the free space, so that the report does not change with every measurement of a busy disk.
     this.facts = { ...facts, disk_free_bytes: Number(facts.disk_free_bytes.toPrecision(2)) };
     this.encode();
   }

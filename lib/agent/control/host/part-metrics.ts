@@ -2,7 +2,7 @@ import { toMesos } from '../../../base/resources/index.js';
 import { scalarsOf } from '../calls/state.js';
 import type { AgentParts } from '../../wiring/parts.js';
 
-/** What the parts of an agent have counted since its process started, under Mesos's names. */
+/** Returns the counters of the agent's parts since its process started, under Mesos's names. */
 export function partMetrics(parts: AgentParts, recoveryMs: number | null): Record<string, number> {
   const { table, containers, sandboxes, fetcher, oversubscription } = parts;
   const ended = (key: string): number => table.endings.get(key) ?? 0;

@@ -2,14 +2,17 @@ import type { api } from '../../../protocol/wire/index.js';
 
 const MOST_VOLUMES = 500;
 
-/** The last measurements of volumes. They outlast the tasks, since a full volume gets its task killed. */
+/** The last measured size of each volume. It is kept after the task ends, since a full volume gets its task killed. */
 export class VolumeMeasurements {
   /** The last round of measurements, not rounded. */
   latest: readonly api.MeasuredVolume[] = [];
-  /** The one that was measured last comes last. */
+  /** Ordered by the time of measurement, oldest first. */
   private readonly volumes: Map<string, api.MeasuredVolume> = new Map();
 
-  /** Returns whether the report has changed, which takes a percent of a volume's size. */
+  /**
+   * Records measurements. Returns whether the report changed: a volume is new, or its limit or whole percentage of use
+   * differs.
+   */
   note(measured: readonly api.MeasuredVolume[]): boolean {
     this.latest = measured;
     let hasChanged = false;

@@ -10,8 +10,8 @@ const REPLY = { peerPort: 6, uid: 64, inode: 68 } as const;
 const IPV6_LOOPBACK = Buffer.from('1'.padStart(32, '0'), 'hex');
 
 /**
- * Asks Linux for exactly this socket, which takes microseconds however many sockets the host has. Returns undefined if
- * the client has closed it, or if the system cannot answer.
+ * Asks Linux for the client's socket of a connection, which takes microseconds however many sockets the host has.
+ * Returns undefined if the client has closed the socket, or if the system cannot answer.
  */
 export function askKernel(connection: AcceptedConnection): LocalSocket | undefined {
   const { remoteAddress, remotePort = 0, localAddress, localPort = 0 } = connection;
@@ -30,7 +30,7 @@ export function askKernel(connection: AcceptedConnection): LocalSocket | undefin
     // Without such a connection, the kernel answers with whatever listens on the client's port.
     if (reply?.readUInt16BE(REPLY.peerPort) !== localPort) return undefined;
     const inode = reply.readUInt32LE(REPLY.inode);
-    // A socket that its process has closed has no inode, and may have the uid 0.
+    // A socket that its process has closed has no inode, and may show uid 0, which must not count as root.
     return inode === 0 ? undefined : { inode: String(inode), uid: reply.readUInt32LE(REPLY.uid) };
   } catch {
     return undefined;

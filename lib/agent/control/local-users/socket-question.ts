@@ -1,10 +1,10 @@
-// The `diagnose` call with which a master asks an agent of its host which sockets belong to the agent's tasks.
+// The `diagnose` call with which a master asks an agent on the same host which sockets belong to the agent's tasks.
 import type { LocalSocket } from '../../../base/tools/index.js';
 import { socketsOfTasks } from './task-processes.js';
 
 const PREFIX = '{"kind":"sockets",';
 
-/** The answer is a JSON array with the inodes of the tasks' sockets. */
+/** Builds the question. Its answer is a JSON array with the inodes of the tasks' sockets. */
 export function socketQuestion(sockets: readonly LocalSocket[]): string {
   return JSON.stringify({ kind: 'sockets', sockets });
 }

@@ -19,14 +19,14 @@ interface HostProcess extends ProcessStat {
 }
 
 /**
- * The arguments of a task supervisor in every release. The caller of a setuid program such as sudo chooses its arguments,
- * but that program would refuse the first one.
+ * Matches a task supervisor's command line in every release, and captures the data directory. A user cannot fake it by
+ * running a setuid program such as sudo with these arguments, because that program would reject the first one.
  */
 const SUPERVISOR = /^[^\0]*\0--max-old-space-size=\d+\0(?:--[^\0]+\0)*[^\0]*\/holder\/main\.js\0([^\0]+)\0/;
 
 /**
- * Returns those of the sockets that a process of a task holds. Such a process descends from the agent or its task
- * supervisor, or is in the session of one that does. No other process can arrange either.
+ * Returns the sockets that are held by a task's process. Such a process descends from the agent or its task supervisor,
+ * or is in the session of a descendant. An unrelated process cannot fake either relation.
  */
 export async function socketsOfTasks(
   sockets: readonly LocalSocket[],
@@ -65,7 +65,7 @@ async function findAgentProcesses(
     if (dataDir === undefined || !(await isOwnAgent(dataDir))) continue;
     found.push(supervisor);
     const agentPid = Number(await readText(path.join(dataDir, 'pid')));
-    // The file outlives its agent, so another program may have the pid by now.
+    // The pid file outlives its agent, so another program may have the pid by now.
     if (/tepui[\0 ](?:join[\0 ])?agent\b/.test(await readText(`/proc/${agentPid}/cmdline`)))
       found.push(...ofRoot.filter(({ pid }) => pid === agentPid));
   }

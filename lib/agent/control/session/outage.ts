@@ -1,6 +1,9 @@
 import type { Clock, Logger } from '../../../base/primitives/index.js';
 
-/** Longer than a failover, and than masters that start with the agent take to elect a leader. */
+/**
+ * The delay before the first warning. It is longer than a failover, or the election of masters that start with the
+ * agent.
+ */
 const FIRST_WARNING_MS = 3_000;
 const REPEAT_MS = 60_000;
 

@@ -24,7 +24,7 @@ import { OutageWarnings } from './outage.js';
 import { silenceLimitMs, type SessionTiming } from './timing.js';
 
 export interface SessionEvents {
-  /** Taken up by the group; `send` and `callFiles` work until `onDisconnected`. */
+  /** Called when the masters have accepted the registration. `send` and `callFiles` work until `onDisconnected`. */
   onRegistered(
     registered: Registered,
     send: (message: AgentMessage) => void,
@@ -32,21 +32,21 @@ export interface SessionEvents {
   ): void;
   onDisconnected(): void;
   onOrder(order: MasterOrder): void;
-  /** The group has given this agent up for good. The session has stopped; `start()` begins anew. */
+  /** The masters have removed this agent for good. The session has stopped, and `start()` starts it again. */
   onRemoved(code: string, message: string): void;
-  /** The masters belong to another group. The session has stopped. */
+  /** The masters belong to another cluster. The session has stopped. */
   onForeign(message: string): void;
 }
 
 export interface AgentSessionOptions {
   readonly connector: MasterConnector;
-  /** host:port of as many masters as are known; any one suffices. */
+  /** The host:port of each known master. One is enough. */
   readonly addresses: readonly string[];
-  /** Those of `addresses` that were masters when the agent last ran. */
+  /** The addresses in `addresses` that belonged to masters when the agent last ran. */
   readonly present?: readonly string[] | undefined;
   readonly onMasters?: ((addresses: readonly string[], reachesThem: boolean) => void) | undefined;
   readonly registration: () => AgentRegistration;
-  /** About the host. A heartbeat carries it when it is another object than the last one on that stream. */
+  /** Returns the encoded HostReport. A heartbeat carries it only if it is not the object last sent on that stream. */
   readonly report?: () => Uint8Array | undefined;
   readonly timing: SessionTiming;
   readonly clock: Clock;
@@ -66,7 +66,7 @@ interface RegisteredState {
   readonly kind: 'registered';
   readonly link: MasterLink;
   readonly timeoutMs: number;
-  /** The interval of a small cluster. */
+  /** The heartbeat interval given at registration, which is that of a small cluster. */
   readonly firstHeartbeatMs: number;
   heartbeatMs: number;
   heardAtMs: number;
@@ -74,13 +74,13 @@ interface RegisteredState {
   reported?: Uint8Array | undefined;
 }
 
-/** One silent master costs less than it takes for the group to give the agent up. */
+/** Limits `timeoutFactor`, so that waiting for one silent master takes less than the masters' agent timeout. */
 const MAX_TIMEOUT_FACTOR = 4;
 /** The longest wait in a master's accept backlog, unless half of the agent timeout is shorter. */
 const LONGEST_BACKLOG_WAIT_MS = 48_000;
-/** An agent whose registration is queued leaves the master after this many of its heartbeat intervals in silence. */
+/** While its registration is queued, an agent tries the next master after this many heartbeat intervals of silence. */
 const WAITING_HEARTBEATS = 3;
-/** The agents of a lost master return within this share of a heartbeat interval. */
+/** The agents of a lost master spread their reconnections over at most this share of a heartbeat interval. */
 const RETURN_SHARE = 0.4;
 /** The pause after a refusal that only an upgrade ends. It is short enough for the attempts to count as heartbeats. */
 const UNSUPPORTED_PAUSE_MS = 5_000;
@@ -90,26 +90,30 @@ export class AgentSession {
   private readonly options: AgentSessionOptions;
   private readonly outage: OutageWarnings;
   private state: State = { kind: 'stopped' };
-  /** Many agents of one list should not all begin with its first master. */
+  /** The position in `addresses`. It starts at random, so that agents with the same list spread over the masters. */
   private addressIndex: number;
-  /** The advertised masters, if this agent reaches masters by those addresses. Its configuration may name hosts that are long gone. */
+  /**
+   * The masters' advertised addresses, or empty if this agent reaches the masters by other addresses. They are
+   * preferred, since the configuration may name hosts that no longer exist.
+   */
   private present: readonly string[];
-  /** Failures since the last registration. */
+  /** The number of failed attempts since the last registration. */
   private attempt = 0;
   /**
-   * Multiplies the time for an answer to the registration: 1, 2, 4. Where every answer takes long, by the network or because
-   * thousands of agents lost their master together, each in turn would be given up before it can answer.
+   * Multiplies the registration timeout: 1, 2 or 4. On a slow network, or when thousands of agents reconnect together,
+   * a fixed timeout would make the agent leave each master before it can answer.
    */
   private timeoutFactor = 1;
   /**
-   * The least wait for an answer once the TCP connection is up. It doubles each time that such a wait is in vain. The
-   * connection may be in a busy master's accept backlog, and a master that accepts only abandoned connections never recovers.
+   * The minimum registration timeout once the TCP connection is up. It doubles each time that it expires. The
+   * connection may be in a busy master's accept backlog, and a master that accepts only abandoned connections never
+   * recovers.
    */
   private backlogWaitMs = 0;
   private longestBacklogWaitMs = LONGEST_BACKLOG_WAIT_MS;
-  /** Makes what an abandoned link still says recognisable. */
+  /** Rises with each new or closed link, so that late events of an abandoned link are ignored. */
   private generation = 0;
-  /** The last heartbeat interval. It grows with the cluster, and so do the wait for an answer and the pause between attempts. */
+  /** The last heartbeat interval, which grows with the cluster. The registration timeout and the longest backoff grow with it. */
   private crowdMs = 0;
   private hasAskedRelease = false;
 
@@ -153,7 +157,7 @@ export class AgentSession {
     const reachesThem = masters.includes(address) || this.present.includes(address);
     this.present = reachesThem ? masters : [];
     options.onMasters?.(masters, reachesThem);
-    // That may have changed the list.
+    // `onMasters` may have changed `addresses`, so find the current address again.
     this.addressIndex = Math.max(0, options.addresses.indexOf(address));
   }
 
@@ -176,7 +180,7 @@ export class AgentSession {
     this.state = { kind: 'registering', link, timer };
   }
 
-  /** Restarts the wait, because a full accept backlog may have delayed the connection for most of it. */
+  /** Restarts the registration timeout once TCP connects, since a full accept backlog may have used up most of it. */
   private connected(): void {
     const { state } = this;
     if (state.kind !== 'registering') return;
@@ -199,7 +203,10 @@ export class AgentSession {
     });
   }
 
-  /** After each round of the present masters, one other address gets a turn. Those of removed hosts each take seconds to fail. */
+  /**
+   * Moves to the next address. Only one address outside `present` is tried after each round of the present masters,
+   * because an address of a removed host takes seconds to fail.
+   */
   private advance(): void {
     const { present, attempt } = this;
     const { addresses } = this.options;
@@ -211,7 +218,7 @@ export class AgentSession {
     else this.addressIndex = addresses.indexOf(others[Math.floor(attempt / round) % others.length]!);
   }
 
-  /** The agents of a lost master would otherwise all turn to the next one in their list, and double its load. */
+  /** Picks another master at random. The agents of a lost master would otherwise all go to the next one, and double its load. */
   private spreadOverOthers(lost: string): void {
     const { addresses, random } = this.options;
     const others = addresses.filter((one) => one !== lost && this.present.includes(one));
@@ -219,7 +226,7 @@ export class AgentSession {
     this.addressIndex = addresses.indexOf(pick(random, others));
   }
 
-  /** Leaves the present link for the next address, after a pause. */
+  /** Closes the current link, and dials the next address after a pause. */
   private next(reason: string, pauseMs: number = 0): void {
     const { timers, timing, random, logger } = this.options;
     const { address, state } = this;
@@ -240,8 +247,9 @@ export class AgentSession {
   }
 
   /**
-   * A master takes thousands of agents with it. If they all came at once, its frameworks would wait behind them for a connection,
-   * and so would every new launch. The heartbeat interval shows the size of the cluster: a small one has no pause.
+   * Returns a random delay before reconnecting. If a lost master's thousands of agents reconnected at once, its
+   * frameworks and their launches would wait behind them. The delay grows with the heartbeat interval, and is 0 in a
+   * small cluster.
    */
   private turnInCrowdMs({ heartbeatMs, firstHeartbeatMs }: RegisteredState): number {
     const spanMs = Math.max(0, heartbeatMs - firstHeartbeatMs) * RETURN_SHARE;
@@ -256,7 +264,7 @@ export class AgentSession {
     if (state.kind === 'registering') {
       if (message.kind === 'registered') this.registered(state.link, message);
       else if (message.kind === 'heartbeat') {
-        // The master is busy with others, and will come to this one.
+        // A heartbeat before `registered` means that the master has queued the registration, so keep waiting.
         this.timeoutFactor = MAX_TIMEOUT_FACTOR;
         state.timer.cancel();
         state.timer = this.awaitAnswer(WAITING_HEARTBEATS * (message.intervalMs ?? 0));
@@ -300,7 +308,7 @@ export class AgentSession {
     if (!this.hasAskedRelease) void this.warnIfOutdated(link);
   }
 
-  /** The agent stays with such a master, since its tasks would otherwise be given up. */
+  /** Logs an error if the master is too old. The agent stays connected, since the masters would otherwise give up its tasks. */
   private async warnIfOutdated(link: MasterLink): Promise<void> {
     const { address } = this;
     this.hasAskedRelease = true;
@@ -316,7 +324,7 @@ export class AgentSession {
     const { state } = this;
     if (state.kind !== 'registered') return;
     const nowMs = this.options.clock.monotonicMs();
-    // For as long as this timer is late, this process did not read either.
+    // If this timer is late, the event loop stalled and read nothing. Do not count that time as the master's silence.
     state.heardAtMs = Math.min(nowMs, state.heardAtMs + Math.max(0, nowMs - dueAtMs));
     const silentMs = nowMs - state.heardAtMs;
     if (silentMs >= silenceLimitMs(state.heartbeatMs, state.timeoutMs)) {
@@ -339,7 +347,10 @@ export class AgentSession {
     this.next(`refused: ${code}: ${message}`, code === 'UNSUPPORTED' ? UNSUPPORTED_PAUSE_MS : 0);
   }
 
-  /** A master that has lost its data directory forms a new cluster. The tasks need their agent until it is restored. */
+  /**
+   * Handles a master of another cluster, such as one that has lost its data directory. An agent with tasks keeps
+   * retrying instead of exiting, because the tasks need it until the masters are restored.
+   */
   private foreign(message: string): void {
     const { tasks, executors } = this.options.registration();
     if (tasks.length + executors.length > 0)

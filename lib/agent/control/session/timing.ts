@@ -2,7 +2,7 @@ import type { BackoffOptions } from '../../../base/primitives/index.js';
 
 /** How an agent deals with masters that do not answer. */
 export interface SessionTiming {
-  /** From dialling to the answer to the registration. */
+  /** The time allowed from dialling until the master answers the registration. */
   readonly registerTimeoutMs: number;
   readonly reconnect: BackoffOptions;
 }
@@ -13,8 +13,8 @@ export const SESSION_TIMING: SessionTiming = {
 };
 
 /**
- * Silence after which a stream is taken for dead: three heartbeats, but early enough that another master can be
- * reached before the group gives the agent up.
+ * Returns the silence after which a stream counts as dead: three heartbeats, or less if the agent could otherwise not
+ * reach another master within the agent timeout, `timeoutMs`.
  */
 export function silenceLimitMs(heartbeatMs: number, timeoutMs: number): number {
   return Math.max(1.5 * heartbeatMs, Math.min(3 * heartbeatMs, timeoutMs / 2));

@@ -2,16 +2,16 @@
 import type { Clock, Logger, Timers } from '../../../base/primitives/index.js';
 
 export interface StoppableTask {
-  /** Lower ranks stop first. */
+  /** The task's place in the order of stopping. Lower ranks stop first. */
   readonly rank: number;
   readonly graceMs: number;
-  /** It may save to a volume or a host path while it stops. */
+  /** True if the task may write to a volume or a host path while it stops. */
   readonly keepsData?: boolean;
-  /** Resolves when the task has ended. */
+  /** Stops the task, and resolves when it has ended. */
   stop(graceMs: number): Promise<void>;
 }
 
-/** A call may reject or hang. Its signal is aborted when its time is over, and the hand-over goes on. */
+/** The hand-over's I/O. A call may reject or hang: at its deadline its signal is aborted, and the hand-over continues. */
 export interface HandOverPorts {
   readonly clock: Pick<Clock, 'monotonicMs'>;
   readonly timers: Timers;
@@ -33,15 +33,15 @@ export interface HandOverPorts {
   closeTasks(): readonly StoppableTask[];
 }
 
-/** Long enough for an election. Masters that take longer have no quorum. */
+/** How long to wait for the masters. It covers an election, so masters that take longer have no quorum. */
 const ANSWER_MS = 3_000;
 const POLL_MS = 200;
 const REPORT_MS = 1_000;
-/** From SIGKILL until the task's container is gone. */
+/** The time allowed from SIGKILL until the task's container is gone. */
 const KILL_MS = 2_000;
-/** What a task without data keeps of its grace, if it stops before or after those with data. */
+/** The minimum grace period of a task without data, depending on whether it stops before or after the tasks with data. */
 const LEAST_GRACE_MS = { before: 10_000, after: 1_000 } as const;
-/** The shares of the whole time after which the moves and the tasks must be over. The rest is for the last snapshots. */
+/** The deadlines for moving and for stopping tasks, as shares of the timeout. The rest is for the last snapshots. */
 const SHARES = { moves: 1 / 4, tasks: 5 / 6 } as const;
 
 export class ShutdownHandOver {
@@ -53,7 +53,7 @@ export class ShutdownHandOver {
     this.timeoutMs = timeoutMs;
   }
 
-  /** Resolves within the timeout. */
+  /** Runs the hand-over, and resolves within the timeout. */
   async run(): Promise<void> {
     const { masters, copies, logger } = this.ports;
     const { timeoutMs, nowMs: startMs } = this;
@@ -119,7 +119,7 @@ export class ShutdownHandOver {
     }
   }
 
-  /** Null if the step fails, or is not done at `endMs`. */
+  /** Runs one step. Resolves with null if the step fails or is not done by `endMs`. */
   private async attempt<T>(
     what: string,
     endMs: number,
@@ -142,7 +142,10 @@ export class ShutdownHandOver {
   }
 }
 
-/** The graces of tasks with data come first. Later waves also get whatever the earlier ones leave unused. */
+/**
+ * Returns how much of `totalMs` the first wave may take. The grace periods of tasks with data have priority. Later
+ * waves also get the time that earlier ones leave unused.
+ */
 function firstWaveLimit(totalMs: number, waves: readonly (readonly StoppableTask[])[]): number {
   const needMs = (wave: readonly StoppableTask[], capMs: number): number =>
     KILL_MS +
@@ -160,7 +163,7 @@ function firstWaveLimit(totalMs: number, waves: readonly (readonly StoppableTask
   );
 }
 
-/** What the first of `needsMs` may take. Each later one keeps its need, or an equal share if the time is too short for that. */
+/** Returns the first need's part of `totalMs`. Each later need is reserved in full, or gets an equal share if time is short. */
 function firstShare(totalMs: number, needsMs: readonly number[]): number {
   const ascending = needsMs.toSorted((a, b) => a - b);
   let leftMs = totalMs;

@@ -2,12 +2,15 @@ import type { TimerHandle, Timers } from '../../../base/primitives/index.js';
 import { SHUTDOWN_PLAN, type api } from '../../../protocol/wire/index.js';
 import type { Questions } from '../../common/questions.js';
 
-/** Gathers a burst of launches, and is shorter than their start. */
+/** Long enough to batch a burst of launches, and shorter than it takes to start a task. */
 const REFRESH_MS = 20;
 const REFRESH_RETRY_MS = 1_000;
 const RETRY_MS = 100;
 
-/** Tells the masters whether this host is shutting down. It learns the order of stopping in advance, since no master may answer then. */
+/**
+ * Tells the masters whether this host is shutting down. It also fetches the order in which tasks stop ahead of time,
+ * since no master may be reachable during the shutdown.
+ */
 export class ShutdownNotices {
   private readonly questions: Questions;
   private readonly timers: Timers;
@@ -43,12 +46,15 @@ export class ShutdownNotices {
     });
   }
 
-  /** Of a service's task. */
+  /** Returns the stop rank that the masters gave to a service's task. Lower ranks stop first. */
   rankOf(taskId: string): number | undefined {
     return this.ranks.get(taskId);
   }
 
-  /** Resolves to what the masters are still moving. It outlasts a change of the leader, or of this agent's master. */
+  /**
+   * Announces the shutdown, and resolves with what the masters are still moving. It retries across a change of leader
+   * or master.
+   */
   async announce(signal: AbortSignal): Promise<readonly string[]> {
     this.isStopping = true;
     for (;;) {

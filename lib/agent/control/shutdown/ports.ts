@@ -1,4 +1,4 @@
-// Joins the hand-over to the parts of a running agent.
+// Connects the hand-over to the parts of a running agent.
 import { ORCHESTRATOR_ID } from '../../../base/primitives/index.js';
 import type { AgentOptions } from '../../options.js';
 import type { AgentParts } from '../../wiring/parts.js';
@@ -39,7 +39,7 @@ export function handOverPorts(
         graceMs: task.killGraceMs,
         stop: (graceMs: number) => table.stopForShutdown(task, graceMs),
       })),
-      // An executor may outlive its tasks, and a pod's executor holds the pod's volumes.
+      // Executors stop last: an executor may outlive its tasks, and a pod's executor holds the pod's volumes.
       {
         rank: RANKS.executors,
         graceMs: EXECUTOR_GRACE_MS,
@@ -63,7 +63,7 @@ function keepsData({ containers }: AgentParts, task: TaskToRun): boolean {
   );
 }
 
-/** A task that the masters have not ranked stops after the others if it has volumes. */
+/** Returns a task's stop rank. Among tasks that the masters have not ranked, those with volumes stop later. */
 function stopRank({ containers, shutdownNotices }: AgentParts, task: TaskToRun): number {
   if (containers.get(taskProcess(task))?.isBalancer === true) return RANKS.balancer;
   const known = task.frameworkId === ORCHESTRATOR_ID ? shutdownNotices.rankOf(task.taskId) : undefined;

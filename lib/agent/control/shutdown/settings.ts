@@ -1,2 +1,2 @@
-/** As long as systemd gives a unit by default. */
+/** The same as systemd's default timeout for stopping a unit. */
 export const SHUTDOWN_TIMEOUT_MS = 90_000;

@@ -174,7 +174,10 @@ function workloadValues(
   };
 }
 
-/** No round sees the peak that ends in a kill. The killed task's memory therefore stands in for that of its successor. */
+/**
+ * Adds a task that was killed at its memory limit. No measurement sees that peak, so it replaces the memory of the
+ * task's successor.
+ */
 function withPeak(running: readonly MeasuredTask[], killed: MeasuredTask): MeasuredTask[] {
   const successor = running.findLast(
     ({ container, isNew }) => isNew && container.task!.name === killed.container.task!.name,
@@ -183,7 +186,7 @@ function withPeak(running: readonly MeasuredTask[], killed: MeasuredTask): Measu
   return [...running.filter((one) => one !== successor), { ...killed, use }];
 }
 
-/** NaN if no value is known. */
+/** Sums the values that are not NaN. Returns NaN if there are none. */
 function sum(values: readonly number[]): number {
   const known = values.filter((one) => !Number.isNaN(one));
   return known.length === 0 ? NaN : known.reduce((a, b) => a + b);

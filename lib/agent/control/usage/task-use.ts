@@ -5,13 +5,13 @@ import type { Container, ContainerLoad } from '../../tasks/isolation/types.js';
 
 export const MEGABYTE: number = 2 ** 20;
 const THROTTLED_SHARE = 0.5;
-/** Above `full`, an OOM kill is near. Above `tight`, the container may lack the memory for its own code. */
+/** Shares of the memory limit. Above `full`, an OOM kill is near. Above `tight`, thrashing is blamed on the limit. */
 const MEMORY_SHARE = { full: 0.9, tight: 0.75 } as const;
 const THRASHING = { stalledShare: 0.1, faultsPerSecond: 50 } as const;
 
 export type LimitedWorkload = Pick<ReachedLimit, 'kind' | 'name' | 'role'>;
 
-/** What could not be measured is NaN. */
+/** A task's use between two readings. A value that could not be measured is NaN. */
 export interface TaskUse {
   readonly cpus: number;
   readonly throttledShare: number;
@@ -23,11 +23,11 @@ export interface MeasuredTask {
   readonly container: Container;
   readonly workload: LimitedWorkload;
   readonly use: TaskUse;
-  /** The last round did not see its process. */
+  /** True if the task's process started after the previous round of measurements. */
   readonly isNew?: boolean;
 }
 
-/** Undefined for the tasks of other frameworks, and for a pod's executor. */
+/** Returns the service or job that a container belongs to. Undefined for other frameworks' tasks and for a pod's executor. */
 export function workloadOf({
   launch: { service, job },
   role = '',
@@ -52,7 +52,10 @@ export function useBetween(before: ContainerLoad, now: ContainerLoad, seconds: n
   };
 }
 
-/** A job may use all that it has asked for. */
+/**
+ * Returns the limits that a service's task has reached. A job reports none, since it is expected to use all that it
+ * requested.
+ */
 export function metLimits(container: Container, workload: LimitedWorkload, use: TaskUse): ReachedLimit[] {
   if (workload.kind === 'job') return [];
   const share = use.memoryBytes / (limitOf(container, 'mem') * MEGABYTE);
@@ -77,7 +80,7 @@ export function metLimit(
   };
 }
 
-/** A sidecar's task is named `SERVICE.CONTAINER`. Empty for a main container. */
+/** Returns a sidecar's name, from its task's name `SERVICE.CONTAINER`. Empty for a main container. */
 export function sidecarName({ task }: Container, { kind, name }: LimitedWorkload): string {
   return kind === 'service' ? task!.name.slice(name.length + 1) : '';
 }

@@ -2,7 +2,7 @@ import type { Clock } from '../../../base/primitives/index.js';
 import { measureTrees } from '../../common/confined/index.js';
 
 const LEAST_PAUSE_MS = 10 * 60_000;
-/** The walks take at most this share of the time. */
+/** Walking the volumes' directories takes at most this share of the time. */
 const DUTY = 0.005;
 
 /** The sizes of the volumes that have no limit, which nothing else measures. */
@@ -16,7 +16,7 @@ export class VolumeSizes {
     this.clock = clock;
   }
 
-  /** Returns what is known, and starts a walk if one is due. */
+  /** Returns the last measured sizes, and starts a new measurement in the background if one is due. */
   read(directories: readonly string[]): ReadonlyMap<string, number> {
     const pauseMs = Math.max(
       this.last.tookMs / DUTY,

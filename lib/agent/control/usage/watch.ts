@@ -30,14 +30,14 @@ const CONTAINERS_PER_TURN = 20;
 
 /** Measures the host and its services and jobs, and reports what is about to run out. */
 export class UsageWatch {
-  /** Set while the cluster keeps a history. */
+  /** Writes the measurements to the history. Set only while the cluster keeps one. */
   private recorder: UsageRecorder | undefined;
   private readonly options: AgentOptions;
   private readonly parts: WatchedParts;
   private readonly directories: readonly string[];
   private readonly log: ShortageLog;
   private memoryReaders: (() => HostMemory)[] | undefined;
-  /** Of the last round, by process. Null for a process that was not read. */
+  /** The previous round's readings, by container id and pid. Null for a process that was not read. */
   private loads: Map<string, ContainerLoad | null> = new Map();
   private lastRoundMs = NaN;
   private timer: TimerHandle | undefined;
@@ -50,7 +50,7 @@ export class UsageWatch {
     this.log = new ShortageLog(directory.meta);
   }
 
-  /** Call it before the task supervisor reports, and so before the agent's first report. */
+  /** Call this before the task supervisor reports its tasks, and so before the agent's first host report. */
   start(): void {
     if (this.options.monitor === undefined) return;
     this.log.load();
@@ -122,7 +122,7 @@ export class UsageWatch {
     for (const container of this.parts.containers().running()) {
       const workload = workloadOf(container);
       if (workload === undefined || container.pid === null) continue;
-      // Without a cgroup, a reading costs a look at all of the host's processes.
+      // Without a cgroup, a reading scans all of the host's processes, so take it only if the history needs it.
       const load =
         this.recorder || this.isLimited(container) ? this.parts.containers().load(container) : null;
       const key = `${container.id} ${container.pid}`;

@@ -1,4 +1,5 @@
-// What both ends of a launch share. The files of this directory are copied into tasks, so they import only Node's modules.
+// The protocol between the launcher's client and server. This directory's files are copied into tasks, so they import
+// only each other and Node's modules.
 import type { Readable } from 'node:stream';
 import type { TLSSocket } from 'node:tls';
 
@@ -10,20 +11,20 @@ export interface RankLink {
   readonly secret: string;
 }
 
-/** Rank 0 has a link to each other rank, and each of those has its own. */
+/** Rank 0 gets the links to all other ranks. Every other rank gets only the link that it serves. */
 export type Credential = { readonly launches: readonly RankLink[] } | { readonly serves: RankLink };
 
 export interface RankRequest {
-  /** For `sh -c`. */
+  /** The command line for `sh -c`. */
   readonly command: string;
-  /** The caller's working directory and sandbox, without links. */
+  /** The caller's working directory and sandbox, with symbolic links resolved. */
   readonly directory: string;
   readonly sandbox: string;
-  /** Its TEPUI_MPI_LAUNCHER. */
+  /** The caller's TEPUI_MPI_LAUNCHER. */
   readonly launcher: string;
 }
 
-/** With only this cipher, a peer without the secret cannot get in by a certificate. */
+/** Only a pre-shared-key cipher is allowed, so a peer without the secret cannot authenticate with a certificate. */
 export const TLS_OPTIONS = { ciphers: 'ECDHE-PSK-CHACHA20-POLY1305', maxVersion: 'TLSv1.2' } as const;
 
 /** The caller sends `request` first, and gets `exit` last. An empty frame of a stream closes it. */
@@ -33,7 +34,7 @@ type Kind = (typeof KINDS)[number];
 const HEADER_BYTES = 5;
 const MOST_FRAME_BYTES = 1 << 20;
 
-/** Resolves when the frame has left, or is lost. */
+/** Sends one frame. Resolves when it is written, even if the write failed. */
 export function send(socket: TLSSocket, kind: Kind, data: Buffer | string): Promise<void> {
   const header = Buffer.alloc(HEADER_BYTES, KINDS.indexOf(kind));
   header.writeUInt32BE(Buffer.byteLength(data), 1);
@@ -44,7 +45,7 @@ export async function forward(from: Readable, socket: TLSSocket, kind: Kind): Pr
   try {
     for await (const chunk of from) await send(socket, kind, chunk as Buffer);
   } catch {
-    // A broken stream is a closed one to the other side.
+    // Report a read error to the peer as the end of the stream.
   }
   await send(socket, kind, '');
 }

@@ -4,14 +4,14 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import tls from 'node:tls';
 import { TLS_OPTIONS, forward, frames, send, write, type RankLink, type RankRequest } from './channel.js';
 
-/** Rank 0 may start before the others, and an agent that restarts prepares its rank again. */
+/** How long rank 0 tries to connect. It may start before the other ranks, and an agent that restarts prepares its rank again. */
 const TIMEOUT_MS = 300_000;
 const ATTEMPT_MS = 20_000;
 const RETRY_MS = 250;
 
-/** Takes the arguments that `mpirun` gives to `ssh`, and resolves with the command's exit code. */
+/** Runs a command in another rank, given the arguments that `mpirun` passes to `ssh`. Resolves with its exit code. */
 export async function launch(links: readonly RankLink[], args: readonly string[]): Promise<number> {
-  // Hydra passes -x.
+  // Skip leading options, such as the -x that Hydra passes.
   const [name, ...words] = args.slice(
     Math.max(
       0,

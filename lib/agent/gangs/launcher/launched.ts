@@ -1,4 +1,5 @@
-// The processes that descend from the commands of rank 0. MPI's daemons detach, so only their environment shows that.
+// Finds and stops the processes that rank 0 has launched in this rank. MPI's daemons detach, so a variable in the
+// environment identifies them.
 import { randomBytes } from 'node:crypto';
 import fs from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -6,10 +7,10 @@ import { setTimeout as sleep } from 'node:timers/promises';
 const NAME = 'TEPUI_MPI_SERVER';
 const ID = randomBytes(8).toString('hex');
 const POLL_MS = 200;
-/** They answer SIGTERM by killing their programs. */
+/** MPI's daemons get no SIGTERM, because they would react by killing their programs. */
 const DAEMON = /^(?:orted|prted|hydra_pmi_proxy)$/m;
 
-/** For the environment of each command. */
+/** Added to the environment of each launched command. */
 export const LAUNCHED_MARK: Readonly<Record<string, string>> = { [NAME]: ID };
 
 /** Sends SIGTERM to the programs, and resolves when they have exited. */
@@ -18,7 +19,7 @@ export async function stopLaunched(): Promise<void> {
     try {
       process.kill(pid, 'SIGTERM');
     } catch {
-      // It has exited.
+      // The process has already exited.
     }
   }
   while (programs().length > 0) await sleep(POLL_MS);
@@ -36,7 +37,7 @@ function isProgram(pid: number): boolean {
       !DAEMON.test(fs.readFileSync(`/proc/${pid}/comm`, 'utf8'))
     );
   } catch {
-    // It has exited, or is another user's.
+    // The process has exited, or belongs to another user.
     return false;
   }
 }

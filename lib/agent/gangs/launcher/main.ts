@@ -4,7 +4,7 @@ import type { Credential } from './channel.js';
 import { launch } from './client.js';
 import { serve } from './server.js';
 
-/** As with `ssh`. */
+/** The exit code for the launcher's own errors, as with `ssh`. */
 const FAILED = 255;
 
 const [file, ...args] = process.argv.slice(2);

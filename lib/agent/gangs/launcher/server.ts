@@ -8,14 +8,14 @@ import { Workplace } from './workplace.js';
 
 const HANDSHAKE_MS = 10_000;
 const MOST_CONNECTIONS = 256;
-/** As a shell reports a command that it cannot start. */
+/** The exit code that a shell gives for a command that it cannot start. */
 const NOT_STARTED = 127;
 
-/** Runs the commands of rank 0 as children of this process, which is one of the task's. */
+/** Runs the commands that rank 0 sends as children of this process, so that they belong to this rank's task. */
 export async function serve({ address, port, secret }: RankLink): Promise<void> {
   const workplace = new Workplace();
   process.on('exit', () => workplace.remove());
-  // The task would be over with this process, and its programs would lose their grace period.
+  // Wait for the launched programs. The task ends when this process exits, so they would lose their grace period.
   for (const name of ['SIGTERM', 'SIGINT'] as const)
     process.on(name, () => void stopLaunched().finally(() => process.exit(128 + constants.signals[name])));
   const options = {
@@ -36,7 +36,7 @@ export async function serve({ address, port, secret }: RankLink): Promise<void> 
   await once(server, 'close');
 }
 
-/** As with `ssh`, a command outlives its connection, and only loses its streams. */
+/** Serves one connection. As with `ssh`, the command outlives the connection, and only loses its standard streams. */
 async function session(socket: tls.TLSSocket, workplace: Workplace): Promise<void> {
   let child: Child | undefined;
   try {

@@ -4,11 +4,14 @@ import path from 'node:path';
 import type { RankRequest } from './channel.js';
 import { LAUNCHED_MARK } from './launched.js';
 
-/** The task's values of these would break Node, so the launcher's script hides them under a prefix. */
+/** The task's values of these variables could break Node, so the launcher's script renames them with `HIDDEN_PREFIX`. */
 export const HIDDEN_VARIABLES = ['NODE_OPTIONS', 'LD_PRELOAD'] as const;
 export const HIDDEN_PREFIX = 'TEPUI_MPI_HIDDEN_';
 
-/** Open MPI names its files by host, user and job, so those of two ranks on one host would collide. */
+/**
+ * Each rank gets its own directories here. Open MPI names its files by host, user and job, so two ranks on one host
+ * would collide.
+ */
 const PRIVATE_DIRECTORIES = [
   { parent: tmpdir(), variables: ['OMPI_MCA_orte_tmpdir_base', 'PRTE_MCA_prte_tmpdir_base'] },
   {
@@ -20,8 +23,9 @@ const PRIVATE_DIRECTORIES = [
 ];
 
 /**
- * Open MPI starts a program in the directory of `mpirun`, or in HOME where that is missing. Without an image, each rank's
- * sandbox has another path. So the daemon gets the right directory as its HOME, and this script undoes that for the program.
+ * Open MPI starts a program in the directory of `mpirun`, or in HOME if that directory is missing. Without an image,
+ * each rank's sandbox has a different path. So the daemon gets the right directory as its HOME, and this script
+ * restores HOME for the program.
  */
 export const EXEC_SCRIPT = `#!/bin/sh
 [ "$(pwd -P)" != "$TEPUI_MPI_CALLER_DIRECTORY" ] || cd "$TEPUI_MPI_DIRECTORY" || exit
@@ -49,12 +53,18 @@ export class Workplace {
     }
   }
 
-  /** Open MPI names the launcher in its daemon's arguments, and the daemon exits if that file is missing on its host. */
+  /**
+   * Replaces rank 0's launcher path with this rank's. Open MPI passes that path to its daemon, which exits if the file
+   * is missing.
+   */
   commandFor({ command, launcher }: RankRequest): string {
     return launcher === '' ? command : command.split(launcher).join(this.env['TEPUI_MPI_LAUNCHER']);
   }
 
-  /** A directory in the sandbox of rank 0 stands for the same one in this rank's sandbox. */
+  /**
+   * Returns the command's directory and environment. A directory in rank 0's sandbox maps to the same one in this
+   * rank's sandbox.
+   */
   settingFor({ command, directory, sandbox }: RankRequest): { cwd: string; env: NodeJS.ProcessEnv } {
     const { env } = this;
     const relative = path.relative(sandbox, directory);
