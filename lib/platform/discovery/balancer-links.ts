@@ -5,9 +5,9 @@ import type { api } from '../../protocol/wire/index.js';
 
 type Access = Caller['access'];
 
-/** A watch of the whole catalogue. */
+/** One client's watch of the whole service catalogue, through which this master can send the client questions. */
 export interface BalancerLink {
-  /** Absent if the watcher is no load balancer, or one that does not report. */
+  /** Absent if the watcher is not a load balancer, or is a load balancer that does not report its traffic. */
   readonly identity: api.BalancerIdentity | undefined;
   readonly access: Access;
   readonly send: (question: api.BalancerQuestion) => void;
@@ -21,7 +21,10 @@ export interface AnsweredBalancer extends api.BalancerAnswer {
 export const ANSWER_MS = 2000;
 const MOST_OPEN_QUESTIONS = 10_000;
 
-/** The load balancers that watch this master. A question goes down a watch, and its answer comes as a call. */
+/**
+ * The load balancers that watch this master. A question is sent through a watch, and its answer arrives as a separate
+ * call.
+ */
 export class BalancerLinks {
   private readonly master: string;
   private readonly timers: Timers;
@@ -37,13 +40,13 @@ export class BalancerLinks {
     return this.links.size;
   }
 
-  /** Returns what detaches it. */
+  /** Adds a watch, and returns a function that removes it. */
   attach(link: BalancerLink): () => void {
     this.links.add(link);
     return () => void this.links.delete(link);
   }
 
-  /** The principals of the watchers that run another release, or name none. */
+  /** Returns the principals of the watchers that run another release than `release`, or that name no release. */
   principalsNotOn(release: string): string[] {
     const others = [...this.links].filter(({ identity }) => identity?.release !== release);
     return [...new Set(others.map(({ access }) => access.principal.name))];
@@ -53,7 +56,7 @@ export class BalancerLinks {
     this.open.get(answer.id)?.(answer);
   }
 
-  /** `gaps` says whose answers are missing. With a `service`, only those that may route to it are asked. */
+  /** Asks the load balancers, or only those that may read `service`. `gaps` says whose answers are missing, and why. */
   async ask(
     service: api.DiscoveredService | undefined,
     questionFor: (balancerId: string) => Pick<api.BalancerQuestion, 'owner' | 'log'>,
@@ -67,7 +70,7 @@ export class BalancerLinks {
           'a client of the service catalogue does not report. If it is a load balancer, it may keep no log and ignore maintenance',
         );
       const subject = `the load balancer on ${identity.host.slice(0, 255)}`;
-      // Otherwise whoever may read a service could forge its log.
+      // Without this check, any client that may read a service could forge the service's access log.
       if (!access.allows('certificate.serve'))
         return gaps.push(`${subject} may not report; give its token the action certificate.serve`);
       const answer = await this.call(send, questionFor(identity.id));

@@ -1,4 +1,5 @@
-// Why load balancers refuse a service's certificate, or soon will. They say it only in their own logs.
+// Warns of certificates that load balancers refuse or soon will, since the load balancers report that only in their own
+// logs.
 import { X509Certificate } from 'node:crypto';
 import { nextSlice } from '../../base/offload/index.js';
 import { TepuiError } from '../../base/primitives/index.js';
@@ -6,10 +7,10 @@ import type { api } from '../../protocol/wire/index.js';
 import { certificateFault, normalizedPem } from './balancer/pem.js';
 import { portRoutes } from './balancer/routes.js';
 
-/** Or the last tenth of its life, if that is shorter. */
+/** A certificate gets a warning this long before it expires, or in the last tenth of its life if that is shorter. */
 const NOTICE_MS = 14 * 86_400_000;
 
-/** A secret that is missing has a warning of its own. */
+/** Returns a warning for each unusable or expiring certificate. A missing secret is reported elsewhere. */
 export async function certificateWarnings(
   services: readonly api.DiscoveredService[],
   readSecret: (name: string) => Promise<Buffer>,

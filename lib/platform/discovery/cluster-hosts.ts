@@ -4,7 +4,10 @@ import { parseAddress } from '../../protocol/net/index.js';
 import type { Replica } from '../../consensus/replica/index.js';
 import { agentInfoExtension, type api } from '../../protocol/wire/index.js';
 
-/** Where the cluster's own traffic comes from. A host that is down counts until it is removed or revoked. */
+/**
+ * Lists the addresses that the cluster's own traffic comes from. A host that is down counts until it is removed or
+ * revoked.
+ */
 export function clusterHosts(replica: Replica): api.ListHostsReply {
   const { self, members } = replica.status();
   const { settings, reports } = networkState(replica.stateMachine);

@@ -1,4 +1,4 @@
-// A port's routes in the catalogue.
+// Converts a port's `lb` into its routes in the service catalogue.
 import { ACME_CERTIFICATES, acmeSecret } from '../../workloads/spec/ingress/index.js';
 import type { World } from '../orchestrator/index.js';
 import { expandRoutes, parseRate, type LbSpec, type RouteSpec } from '../../workloads/spec/index.js';
@@ -6,7 +6,10 @@ import type { api } from '../../protocol/wire/index.js';
 
 type Secrets = Pick<World, 'secretVersion'>;
 
-/** `hasRules`: some port of the service has a rule, in some version that runs. `thumbprint` is that of the ACME account. */
+/**
+ * Returns the fields of a port that hold its routes. `hasRules` means that some port of the service has a rule in some
+ * running version. `thumbprint` is the ACME account's.
+ */
 export function describeRoutes(
   world: Secrets,
   lb: LbSpec | undefined,

@@ -1,4 +1,4 @@
-// A service's entry in the catalogue.
+// Builds a service's entry in the service catalogue.
 import { isDeepStrictEqual } from 'node:util';
 import {
   ServiceRecords,
@@ -19,7 +19,7 @@ interface RunningVersion {
   readonly ids: readonly string[];
 }
 
-/** `thumbprint` is that of the ACME account. */
+/** Returns a service's entry, or null if there is no such service. `thumbprint` is the ACME account's. */
 export function describeService(world: World, name: string, thumbprint = ''): api.DiscoveredService | null {
   const view = serviceView(world, name);
   if (view === null) return null;
@@ -43,7 +43,7 @@ export function describeService(world: World, name: string, thumbprint = ''): ap
   );
   const keptName = (index: number | undefined): { hostname?: string; name_index?: number } =>
     index === undefined ? {} : { hostname: keptHostName(name, index), name_index: index };
-  // A load balancer needs the number of each port that it routes to.
+  // A port on loopback is published only if it has a route, since a load balancer needs its number.
   const routed = [current, ...earlier].flatMap(({ ports }) => ports.filter(hasRoute).map((one) => one.name));
   const isPublished = (port: string, [taskId = '']: readonly string[]): boolean =>
     !world.task(taskId)?.loopbackPorts?.includes(port) || routed.includes(port);
@@ -94,7 +94,10 @@ function hostFields(
   return { ...(gateway !== undefined && { gateway }), ...(isGone(agent) && { host_gone: true }) };
 }
 
-/** A service that leaves the cluster network keeps its address while instances are there. */
+/**
+ * Describes a service in the cluster network, or returns null. A service that leaves it keeps its address while
+ * instances remain.
+ */
 function networkOf(
   records: ServiceRecords,
   { spec, status }: ServiceView,
@@ -155,7 +158,10 @@ function declaredIn(
   };
 }
 
-/** `lb` changes without a restart, so an instance runs the newest version with its hash, whichever it was launched with. */
+/**
+ * Groups the outdated instances by version. `lb` changes without a restart, so an instance belongs to the newest
+ * version with its hash, whichever version launched it.
+ */
 function runningVersions(records: ServiceRecords, { status }: ServiceView): RunningVersion[] {
   const old = new Set(status.instances.flatMap((one) => (one.current ? [] : one.id)));
   if (old.size === 0) return [];

@@ -14,16 +14,19 @@ type Service = api.DiscoveredService;
 
 export interface DirectoryChange {
   readonly changed: readonly Service[];
-  /** As they last were. */
+  /** The removed services, in their last state. */
   readonly removed: readonly Service[];
 }
 
-/** Changes are gathered for this long before watchers hear of them. */
+/** Changes are gathered for this long before watchers are called. */
 const GATHER_MS = 20;
-/** Services that are read in one turn of the event loop. */
+/** How many services are read in one slice of the event loop. */
 const SERVICES_PER_STEP = 50;
 
-/** The catalogue of services on one master. It costs nothing until it is first asked, and then reads only what changed. */
+/**
+ * The service catalogue on one master. It costs nothing until its first use, and then rereads only the services that
+ * changed.
+ */
 export class ServiceDirectory {
   /** The revision of the last change. */
   index = 0;
@@ -51,19 +54,19 @@ export class ServiceDirectory {
     await this.refreshing;
   }
 
-  /** Resolves when `services` has all that this master had applied at the call. */
+  /** Resolves when `services` reflects every log entry that this master had applied at the time of the call. */
   refreshFully(): Promise<void> {
     if (this.following) this.markStale(this.view.pendingOwners());
     return this.refresh();
   }
 
-  /** Calls back after each change, until the result is called. */
+  /** Calls `watcher` after each change. Returns a function that ends the watch. */
   watch(watcher: (change: DirectoryChange) => void): () => void {
     this.watchers.add(watcher);
     return () => void this.watchers.delete(watcher);
   }
 
-  /** Calls back after any change of a service that has routes, also if its entry stays the same. */
+  /** Calls `watcher` after any change of a service that has routes, even if its entry in the catalogue stays the same. */
   watchRouted(watcher: () => void): () => void {
     this.routedWatchers.add(watcher);
     return () => void this.routedWatchers.delete(watcher);

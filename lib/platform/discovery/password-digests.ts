@@ -1,4 +1,4 @@
-// What masters do with the secrets that `lb.basicAuth` names.
+// Turns the secrets that `lb.basicAuth` names into digests for the load balancers, and warns of unusable secrets.
 import { createHmac, randomBytes } from 'node:crypto';
 import { nextSlice } from '../../base/offload/index.js';
 import { TepuiError } from '../../base/primitives/index.js';
@@ -17,7 +17,7 @@ export function passwordDigests(value: string): api.PasswordDigests {
   return { salt, digests };
 }
 
-/** Why load balancers close a service's routes, or turn users away. A secret that is missing has a warning of its own. */
+/** Returns a warning for each secret that closes a route or locks users out. A missing secret is reported elsewhere. */
 export async function passwordWarnings(
   services: readonly api.DiscoveredService[],
   readSecret: (name: string) => Promise<Buffer>,

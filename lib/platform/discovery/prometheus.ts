@@ -6,7 +6,10 @@ export interface TargetGroup {
   readonly labels: Readonly<Record<string, string>>;
 }
 
-/** Prometheus's `http_sd` format: one target for each TCP port of each instance, or only for the ports of that name. */
+/**
+ * Lists targets in Prometheus's `http_sd` format: one for each TCP port of each instance, or only for the ports named
+ * `portName`.
+ */
 export function prometheusTargets(
   services: readonly api.DiscoveredService[],
   portName: string | null,

@@ -2,7 +2,7 @@ import { spawnSync } from 'node:child_process';
 import { openSync } from 'node:fs';
 
 /**
- * systemd deletes old files in /tmp, but skips a directory that has a BSD lock; see tmpfiles.d(5). The lock lasts while
+ * Locks a directory in /tmp, so that systemd does not delete its old files; see tmpfiles.d(5). The BSD lock lasts while
  * any process has the returned descriptor. A host without `flock` has no systemd either.
  */
 export function lockAgainstAgeing(directory: string): number {

@@ -20,36 +20,39 @@ export interface BalancerOptions extends Forwarding {
   readonly haproxy: Haproxy;
   /** The shared HTTP port, as `host:port`. Services with a port of their own get the same host. */
   readonly listen: string;
-  /** HTTPS, on the host of `listen`. */
+  /** Serves HTTPS on this port, on the host of `listen`. */
   readonly https?: { readonly port: number; readonly certificates: Certificates } | undefined;
-  /** The ports on the host of `listen` are opened on this address too, if this host can. */
+  /** An IPv6 address on which the ports of `listen`'s host are opened too, if this host can. */
   readonly ipv6Address?: string | undefined;
-  /** No route gets it. It opens only after the first routes, so it looks free until then. */
+  /**
+   * The port of the readiness check, which no route may take. It opens only after the first routes, so it looks free
+   * until then.
+   */
   readonly readyPort?: number | undefined;
-  /** See `PlanOptions`. */
+  /** See `PlanOptions.onDemand`. */
   readonly onDemand?: boolean | undefined;
-  /** Without it, only HAProxy's own checks find a silent host. */
+  /** Probes the instances' hosts. Without these probes, only HAProxy's own checks find a silent host. */
   readonly hosts?: ServerHosts | undefined;
-  /** Without it, routes with `lb.basicAuth` answer 503. */
+  /** The password digests for `lb.basicAuth`. Without them, such routes answer 503. */
   readonly passwords?: Passwords | undefined;
-  /** Without it, requests are neither logged nor counted. */
+  /** Logs and counts the requests. */
   readonly traffic?: BalancerTraffic | undefined;
   /** Called with each plan that has come into force and differs from the one before. */
   readonly onApplied: (plan: BalancerPlan) => void;
 }
 
 /**
- * Keeps HAProxy in step with the catalogue. Instances come and go through the runtime API, which touches no connection. Only a
- * change of routes or certificates reloads. Calls must not overlap.
+ * Keeps HAProxy in step with the service catalogue. Instances are added and removed through HAProxy's runtime API,
+ * which touches no connection. Only a change of routes or certificates causes a reload. Calls must not overlap.
  */
 export class Balancer {
   private readonly options: BalancerOptions;
   private applied: BalancerPlan | null = null;
-  /** By host. */
+  /** The certificates that HAProxy has loaded, by host. */
   private pems: ReadonlyMap<string, string> = new Map();
   /** Servers that get no new requests, and are deleted once their last connection has ended. */
   private readonly leaving: Set<string> = new Set();
-  /** Ports of SSH or Tepui that were found in use on this host. */
+  /** The usual ports of SSH or Tepui that were found in use on this host. The load balancer never takes these. */
   private readonly yielded: Set<number> = new Set();
 
   constructor(options: BalancerOptions) {
@@ -110,7 +113,10 @@ export class Balancer {
     return withAvailableIpv6(plan, ipv6Address, this.applied?.ipv6?.ports ?? inherited);
   }
 
-  /** If HAProxy refuses the new routes, the old ones still follow their instances. */
+  /**
+   * Reloads HAProxy with the plan. If HAProxy refuses it, the old routes still get their new servers before this
+   * throws.
+   */
   private async reload(plan: BalancerPlan, pems: Balancer['pems']): Promise<void> {
     const { haproxy, listen } = this.options;
     try {
@@ -123,7 +129,7 @@ export class Balancer {
     } catch (error) {
       const before = this.applied;
       if (before === null) throw error;
-      // What only a reload changes stays as it is, so that the next call tries again.
+      // Keep the old values of the fields that only a reload changes, so that the next call tries the reload again.
       const backends = backendsAfterRefusal(before, plan).map((one, i) => {
         const { owner, maintenance } = before.backends[i]!;
         return { ...one, owner, maintenance };
@@ -136,7 +142,10 @@ export class Balancer {
     }
   }
 
-  /** One port that another program has must not keep all other changes from HAProxy. */
+  /**
+   * Returns the listeners that cannot be opened, and why. The plan leaves them out, so that one busy port blocks no
+   * other change.
+   */
   private async obstacles(services: readonly api.DiscoveredService[]): Promise<Map<string, string>> {
     const { listen, https, onDemand = false, haproxy } = this.options;
     const { host, port: shared } = parseAddress(listen);
@@ -150,7 +159,7 @@ export class Balancer {
     const obstacles = new Map<string, string>();
     for (const [key, { port, address }] of new Map(wanted.map((one) => [listenerKey(one), one]))) {
       if (own.has(key) || !mayListenOn(address, host)) continue;
-      // A port that moves to another address is closed first, and can be tried at the next call.
+      // A port that moves to another address is closed first, and is opened at the next call.
       const why = heldPorts.has(port)
         ? 'it has that port on another address'
         : await this.portFault(address ?? host, port);
@@ -160,7 +169,7 @@ export class Balancer {
     return obstacles;
   }
 
-  /** A port of SSH or Tepui stays with its owner while that restarts. */
+  /** Returns why a port cannot be opened, or null. A port of SSH or Tepui stays reserved, so that its owner can restart. */
   private async portFault(host: string, port: number): Promise<string | null> {
     if (port === this.options.readyPort) return 'it is the port of its readiness check';
     const fault = this.yielded.has(port) ? IN_USE : await listenFault(host, port);
@@ -170,7 +179,7 @@ export class Balancer {
     return `it belongs to ${owner} on this host; if that has changed, restart the load balancer`;
   }
 
-  /** False if HAProxy did not take a change. */
+  /** Adds and removes servers through the runtime API. Returns false if HAProxy did not accept a change. */
   private async changeServers(before: BalancerPlan, plan: BalancerPlan): Promise<boolean> {
     const known = new Map(before.backends.map(({ name, servers }) => [name, servers]));
     const additions: string[] = [];
@@ -210,7 +219,10 @@ export class Balancer {
   }
 }
 
-/** A service whose new access rules are not in force loses its servers. */
+/**
+ * Returns the backends for the old routes after a failed reload. A service whose new access rules are not in force gets
+ * no servers.
+ */
 function backendsAfterRefusal(before: BalancerPlan, refused: BalancerPlan): Backend[] {
   const serviceOf = ({ name }: Backend): string => name.split(':')[0]!;
   const guardedRules = ({ frontends, backends }: BalancerPlan): [rule: string, backend: Backend][] => {

@@ -5,18 +5,18 @@ import { certificateFault } from './pem.js';
 import type { CertificateClaim } from './plan.js';
 import { writePrivateFile } from './private-file.js';
 
-/** After a refusal, which the audit log records, and after any other failure. */
+/** The wait before a fetch is repeated. It is long after a denial, since the audit log records each denial. */
 const RETRY_MS = { denied: 60_000, failed: 2_000 } as const;
 
 export interface CertificatesOptions {
-  /** Where the last good ones are kept, with their keys. Null: nowhere. */
+  /** The file that keeps the last good certificates with their keys, or null to keep none. */
   readonly file: string | null;
   /** Resolves with the secret's PEM, as `normalizedPem` gives it. */
   readonly fetch: (secret: string) => Promise<string>;
-  /** Why HAProxy would refuse it, or null. One such certificate would stop every reload. */
+  /** Resolves with why HAProxy would refuse a certificate, or null. One refused certificate would fail every reload. */
   readonly check: (pem: string) => Promise<string | null>;
   readonly warn: (message: string) => void;
-  /** `select` may have another result now. */
+  /** Called after a fetch, when `select` may have a new result. */
   readonly onFetched: () => void;
 }
 
@@ -27,7 +27,7 @@ interface Loaded {
   readonly leaf: X509Certificate;
 }
 
-/** A service and host, their certificate, and the other services and hosts that have it too. */
+/** An entry of the saved file: a certificate, and the keys in `served` of the services and hosts that use it. */
 type Saved = [key: string, certificate: Omit<Loaded, 'leaf'>, ...otherKeys: string[]];
 
 interface Failed {
@@ -36,12 +36,15 @@ interface Failed {
   readonly retryAtMs: number;
 }
 
-/** The certificates that the load balancer serves. A host keeps its last good one until its secret has a better one. */
+/**
+ * The certificates that the load balancer serves. A host keeps its last good certificate until its secret has a usable
+ * new one.
+ */
 export class Certificates {
   private readonly options: CertificatesOptions;
-  /** By secret. */
+  /** The result of the last fetch, by secret. */
   private readonly fetched: Map<string, Loaded | Failed> = new Map();
-  /** By service and host. */
+  /** The certificates in use, by service and host. */
   private served: Map<string, Loaded> = new Map();
   private warnings: ReadonlySet<string> = new Set();
   private savedText = '[]';
@@ -51,7 +54,7 @@ export class Certificates {
     this.options = options;
   }
 
-  /** A file that cannot be read costs only a warning. */
+  /** Loads the saved certificates. A file that cannot be read causes only a warning. */
   async load(): Promise<void> {
     const { file, warn } = this.options;
     if (file === null) return;
@@ -64,13 +67,16 @@ export class Certificates {
       }
       this.savedText = text;
     } catch (error) {
-      // The message of a syntax error would quote a key.
+      // Report only the code, since the message of a syntax error would quote a private key.
       const { code = 'it is damaged' } = error as NodeJS.ErrnoException;
       if (code !== 'ENOENT') warn(`ignoring the saved certificates in ${file}: ${code}`);
     }
   }
 
-  /** The PEM for each host that has one. It never waits for a master. Calls must not overlap. */
+  /**
+   * Returns the PEM of each host that has a certificate, and fetches missing ones in the background. Calls must not
+   * overlap.
+   */
   async select(claims: readonly CertificateClaim[]): Promise<Map<string, string>> {
     const nowMs = Date.now();
     const served = new Map<string, Loaded>();
@@ -127,7 +133,7 @@ export class Certificates {
     }
   }
 
-  /** Resolves with why it could not, or null. */
+  /** Saves the certificates in use. Resolves with a warning if that fails, and otherwise with null. */
   private async save(): Promise<string | null> {
     const { file } = this.options;
     if (file === null) return null;

@@ -1,28 +1,31 @@
-// The load balancer's part in ACME: it answers HTTP-01 challenges, and announces that to the masters.
+// The load balancer's part in ACME: it answers HTTP-01 challenges, and tells the masters for which hosts it does so.
 import type { api } from '../../../protocol/wire/index.js';
 import { declaredRoutes, type BalancerRoute } from './routes.js';
 
 export const CHALLENGE_PATH = '/.well-known/acme-challenge/';
 export const CHALLENGE_BACKEND = 'tepui-acme';
 
-/** An announcement is repeated, since a restore may lose it. The audit log records each. */
+/** When an announcement is repeated. Even a successful one is, since a restore may lose it. The audit log records each. */
 const REPEAT_MS = { done: 600_000, denied: 60_000, failed: 2000 } as const;
 const HOSTS_PER_CALL = 1000;
 
 export interface Challenges {
-  /** Of the account's key. Empty while the cluster has no account. */
+  /** The thumbprint of the ACME account's key. Empty while the cluster has no account. */
   readonly thumbprint: string;
   readonly hosts: readonly string[];
-  /** Those that this load balancer is ready to serve, and that have no certificate yet. */
+  /** The hosts that this load balancer is ready to serve, and that have no certificate yet. */
   readonly waiting: readonly string[];
 }
 
-/** The hosts with `lb.acme`, in every version that the service runs. */
+/** Returns the hosts with `lb.acme`, from every version that the service runs. */
 export function acmeHosts(service: api.DiscoveredService): Set<string> {
   return new Set(declaredRoutes(service).flatMap(({ tls, hosts }) => (tls?.acme === undefined ? [] : hosts)));
 }
 
-/** A route that is left out counts too, so that its challenges never fall to another team's route for any host. */
+/**
+ * Plans the hosts whose challenges are answered. Routes that are not served count too, so that their challenges never
+ * reach another team's route for any host.
+ */
 export function planChallenges(
   faults: ReadonlyMap<BalancerRoute, string | null>,
   hasHttps: boolean,
@@ -40,7 +43,7 @@ export function planChallenges(
   };
 }
 
-/** The answer repeats the token, so the token may have only the characters of base64url. */
+/** Returns the backend that answers challenges. The answer repeats the token, so only base64url characters are accepted. */
 export function challengeBackend({ thumbprint }: Challenges): string[] {
   const answer = `status 200 content-type text/plain lf-string %[path,field(-1,/)].${thumbprint}`;
   return [
@@ -53,7 +56,7 @@ export function challengeBackend({ thumbprint }: Challenges): string[] {
   ];
 }
 
-/** Announces the hosts that wait for their first certificate, beside the load balancer's loop. */
+/** Tells the masters, in the background, which hosts wait for their first certificate. */
 export class Announcer {
   private readonly send: (hosts: readonly string[]) => Promise<unknown>;
   private readonly warn: (message: string) => void;
@@ -65,7 +68,10 @@ export class Announcer {
     this.warn = warn;
   }
 
-  /** Call it regularly, with what HAProxy has loaded. It never rejects. */
+  /**
+   * Announces the hosts if they have changed or a repeat is due. Call it regularly with what HAProxy has loaded. Never
+   * rejects.
+   */
   async update(waiting: readonly string[]): Promise<void> {
     const hosts = waiting.join();
     if (this.isSending || (hosts === this.last.hosts && performance.now() < this.last.repeatAtMs)) return;

@@ -7,12 +7,15 @@ import { readReturnPaths } from '../../../base/tools/index.js';
 import type { Backend, BalancerPlan } from './plan.js';
 
 const CAP_NET_ADMIN = 1 << 12;
-/** No packet from these can leave the host. HAProxy would take a 6to4 address for the IPv4 address in it. */
+/**
+ * Client addresses that cannot be kept. No packet from the first two can leave the host, and HAProxy would take a 6to4
+ * address for the IPv4 address in it.
+ */
 const UNUSABLE_SOURCES = ['0.0.0.0/8', '127.0.0.0/8', '2002::/16'];
 
 let isPrivileged: boolean | undefined;
 
-/** HAProxy refuses `usesrc` unless it is root. */
+/** Whether HAProxy can connect from a client's address. It refuses `usesrc` unless it is root, and needs CAP_NET_ADMIN. */
 function mayBindForeignAddresses(): boolean {
   if (process.platform !== 'linux' || process.getuid?.() !== 0) return false;
   const [, mask = '0'] = /^CapEff:\s*\w*(\w{4})$/m.exec(fs.readFileSync('/proc/self/status', 'utf8')) ?? [];
@@ -33,13 +36,16 @@ export function sourceOption({ returnPaths = [] }: Backend, server: string): str
   return isLocal ? ' source 0.0.0.0 usesrc clientip' : '';
 }
 
-/** The source 0.0.0.0 stands for the host's address. A client in the cluster network gets it too, since replies to it bypass the host. */
+/**
+ * Returns the rules that replace an unusable client address with 0.0.0.0, which stands for the host's address. Clients
+ * in the cluster network are replaced too, since replies to them would bypass the host.
+ */
 export function sourceRules({ returnPaths = [] }: Backend): string[] {
   if (returnPaths.length === 0) return [];
   const hidden = new Set([...UNUSABLE_SOURCES, ...returnPaths.flatMap(({ ranges }) => ranges)]);
   return [
     `tcp-request content set-src ipv4(0.0.0.0) if { src ${[...hidden].join(' ')} } || !{ src 0.0.0.0/0 }`,
-    // A listener on `::` has IPv4 clients in their mapped form.
+    // Unmap the address, since a listener on `::` sees IPv4 clients in their mapped form.
     'tcp-request content set-src src,ipmask(32)',
   ];
 }

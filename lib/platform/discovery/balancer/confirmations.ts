@@ -5,7 +5,10 @@ import type { api } from '../../../protocol/wire/index.js';
 const ANSWER_MS = 5000;
 const FAREWELL_MS = 1000;
 
-/** Reports to the masters which changes HAProxy has, so that deployments can wait for them. One call is open at a time. */
+/**
+ * Reports to the masters which revision HAProxy serves, so that deployments can wait for it. One call is open at a
+ * time.
+ */
 export class Confirmations {
   private readonly send: (request: api.ConfirmRoutesRequest, timeoutMs: number) => Promise<unknown>;
   private readonly id: string;
@@ -13,13 +16,16 @@ export class Confirmations {
   private confirmed: Confirmations['applied'] = null;
   private isSending = false;
 
-  /** `taskId` is that of the task in which the load balancer runs. */
+  /** `taskId` is the id of the task in which the load balancer runs, if it runs in a task. */
   constructor(send: Confirmations['send'], taskId: string | undefined) {
     this.send = send;
     this.id = taskId || randomUUID();
   }
 
-  /** Each object is confirmed once, also if its revision is not new. After a failure, the next call tries again. */
+  /**
+   * Confirms `applied`. Each object is sent once, even if its revision is not new. After a failure, the next call tries
+   * again.
+   */
   async confirm(applied: Confirmations['applied']): Promise<void> {
     this.applied = applied;
     if (this.isSending) return;

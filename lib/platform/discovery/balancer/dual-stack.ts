@@ -1,14 +1,15 @@
-// A second listener on IPv6 for each port. One listener for both families would report IPv4 clients as `::ffff:…`.
+// Adds a second listener on IPv6 for each port. A single listener for both families would report IPv4 clients as
+// `::ffff:…`.
 import { NO_ADDRESS, NO_FAMILY, listenFault } from './listen-fault.js';
 import type { Ipv6Listeners, BalancerPlan } from './plan.js';
 
-/** The IPv6 address with the same reach. */
+/** For an IPv4 listen address, the IPv6 address with the same reach. */
 export const IPV6_COUNTERPARTS: ReadonlyMap<string, string> = new Map([
   ['0.0.0.0', '::'],
   ['127.0.0.1', '::1'],
 ]);
 
-/** A route that names its address gets no other. */
+/** Adds IPv6 listeners to a plan, except for the ports whose routes name an address or ask for IPv4 only. */
 export function withIpv6(
   plan: BalancerPlan,
   address: string,
@@ -19,7 +20,10 @@ export function withIpv6(
   return { ...plan, ipv6: { address, ports: ports.concat(plan.https?.port ?? []) } };
 }
 
-/** A port that cannot be opened on IPv6 still serves IPv4. HAProxy has the ports in `held` already. */
+/**
+ * Adds the IPv6 listeners that can be opened; the other ports still serve IPv4. HAProxy already has the ports in
+ * `held`.
+ */
 export async function withAvailableIpv6(
   plan: BalancerPlan,
   address: string,

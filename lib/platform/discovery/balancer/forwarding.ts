@@ -3,7 +3,7 @@
 export interface Forwarding {
   /** The addresses and subnets whose connections begin with a PROXY header. */
   readonly proxies?: readonly string[] | undefined;
-  /** The addresses and subnets whose X-Forwarded-For and X-Forwarded-Proto count. */
+  /** The addresses and subnets whose X-Forwarded-For and X-Forwarded-Proto are believed. */
   readonly trustedProxies?: readonly string[] | undefined;
   /** Removes `PROXY_HEADERS`, unless a trusted proxy sent them. Default: true. */
   readonly dropClientHeaders?: boolean | undefined;
@@ -12,10 +12,16 @@ export interface Forwarding {
 /** The name of the listener through which a replaced worker passes requests on. That worker has applied these rules already. */
 export const FROM_WORKER = 'worker';
 
-/** Holds if the client used HTTPS, perhaps only as far as a trusted proxy. Never holds without trusted proxies. */
+/**
+ * An HAProxy condition: the client used HTTPS, perhaps only as far as a trusted proxy. Never true without trusted
+ * proxies.
+ */
 export const CLIENT_USED_HTTPS = '{ var(txn.scheme) -m str https }';
 
-/** What proxies tell an application about the client, its scheme and its URL. CGI reads `Proxy` as $HTTP_PROXY. */
+/**
+ * The headers in which proxies tell an application about the client, its scheme and its URL. CGI reads `Proxy` as
+ * $HTTP_PROXY.
+ */
 const PROXY_HEADERS = [
   '(x-)?(original-)?forwarded(-.*)?',
   '(x-)?(real|client|true-client|cluster-client|originating|remote|proxyuser)-ip',
@@ -24,15 +30,18 @@ const PROXY_HEADERS = [
   'x-(original|rewrite)-(url|uri|host)',
   'front-end-https|cf-visitor|proxy',
 ];
-/** HAProxy has the names in lower case. Many applications take `_` and `.` for `-`. */
+/**
+ * The rule that removes those headers. HAProxy has the names in lower case, and many applications take `_` and `.` for
+ * `-`.
+ */
 const DROP_PROXY_HEADERS = `http-request del-header '^(${PROXY_HEADERS.join('|').replaceAll('-', '[-_.]')})$' -m reg`;
 /** HAProxy can address only the last 10 values of a header. */
 const MOST_HOPS = 10;
-/** HAProxy would match a 6to4 address against the IPv4 address in it. */
+/** A condition that excludes 6to4 clients, since HAProxy would match such an address against the IPv4 address in it. */
 export const NOT_6TO4 = '!{ src 2002::/16 }';
 const IS_PASSED_ON = `{ so_name -m str ${FROM_WORKER} }`;
 const IS_PROXY = `tepui-proxy ${NOT_6TO4}`;
-/** The variable counts the values of X-Forwarded-For that were accepted. */
+/** A condition: the request came from a trusted proxy. `txn.hops` counts the accepted values of X-Forwarded-For. */
 export const FROM_PROXY = '{ var(txn.hops) -m found }';
 
 export function proxyProtocolRules({ proxies = [] }: Forwarding): string[] {
@@ -42,7 +51,10 @@ export function proxyProtocolRules({ proxies = [] }: Forwarding): string[] {
   );
 }
 
-/** `scheme` is the listener's. The backends add X-Forwarded-For again, with the client's address. */
+/**
+ * Returns a frontend's rules for forwarding headers. `scheme` is the listener's. The backends add X-Forwarded-For
+ * again.
+ */
 export function forwardingRules(
   { trustedProxies = [], dropClientHeaders = true }: Forwarding,
   scheme: 'http' | 'https',
@@ -59,16 +71,21 @@ export function forwardingRules(
     'http-request set-var(txn.scheme) req.hdr(x-forwarded-proto,1),lower',
     `http-request set-header X-Forwarded-Proto %[var(txn.scheme)] if ${FROM_PROXY}`,
     ...chainRules(),
-    // A PROXY header has one family, so a replaced worker maps an IPv4 client whose proxy came over IPv6.
+    // Unmap the client's address. A PROXY header has one family, so a replaced worker maps an IPv4 client whose proxy
+    // used IPv6.
     `http-request set-src src,ipmask(32) if ${IS_PASSED_ON} { src ::ffff:0:0/96 }`,
     ...dropChain,
   ];
 }
 
-/** Reads X-Forwarded-For from the right, up to the first address that is no trusted proxy. It stops before a value that is no address. */
+/**
+ * Returns the rules that read X-Forwarded-For from the right, up to the first address that is no trusted proxy. They
+ * stop before a value that is no address.
+ */
 function chainRules(): string[] {
   const rules = [
-    // A client's open quote would hide the commas that the proxies add after it.
+    // Remove everything up to the last quote, since a client's unclosed quote would hide the commas that the proxies
+    // add.
     `replace-header X-Forwarded-For '^.*"(.*)$' 'unknown\\1'`,
     // Some proxies add a port, or write an IPv4 address in its mapped form.
     `replace-value X-Forwarded-For '^\\[([^]]*)\\](:[0-9]+)?$' '\\1'`,

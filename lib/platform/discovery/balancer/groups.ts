@@ -1,4 +1,4 @@
-// `tepui lb --group`, which serves Marathon's apps as marathon-lb does.
+// Implements `tepui lb --group`, which serves Marathon's apps as marathon-lb does.
 import type { api } from '../../../protocol/wire/index.js';
 import { portRoutes } from './routes.js';
 
@@ -6,8 +6,9 @@ import { portRoutes } from './routes.js';
 const PUBLIC_GROUP = 'external';
 
 /**
- * The service with the routes of its labels in place of `lb`, for the ports that are in one of `groups`. `*` is every group, and none.
- * Without `groups`, labels open nothing, but they can close a port. `sharedPorts` are those on which the load balancer routes by host.
+ * Returns the service with the routes from its labels in place of `lb`, for the ports in one of `groups`. `*` matches
+ * every port, even one without a group. If `groups` is empty, labels open no route, but they can close a port.
+ * `sharedPorts` are the ports on which the load balancer routes by host.
  */
 export function inGroups(
   service: api.DiscoveredService,
@@ -24,7 +25,8 @@ export function inGroups(
         return [warnings.length === 0 ? port : { ...closed, labelled: { ...labelled, warnings } }];
       }
       if (!groups.some((one) => one === '*' || labelled.groups.includes(one))) return [];
-      // A service port takes requests for any host. On a shared port, those would be other apps' requests.
+      // A service port takes requests for any host, so drop it if it is a shared port, where those are other apps'
+      // requests.
       const hasHosts = labelled.routes.some(({ hosts }) => hosts.length > 0);
       const routes = labelled.routes.filter((lb) => !hasHosts || !sharedPorts.includes(lb.port));
       return [{ ...closed, labelled }, ...routes.map((lb) => ({ ...closed, labelled, lb }))];
@@ -33,7 +35,7 @@ export function inGroups(
   return { ...narrowed(service), earlier: service.earlier.map(narrowed) };
 }
 
-/** About the labels of services that have passed `inGroups`. */
+/** Returns the warnings about the labels of services that `inGroups` has returned. */
 export function labelWarnings(services: readonly api.DiscoveredService[]): Set<string> {
   return new Set(
     services.flatMap(({ name, ports }) =>
@@ -42,7 +44,10 @@ export function labelWarnings(services: readonly api.DiscoveredService[]): Set<s
   );
 }
 
-/** For a load balancer without groups. Empty if the labels open the service port in `named` to everyone. */
+/**
+ * Returns why a load balancer without groups keeps the service port in `named` closed. Empty if the labels open it to
+ * everyone.
+ */
 function closingReasons(
   named: readonly api.DiscoveredServiceRoute[],
   { groups, routes, warnings }: NonNullable<api.DiscoveredServicePort['labelled']>,

@@ -1,4 +1,4 @@
-// HAProxy's configuration for a plan. It needs HAProxy 2.6 or later.
+// Renders HAProxy's configuration for a plan. The configuration needs HAProxy 2.6 or later.
 import { isDeepStrictEqual } from 'node:util';
 import { CHALLENGE_BACKEND, CHALLENGE_PATH, challengeBackend } from './challenges.js';
 import { sourceOption, sourceRules } from './client-address.js';
@@ -29,7 +29,10 @@ interface Listening {
   readonly logTags: BalancerPlan['logTags'];
 }
 
-/** Finds an instance that has died on a host that the masters do not hear, and a dead host whose firewall drops probes. */
+/**
+ * HAProxy's own check. It finds a dead instance on a host that the masters do not hear, and a dead host whose firewall
+ * drops probes.
+ */
 const CHECK = 'check inter 2s fall 2 rise 1';
 
 /**
@@ -39,7 +42,10 @@ const CHECK = 'check inter 2s fall 2 rise 1';
  */
 const RETRIES = ['retry-on conn-failure', 'http-reuse safe'];
 
-/** Half of the idle connections close in this time, so that none lasts until an instance's timeout, which may be 2 s. */
+/**
+ * Closes half of the idle connections every 100 ms, so that none lasts until an instance's idle timeout, which may be 2
+ * s.
+ */
 const CLOSE_IDLE = ' pool-purge-delay 100ms';
 
 export function serverOptions(backend: Backend, server: string): string {
@@ -66,15 +72,18 @@ defaults
   ${UNAVAILABLE_PAGE}
 `;
 
-/** In HAProxy's private directory. Each line has a file of that directory, and hosts that it is served for. */
+/**
+ * A file in HAProxy's private directory. Each line names a certificate's file there, and the hosts that it is served
+ * for.
+ */
 export const CERTIFICATE_LIST = 'certificates.list';
 
-/** In HAProxy's private directory. `tepui lb` answers the requests for `READINESS_PATH` there. */
+/** A socket in HAProxy's private directory, on which `tepui lb` answers the requests for `READINESS_PATH`. */
 export const READINESS_SOCKET = 'ready';
 const READINESS_PATH = '/.well-known/tepui/ready';
 
 export const REDIRECT = 'tepui-https';
-/** Without its port, and without the dot that ends an absolute name. */
+/** HAProxy's expression for the request's host, without its port and without the dot that ends an absolute name. */
 const HOST = 'req.hdr(host),field(1,:),lower,rtrim(.)';
 
 export function serverName(server: string): string {
@@ -88,8 +97,9 @@ export function serverName(server: string): string {
 export const REPLACED = 'tepui-worker/replaced';
 
 /**
- * `bind`: the host to listen on, an IPv6 address in brackets. `sockets`: a private directory, through which a replaced worker
- * passes requests to the current one; null for a configuration that `tepui lb` does not run.
+ * Returns HAProxy's configuration. `bind` is the host to listen on, with an IPv6 address in brackets. `sockets` is the
+ * private directory through which a replaced worker passes requests to the current worker, or null if `tepui lb` does
+ * not run the configuration.
  */
 export function renderConfig(
   { frontends, backends, https, challenges, ipv6, logTags }: BalancerPlan,
@@ -115,7 +125,7 @@ export function renderConfig(
   return [HEAD, ...sections.map((lines) => `${lines.join('\n  ')}\n`)].join('\n');
 }
 
-/** The limit keeps a flood of checks in HAProxy's queue. */
+/** Returns the backend for readiness checks. `maxconn` makes a flood of checks wait in HAProxy's queue. */
 function readinessLines(directory: string): string[] {
   return [
     'backend tepui-ready',
@@ -129,12 +139,15 @@ function httpsSections({ port, rules }: Https, listening: Listening, directory: 
   return [
     ['global', `crt-base ${quoted(directory)}`],
     ...frontendSections({ port, mode: 'http', rules: [...rules] }, listening, directory, 'https'),
-    // Unlike 301, it keeps a request's method and body.
+    // Unlike 301, status 308 keeps a request's method and body.
     [`backend ${REDIRECT}`, 'mode http', `http-request redirect location ${location} code 308`],
   ];
 }
 
-/** Answers plain HTTP on the routes that need HTTPS, where only a trusted proxy in front can serve that. */
+/**
+ * Returns the backend for plain HTTP requests to routes that need HTTPS, when only a trusted proxy in front can serve
+ * HTTPS.
+ */
 function noHttpsSections(frontends: readonly Frontend[]): string[][] {
   if (!frontends.some(({ rules }) => rules.some((one) => one.redirects))) return [];
   const text = String.raw`"This site needs HTTPS, which its load balancer does not serve.\n"`;
@@ -149,8 +162,8 @@ function noHttpsSections(frontends: readonly Frontend[]): string[][] {
 }
 
 /**
- * A replaced worker keeps its idle connections, but takes no more changes of servers. So it routes no further request by itself.
- * The PROXY protocol keeps the client's address.
+ * Returns a frontend, and a backend that leads to the current worker. A replaced worker keeps its idle connections, but
+ * gets no more changes of servers, so it passes further requests on. The PROXY protocol keeps the client's address.
  */
 function frontendSections(
   { port, address, mode, rules }: Frontend,
@@ -190,7 +203,7 @@ function frontendSections(
   ];
 }
 
-/** Only the requests for hosts with a guarded path pay for it. */
+/** Returns the rules that normalize the path. They run only for hosts with a guarded path, since they cost time. */
 function plainPathLines(rules: readonly RoutingRule[]): string[] {
   const hosts = new Set(rules.flatMap(({ host, anySpelling }) => (anySpelling ? host : [])));
   if (hosts.has('')) return [SET_PLAIN_PATH];
@@ -198,7 +211,10 @@ function plainPathLines(rules: readonly RoutingRule[]): string[] {
   return joined.map((one) => SET_PLAIN_PATH + conditionOf(one.rule, one.hosts));
 }
 
-/** Other spellings of a path come after the equally specific rules, so that a guard on `/API` takes nothing from a route for `/api`. */
+/**
+ * Returns a frontend's routing rules. Other spellings of a path come after the equally specific rules, so that a guard
+ * on `/API` takes no requests from a route for `/api`.
+ */
 function routingLines(rules: readonly RoutingRule[], forwarding: Forwarding): string[] {
   const exact = rules.map((rule): RoutingRule => {
     const { anySpelling: _, ...rest } = rule;
@@ -209,7 +225,10 @@ function routingLines(rules: readonly RoutingRule[], forwarding: Forwarding): st
   );
 }
 
-/** A trusted proxy may end TLS and connect over plain HTTP. A redirect would then come back for ever. */
+/**
+ * Returns one route's `use_backend` lines. A client that used HTTPS up to a trusted proxy is not redirected, which
+ * would loop.
+ */
 function useBackendLines(
   { backend, redirects }: RoutingRule,
   condition: string,
@@ -220,7 +239,7 @@ function useBackendLines(
   return [`use_backend ${backend}${condition || ' if'} ${CLIENT_USED_HTTPS}`, usual];
 }
 
-/** They go before every route and redirect. */
+/** Returns the rules that route ACME challenges. They must come before every route and redirect. */
 function challengeRules(hosts: readonly string[]): string[] {
   const rules: string[] = [];
   for (let at = 0; at < hosts.length; at += HOSTS_PER_LINE) {
@@ -232,7 +251,7 @@ function challengeRules(hosts: readonly string[]): string[] {
   return rules;
 }
 
-/** Of a configuration that `renderConfig` wrote. */
+/** Returns the listeners of a configuration that `renderConfig` wrote. */
 export function listenersIn(config: string): HaproxyListener[] {
   const found = config.matchAll(/^frontend port-(\d+)(?: # only on (\S+))?$/gm);
   const onIpv6 = ipv6PortsIn(config);
@@ -243,7 +262,10 @@ export function listenersIn(config: string): HaproxyListener[] {
   }));
 }
 
-/** HAProxy tries its rules in turn for each request, but looks a rule's hosts up in a tree. So neighbours that differ only in the host share one. */
+/**
+ * Joins neighbouring rules that differ only in the host. HAProxy tries rules one by one, but finds a rule's hosts in a
+ * tree.
+ */
 function joinHosts(rules: readonly RoutingRule[]): { rule: RoutingRule; hosts: string[] }[] {
   const joined: { rule: RoutingRule; hosts: string[] }[] = [];
   for (const rule of rules) {
@@ -265,13 +287,13 @@ function canShareLine(a: RoutingRule, b: RoutingRule): boolean {
   );
 }
 
-/** Null for any host. */
+/** Returns HAProxy's match method for a host, or null if any host matches. */
 function matchMethod(host: string): 'str' | 'end' | null {
   if (host === '') return null;
   return host.startsWith('*') ? 'end' : 'str';
 }
 
-/** A path matches whole segments: `/api` matches `/api/users`, but not `/apiary`. */
+/** Returns a rule's `if` condition. A path matches whole segments: `/api` matches `/api/users`, but not `/apiary`. */
 function conditionOf({ host, path, anySpelling }: RoutingRule, hosts: readonly string[]): string {
   const method = matchMethod(host);
   const byHost = method === null ? '' : ` { ${HOST} -m ${method} ${hosts.join(' ').replaceAll('*', '')} }`;
@@ -287,7 +309,7 @@ function backendLines(backend: Backend): string[] {
     `mode ${mode}`,
     ...(mode === 'http' ? ['option forwardfor', ...RETRIES] : []),
     ...admissionLines(backend),
-    // These replace the address that `allow` checks.
+    // These rules come after admission, since they replace the address that `allow` checks.
     ...sourceRules(backend),
     ...(backend.maintenance ? [MAINTENANCE_PAGE] : []),
     ...handlingLines(backend),

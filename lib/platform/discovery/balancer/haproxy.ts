@@ -18,21 +18,24 @@ import { openLogPipe } from './traffic/log-pipe.js';
 
 export interface HaproxyOptions {
   readonly program: string;
-  /** For the configuration and the sockets. */
+  /** HAProxy's private directory, for its configuration and sockets. */
   readonly directory: string;
   /** More configuration files, read after the generated one. */
   readonly includes: readonly string[];
   readonly onOutput: (text: string) => void;
 }
 
-/** Starts its arguments as a process whose parent has exited, and writes the pid to descriptor 3. */
+/** A script that starts its arguments as a process whose parent has exited, and writes the pid to descriptor 3. */
 const START_ORPHAN = '"$0" "$@" 3>&- & echo $! >&3';
 const START_LIMIT_MS = 30_000;
 const POLL_MS = 20;
 const COMMAND_LIMIT_MS = 10_000;
-/** A replaced worker lives for as long as one of its connections does, and takes memory. */
+/** The most replaced workers that may stay. Each takes memory, and lives for as long as one of its connections does. */
 export const MOST_OLD_WORKERS = 16;
-/** Each worker would start a thread of 256 KB for every core. An included file can set another `nbthread`. */
+/**
+ * Without a limit, each worker would start a thread of 256 KB for every core. An included file can set another
+ * `nbthread`.
+ */
 const MOST_THREADS = 8;
 const THREAD_LIMIT = availableParallelism() > MOST_THREADS ? `\nglobal\n  nbthread ${MOST_THREADS}\n` : '';
 
@@ -42,7 +45,7 @@ export class Haproxy {
   private readonly options: HaproxyOptions;
   private readonly socket: string;
   private child: ChildProcess | null = null;
-  /** HAProxy inherits it, since it may outlive this process. */
+  /** The lock from `lockAgainstAgeing`. HAProxy inherits the descriptor, since HAProxy may outlive this process. */
   private lockFd: number | undefined;
   private adopted: {
     readonly master: BalancerProcessId;
@@ -64,12 +67,15 @@ export class Haproxy {
     return this.child !== null && this.child.exitCode === null && this.child.signalCode === null;
   }
 
-  /** Those that an adopted HAProxy had when it was adopted. */
+  /** The listeners that an adopted HAProxy had when it was adopted. */
   get inheritedListeners(): readonly HaproxyListener[] {
     return this.adopted !== null && this.running ? this.adopted.listeners : [];
   }
 
-  /** The process that answers on this directory's socket, if its command line names that socket too. */
+  /**
+   * Returns HAProxy's master process that answers on this directory's socket, if its command line names that socket
+   * too.
+   */
   async findMaster(): Promise<BalancerProcessId | null> {
     const [, pid] = /^(\d+)\s+master\b/m.exec(await this.ask('show proc')) ?? [];
     const master = pid === undefined ? null : identityOf(Number(pid));
@@ -78,17 +84,20 @@ export class Haproxy {
       : null;
   }
 
-  /** Takes charge of what `findMaster` found, which runs `config`. Its output went to its parent, and is lost. */
+  /**
+   * Takes charge of the HAProxy that `findMaster` found, which runs `config`. Its output went to its old parent, and is
+   * lost.
+   */
   adopt(master: BalancerProcessId, config: string): void {
     this.adopted = { master, listeners: listenersIn(config) };
   }
 
-  /** Writes the certificates, by host, that the next `load` reads. A worker that runs has its own in memory. */
+  /** Writes the certificates, by host, that the next `load` reads. A running worker keeps its own in memory. */
   async setCertificates(pems: ReadonlyMap<string, string>): Promise<void> {
     const { directory } = this;
     const hostsByPem = new Map<string, Set<string>>();
     for (const [host, pem] of pems) index(hostsByPem, pem, host);
-    // HAProxy makes a TLS context for each line.
+    // Put many hosts on one line, since HAProxy makes a TLS context for each line.
     const lines: string[] = [];
     for (const [pem, [...hosts]] of hostsByPem) {
       const name = `${createHash('sha256').update(pem).digest('hex').slice(0, 32)}.pem`;
@@ -99,13 +108,13 @@ export class Haproxy {
     await writeFile(path.join(directory, CERTIFICATE_LIST), lines.join(''));
   }
 
-  /** Keys are in files only while HAProxy loads them. */
+  /** Deletes the certificates' files, so that private keys are in this directory only while HAProxy loads them. */
   async removeCertificates(): Promise<void> {
     for (const name of await readdir(this.directory))
       if (name.endsWith('.pem')) await rm(path.join(this.directory, name));
   }
 
-  /** Why HAProxy cannot load a certificate, such as a key that is too short; null if it can. Calls must not overlap. */
+  /** Returns why HAProxy cannot load a certificate, such as a short key, or null if it can. Calls must not overlap. */
   async certificateFault(pem: string): Promise<string | null> {
     const [file, config] = [path.join(this.directory, 'trial.crt'), path.join(this.directory, 'trial.cfg')];
     await writeFile(file, pem, { mode: 0o600 });
@@ -121,7 +130,10 @@ export class Haproxy {
     }
   }
 
-  /** Has HAProxy check the configuration, then runs it. Rejects with CONFIG, and leaves the former one in force. */
+  /**
+   * Has HAProxy check the configuration, and then run it. On failure, rejects with CONFIG and leaves the old one in
+   * force.
+   */
   async load(config: string): Promise<void> {
     const { program, includes } = this.options;
     const files = (first: string): string[] => [first, ...includes].flatMap((file) => ['-f', file]);
@@ -145,7 +157,7 @@ export class Haproxy {
     );
   }
 
-  /** The program and the included files may be named by relative paths. */
+  /** Runs `haproxy -c` in the current directory, since the program and the included files may have relative paths. */
   private async check(args: readonly string[]): Promise<void> {
     await runTool(this.options.program, ['-c', ...args], { cwd: '.', env: { PATH: process.env['PATH'] } });
   }
@@ -169,7 +181,10 @@ export class Haproxy {
     return (await this.ask(`@1 ${line}`)).trim();
   }
 
-  /** Closes the connections to the servers at these IP addresses. A replaced worker takes no command that names a server. */
+  /**
+   * Closes the connections to the servers at these IP addresses. A replaced worker takes no command that names a
+   * server, so its sessions are closed one by one.
+   */
   async closeConnectionsTo(addresses: ReadonlySet<string>): Promise<void> {
     for (const [i, pid] of (await this.workers()).entries()) {
       const listing = await this.ask(`@!${pid} show sess`);
@@ -199,8 +214,9 @@ export class Haproxy {
   }
 
   /**
-   * HAProxy drops its connections at SIGINT and SIGTERM. So it has a process group of its own, which Ctrl-C does not reach. On Linux
-   * it is no descendant of this process either, since an agent that stops a task sends SIGTERM to all of those.
+   * Starts HAProxy out of reach of SIGINT and SIGTERM, at which it drops its connections. It gets its own process
+   * group, which Ctrl-C does not reach. On Linux it is no descendant of this process either, since an agent that stops
+   * a task sends SIGTERM to all descendants.
    */
   private async start(args: readonly string[]): Promise<void> {
     const { program, onOutput } = this.options;

@@ -11,7 +11,7 @@ const LISTEN_FAULTS: Readonly<Record<string, string>> = {
   EAFNOSUPPORT: NO_FAMILY,
 };
 
-/** Null if the port is free. */
+/** Tries to listen on a port. Resolves with the reason if that fails, or with null if the port is free. */
 export async function listenFault(
   host: string,
   port: number,

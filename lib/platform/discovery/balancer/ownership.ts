@@ -1,22 +1,26 @@
-// Which service gets each port and route of this load balancer: the one whose claim the masters granted first.
+// Decides which service gets each port and route of this load balancer: the service whose claim the masters granted
+// first.
 import { index } from '../../../base/primitives/index.js';
 import { CLAIM_IDS, type api } from '../../../protocol/wire/index.js';
 import { backendName, matchKey, routesOf, type BalancerRoute } from './routes.js';
 import type { PolicyOptions } from './rules/policy.js';
 
 export interface PlanOptions {
-  /** The load balancer's own address. Default: all. */
+  /** The address on which the load balancer listens. The default is all addresses. */
   readonly host?: string;
   readonly sharedPort: number;
   readonly httpsPort?: number | undefined;
-  /** Those two are open only while a route needs them, and are otherwise free for a service's own `lb.port`. */
+  /**
+   * Opens `sharedPort` and `httpsPort` only while a route needs them. Otherwise they are free for a service's own
+   * `lb.port`.
+   */
   readonly onDemand?: boolean | undefined;
-  /** Why the load balancer cannot listen there, by `listenerKey`. */
+  /** The listeners that cannot be opened, by `listenerKey`, each with the reason. */
   readonly obstacles?: ReadonlyMap<string, string>;
   readonly passwords?: PolicyOptions['passwords'];
 }
 
-/** A route may narrow where the load balancer listens, and never widen it. */
+/** Whether a route may listen on `address`. A route may narrow the load balancer's `own` address, but never widen it. */
 export function mayListenOn(address: string | undefined, own: string): boolean {
   if (address === undefined) return true;
   return (
@@ -45,18 +49,18 @@ export interface Ownership {
   readonly ports: ReadonlyMap<number, PortRoutes>;
   /** Undefined if no HTTPS is served. */
   readonly httpsPort: number | undefined;
-  /** Why each route is left out; null if it is served. */
+  /** For each route, why it is left out, or null if it is served. */
   readonly faults: ReadonlyMap<BalancerRoute, string | null>;
 }
 
-/** What a port is open for. `first` is the route that decided it, unless the load balancer's flags did. */
+/** What a port is open for. `first` is the route that decided this, and is absent if the load balancer's flags did. */
 interface Use {
   readonly mode: BalancerRoute['mode'] | 'https';
   readonly address?: string | undefined;
   readonly first?: BalancerRoute;
 }
 
-/** Sorts by the place in line. Equal places keep their order. */
+/** Sorts routes by the order in which their claims were granted. Routes with equal places keep their order. */
 export function inClaimOrder(
   routes: readonly BalancerRoute[],
   idOf: (route: BalancerRoute) => string,
@@ -67,7 +71,7 @@ export function inClaimOrder(
 
 export function decideOwnership(services: Iterable<api.DiscoveredService>, options: PlanOptions): Ownership {
   const { sharedPort, httpsPort, onDemand = false } = options;
-  // Age settles only the conflicts that release 0.2.0 stored, whose claims have no place in line.
+  // Sort by age, which settles only the conflicts that release 0.2.0 stored, since those claims have no order.
   const oldestFirst = [...services].sort((a, b) => a.created_ms - b.created_ms || (a.name < b.name ? -1 : 1));
   const all = oldestFirst.flatMap((service) => routesOf(service, sharedPort));
   const faults = new Map(all.map((route) => [route, ownFault(route, options)]));
@@ -78,7 +82,7 @@ export function decideOwnership(services: Iterable<api.DiscoveredService>, optio
     const key = `${route.port} ${matchKey(route)}`;
     const use = uses.get(route.port);
     const fault = useFault(route, uses, httpsPort) ?? rivalFault(route, winners.get(key) ?? []);
-    // It only has to wait until another version of its service gives up the port.
+    // The route only waits for another version of its service to give up the port, which is no fault.
     if (use?.mode !== route.mode && use?.first !== undefined && areSiblings(use.first, route))
       faults.delete(route);
     else faults.set(route, fault);
@@ -91,14 +95,14 @@ export function decideOwnership(services: Iterable<api.DiscoveredService>, optio
     const { port, mode, address } = route;
     if (ports.get(port)?.routes.push(route) === undefined)
       ports.set(port, { mode, address, routes: [route] });
-    // HTTPS goes on while another program has the port for plain HTTP.
+    // The route stays in the plan, so that HTTPS is served while another program has the port for plain HTTP.
     faults.set(route, options.obstacles?.get(listenerKey(route)) ?? null);
   }
   const servesHttps = !onDemand || served.some(({ tls }) => tls !== undefined);
   return { ports, httpsPort: servesHttps ? httpsPort : undefined, faults };
 }
 
-/** Why the route could not be served even if it were the only one. */
+/** Returns why the route could not be served even if it were the only route, or null. */
 function ownFault(
   route: BalancerRoute,
   { host = '0.0.0.0', httpsPort, obstacles }: PlanOptions,
@@ -132,7 +136,7 @@ function decideUses(
   return uses;
 }
 
-/** Null unless a port that the route needs is open for something else. */
+/** Returns a fault if a port that the route needs is open for another mode or address, and otherwise null. */
 function useFault(
   route: BalancerRoute,
   uses: ReadonlyMap<number, Use>,
@@ -166,7 +170,10 @@ function placeOf({ service }: BalancerRoute, id: string): number {
   return service.claims?.order[id] ?? 0;
 }
 
-/** An address always comes from a TCP route, also where an earlier version's HTTP route inherits it. */
+/**
+ * Returns the id of a route's claim to its port. A route with an address has a TCP claim, even an HTTP route of an
+ * earlier version that inherits the address.
+ */
 function portClaimOf({ port, isShared, mode, address }: BalancerRoute): string {
   return address === undefined ? CLAIM_IDS.port(isShared ? 0 : port, mode) : CLAIM_IDS.port(port, 'tcp');
 }

@@ -2,7 +2,7 @@
 
 const STYLE = 'font-family:system-ui,sans-serif;max-width:32em;margin:20vh auto;padding:0 1em';
 
-/** The texts must have no single quote. */
+/** Returns HAProxy's arguments for a 503 page. `title` and `text` must have no single quote. */
 function reply(title: string, text: string, retrySeconds: number): string {
   const page = [
     '<!doctype html><html lang="en"><meta charset="utf-8">',
@@ -12,7 +12,7 @@ function reply(title: string, text: string, retrySeconds: number): string {
   return `status 503 content-type text/html string '${page}' hdr Cache-Control no-store hdr Retry-After ${retrySeconds}`;
 }
 
-/** For the `defaults` section, which holds it once for all routes. An instance's own 503 passes unchanged. */
+/** The page for routes without a server, set once in the `defaults` section. An instance's own 503 passes unchanged. */
 export const UNAVAILABLE_PAGE: string = `http-error ${reply('Temporarily unavailable', 'This site cannot answer right now. Please try again in a moment.', 10)}`;
 
 export const MAINTENANCE_PAGE: string = `http-request return ${reply('Down for maintenance', 'This site is undergoing maintenance, and will be back soon.', 60)}`;

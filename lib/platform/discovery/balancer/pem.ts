@@ -1,11 +1,11 @@
-// The value of a secret that `lb.certificate` names. No message here quotes any of it.
+// Checks the value of a secret that `lb.certificate` names. No message here may quote any of that value.
 import { X509Certificate, createPrivateKey, type KeyObject } from 'node:crypto';
 import { TepuiError } from '../../../base/primitives/index.js';
 
 const CERTIFICATE = /-----BEGIN CERTIFICATE-----[^-]*-----END CERTIFICATE-----/g;
 const LONGEST_CHAIN = 10;
 
-/** The key, its certificate and the rest of the chain, without anything else of the value. Throws INVALID_ARGUMENT. */
+/** Returns only the key, its certificate and the rest of the chain from a secret's value. Throws INVALID_ARGUMENT. */
 export function normalizedPem(value: string): string {
   const refusal = (why: string): TepuiError =>
     new TepuiError(
@@ -35,7 +35,7 @@ export function normalizedPem(value: string): string {
   );
 }
 
-/** Why clients would refuse the certificate for a host of `lb.hosts`, or null. */
+/** Returns why clients would refuse the certificate for a host of `lb.hosts`, or null. */
 export function certificateFault(leaf: X509Certificate, host: string, nowMs: number): string | null {
   const names = (leaf.subjectAltName ?? '').toLowerCase().split(', ');
   const isNamed = host.startsWith('*')

@@ -20,45 +20,45 @@ import { trafficOwner } from './traffic/owner.js';
 
 /** The ready instances of a service that serve a route, each at the port that its version names for it. */
 export interface Backend {
-  /** Safe in HAProxy's configuration, and different for every service and port. */
+  /** The name in HAProxy's configuration. It has only safe characters, and differs for every service and port. */
   readonly name: string;
   readonly service: string;
   /** See `trafficOwner`. */
   readonly owner: string;
-  /** It answers with the maintenance page. */
+  /** The backend answers with the maintenance page. */
   readonly maintenance?: true | undefined;
   readonly mode: 'http' | 'tcp';
-  /** Each as `address:port`. */
+  /** The servers, each as `address:port`. */
   readonly servers: readonly string[];
-  /** Those that speak HTTP/2. During a rollout, others may not. */
+  /** The servers that speak HTTP/2. During a rollout, other servers may not. */
   readonly http2Servers?: readonly string[];
-  /** Its route has `lb.clientAddress`. */
+  /** The backend's route has `lb.clientAddress`. */
   readonly keepsClient?: true;
   /** The servers in these subnets get their connections from the clients' own addresses. */
   readonly returnPaths?: readonly ReturnPath[];
-  /** Its hash ends the name, so that a change of rules reloads. */
+  /** The backend's rules. Their hash ends the backend's name, so that a change of rules causes a reload. */
   readonly policy?: BackendPolicy;
 }
 
 export interface RoutingRule {
-  /** Empty for any. */
+  /** Empty for any host. */
   readonly host: string;
-  /** Empty for any. */
+  /** Empty for any host. */
   readonly path: string;
   readonly backend: string;
-  /** It is not served over plain HTTP. Its requests are redirected to HTTPS, or get 503 if there is none. */
+  /** The route is not served over plain HTTP. Such requests are redirected to HTTPS, or get 503 if no HTTPS is served. */
   readonly redirects?: true;
-  /** It also takes other spellings of its path, such as `//admin`. */
+  /** The rule also matches other spellings of its path, such as `//admin`. */
   readonly anySpelling?: Spellings;
 }
 
 export interface Frontend {
   readonly port: number;
-  /** In place of the load balancer's own. */
+  /** The address to listen on, in place of the load balancer's own. */
   readonly address?: string | undefined;
   readonly isIpv4Only?: boolean;
   readonly mode: 'http' | 'tcp';
-  /** The most specific first. */
+  /** The routing rules, the most specific first. */
   readonly rules: RoutingRule[];
 }
 
@@ -66,7 +66,7 @@ export interface Frontend {
 export interface CertificateClaim {
   readonly host: string;
   readonly service: string;
-  /** Differs for a later service of the same name. */
+  /** Identifies the service, and differs for a later service of the same name. */
   readonly owner: string;
   readonly secret: string;
   readonly version: number;
@@ -74,18 +74,18 @@ export interface CertificateClaim {
 
 export interface Https {
   readonly port: number;
-  /** The rules of the shared port that name a host. One for any host would answer under another team's certificate. */
+  /** The shared port's rules that name a host. A rule for any host would answer under another team's certificate. */
   readonly rules: readonly RoutingRule[];
   readonly claims: readonly CertificateClaim[];
 }
 
-/** What became of a route. */
+/** Whether a route is served, and why not. */
 export interface RouteOutcome {
   readonly service: string;
   readonly portName: string;
   readonly port: number;
   readonly address?: string | undefined;
-  /** How many of the service's instances are. */
+  /** How many of the service's instances are ready. */
   readonly ready: number;
   /** Why the route is left out; null if it is served. */
   readonly fault: string | null;
@@ -100,7 +100,7 @@ export interface BalancerPlan {
   readonly https?: Https;
   readonly ipv6?: Ipv6Listeners;
   readonly challenges?: Challenges;
-  /** By port: the first field of its lines in the access log. Without it, nothing is logged. */
+  /** For each port, the first field of its lines in the access log. Without these tags, nothing is logged. */
   readonly logTags?: ReadonlyMap<number, string>;
   readonly frontends: readonly Frontend[];
   readonly backends: readonly Backend[];
@@ -109,7 +109,7 @@ export interface BalancerPlan {
   readonly outcomes: readonly RouteOutcome[];
 }
 
-/** What the load balancer should do. */
+/** Computes the frontends, backends and certificates that the load balancer should have for these services. */
 export function planOf(services: Iterable<api.DiscoveredService>, options: PlanOptions): BalancerPlan {
   const { ports: claimed, httpsPort, faults } = decideOwnership(services, options);
   const outcomes = Array.from(faults, ([{ service, portName, port, address }, fault]) => ({
@@ -169,7 +169,7 @@ const readyInstances = remembered(({ instances }: api.DiscoveredService) =>
   instances.filter((one) => one.ready),
 );
 
-/** One for each host. Of a service's routes, those of its current version come first. */
+/** Chooses one certificate for each host, in the order of claims. Within a service, its current version comes first. */
 function claimsOf(
   routes: readonly BalancerRoute[],
   hasHttps: boolean,
@@ -200,9 +200,10 @@ function claimsOf(
 }
 
 /**
- * The rules for one frontend's routes, which come with the most specific first. Adds their backends to `backends`.
- * A request goes to every version of the service that has a route for it, so a narrower route in a new version takes nothing
- * from the old instances. `leftOut` are guarded routes that are not served; their requests must not fall to a wider route.
+ * Returns the rules for one frontend's routes, which must have the most specific first, and adds their backends to
+ * `backends`. A request may go to every version of the service that has a route for it, so a narrower route in a new
+ * version takes nothing from the old instances. `leftOut` are guarded routes that are not served; their requests must
+ * not reach a wider route.
  */
 function rulesOf(
   routes: readonly BalancerRoute[],
@@ -286,7 +287,10 @@ function closedRule(
   return { host, path, backend: name, ...(path !== '' && { anySpelling }) };
 }
 
-/** `routes`: for the current version, and then for each earlier one. */
+/**
+ * Returns the addresses of the instances that get traffic. `routes` has the current version's route, then each earlier
+ * one's.
+ */
 function serversOf(service: api.DiscoveredService, routes: readonly (BalancerRoute | undefined)[]): string[] {
   const isEarly = service.network?.early_traffic === true && readyInstances(service).length === 0;
   return service.instances

@@ -1,12 +1,12 @@
 import { readProcessFile } from '../../../base/tools/index.js';
 
-/** A pid is given out again; a pid with its start time is not. */
+/** Identifies a process. A pid can be reused, but a pid together with its start time cannot. */
 export interface BalancerProcessId {
   readonly pid: number;
   readonly startTime: string;
 }
 
-/** Null if the process has ended, or if there is no /proc. */
+/** Returns a process's identity, or null if the process has exited or there is no /proc. */
 export function identityOf(pid: number): BalancerProcessId | null {
   const stat = readProcessFile(pid, 'stat');
   // The fields after the program's name, which may have spaces: the state is the first, the start time the 20th.

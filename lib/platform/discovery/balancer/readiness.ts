@@ -8,12 +8,12 @@ import { READINESS_SOCKET } from './haproxy-config.js';
 import type { Haproxy } from './haproxy.js';
 import { IN_USE } from './listen-fault.js';
 
-/** The longest interval between the checks of common load balancers. */
+/** A check this recent means that a proxy watches readiness. Common load balancers check at least this often. */
 const WATCHED_MS = 300_000;
 const CONNECTION_LIMIT = 256;
 const IDLE_MS = 5000;
 
-/** Answers the readiness checks of a load balancer in front of this one: those that HAProxy passes on, and those on a port of its own. */
+/** Answers the readiness checks of an outer load balancer, both through HAProxy and on a separate port. */
 export class Readiness {
   private readonly haproxy: Haproxy;
   private readonly behindHaproxy: Server = this.newServer();
@@ -26,7 +26,7 @@ export class Readiness {
     this.haproxy = haproxy;
   }
 
-  /** Whether somebody has checked lately, and so would notice a failure. */
+  /** Whether a check has come lately, so that the outer load balancer would notice a failure. */
   get isWatched(): boolean {
     return performance.now() - this.checkedMs < WATCHED_MS;
   }
@@ -38,14 +38,17 @@ export class Readiness {
     await once(this.behindHaproxy.listen(socket), 'listening');
   }
 
-  /** Rejects with PORT_IN_USE or CONFIG. */
+  /** Opens the separate port for checks. Rejects with PORT_IN_USE or CONFIG. */
   async openPort(host: string, port: number): Promise<void> {
     await once(this.onOwnPort.listen(port, host), 'listening').catch((error: Error) => {
       throw listenError(formatAddress(host, port), error);
     });
   }
 
-  /** Resolves with a warning if another program has the port. A host without IPv6 needs none. */
+  /**
+   * Opens that port on IPv6 too. Resolves with a warning if another program has it, but with null on a host without
+   * IPv6.
+   */
   async openIpv6Port(host: string, port: number): Promise<string | null> {
     return once(this.onIpv6.listen({ host, port, ipv6Only: true }), 'listening').then(
       () => null,
@@ -53,7 +56,7 @@ export class Readiness {
     );
   }
 
-  /** The port closes, so that a check which only connects fails too. */
+  /** Fails all further checks. The separate port closes, so that a check which only connects fails too. */
   fail(): void {
     this.isFailing = true;
     this.onOwnPort.close();

@@ -2,19 +2,23 @@ import { index } from '../../../base/primitives/index.js';
 import { matchKey, type RouteMatch, type BalancerRoute } from './routes.js';
 
 /**
- * Each host of one version can be split by each path of another, so their product needs a limit. A service may look at this many
- * splits more than it has routes. Beyond that, a request goes only to the version with the narrower host.
+ * Limits how often a route of one version is split by the paths of another, since hosts times paths can be many. A
+ * service may examine this many more splits than it has routes. Beyond that, a request goes only to the version with
+ * the narrower host.
  */
 const SPARE_SPLITS = 1000;
 
-/** One service's routes on one port, to find where those of its versions overlap. */
+/** Indexes one service's routes on one port, to find where the routes of its versions overlap. */
 export class RouteIndex {
-  /** By `matchKey`. */
+  /** The routes, by `matchKey`. */
   private readonly routes: Map<string, Set<BalancerRoute>> = new Map();
-  /** For each host and path, those that match all its requests: itself, and then ever wider ones. */
+  /**
+   * For each host and each path, the hosts or paths that match all its requests: itself first, and then ever wider
+   * ones.
+   */
   private readonly widerHosts: Map<string, string[]> = new Map();
   private readonly widerPaths: Map<string, string[]> = new Map();
-  /** For each path, those below it, the longest first. */
+  /** For each path, the paths below it, the longest first. */
   private readonly longerPaths: Map<string, string[]> = new Map();
   private splitsLeft: number;
 
@@ -36,7 +40,7 @@ export class RouteIndex {
     }
   }
 
-  /** The version's most specific route that matches every request for this host and path. */
+  /** Returns the version's most specific route that matches every request for this host and path. */
   find(version: number, match: RouteMatch): BalancerRoute | undefined {
     for (const host of this.widerHosts.get(match.host)!)
       for (const path of this.widerPaths.get(match.path)!) {
@@ -46,7 +50,10 @@ export class RouteIndex {
     return undefined;
   }
 
-  /** The longer paths at which another version serves a part of the route, for more hosts. Each call counts against the limit. */
+  /**
+   * Returns the longer paths at which another version with a wider host serves a part of the route. Uses up the limit
+   * of splits.
+   */
   takeSplits(route: BalancerRoute): string[] {
     const hosts = this.widerHosts.get(route.host)!.slice(1);
     const paths = this.longerPaths.get(route.path)!;

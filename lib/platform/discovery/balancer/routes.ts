@@ -1,12 +1,12 @@
-// The routes that a service asks for, in each version that it runs.
+// Lists the routes that a service asks for, in each version that it runs.
 import { isIP } from 'node:net';
 import { hostRank } from '../../../workloads/spec/ingress/index.js';
 import type { api } from '../../../protocol/wire/index.js';
 
 export interface RouteMatch {
-  /** Empty for any. */
+  /** Empty for any host. */
   readonly host: string;
-  /** Empty for any. */
+  /** Empty for any host. */
   readonly path: string;
 }
 
@@ -17,29 +17,32 @@ export interface BalancerRoute extends RouteMatch {
   readonly portName: string;
   /** The load balancer's port. */
   readonly port: number;
-  /** The route names no port, and gets the shared one. */
+  /** The route names no port, and gets the load balancer's shared port. */
   readonly isShared: boolean;
-  /** The only address on which that port is open. */
+  /** The only address on which the port is open, if the route names an address. */
   readonly address: string | undefined;
   readonly mode: 'http' | 'tcp';
   readonly http2: boolean;
   readonly keepsClient: boolean;
   readonly isIpv4Only: boolean;
   readonly tls: api.DiscoveredServiceTls | undefined;
-  /** To HTTPS, where that is served. */
+  /** Plain HTTP requests are redirected to HTTPS, if that is served. */
   readonly redirects: boolean;
   readonly rules: api.DiscoveredServiceRules | undefined;
-  /** Of the hosts that the spec lists together with this one. */
+  /** The first of the hosts that the spec lists for this route. */
   readonly firstHost: string;
   readonly isSafe: boolean;
-  /** It comes from `HAPROXY_` labels, not from `lb`. */
+  /** The route comes from `HAPROXY_` labels, not from `lb`. */
   readonly isLabelled: boolean;
 }
 
-/** Masters validate these too. They are checked again because they go into HAProxy's configuration. */
+/**
+ * The characters allowed in routes. Masters validate routes too, but they are checked again before they enter HAProxy's
+ * configuration.
+ */
 export const SAFE = { name: /^[a-z\d./-]+$/, host: /^(?:\*\.)?[a-z\d.-]+$/, path: /^[\w.~%/@:+=-]*$/ };
 
-/** From whichever field of the catalogue has them. */
+/** Returns a port's routes, from whichever field of the catalogue has them. */
 export function portRoutes({
   lb,
   address_lb,
@@ -50,17 +53,18 @@ export function portRoutes({
   return lb === undefined ? [] : [lb];
 }
 
-/** Of every port, in every version that the service runs. */
+/** Returns the routes of every port, in every version that the service runs. */
 export function declaredRoutes(service: api.DiscoveredService): api.DiscoveredServiceRoute[] {
   return [service, ...service.earlier].flatMap(({ ports }) => ports.flatMap(portRoutes));
 }
 
 /**
- * In the order in which they may claim a port. A port has one mode, so where versions disagree about it, the one with the most
- * ready instances comes first.
+ * Returns a service's routes, one for each host, in the order in which they may claim a port. A port has one mode, so
+ * if versions disagree about it, the version with the most ready instances comes first.
  */
 export function routesOf(service: api.DiscoveredService, sharedPort: number): BalancerRoute[] {
-  // The newest version with a port says where it is open, so that a rollout cannot expose new instances on an old address.
+  // The newest version that uses a port decides its address, so that a rollout cannot expose new instances on an old
+  // address.
   const addresses = new Map<number, string | undefined>();
   const routes = [service, ...service.earlier].flatMap(({ ports }, version) =>
     ports
@@ -108,7 +112,7 @@ export function routesOf(service: api.DiscoveredService, sharedPort: number): Ba
   return routes.sort((a, b) => readyCounts[b.version]! - readyCounts[a.version]!);
 }
 
-/** With `lb.acme`, each host has a secret of its own. */
+/** Returns the TLS settings of one host of a route. With `lb.acme`, each host has a secret of its own. */
 function hostTls(tls: api.DiscoveredServiceTls, host: string, index: number): api.DiscoveredServiceTls {
   return tls.acme === undefined
     ? tls
@@ -123,7 +127,10 @@ export function bySpecificity(a: RouteMatch, b: RouteMatch): number {
   return hostRank(b.host) - hostRank(a.host) || b.path.length - a.path.length;
 }
 
-/** `web:http`, or `web:www.http` while versions differ in the port that serves a route. HTTP/2 adds `_h2`, so that a change of protocol reloads. */
+/**
+ * Returns a backend's name: `web:http`, or `web:www.http` while versions serve a route from different ports. HTTP/2
+ * adds `_h2`, so that a change of protocol causes a reload.
+ */
 export function backendName(
   service: api.DiscoveredService,
   routes: readonly (BalancerRoute | undefined)[],

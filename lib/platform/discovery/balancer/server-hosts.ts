@@ -7,7 +7,10 @@ import type { BalancerPlan } from './plan.js';
 /** Probes the hosts of the load balancer's servers. */
 export class ServerHosts {
   private readonly probes: HostProbes;
-  /** The address that is probed for each address of an instance. An instance that has left may still have connections. */
+  /**
+   * For each instance's address, the address that is probed. Instances that have left stay, since they may still have
+   * connections.
+   */
   private readonly probed: Map<string, string> = new Map();
   private lost: Set<string> = new Set();
 
@@ -23,7 +26,10 @@ export class ServerHosts {
     });
   }
 
-  /** The plan without the servers on silent hosts, unless a backend has no others. */
+  /**
+   * Returns the plan without the servers on silent hosts, except in backends that have no other servers. Also starts
+   * the probes.
+   */
   steer(plan: BalancerPlan, services: readonly api.DiscoveredService[]): BalancerPlan {
     const { probes, probed } = this;
     const servers = plan.backends.flatMap((one) => one.servers).map((one) => parseAddress(one));
@@ -50,7 +56,7 @@ export class ServerHosts {
     };
   }
 
-  /** The addresses of the instances whose hosts were lost since the last call. */
+  /** Returns the addresses of the instances whose hosts were lost since the last call. */
   takeLost(): ReadonlySet<string> {
     const { lost } = this;
     this.lost = new Set();

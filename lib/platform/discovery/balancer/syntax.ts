@@ -1,4 +1,4 @@
-/** A line of HAProxy's configuration has at most 64 words. */
+/** The most hosts on one line of HAProxy's configuration, which allows 64 words in a line. */
 export const HOSTS_PER_LINE = 40;
 
 export function quoted(text: string): string {

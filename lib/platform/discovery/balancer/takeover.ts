@@ -1,5 +1,5 @@
-// Starting an HAProxy, or taking over the one that a killed `tepui lb` left. The private directory of each has a file
-// `owner.PID.START_TIME` with its settings. A successor renames that file, which only one can do.
+// Starts an HAProxy, or takes over the HAProxy that a killed `tepui lb` left. Each HAProxy's private directory has a
+// file `owner.PID.START_TIME` with its settings. A successor renames that file, which only one successor can do.
 import { lstat, mkdtemp, readdir, readFile, readlink, rename, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
@@ -13,13 +13,13 @@ interface Found {
   readonly haproxy: Haproxy;
   readonly master: BalancerProcessId;
   readonly config: string;
-  /** Null if an older release started it. */
+  /** The `tepui lb` that owns the HAProxy, or null if an older release started it. */
   readonly owner: BalancerProcessId | null;
 }
 
 const PREFIX = 'tepui-lb-';
 
-/** An HAProxy that is not started yet, in a new directory. */
+/** Creates a private directory, and returns an HAProxy for it that is not started yet. */
 export async function newHaproxy(settings: HaproxySettings): Promise<Haproxy> {
   const directory = await mkdtemp(path.join(tmpdir(), PREFIX));
   const self = identityOf(process.pid);
@@ -28,8 +28,8 @@ export async function newHaproxy(settings: HaproxySettings): Promise<Haproxy> {
 }
 
 /**
- * The HAProxy on `listen` whose `tepui lb` has ended; null if no HAProxy of this user's `tepui lb` is there. Rejects with
- * PORT_IN_USE if there is one that cannot be taken over.
+ * Takes over the HAProxy on `listen` whose `tepui lb` has exited. Returns null if no HAProxy of this user's `tepui lb`
+ * listens there, and rejects with PORT_IN_USE if one does but cannot be taken over.
  */
 export async function takeOver(listen: string, settings: HaproxySettings): Promise<Haproxy | null> {
   const names = (await readdir(tmpdir()).catch(() => [])).filter((name) => name.startsWith(PREFIX));
@@ -86,7 +86,7 @@ function ownerFile(directory: string, { pid, startTime }: BalancerProcessId): st
   return path.join(directory, `owner.${pid}.${startTime}`);
 }
 
-/** What a reload cannot change. */
+/** Returns the owner file's text: the settings that a reload cannot change. */
 async function textOf({ program, includes }: HaproxySettings): Promise<string> {
   const network = await readlink('/proc/self/ns/net').catch(() => '');
   return JSON.stringify({ program, includes: includes.map((file) => path.resolve(file)), network });

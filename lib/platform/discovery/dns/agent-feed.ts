@@ -7,20 +7,21 @@ import type { NetworkTasks } from './network-tasks.js';
 type Service = api.DiscoveredService;
 
 interface Entry {
-  /** A `CatalogueChange` with this service or task alone. Protobuf merges messages that follow each other. */
+  /** An encoded `CatalogueChange` with only this service or task. Protobuf merges concatenated messages. */
   readonly bytes: Uint8Array;
   readonly hash: bigint;
 }
 
-/** An agent that is further behind gets the whole catalogue. */
+/** How many recent changes are kept. An agent that is further behind gets the whole catalogue. */
 const CHANGES_KEPT = 256;
-/** Below the limit of a message to an agent. */
+/** The largest catalogue that is sent, which is below the size limit of a message to an agent. */
 const CATALOGUE_LIMIT_BYTES = 15 << 20;
 const DIGEST_BITS = 256;
 
 /**
- * The catalogue for agents that serve DNS or are in the cluster network. A copy is known by a digest of its content, which is the same on every master, so an
- * agent that returns unchanged costs one comparison.
+ * Sends the service catalogue to the agents that serve DNS or are in the cluster network. A copy is identified by a
+ * digest of its content, which is the same on every master, so an agent that reconnects with a current copy costs one
+ * comparison.
  */
 export class AgentFeed {
   private readonly directory: Pick<ServiceDirectory, 'services' | 'watch'>;
@@ -35,17 +36,20 @@ export class AgentFeed {
   private sum = 0n;
   private following = false;
 
-  /** `catchUp` resolves when the directory and `tasks` have all that was committed before its call. */
+  /** `catchUp` must resolve when `directory` and `tasks` reflect all entries that were committed before its call. */
   constructor(directory: AgentFeed['directory'], tasks: AgentFeed['tasks'], catchUp: () => Promise<void>) {
     this.tasks = tasks;
     this.directory = directory;
     this.catchUp = catchUp;
   }
 
-  /** Resolves with a `CatalogueChange` once the catalogue has another digest. Each agent can wait with one call. */
+  /**
+   * Resolves with a `CatalogueChange` once the catalogue's digest differs from `digest`. An agent's new call rejects
+   * its waiting call.
+   */
   async changeSince(agentId: AgentId, digest: string): Promise<Uint8Array> {
     for (;;) {
-      // An agent that comes from another master must not go back in time.
+      // Catch up first, so that an agent that comes from another master never gets an older catalogue.
       await this.catchUp();
       this.follow();
       if (digest !== this.digest) return this.answer(digest);
@@ -79,7 +83,7 @@ export class AgentFeed {
     this.waiting.clear();
   }
 
-  /** Takes the service or task from its source, and returns whether its entry changed. */
+  /** Rereads a service or task from its source, and returns whether its entry changed. */
   private read(name: string): boolean {
     const service = this.directory.services.get(name);
     const task = this.tasks.tasks.get(name);
@@ -122,8 +126,8 @@ function entryOf(services: Service[], tasks: api.NetworkTask[]): Entry {
 }
 
 /**
- * Without labels and versions, and of a route only that it exists. Outside the cluster network also without that, without
- * roles and ids, and without the instances that no name leads to.
+ * Strips a service down to what agents need: no labels, no versions, and of a route only that it exists. Outside the
+ * cluster network, routes, roles, ids and the instances that no name leads to are left out too.
  */
 function neededByAgents(service: Service): Service {
   const { name, role, network, created_ms, ports, earlier, instances, vacancies } = service;

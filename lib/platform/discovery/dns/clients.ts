@@ -6,7 +6,7 @@ import type { api } from '../../../protocol/wire/index.js';
 
 const KEEP_MS = 1000;
 
-/** Whether an IP address belongs to a host or a task of the cluster, or to a subnet in `allow`. */
+/** Returns a test of whether an IP address belongs to a host or task of the cluster, or to a subnet in `allow`. */
 export function clusterClients(
   listHosts: () => api.ListHostsReply,
   allow: readonly string[],
@@ -20,7 +20,7 @@ export function clusterClients(
     // A name keeps its last addresses while it does not resolve.
     for (const name of names)
       void resolve(name).then((found) => found.length > 0 && resolved.set(name, found));
-    // Containers on other hosts' bridges ask from their hosts' addresses.
+    // Only this host's bridge is needed: containers on other hosts' bridges ask from their hosts' addresses.
     const bridge = (networkInterfaces()['tepui0'] ?? []).flatMap(
       ({ family, cidr }) => (family === 'IPv4' && cidr) || [],
     );

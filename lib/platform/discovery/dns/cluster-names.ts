@@ -10,12 +10,15 @@ import { parseAddress } from '../../../protocol/net/index.js';
 import type { ServiceDirectory } from '../directory.js';
 import { TaskNames, type NamedTask } from './task-names.js';
 
-/** Names that have only other names below them. Resolvers take "no such name" for all below too. */
+/**
+ * Names without records that have other names below them. They must exist, since resolvers apply NXDOMAIN to all names
+ * below.
+ */
 const INNER_NAME = /^(?:service|marathon|marathon\.slave|_(?:tcp|udp)(?:\..+)?)$/;
 const BUILT_IN = /^(?:_framework\._tcp\.)?(marathon|chronos)$/;
 const AGENT_PORT = 5051;
 
-/** Every name of the cluster: services, tasks, masters and agents. */
+/** Resolves every DNS name of the cluster: those of services, tasks, masters and agents. */
 export class ClusterNames {
   private readonly replica: Replica;
   private readonly directory: ServiceDirectory;
@@ -23,7 +26,7 @@ export class ClusterNames {
   private spellings: ServiceNames | null = null;
   private frameworks: Map<string, FrameworkId[]> | null = null;
   private agents: DnsEndpoint[] | null = null;
-  /** What those were read from. It is replaced at the start, and by a snapshot. */
+  /** The state machine from which the caches above were read. It is replaced at the start, and by a snapshot. */
   private stateMachine: StateMachine | null = null;
 
   constructor(replica: Replica, directory: ServiceDirectory) {
@@ -32,7 +35,7 @@ export class ClusterNames {
     this.tasks = new TaskNames(replica);
   }
 
-  /** Follows the state until the result is called. */
+  /** Starts to follow the state, and returns a function that stops it. */
   start(): () => void {
     const unwatch = this.directory.watch(({ changed, removed }) => {
       if (removed.length > 0) this.spellings = null;
@@ -146,7 +149,10 @@ export class ClusterNames {
   }
 }
 
-/** The container's address goes with the ports of a DiscoveryInfo, and the agent's with the ports of its resources. */
+/**
+ * Returns a task's endpoints. The ports of a DiscoveryInfo go with the container's address, and port resources with the
+ * agent's.
+ */
 function taskEndpoints(
   task: NamedTask,
   onAgent: boolean,

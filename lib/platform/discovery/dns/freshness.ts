@@ -2,10 +2,10 @@ import { TepuiError, repeat, type Timers } from '../../../base/primitives/index.
 import { currentState, type Replica } from '../../../consensus/replica/index.js';
 
 const CHECK_MS = 200;
-/** Clients ask another server after a second or two anyway. */
+/** The timeout of a linearizable read. DNS clients ask another server after a second or two anyway. */
 const READ_LIMIT_MS = 1000;
 
-/** How old this master's state may be. It sends nothing while the cluster is idle. */
+/** Tracks how stale this master's state may be. It sends no messages while the cluster is idle. */
 export class DnsFreshness {
   private readonly replica: Replica;
   /** The term in which a read showed that this master had caught up, if it has had a leader ever since. */
@@ -18,12 +18,12 @@ export class DnsFreshness {
     this.replica = replica;
   }
 
-  /** Infinite until it has caught up for the first time. */
+  /** How stale the state may be. Infinite until this master has caught up for the first time. */
   get ageMs(): number {
     return this.confirmedTerm === null ? performance.now() - this.currentAtMs : 0;
   }
 
-  /** Keeps `ageMs` true until the result is called. */
+  /** Starts to keep `ageMs` current, and returns a function that stops it. */
   start(timers: Timers): () => void {
     const timer = repeat(timers, CHECK_MS, () => this.check());
     const unlisten = this.replica.listen({ reset: () => (this.confirmedTerm = null) });
@@ -33,7 +33,10 @@ export class DnsFreshness {
     };
   }
 
-  /** Resolves once this master has all that was committed before the call. Calls share their reads. Rejects with NO_LEADER. */
+  /**
+   * Resolves once this master has applied all that was committed before the call, or rejects with NO_LEADER. Calls
+   * share their reads.
+   */
   async catchUp(): Promise<void> {
     if (!this.hasLeader) throw noLeader();
     this.nextRead ??= this.read();

@@ -12,7 +12,7 @@ import { DnsFreshness } from './freshness.js';
 import { NetworkTasks } from './network-tasks.js';
 
 export interface DnsOptions {
-  /** `host:port` */
+  /** The address to listen on, as `host:port`. */
   readonly listen: string;
   readonly domains: readonly string[];
   readonly ttlSeconds: number;
@@ -24,7 +24,7 @@ export interface DnsOptions {
 
 const NAME_LIMIT = 255;
 
-/** A master's names, for its own DNS listener and for those of its agents. It does nothing until one of them needs it. */
+/** Resolves the cluster's names for this master's DNS listener and for its agents. It does nothing until its first use. */
 export class NameService {
   private readonly replica: Replica;
   private readonly directory: ServiceDirectory;
@@ -42,7 +42,7 @@ export class NameService {
     this.feed = new AgentFeed(directory, tasks, () => this.catchUp().then(() => tasks.refresh()));
   }
 
-  /** Serves DNS until the result is called. Rejects with PORT_IN_USE or CONFIG. */
+  /** Serves DNS, and resolves with a function that stops it. Rejects with PORT_IN_USE or CONFIG. */
   async listen(
     { maxStaleSeconds, clients, allow, ...options }: DnsOptions,
     timers: Timers,
@@ -57,7 +57,7 @@ export class NameService {
     return () => stops.forEach((stop) => stop());
   }
 
-  /** See `Question` in agent.proto. */
+  /** Answers an agent's question for a name or for the catalogue. See `Question` in agent.proto. */
   async answer(agentId: AgentId, question: NamesQuestion): Promise<Uint8Array> {
     if (question.kind === 'catalogue') return this.feed.changeSince(agentId, question.digest);
     if (question.name.length > NAME_LIMIT)
@@ -76,7 +76,7 @@ export class NameService {
     return this.names.lookup(name);
   }
 
-  /** Only this may say that a name does not exist. */
+  /** Looks a name up after catching up with the leader. Only such a lookup may say that a name does not exist. */
   private async lookupCurrent(name: string): Promise<readonly DnsEndpoint[] | null> {
     await this.catchUp();
     return this.lookup(name);

@@ -16,12 +16,15 @@ import {
 } from '../../../protocol/wire/index.js';
 
 const TASKS_PER_STEP = 200;
-/** Changes are gathered for this long before the watcher hears of them. */
+/** Changes are gathered for this long before the watcher is called. */
 const GATHER_MS = 20;
 
-/** The tasks of jobs and of other frameworks in the cluster network, and those that a failover has left behind. It costs nothing until it is first refreshed. */
+/**
+ * Tracks the tasks in the cluster network that belong to jobs or other frameworks, or that a failover has left behind.
+ * It costs nothing until its first refresh.
+ */
 export class NetworkTasks {
-  /** By key. */
+  /** The tasks, by their `key`. */
   readonly tasks: Map<string, api.NetworkTask> = new Map();
   private readonly replica: Replica;
   private readonly changed: Set<string> = new Set();
@@ -29,7 +32,7 @@ export class NetworkTasks {
   private filled: Promise<void> | null = null;
   private timer: NodeJS.Timeout | null = null;
   private readonly view: OrchestratorView;
-  /** By the id of each copy set that has switched. */
+  /** The primary agent of each copy set that has changed its primary, by the set's id. */
   private primaries: ReadonlyMap<string, string> = new Map();
 
   constructor(replica: Replica, view: OrchestratorView) {
@@ -41,7 +44,7 @@ export class NetworkTasks {
     this.watcher = watcher;
   }
 
-  /** Resolves when the watcher has heard of all that this master had applied at the call. */
+  /** Resolves when the watcher has been told of all changes that this master had applied at the time of the call. */
   async refresh(): Promise<void> {
     if (this.filled === null) {
       this.replica.listen({
@@ -84,7 +87,7 @@ export class NetworkTasks {
         for (const task of stateMachine.tasks.listing(frameworkId, false)) {
           if (task !== null) gone.delete(this.put(task, task));
           if (++count % TASKS_PER_STEP === 0) await nextSlice();
-          // Another fill follows.
+          // A snapshot has replaced the state, and its reset starts another fill.
           if (stateMachine !== this.replica.stateMachine) return;
         }
       for (const key of gone.keys()) this.set(key, undefined);
@@ -92,7 +95,7 @@ export class NetworkTasks {
     this.filled = Promise.resolve(this.filled).then(fill);
   }
 
-  /** Returns the task's key. */
+  /** Updates or removes a task's entry, and returns the task's key. */
   private put(ids: { frameworkId: FrameworkId; taskId: TaskId }, task: TaskView | null): string {
     const key = `task:${createHash('sha256').update(`${ids.frameworkId} ${ids.taskId}`).digest('base64url').slice(0, 22)}`;
     const found = task === null ? null : describeTask(task, this.primaries);
@@ -128,7 +131,8 @@ function describeTask(
   )
     return null;
   const info = decodeTaskSpec(spec);
-  // The agent writes the address of a container that it has connected. In any other status, it is an executor's word.
+  // Trust a status's address only for a container that the agent has connected. In any other status, an executor chose
+  // it.
   const container = (info?.executor ?? info)?.container;
   const isConnected = container?.type !== 'DOCKER' || container.docker?.network === 'USER';
   if (!isConnected || container?.network_infos?.[0]?.name !== CLUSTER_NETWORK) return null;

@@ -9,7 +9,7 @@ import { mesosLabel } from '../../../workloads/dns/index.js';
 interface NamedPort {
   readonly number: number;
   readonly name: string | null;
-  /** Null for both. */
+  /** Null for both TCP and UDP. */
   readonly protocol: string | null;
 }
 
@@ -17,10 +17,10 @@ interface NamedPort {
 export interface NamedTask {
   readonly label: string;
   readonly agentAddress: string;
-  /** Its address in a container network. */
+  /** The task's address in a container network. */
   readonly containerAddress: string | null;
   readonly hostPorts: readonly NamedPort[];
-  /** Those of its DiscoveryInfo; null without one. */
+  /** The ports of the task's DiscoveryInfo, or null without one. */
   readonly discoveryPorts: readonly NamedPort[] | null;
 }
 
@@ -33,7 +33,7 @@ interface FrameworkIndex {
 const TASKS_PER_STEP = 200;
 const PORTS_PER_TASK = 64;
 
-/** The running tasks of each framework by their DNS label. A framework is indexed from the first question about it. */
+/** Indexes each framework's running tasks by their DNS label. A framework is indexed from the first query about it on. */
 export class TaskNames {
   private readonly replica: Replica;
   private readonly frameworks: Map<FrameworkId, FrameworkIndex> = new Map();
@@ -91,7 +91,7 @@ export class TaskNames {
     byLabel.set(named.label, (byLabel.get(named.label) ?? new Map<TaskId, NamedTask>()).set(taskId, named));
   }
 
-  /** Null unless it runs, has not failed its health check, and is not being killed. */
+  /** Describes a task for DNS. Returns null if the task is not running, has failed its health check, or is being killed. */
   private describe(task: TaskView): NamedTask | null {
     const agent = this.replica.stateMachine.agents.get(task.agentId);
     if (task.state !== TASK_STATE.RUNNING || task.kill !== null || agent === null) return null;

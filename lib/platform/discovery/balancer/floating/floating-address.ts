@@ -11,33 +11,39 @@ export interface FloatingStatus {
 }
 
 export interface FloatingOptions {
-  /** They move together. */
+  /** The floating addresses, which move between hosts together. */
   readonly addresses: readonly [string, ...string[]];
   readonly device: string | undefined;
   readonly password: string;
-  /** With it, a provider routes the address, and every host accepts it. */
+  /**
+   * The command that asks a provider to route the address to the elected host. With a command, every host accepts the
+   * address.
+   */
   readonly move: MoveSettings | undefined;
   readonly haproxy: Haproxy;
-  /** The addresses of the load balancers' hosts, with this one. */
+  /** Returns the addresses of all load balancers' hosts, including this host. */
   readonly members: () => readonly string[];
   readonly askLeader: () => Promise<unknown>;
   readonly onStatus: (status: FloatingStatus) => void;
 }
 
-/** tepui-handover.service creates it when the host begins to shut down. */
+/** tepui-handover.service creates this file when the host begins to shut down. */
 const SHUTDOWN_MARK = '/run/tepui-handover/stopping';
 const TICK_MS = 500;
 const RENEW_TICKS = 4;
 const HAPROXY_CHECK_TICKS = 3;
 const HAPROXY_SILENCE_TICKS = 10;
-/** How long a host whose command fails leaves the election to the others. */
+/** A host whose move command keeps failing stays out of the election for this many ticks. */
 const REST_TICKS = 40;
-/** Ten minutes, for which a host that has passed the address on still reports its command's failure. */
+/** For this many ticks, ten minutes, a host that has given up the address still reports its move command's failure. */
 const FAILURE_TICKS = 1200;
-/** A host that has left the catalogue may still run, and would elect itself if it heard nobody. */
+/**
+ * How many former peers stay in the election. A host that has left the catalogue may still run, and would elect itself
+ * if it heard nobody.
+ */
 const MOST_FORMER_PEERS = 32;
 
-/** Keeps this host in the election for the floating address while its load balancer can serve. It needs no master. */
+/** Keeps this host in the election for the floating address while its load balancer can serve. No master is needed. */
 export class FloatingAddress {
   private readonly options: FloatingOptions;
   private readonly keepalived: Keepalived;
@@ -71,7 +77,7 @@ export class FloatingAddress {
     this.timer = setInterval(() => this.tick(), TICK_MS);
   }
 
-  /** Leaves the election for good. */
+  /** Leaves the election permanently. */
   resign(): void {
     this.isResigned = true;
     void this.keepalived.stop();
@@ -141,7 +147,7 @@ export class FloatingAddress {
     return this.ticks < this.restUntilTick ? this.moveFailure : null;
   }
 
-  /** `elected` is null unless this host is the holder. */
+  /** Runs the move command while this host is elected, and tracks its failures. `elected` is null on any other host. */
   private followElection(elected: AddressPlacement | null): void {
     const { addresses, move } = this.options;
     if (this.move?.failure)
@@ -176,7 +182,7 @@ export class FloatingAddress {
 
   private status(obstacle: string | null): FloatingStatus {
     const { state, failure } = this.keepalived;
-    // The first probes are still on their way.
+    // At the first tick, the first probes have not been answered yet.
     if (this.ticks === 1) return { state: 'starting' };
     const reason =
       obstacle ?? failure ?? this.moveFailure ?? (state === 'fault' ? 'its interface is down' : null);

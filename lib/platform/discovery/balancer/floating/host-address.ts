@@ -1,4 +1,4 @@
-// The floating address on this host's interfaces.
+// Adds, renews and removes the floating address on this host's interfaces.
 import { isIPv6 } from 'node:net';
 import { networkInterfaces } from 'node:os';
 import { FLOATING_LABELS, ipv4ToNumber } from '../../../../base/primitives/index.js';
@@ -7,7 +7,7 @@ import { runTool, startTool, type RunningTool } from '../../../../base/tools/ind
 
 /** The kernel removes the address this long after its last renewal, so a killed load balancer leaves none behind. */
 export const LIFETIME_SECONDS = 10;
-/** So many renewals take a minute, which bounds the harm of an `ip` that hangs. */
+/** One `ip -batch` process gets this many renewals, about a minute's worth, which bounds the harm if it hangs. */
 const RENEWALS_PER_BATCH = 30;
 
 export interface AddressPlacement {
@@ -19,7 +19,10 @@ export interface AddressPlacement {
   readonly device: string;
 }
 
-/** Returns the reason if this host cannot hold the address. `members` has the address of each load balancer. */
+/**
+ * Returns where this host would hold the address, or the reason why it cannot. `members` has each load balancer's
+ * address.
+ */
 export function findPlacement(
   address: string,
   members: readonly string[],
@@ -31,7 +34,7 @@ export function findPlacement(
     .flatMap(([label, list = []]) => list.map((one) => ({ ...one, device: label.split(':')[0]! })))
     .filter(({ family, internal }) => family === 'IPv4' && !internal);
   if (members.includes(address)) return "it is a host's own address; choose an unused one";
-  // keepalived would delete it.
+  // Refuse an address that the host has permanently, since keepalived would delete it.
   const ipv6 = isIPv6(address) ? assignedIpv6().filter((one) => !one.isFloating) : [];
   const permanent = [...assigned, ...ipv6].find((one) => one.address === address);
   if (permanent !== undefined && chosenDevice !== 'lo')
@@ -51,8 +54,8 @@ export function findPlacement(
 }
 
 /**
- * In the syntax of both `ip` and keepalived. The kernel does not choose an IPv4 address of scope `host`, or a deprecated IPv6 address,
- * as the source of a connection to another host.
+ * Describes the address in the syntax of both `ip` and keepalived. The scope `host` for IPv4, and deprecation for IPv6,
+ * keep the kernel from choosing the address as the source of a connection to another host.
  */
 export function addressWords(address: string, device: string): string[] {
   return [
@@ -67,7 +70,10 @@ function hostPrefix(address: string): string {
   return `${address}/${isIPv6(address) ? 128 : 32}`;
 }
 
-/** The address on one interface. Most renewals are lines to an `ip -batch`, which exits at its first error. */
+/**
+ * The floating address on one interface. Most renewals are sent as lines to an `ip -batch`, which exits at its first
+ * error.
+ */
 export class HeldAddress {
   readonly device: string;
   private readonly address: string;
@@ -109,7 +115,7 @@ export class HeldAddress {
 
   async remove(): Promise<void> {
     await this.endBatch();
-    // Mostly keepalived has removed it. Otherwise it expires.
+    // Ignore a failure: usually keepalived has removed the address already, and otherwise the address expires.
     await ipAddress(['delete', hostPrefix(this.address), 'dev', this.device]).catch(() => {});
   }
 
@@ -120,7 +126,7 @@ export class HeldAddress {
   }
 }
 
-/** Resolves with the same command as a line for `ip -batch`. */
+/** Runs `ip address` with these words, and resolves with the same command as a line for `ip -batch`. */
 async function ipAddress(words: readonly string[]): Promise<string> {
   await runTool('ip', ['address', ...words], { cleanEnv: true, timeoutMs: LIFETIME_SECONDS * 1000 });
   return `address ${words.join(' ')}\n`;

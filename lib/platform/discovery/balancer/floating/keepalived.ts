@@ -10,18 +10,22 @@ import { signalIfAlive } from '../haproxy.js';
 import { LIFETIME_SECONDS, addressWords, type AddressPlacement } from './host-address.js';
 
 export interface Election {
-  /** The first names the election. */
+  /** The addresses that the elected host holds. The first address determines the VRRP router id. */
   readonly placements: readonly AddressPlacement[];
   readonly peers: readonly string[];
   readonly password: string;
 }
 
-/** Sends keepalived the signal on each line of input, and stops it when the lines cease, as they do if this process dies or hangs. */
+/**
+ * A script that runs keepalived, and sends it the signal named on each line of input. It stops keepalived when the
+ * lines cease, as they do if this process dies or hangs.
+ */
 const WATCHDOG = `keepalived "$@" & while read -r -t ${LIFETIME_SECONDS} signal && kill -"$signal" $!; do :; done 2>&-; kill $! 2>&-; wait`;
 
 /**
- * Unicast crosses routers, and keeps two clusters on one link apart. With equal priorities, a host that returns takes nothing back.
- * An address on `lo` is on every host, so keepalived then only elects.
+ * Returns keepalived's configuration. Unicast crosses routers, and keeps two clusters on one link apart. Priorities are
+ * equal, so a host that returns does not take the address back. An address on `lo` is on every host, so keepalived then
+ * only elects.
  */
 function renderConfig({ placements, peers, password }: Election): string {
   const { address, source, sourceDevice } = placements[0]!;
@@ -31,7 +35,7 @@ function renderConfig({ placements, peers, password }: Election): string {
     placements
       .filter((one) => one.device !== 'lo' && isIPv6(one.address) === ipv6)
       .map((one) => addressWords(one.address, one.device).join(' '));
-  // VRRP has space for eight characters.
+  // A VRRP password has at most eight characters.
   const digest = createHash('sha256').update(`${address} ${password}`).digest('base64url').slice(0, 8);
   const lines = block('vrrp_instance entry', [
     'state BACKUP',
@@ -48,16 +52,17 @@ function renderConfig({ placements, peers, password }: Election): string {
       'virtual_ipaddress',
       held(false).map((line) => `${line} label ${FLOATING_LABELS.link}`),
     ),
-    // VRRP runs over IPv4, so its packets cannot list this address. keepalived still adds and announces it.
+    // VRRP runs over IPv4, so its packets cannot list an IPv6 address. keepalived still adds and announces that
+    // address.
     ...block('virtual_ipaddress_excluded', held(true)),
   ]);
   return `${lines.join('\n')}\n`;
 }
 
-/** One keepalived, which takes part in the election of the address's holder while it runs. */
+/** Runs keepalived, through which this host takes part in the election for the floating address. */
 export class Keepalived {
   state: 'stopped' | 'starting' | 'backup' | 'master' | 'fault' = 'stopped';
-  /** Why it exited by itself, until it takes part again. */
+  /** Why keepalived exited by itself. Cleared when it takes part in the election again. */
   failure: string | null = null;
   private readonly directory: string;
   private readonly onChange: () => void;
@@ -70,11 +75,11 @@ export class Keepalived {
     this.onChange = onChange;
   }
 
-  /** Starts or reloads it as needed. It stops unless this is called every few seconds. */
+  /** Starts or reloads keepalived as needed. keepalived stops unless this is called every few seconds. */
   keepRunning(election: Election): void {
     const config = renderConfig(election);
     const file = path.join(this.directory, 'keepalived.conf');
-    // While it starts, SIGHUP would kill it.
+    // Postpone the reload while keepalived starts, since SIGHUP would kill it then.
     const isChanged = config !== this.config && this.state !== 'starting';
     if (isChanged) {
       swapFileSync(file, config, { mode: 0o600 });
@@ -84,7 +89,10 @@ export class Keepalived {
     else this.child.stdin!.write(isChanged ? 'HUP\n' : '0\n');
   }
 
-  /** A holder announces that it leaves, and another takes over within a second. */
+  /**
+   * Stops keepalived. If this host has the address, keepalived announces that it leaves, and another host takes over
+   * within a second.
+   */
   stop(): Promise<void> {
     this.child?.stdin!.end();
     return this.closed;

@@ -1,6 +1,9 @@
 import { openProbe } from '../../../../protocol/net/index.js';
 
-/** Shorter than VRRP's wait, so that a host which is cut off withdraws before it elects itself. */
+/**
+ * An answer counts for this many ticks. VRRP's timeout is longer, so a host that is cut off withdraws before it elects
+ * itself.
+ */
 const VALID_TICKS = 4;
 
 interface Peer {

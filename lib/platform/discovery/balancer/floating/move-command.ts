@@ -11,7 +11,10 @@ export interface MoveSettings {
 
 const TRIES = 3;
 const RETRY_MS = 2000;
-/** The provider may carry out the former holder's last request after this holder's first one. */
+/**
+ * The wait before the command runs a second time, since the provider may carry out the previous host's last request
+ * late.
+ */
 const CONFIRM_MS = 30_000;
 const REPEAT_MS = 300_000;
 const OUTPUT_LIMIT = 65_536;
@@ -19,10 +22,10 @@ const SHOWN_CHARACTERS = 300;
 
 /** Runs the operator's command, which asks a provider to route the address here, for as long as this host is elected. */
 export class MoveCommand {
-  /** Of the last run. */
+  /** Why the last run failed, or null. */
   failure: string | null = null;
   hasSucceeded = false;
-  /** Another host should try. */
+  /** The command has failed `TRIES` times in a row, so another host should try. */
   hasGivenUp = false;
   private readonly settings: MoveSettings;
   private readonly addresses: readonly string[];
@@ -46,12 +49,15 @@ export class MoveCommand {
     }
   }
 
-  /** Kills a command that runs. */
+  /** Stops the repeats, and kills the command if it is running. */
   stop(): void {
     this.stopping.abort();
   }
 
-  /** One after the other, since a provider may lock the server during a move. */
+  /**
+   * Runs the command for one address after the other, since a provider may lock the server during a move. Returns the
+   * first failure.
+   */
   private async runForEach(): Promise<string | null> {
     for (const address of this.addresses) {
       const failure = this.stopping.signal.aborted ? 'was stopped' : await this.runOnce(address);

@@ -1,9 +1,10 @@
-// Keeps the passwords of `basicAuth` from instances. A browser sends the password for `/admin` to the site's other paths too.
+// Hides the passwords of `basicAuth` from instances. A browser sends the password for `/admin` to the site's other
+// paths too.
 import { index } from '../../../../base/primitives/index.js';
 import type { BalancerRoute } from '../routes.js';
 import type { BackendPolicy, PolicyOptions } from './policy.js';
 
-/** For the routes of one frontend: the passwords that a route removes, which are those of its service and of its host. */
+/** Returns a function that says which passwords a route of this frontend removes: those of its service and of its host. */
 export function hiddenPasswords(
   routes: readonly BalancerRoute[],
   { passwords }: PolicyOptions,

@@ -1,4 +1,4 @@
-// HAProxy's lines for the rules of routes.
+// Renders the rules of routes, such as `allow` and `basicAuth`, as lines of HAProxy's configuration.
 import { NOT_6TO4 } from '../forwarding.js';
 import type { Backend } from '../plan.js';
 import { HOSTS_PER_LINE, quoted } from '../syntax.js';
@@ -12,14 +12,20 @@ const TEXT_TYPES = [
   'application/rss+xml application/atom+xml application/ld+json application/manifest+json',
 ].join(' ');
 
-/** HAProxy keeps 1 KiB of a buffer free for new headers, and answers 500 if they need more. */
+/**
+ * Routes that add more header bytes than this need `LARGER_RESERVE`. HAProxy keeps only 1 KiB free, and answers 500
+ * beyond that.
+ */
 const FEW_HEADER_BYTES = 512;
 const LARGER_RESERVE = ['global', `tune.bufsize ${16_384 + 5120}`, `tune.maxrewrite ${1024 + 5120}`];
 
 const AUTHORIZATION = 'req.fhdr(authorization)';
 const IS_BASIC = `{ ${AUTHORIZATION} -m beg -i 'basic ' }`;
 
-/** Who is served at all. */
+/**
+ * Returns the lines that refuse requests: to a closed route, from other sources, above the rate, or with an unsafe
+ * path.
+ */
 export function admissionLines({ mode, policy }: Backend): string[] {
   if (policy === undefined) return [];
   const refuse = (status: number): string =>
@@ -42,7 +48,10 @@ function allowLines(allow: readonly string[], refusal: string): string[] {
   return [...lines, `${refusal} unless ${families.map(({ name, guard }) => name + guard).join(' || ')}`];
 }
 
-/** Refused requests do not count, so a client that is too fast still gets its rate. An IPv6 client has a whole /64. */
+/**
+ * Returns the lines of a rate limit. Refused requests do not count, so a fast client still gets its rate. An IPv6 /64
+ * is one client.
+ */
 function rateLines({ id, requests, seconds }: NonNullable<BackendPolicy['rate']>): string[] {
   const answer = String.raw`content-type text/plain string "Too many requests.\n" hdr Retry-After ${seconds}`;
   return [
@@ -54,7 +63,7 @@ function rateLines({ id, requests, seconds }: NonNullable<BackendPolicy['rate']>
   ];
 }
 
-/** What happens to a request that `admissionLines` let in. */
+/** Returns the lines that handle a request which `admissionLines` has let in: passwords, redirects, cookies and headers. */
 export function handlingLines({ mode, policy }: Backend): string[] {
   if (policy === undefined || mode === 'tcp') return [];
   const { headers = {}, compress, timeout_ms } = policy;
@@ -75,17 +84,23 @@ export function handlingLines({ mode, policy }: Backend): string[] {
   ];
 }
 
-/** A cache may keep an error that has a lifetime, and would then show it long after the site is back. */
+/**
+ * Whether a header lets caches keep the response. An error must not get it, or caches would show the error after the
+ * site is back.
+ */
 function invitesCaching(name: string, value: string): boolean {
   return /cache-control$|^(?:expires|surrogate-control)$/i.test(name) && !/no-(?:store|cache)/i.test(value);
 }
 
-/** For an argument in HAProxy's log format. */
+/** Quotes text for an argument that HAProxy reads as a log format. */
 function literal(text: string): string {
   return quoted(text.replaceAll('%', '%%'));
 }
 
-/** Browsers send no password in a CORS preflight. The answer gets the route's headers. */
+/**
+ * Returns the line that answers a CORS preflight with the route's headers, since browsers send no password in a
+ * preflight.
+ */
 function preflightLines({ passwords, headers = {} }: BackendPolicy): string[] {
   const hasCors = Object.keys(headers).some((name) => name.toLowerCase() === 'access-control-allow-origin');
   if (passwords === undefined || !hasCors) return [];
@@ -94,7 +109,10 @@ function preflightLines({ passwords, headers = {} }: BackendPolicy): string[] {
   ];
 }
 
-/** HAProxy's own user lists would run crypt(3) for each request, on the threads that serve every team. */
+/**
+ * Returns the line that checks a password by its HMAC. HAProxy's user lists would run crypt(3) for each request, on
+ * shared threads.
+ */
 function passwordLines({ passwords }: BackendPolicy): string[] {
   if (passwords === undefined) return [];
   return [
@@ -129,14 +147,17 @@ function stripLines({ strip_prefix: prefix }: BackendPolicy): string[] {
   if (prefix === undefined) return [];
   const slashed = `${literal(prefix)}/%[pathq,bytes(${prefix.length})]`;
   return [
-    // A page's relative links need the slash. An API's clients may follow no redirect.
+    // Redirect browsers to the prefix with a slash, which relative links need. An API's clients may follow no redirect.
     `http-request redirect location ${slashed} code 307 if METH_GET { path -m str ${prefix} } { req.hdr(accept) -m beg text/html }`,
     `http-request set-header X-Forwarded-Prefix ${literal(prefix)}`,
     String.raw`http-request replace-path '^.{${prefix.length}}/*(.*)' '/\1' if { path,concat(/) -m beg ${prefix}/ }`,
   ];
 }
 
-/** The value is a hash of the instance's address, so all load balancers agree on it. */
+/**
+ * Returns the lines for sticky sessions. The cookie is a hash of the instance's address, so all load balancers agree on
+ * it.
+ */
 function cookieLines({ cookie }: BackendPolicy): string[] {
   if (cookie === undefined) return [];
   return [
@@ -145,7 +166,10 @@ function cookieLines({ cookie }: BackendPolicy): string[] {
   ];
 }
 
-/** Routes share the tables of counters, which bounds their memory. A replaced worker hands them over as a peer. */
+/**
+ * Returns the sections that all routes share. Sharing the tables of rate counters bounds their memory, and a replaced
+ * worker hands them to its successor as a peer.
+ */
 export function sharedSections(backends: readonly Backend[], sockets: string | null): string[][] {
   const periods = new Set(backends.flatMap(({ policy }) => policy?.rate?.seconds ?? []));
   const hasPeer = periods.size > 0 && sockets !== null;

@@ -5,9 +5,9 @@ import type { api } from '../../../../protocol/wire/index.js';
 import { writePrivateFile } from '../private-file.js';
 import { declaredRoutes } from '../routes.js';
 
-/** A new password breaks no request if the masters answer within this time. Other changes wait as long. */
+/** How long a change waits for new digests. If the masters answer in this time, a new password breaks no request. */
 const WAIT_MS = 1000;
-/** After a refusal, which the audit log records, and after any other failure. */
+/** The wait before a fetch is repeated. It is long after a denial, since the audit log records each denial. */
 const RETRY_MS = { denied: 60_000, failed: 2000 } as const;
 
 /** A file with one digest on each line. */
@@ -19,17 +19,17 @@ export interface PasswordList {
 export interface PasswordsOptions {
   /** HAProxy's private directory. */
   readonly directory: string;
-  /** Where the digests are kept for a start without masters. Null: nowhere. */
+  /** The file that keeps the digests for a start without masters, or null to keep none. */
   readonly file: string | null;
   readonly fetch: (secret: string) => Promise<api.PasswordDigests>;
   readonly warn: (message: string) => void;
-  /** `select` may have another result now. */
+  /** Called after a fetch, when `select` may have a new result. */
   readonly onFetched: () => void;
 }
 
 interface Entry {
   readonly version: number;
-  /** Or why there are none. */
+  /** The digests, or the reason why there are none. */
   value: api.PasswordDigests | string;
   retryAtMs: number;
 }
@@ -37,7 +37,7 @@ interface Entry {
 /** The digests for `lb.basicAuth`. Unlike a certificate, an outdated list is never used: it may have a revoked password. */
 export class Passwords {
   private readonly options: PasswordsOptions;
-  /** By secret. */
+  /** The digests, by secret. */
   private readonly entries: Map<string, Entry> = new Map();
   private files: ReadonlySet<string> = new Set();
   private savedSalts = '';
@@ -46,7 +46,7 @@ export class Passwords {
     this.options = options;
   }
 
-  /** A file that cannot be read costs only a warning. */
+  /** Loads the saved digests. A file that cannot be read causes only a warning. */
   async load(): Promise<void> {
     const { file, warn } = this.options;
     if (file === null) return;
@@ -67,7 +67,7 @@ export class Passwords {
     }
   }
 
-  /** By secret: its list, or why there is none. Calls must not overlap. */
+  /** Returns, for each secret that the services name, its list or the reason why it has none. Calls must not overlap. */
   async select(services: readonly api.DiscoveredService[]): Promise<Map<string, PasswordList | string>> {
     const named = services.flatMap(declaredRoutes).flatMap(({ rules }) => rules?.basic_auth ?? []);
     await this.refresh(new Map(named.map(({ secret, version }) => [secret, version])));
@@ -119,7 +119,7 @@ export class Passwords {
     this.options.onFetched();
   }
 
-  /** Each answer of a master has a new salt. */
+  /** Returns a fingerprint of all lists. Their salts suffice, since each answer of a master has a new salt. */
   private salts(): string {
     return [...this.entries.values()]
       .map(({ value }) => (typeof value === 'string' ? '' : value.salt))
@@ -137,7 +137,7 @@ export class Passwords {
   }
 }
 
-/** They go into HAProxy's configuration. */
+/** Returns the digests, or throws unless they are hex, since they go into HAProxy's configuration. */
 function checked({ salt, digests }: api.PasswordDigests): api.PasswordDigests {
   if (/^[\da-f]{32}$/.test(salt) && digests.every((one) => /^[\dA-F]{64}$/.test(one)))
     return { salt, digests };

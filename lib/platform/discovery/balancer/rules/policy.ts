@@ -1,4 +1,4 @@
-// Which rules hold for a request, given the routes that each running version has for it.
+// Decides which rules apply to a request, given the route that each running version has for the request.
 import { createHash } from 'node:crypto';
 import { isIP } from 'node:net';
 import { remembered } from '../../../../base/primitives/index.js';
@@ -10,25 +10,25 @@ type Rules = api.DiscoveredServiceRules;
 
 /** What a backend does besides balancing. */
 export interface BackendPolicy extends Partial<Omit<Rules, 'basic_auth' | 'rate_limit' | 'sticky'>> {
-  /** Why it serves no request. */
+  /** Why the backend serves no request. */
   readonly closed?: string;
   readonly passwords?: PasswordList;
   /** Basic credentials that instances do not get: those in these lists, or all. */
   readonly hidden?: readonly PasswordList[] | 'all';
-  /** `id` names the route's counters, and outlasts changes of its rules. */
+  /** The rate limit. `id` names the route's counters, and stays the same when its rules change. */
   readonly rate?: api.DiscoveredServiceRate & { readonly id: string };
   readonly cookie?: { readonly name: string; readonly key: string; readonly isSecure: boolean };
   /** `redirect_to` leads from plain HTTP straight to HTTPS on this port. */
   readonly httpsPort?: number;
-  /** It refuses requests that an application might read as those of another route. */
+  /** The backend refuses requests that an application might read as requests for another route. */
   readonly isStrict?: true;
-  /** It refuses other spellings of this path. */
+  /** The backend refuses other spellings of this path. */
   readonly exactPath?: string;
 }
 
 export interface PolicyOptions {
   readonly httpsPort: number | undefined;
-  /** By secret: its list, or why there is none. */
+  /** For each secret, its list or the reason why it has none. */
   readonly passwords: ReadonlyMap<string, PasswordList | string> | undefined;
 }
 
@@ -36,7 +36,7 @@ export function shortHash(value: unknown): string {
   return createHash('sha256').update(JSON.stringify(value)).digest('hex').slice(0, 16);
 }
 
-/** Whether the rules say who may be served. */
+/** Whether the rules restrict who may be served, by source address or password. */
 export function limitsAccess(rules: Rules | undefined): boolean {
   return rules !== undefined && (rules.allow.length > 0 || rules.basic_auth !== undefined);
 }
@@ -45,7 +45,10 @@ export function isGuarded({ rules }: Pick<BalancerRoute, 'rules'>): boolean {
   return limitsAccess(rules) || rules?.rate_limit !== undefined;
 }
 
-/** A backend sends all its servers the same path. So it keeps the versions that strip what the newest ready one strips. */
+/**
+ * Keeps only the versions that strip the same prefix as the newest ready version, since a backend sends all its servers
+ * one path.
+ */
 export function withOnePrefix(
   byVersion: readonly (BalancerRoute | undefined)[],
 ): readonly (BalancerRoute | undefined)[] {
@@ -63,8 +66,9 @@ export function withOnePrefix(
 }
 
 /**
- * `byVersion` has the current version first, and `serving` is what `withOnePrefix` keeps of it. The newest rules hold for all
- * instances. A guard that only an earlier version has holds until its last instance has gone.
+ * Returns a backend's policy. `byVersion` has the current version's route first, and `serving` is what `withOnePrefix`
+ * keeps of it. The newest rules apply to all instances. A guard that only an earlier version has applies until that
+ * version's last instance has gone.
  */
 export function decidePolicy(
   byVersion: readonly (BalancerRoute | undefined)[],
@@ -111,7 +115,10 @@ function guards(routes: readonly BalancerRoute[], options: PolicyOptions): Backe
   return { ...(allow && { allow }), ...(passwords && { passwords }), ...(rate && { rate }) };
 }
 
-/** The update that dropped this open route also began to limit access to the service. */
+/**
+ * Whether this is an open route of an earlier version, and the current version limits access on more routes than that
+ * version.
+ */
 function evadesNewGuard({ service, version, rules }: BalancerRoute): boolean {
   if (version === 0 || limitsAccess(rules)) return false;
   const counts = accessRuleCounts(service);
@@ -125,7 +132,7 @@ const accessRuleCounts = remembered((service: api.DiscoveredService) =>
   ),
 );
 
-/** Masters validate these too. They are checked again because they go into HAProxy's configuration. */
+/** Checks that rules have only safe characters. Masters validate them too, but they go into HAProxy's configuration. */
 const inspected = remembered(({ allow, headers, strip_prefix = '', redirect_to }: Rules) => ({
   isSafe:
     allow.every((one) => /^[\da-f:.]+(?:\/\d{1,3})?$/i.test(one) && isIP(one.split('/')[0]!) !== 0) &&

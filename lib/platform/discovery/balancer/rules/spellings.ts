@@ -1,20 +1,21 @@
-// Applications differ in which spellings of a path they take for the same. A guard must hold whichever way they read one.
+// Makes a guard on a path hold for all its spellings, since applications differ in which spellings they treat as the
+// same path.
 import { index, remembered } from '../../../../base/primitives/index.js';
 import { EnclosingRoutes, isWithin } from '../../../../workloads/spec/ingress/index.js';
 import type { api } from '../../../../protocol/wire/index.js';
 import type { BalancerRoute } from '../routes.js';
 import { isGuarded, limitsAccess, shortHash, type BackendPolicy } from './policy.js';
 
-// Clients choose the text, so no expression here may take more than linear time.
+// Clients choose the path, so no regular expression here may take more than linear time.
 const DECODE = String.raw`regsub("%(25){1,3}([0-9a-f]{2})","%\\2",gi),url_dec,concat(/)`;
 const TIDY = String.raw`regsub("[;?#][^/]*",,g),regsub("[.[:space:]]{0,4}[/\\\\]",/,g),regsub(//+,/,g),lower`;
 
 /** Sets `txn.path` to the path without escapes, parameters, repeated slashes and capitals. The request stays as it is. */
 export const SET_PLAIN_PATH = `http-request set-var(txn.path) 'path,regsub(";[^/]*",,g),${DECODE},${TIDY}'`;
 
-/** Which other spellings of its path a guarded route takes. */
+/** Which other spellings of its path a guarded route matches. */
 export interface Spellings {
-  /** Such as `/admin.json`, which Rails serves as `/admin`. */
+  /** The route also matches suffixes, such as `/admin.json`, which Rails serves as `/admin`. */
   readonly suffixes?: true;
   /** Other teams' paths, which keep their requests. */
   readonly except?: readonly string[];
@@ -26,12 +27,15 @@ export function plainPathCondition(path: string, { suffixes, except }: Spellings
   return except === undefined ? test : `${test} !paths-${shortHash(except)}`;
 }
 
-/** They define what `plainPathCondition` names. */
+/** Returns the `acl` lines for the excepted paths that `plainPathCondition` refers to. */
 export function exceptionLines({ except = [] }: Spellings = {}): string[] {
   return except.map((path) => `acl paths-${shortHash(except)} path,concat(/) -m beg ${path}/`);
 }
 
-/** For the served routes of one frontend. Claims heed case, so one team may have `/api` and another `/API/users`. */
+/**
+ * Returns a function that gives the spellings which a guarded route of this frontend matches. Claims are
+ * case-sensitive, so one team may have `/api` and another `/API/users`.
+ */
 export function takenSpellings(routes: readonly BalancerRoute[]): (guarded: BalancerRoute) => Spellings {
   const enclosing = new EnclosingRoutes<BalancerRoute>();
   const byHost = new Map<string, Set<{ path: string; lower: string; role: string }>>();
@@ -52,7 +56,10 @@ export function takenSpellings(routes: readonly BalancerRoute[]): (guarded: Bala
   };
 }
 
-/** No single reading of `/a/../b` is safe: some applications resolve the dots, and others serve it below `/a`. */
+/**
+ * Returns the lines that refuse ambiguous paths. No reading of `/a/../b` is safe: some applications resolve the dots,
+ * and others serve it below `/a`.
+ */
 export function spellingLines({ isStrict, exactPath }: BackendPolicy): string[] {
   const refuse = 'http-request deny deny_status 400';
   if (isStrict !== true) return [];
@@ -67,13 +74,13 @@ export function spellingLines({ isStrict, exactPath }: BackendPolicy): string[] 
 
 const allowHash = remembered((allow: readonly string[]) => shortHash(allow));
 
-/** For the routes of one frontend: which spellings each must refuse, because of the others. */
+/** Returns a function that says which spellings a route must refuse, because of the other routes of this frontend. */
 export function spellingPolicies(
   routes: readonly BalancerRoute[],
 ): (route: BalancerRoute) => BackendPolicy | undefined {
   const guarded = routes.filter((one) => one.mode === 'http' && isGuarded(one));
   const services = new Set(guarded.map(({ service }) => service));
-  // Two services of a team may run the same application.
+  // Group by team and host, since two services of a team may run the same application.
   const siteKey = ({ service, host }: BalancerRoute): string => `${service.role} ${host}`;
   const sites = new Set(guarded.filter(({ host, path }) => host !== '' && path !== '').map(siteKey));
   const siblings = new Map<api.DiscoveredService, Set<BalancerRoute>>();
@@ -92,7 +99,10 @@ export function spellingPolicies(
   };
 }
 
-/** The application may serve another spelling of the route's path as a part of the wider route. */
+/**
+ * Whether the route lacks an access rule of a wider route, as part of which the application may serve another spelling
+ * of its path.
+ */
 function lacksGuardOf({ path, rules }: BalancerRoute, wider: BalancerRoute): boolean {
   if (!limitsAccess(wider.rules) || !path.toLowerCase().startsWith(`${wider.path.toLowerCase()}/`))
     return false;

@@ -7,28 +7,31 @@ import { lineTimeMs } from '../../../../workloads/display/index.js';
 export interface LogLimits {
   readonly totalBytes: number;
   readonly segmentBytes: number;
-  /** Of the lines that wait for the disk. */
+  /** The most bytes of lines that may wait for the disk. */
   readonly pendingBytes: number;
 }
 
-/** The file `OWNER.OFFSET`. */
+/** One file of a service's log, named `OWNER.OFFSET`. */
 interface Segment {
   readonly offset: number;
   bytes: number;
-  /** False if it may end in a part of a line. */
+  /** False if the file may end in an incomplete line. */
   isAppendable: boolean;
 }
 
 const LIMITS: LogLimits = { totalBytes: 64 << 20, segmentBytes: 1 << 20, pendingBytes: 8 << 20 };
 const FLUSH_MS = 200;
 
-/** One log for each service. At the limit the largest log loses its oldest lines, so a busy service does not displace a quiet one. */
+/**
+ * Keeps an access log for each service. At the size limit the largest log loses its oldest lines, so a busy service
+ * does not displace a quiet one.
+ */
 export class AccessLog {
   droppedLines = 0;
   private readonly directory: string;
   private readonly warn: (text: string) => void;
   private readonly limits: LogLimits;
-  /** By owner, the oldest first. */
+  /** Each owner's segments, the oldest first. */
   private readonly logs: Map<string, Segment[]> = new Map();
   private pending: Map<string, string[]> = new Map();
   private pendingBytes = 0;
@@ -43,7 +46,7 @@ export class AccessLog {
     this.limits = limits;
   }
 
-  /** It drops the lines if the disk is too far behind. */
+  /** Queues lines for the disk, or drops them if the disk is too far behind. */
   append(owner: string, lines: readonly string[]): void {
     const text = `${lines.join('\n')}\n`;
     if (this.pendingBytes + text.length > this.limits.pendingBytes) {
@@ -55,7 +58,7 @@ export class AccessLog {
     this.timer ??= setTimeout(() => void this.flush(), FLUSH_MS).unref();
   }
 
-  /** It never rejects. */
+  /** Writes the queued lines. Never rejects. */
   flush(): Promise<void> {
     this.writing = (this.writing ?? this.findSegments()).then(() => this.writePending());
     return this.writing;
@@ -66,7 +69,7 @@ export class AccessLog {
     const segments = (this.logs.get(owner) ?? []).map((one) => ({ ...one }));
     const end = endOffset(segments);
     const wanted = query.offset ?? (await this.findStart(owner, segments, query));
-    // An offset beyond the end is of a log that was deleted whole.
+    // An offset beyond the end belongs to a log that was deleted entirely, so start again.
     const start = wanted > end ? 0 : wanted;
     for (const segment of segments.filter((one) => one.offset + one.bytes > start)) {
       const offset = Math.max(start, segment.offset);
@@ -94,7 +97,7 @@ export class AccessLog {
     return 0;
   }
 
-  /** Empty if the segment has just been deleted. */
+  /** Reads whole lines from a segment. Returns an empty string if the segment has just been deleted. */
   private async readLines(
     owner: string,
     segment: Segment,

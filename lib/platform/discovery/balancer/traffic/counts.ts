@@ -1,6 +1,6 @@
 import type { api } from '../../../../protocol/wire/index.js';
 
-/** In the order of `RouteTraffic.by_status`. */
+/** The classes by which requests are counted, in the order of `RouteTraffic.by_status`. */
 export const STATUS_CLASSES: readonly string[] = ['none', '1xx', '2xx', '3xx', '4xx', '5xx', 'maintenance'];
 /** The upper bounds of `RouteTraffic.by_duration`. Masters and load balancers of all releases must agree on them. */
 export const DURATION_BOUNDS_MS: readonly number[] = [5, 10, 25, 50, 100, 250, 500, 1000, 2500, 10_000];
@@ -24,12 +24,12 @@ export function addRecent(a: api.RecentRequests, b: api.RecentRequests): api.Rec
   };
 }
 
-/** The requests of one route. Times are from a monotonic clock. */
+/** Counts the requests of one route. Times come from a monotonic clock. */
 export class RouteCounts {
   private readonly byStatus: number[] = STATUS_CLASSES.map(() => 0);
   private readonly byDuration: number[] = [0, ...DURATION_BOUNDS_MS].fill(0);
   private sumMs = 0;
-  /** The newest first. */
+  /** The counts of the recent periods, the newest first. */
   private periods: { number: number; requests: number; client_errors: number; server_errors: number }[] = [];
 
   count(status: number, durationMs: number, inMaintenance: boolean, nowMs: number): void {
@@ -46,7 +46,7 @@ export class RouteCounts {
     period.requests++;
     if (kind === 4) period.client_errors++;
     if (kind === 5) period.server_errors++;
-    // The life of a WebSocket or a TCP connection is no response time.
+    // Record no duration for a WebSocket or a TCP connection, since its lifetime is no response time.
     if (kind < 2) return;
     let bucket = 0;
     while (bucket < DURATION_BOUNDS_MS.length && durationMs > DURATION_BOUNDS_MS[bucket]!) bucket++;

@@ -6,7 +6,7 @@ export interface CountedRoute extends Pick<
   api.RouteTraffic,
   'service' | 'owner' | 'port' | 'host' | 'path' | 'maintenance' | 'closed'
 > {
-  /** Shared by all configurations that have the route. It is empty until the first request. */
+  /** Holds the route's counts, from its first request on. All configurations that have the route share this object. */
   readonly cell: { counts?: RouteCounts };
 }
 
@@ -15,11 +15,14 @@ interface BackendRoutes {
   readonly byHost: Map<string, CountedRoute[]>;
 }
 
-/** Finds the route of a log line among those of one frontend. The backend decides, unless several routes share it. */
+/**
+ * Finds the route of a log line among one frontend's routes: by the backend, or by host and path if routes share a
+ * backend.
+ */
 export class ListenerRoutes {
   private readonly byBackend: Map<string, BackendRoutes> = new Map();
 
-  /** Add the most specific first. */
+  /** Adds a route. The most specific routes must be added first. */
   add(backend: string, route: CountedRoute): void {
     const routes: BackendRoutes = this.byBackend.get(backend) ?? { all: [], byHost: new Map() };
     this.byBackend.set(backend, routes);
@@ -43,7 +46,7 @@ export class ListenerRoutes {
   }
 }
 
-/** `a.b.test`, `*.b.test`, `*.test`, and then empty for any. */
+/** Returns the next wider host: `a.b.test` gives `*.b.test`, then `*.test`, and then an empty string for any host. */
 function widerHost(host: string): string {
   const dot = host.indexOf('.', host.startsWith('*.') ? 2 : 0);
   return dot < 0 ? '' : `*${host.slice(dot)}`;

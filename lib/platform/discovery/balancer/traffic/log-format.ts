@@ -1,15 +1,18 @@
-// The lines of the access log. HAProxy writes tabs, line breaks and all else but printable ASCII in a field as `#XX`, so a
-// client can forge neither a field nor a line.
+// The format of the access log. Within a field, HAProxy writes tabs, line breaks and all other characters outside
+// printable ASCII as `#XX`, so a client can forge neither a field nor a line.
 
-/** What identifies and counts a request comes first, so that counting reads only the start of a line. */
+/** The fields that identify and count a request come first, so that counting reads only the start of a line. */
 const FIELDS = {
   http: '%b %hr %ST %Ta %HPO %HM %ci %s %B %[date(0,ms)]',
   tcp: '%b {|} 0 %Tt - TCP %[var(sess.client)] %s %B %[date(0,ms)]',
 };
-/** A pipe takes a write of up to 4096 bytes whole or not at all. The longest escaped fields fit too. */
+/**
+ * The limit of a log line, which fits the longest escaped fields. A pipe takes a write of up to 4096 bytes whole or not
+ * at all.
+ */
 export const LONGEST_LINE = 4090;
 
-/** For a frontend. `tag` is the first field. */
+/** Returns a frontend's logging configuration. `tag` becomes the first field of each line. */
 export function logLines(mode: 'http' | 'tcp', tag: string): string[] {
   return [
     `log stdout len ${LONGEST_LINE} format raw local0`,
@@ -25,7 +28,7 @@ export function logLines(mode: 'http' | 'tcp', tag: string): string[] {
   ];
 }
 
-/** Tomcat puts session ids into paths, as in `/cart;jsessionid=1`. */
+/** Removes path parameters from a log line, since Tomcat puts session ids there, as in `/cart;jsessionid=1`. */
 export function withoutPathParameters(line: string, pathAt: number): string {
   if (!line.includes(';', pathAt)) return line;
   return line.slice(0, pathAt) + line.slice(pathAt).replaceAll(/;[^/\t]*/g, '');

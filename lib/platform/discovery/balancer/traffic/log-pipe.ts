@@ -5,22 +5,32 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { runTool } from '../../../../base/tools/index.js';
 import { LONGEST_LINE } from './log-format.js';
 
-/** In HAProxy's private directory. It is HAProxy's stdout, and has a name so that a later `tepui lb` can go on reading. */
+/**
+ * The pipe in HAProxy's private directory that is its stdout. It is a named pipe, so that a later `tepui lb` can go on
+ * reading.
+ */
 const LOG_PIPE = 'access';
 const READ_BYTES = 65_536;
-/** Node has no fcntl. 1031 is Linux's F_SETPIPE_SZ, and 1 MiB is the most for an ordinary user. */
+/**
+ * A Perl script that enlarges the pipe, since Node has no fcntl. 1031 is F_SETPIPE_SZ, and 1 MiB is an ordinary user's
+ * limit.
+ */
 const ENLARGE = 'open(my $pipe, "+<", $ARGV[0]) or exit 1; fcntl($pipe, 1031, 1048576) or exit 1';
 const PAUSE_MS = { large: 20, small: 2 };
 
-/** A new descriptor of the pipe, if the directory has one. It is also a reader, so that no write fails for lack of one. */
+/**
+ * Opens the directory's pipe, if it has one. The descriptor is also open for reading, so that no write fails for lack
+ * of a reader.
+ */
 export function openLogPipe(directory: string): number | undefined {
   const file = path.join(directory, LOG_PIPE);
   return existsSync(file) ? openSync(file, constants.O_RDWR | constants.O_NONBLOCK) : undefined;
 }
 
 /**
- * Calls back with batches of whole lines, until the result is called. It pauses after each batch, since a wake-up for each line
- * would cost as much as the request. HAProxy drops the lines that do not fit into the pipe, and never waits.
+ * Calls `onLines` with batches of whole lines, and resolves with a function that stops. It pauses after each batch,
+ * since a wake-up for each line would cost as much as the request. HAProxy never waits, but drops the lines that do not
+ * fit into the pipe.
  */
 export async function readLogPipe(
   directory: string,
@@ -47,7 +57,7 @@ export async function readLogPipe(
   const options = { fd, readable: true, writable: false, onread: { buffer, callback } };
   const socket: Socket = new Socket(options);
   return async () => {
-    // For the lines that came during the last pause.
+    // Wait for the lines that came during the last pause.
     await delay(2 * pauseMs);
     socket.destroy();
   };

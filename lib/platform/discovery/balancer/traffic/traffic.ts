@@ -14,7 +14,7 @@ const MOST_REPORTED = 5000;
 const UNUSED = { by_status: [], by_duration: [], duration_sum_ms: 0 };
 
 interface Configuration {
-  /** By tag. */
+  /** The routes of each frontend, by its tag. */
   readonly listeners: Map<string, ListenerRoutes>;
   readonly routes: Map<string, CountedRoute>;
   readonly httpsPort: number;
@@ -28,13 +28,16 @@ export class BalancerTraffic {
   private readonly haproxy: Haproxy;
   private readonly log: AccessLog;
   private readonly sharedPort: number;
-  /** The one in force comes first. */
+  /** The configurations that workers may still run, the current one first. */
   private loaded: Configuration[] = [];
   private loading: Configuration | undefined;
   private closePipe: (() => Promise<void>) | undefined;
-  /** HAProxy is asked for its dropped lines only if it has written some since it last answered. */
+  /**
+   * Counts the batches of lines, so that HAProxy is asked for its dropped lines only if it has logged since its last
+   * answer.
+   */
   private readonly batches = { read: 0, checked: 0 };
-  /** The lines that did not fit into the pipe: of the current worker, and of all. */
+  /** The lines that did not fit into the pipe: `ofWorker` for the current worker, and `total` for all workers. */
   private dropped = { pid: '', ofWorker: 0, total: 0 };
 
   constructor(haproxy: Haproxy, log: AccessLog, sharedPort: number) {
@@ -43,7 +46,7 @@ export class BalancerTraffic {
     this.sharedPort = sharedPort;
   }
 
-  /** `load` gets the plan with its `logTags`, and has HAProxy run it. */
+  /** Adds `logTags` to the plan, and passes it to `load`, which has HAProxy run it. */
   async load(plan: BalancerPlan, load: (tagged: BalancerPlan) => Promise<void>): Promise<void> {
     const next: Configuration = { listeners: new Map(), routes: new Map(), httpsPort: plan.https?.port ?? 0 };
     const backends = new Map(plan.backends.map((one) => [one.name, one]));
@@ -84,11 +87,14 @@ export class BalancerTraffic {
     this.closePipe ??= await readLogPipe(this.haproxy.directory, (text) => this.take(text));
     await this.countDropped();
     await load({ ...plan, logTags: tags });
-    // A worker with a long connection may outlive many later ones. Its last lines then count as dropped.
+    // A worker with a long connection may outlive the kept configurations. Its last lines then count as dropped.
     this.loaded = [next, ...this.loaded.slice(0, MOST_OLD_WORKERS)];
   }
 
-  /** It never rejects. */
+  /**
+   * Answers a master's question for the counts or a page of the log. Never rejects: a failure becomes the answer's
+   * `fault`.
+   */
   async answer(
     { id, master, owner, log }: api.BalancerQuestion,
     outcomes: BalancerPlan['outcomes'],
@@ -109,7 +115,7 @@ export class BalancerTraffic {
     await this.log.flush();
   }
 
-  /** The hot path. Lines of no route, such as those of readiness checks, are left out. */
+  /** Counts and stores a batch of lines, on the hot path. Lines of no route, such as readiness checks, are left out. */
   private take(text: string): void {
     const nowMs = performance.now();
     const byOwner = new Map<string, string[]>();
@@ -180,7 +186,7 @@ export class BalancerTraffic {
   }
 }
 
-/** The digits from `start` on. HAProxy's -1 for "none" gives 0. */
+/** Parses the digits from `start` on. HAProxy's -1 for "none" gives 0. */
 function numberAt(line: string, start: number): number {
   let value = 0;
   for (let at = start; ; at++) {
