@@ -60,14 +60,14 @@ export function commandWarnings(spec: Spec): Problem[] {
   });
 }
 
-/** Operators that no shell reads, and variables of ports that a shell will not find. */
+/** Warns of shell operators in commands that no shell reads, and of port variables that the spec does not set. */
 export function shellWarnings(spec: Spec): Problem[] {
   const inCommands = eachCommand(spec, (command, _, container) => {
     if (typeof command === 'string') return unsetPort(spec, container, command);
     return startsShell(command) ? unsetPort(spec, container, command.join('\n')) : strayOperator(command);
   });
   const inArgs = containersOf(spec).flatMap(({ args = [] }, index) => {
-    // The entrypoint may be a shell.
+    // Skip arguments that begin with -c, since the entrypoint is then probably a shell.
     const text = args[0] !== '-c' && strayOperator(args);
     return text === false ? [] : { path: [...containerPath(index), 'args'], text };
   });
@@ -87,7 +87,7 @@ function unsetPort(
   { env, envTemplates, secrets, image }: ContainerSpec,
   line: string,
 ): string | false {
-  // An image that is given no ports may well have such a variable of its own.
+  // If the spec has no ports, the image may well set such a variable itself.
   if (image !== undefined && spec.ports.length === 0) return false;
   const named = spec.ports.map(({ name }) => portVariable(name));
   const given = new Set([...named, ...named.map((_, i) => `PORT${i}`)]);
@@ -109,11 +109,14 @@ function namesVariable(value: string, { env, secrets }: ContainerSpec): boolean 
   );
 }
 
-/** The variables that an instance is given. */
+/** Matches a reference to one of the variables that Tepui sets for an instance. */
 const OWN_VARIABLE = /\$[{(]?(?:PORT(?:\d+|_\w+)?|HOST|TEPUI_\w+|MESOS_SANDBOX)\b/;
 const SUBSTITUTION = /^\$\{[A-Z_][A-Z\d_]*(?::?[-?][^}]*)?\}$|\$\{?PATH\b/;
 
-/** Only a shell replaces `$NAME`. A variable that a command names may be meant for `eval`, and an argument for `sh -c`. */
+/**
+ * Warns of `$NAME` in places where no shell replaces it. It skips a variable that the command names, which may be meant
+ * for `eval`, and the arguments of `sh -c`.
+ */
 export function variableWarnings(spec: Spec): Problem[] {
   return containersOf(spec).flatMap((container, index) => {
     const { command = [], args = [], env } = container;

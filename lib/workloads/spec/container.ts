@@ -1,4 +1,4 @@
-/** What one process of an instance or a run is made of. */
+/** The schema of one container or process, in an instance of a service or in a run of a job. */
 import { z } from 'zod';
 import { healthCheck, readinessCheck } from './checks.js';
 import { dockerFields } from './docker-options.js';
@@ -45,7 +45,10 @@ const file = z.strictObject({
   executable: z.boolean().default(false).describe('Whether the file is made executable.'),
 });
 
-/** Docker's. All but `ro` and `nocopy` ask for what is so anyway, or for SELinux labels, which agents do not use. */
+/**
+ * The accepted options of Docker's mounts. Only `ro` and `nocopy` have an effect: the others ask for the default, or
+ * for SELinux labels, which agents do not use.
+ */
 const MOUNT_OPTIONS = new Set([
   'ro',
   'rw',

@@ -3,7 +3,7 @@ import { seconds } from './fields.js';
 import { refusing } from './workload.js';
 
 export const DEFAULT_MAX_LOSS = 60;
-/** A writer that is cut off goes on until its lease ends, which alone takes about half of this. */
+/** The lowest `maxLoss`, in seconds. A primary that is cut off writes until its lease ends, which takes half of this. */
 const LEAST_MAX_LOSS = 30;
 
 /** The keys of a volume that has copies on other agents. */

@@ -20,7 +20,7 @@ const ULIMITS =
     ' ',
   );
 const MOST_SYSCTLS = 64;
-/** Linux has no more process ids. */
+/** The highest `maxPids`, which is the number of process ids that Linux has. */
 export const MOST_PIDS = 4_194_304;
 /** The keys that tune a container's processes, and do not change what it does. */
 export const TUNING_KEYS = ['maxPids', 'oomScoreAdj', 'useAgentHostname', 'secretPermissions'] as const;
@@ -159,7 +159,7 @@ const RIVALS: Partial<Record<DockerKey, 'user' | 'capabilities'>> = {
   capDrop: 'capabilities',
 };
 
-/** Those that do not have their default. */
+/** Returns the keys of `dockerFields` that differ from their defaults. */
 export function dockerKeysInUse(one: Options): DockerKey[] {
   return (Object.keys(dockerFields) as DockerKey[]).filter((key) => {
     const value = one[key] ?? false;
@@ -167,7 +167,7 @@ export function dockerKeysInUse(one: Options): DockerKey[] {
   });
 }
 
-/** Infinity stands for unlimited. */
+/** Returns the soft and hard value of a ulimit, with Infinity for unlimited. */
 export function ulimitRange(limit: Options['ulimits'][string]): { soft: number; hard: number } {
   const { soft, hard } = typeof limit === 'number' ? { soft: limit, hard: limit } : limit;
   return { soft: soft < 0 ? Infinity : soft, hard: hard < 0 ? Infinity : hard };

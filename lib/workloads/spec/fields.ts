@@ -1,4 +1,4 @@
-/** Kinds of value that several keys share. The reader converts `10s`, `4G` and `75%` by their `unit`. */
+/** The schemas of values that several keys share. The reader of files converts `10s`, `4G` and `75%` by their `unit`. */
 import { z } from 'zod';
 import { PLAIN_ISSUES } from '../../base/documents/index.js';
 
@@ -17,7 +17,7 @@ export const share = z.number().min(0).max(1).meta({ unit: 'share' });
 
 export const portNumber = z.int().min(1).max(65_535);
 
-/** Text that reaches a process, which cannot take a NUL. */
+/** Text that is passed to a process, and so cannot contain a NUL. */
 export const text = z
   .string()
   .max(100_000)
@@ -46,22 +46,22 @@ function hierarchical(part: RegExp, rule: string) {
     .refine((name) => name.split('/').every((one) => part.test(one) && !one.includes('..')), rule);
 }
 
-/** `shop/web`. Marathon's leading slash is dropped. */
+/** The name of a service, such as `shop/web`. Marathon's leading slash is dropped. */
 export const serviceName = hierarchical(
   NAME_PART,
   'must be lower-case letters, digits, dashes and dots, with slashes between groups, such as web or shop/web',
 );
 
-/** Jobs have no DNS names, so they may have the capitals and underscores that Chronos allows. */
+/** The name of a job. Jobs have no DNS names, so they may have the capitals and underscores that Chronos allows. */
 export const jobName = hierarchical(
   JOB_NAME_PART,
   'must be letters, digits, dashes, underscores and dots, with slashes between groups, such as db/backup',
 );
 
-/** No service has a colon in its name. */
+/** The prefix that marks a job in a list of services. It is unambiguous, since no service has a colon in its name. */
 export const JOB_PREFIX = 'job:';
 
-/** `db`, or `job:migrate`. */
+/** A reference to a service or a job, such as `db` or `job:migrate`. */
 export const dependency = z
   .string()
   .max(200 + JOB_PREFIX.length)
@@ -87,12 +87,15 @@ export const sandboxPath = line.refine(
   'must be a path inside the sandbox, such as conf/app.yaml, without a leading slash, . or ..',
 );
 
-/** A list whose items may contain commas. One value in its place is a list of one. */
+/** Returns the schema of a list whose items may contain commas. A single value is read as a list of one item. */
 export function listOf<T extends z.ZodType>(item: T, max: number) {
   return z.array(item).max(max).meta({ wholeItems: true });
 }
 
-/** A section that also has a one-line form. `expand` gives the section that the line stands for, or refuses it. */
+/**
+ * Returns the schema of a section that also has a one-line form. `expand` converts the line to the section, or refuses
+ * it.
+ */
 export function withShortForm<T extends z.ZodType>(
   section: T,
   expand: (short: string, refuse: (message: string) => void) => unknown,

@@ -1,12 +1,12 @@
-/** Jobs whose tasks start together or not at all. */
+/** The key `gang`, for jobs whose tasks start together or not at all. */
 import { z } from 'zod';
 import { command, line, seconds } from './fields.js';
 import type { Refuse } from './workload.js';
 
-/** The records of all ranks fit one commit, and their addresses fit one environment variable. */
+/** The most tasks in a gang. The records of all ranks must fit in one commit, and their addresses in one variable. */
 export const MOST_RANKS = 512;
 
-/** Each rank's variables list the named ports of all. */
+/** The most named ports of all ranks together, which each rank's variables list. */
 const MOST_PORTS_IN_ALL = 2048;
 
 const section = z.strictObject({
@@ -35,7 +35,7 @@ export type GangSpec = z.output<typeof section>;
 export const gang = z
   .union([z.boolean(), section])
   .transform((value) => (value === true ? section.parse({}) : value || undefined))
-  // The other ranks of an MPI job wait until they are stopped.
+  // An MPI job always ends with rank 0, because its other ranks wait until they are stopped.
   .transform((value): GangSpec | undefined => (value?.mpi ? { ...value, until: 'rankZero' } : value))
   .optional()
   .describe(

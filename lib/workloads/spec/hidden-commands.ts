@@ -1,4 +1,5 @@
-// Compose fills variables into commands, and a stored spec does not say where. So every command is hidden whole.
+// Hides every command of a spec as a whole. Compose fills variables into commands, and a stored spec does not say
+// where.
 import type { KeyPath } from '../../base/documents/index.js';
 import { HIDDEN_VALUE } from '../../base/primitives/index.js';
 import type { Spec } from './parse.js';

@@ -1,4 +1,5 @@
-// A package's settings end up in its variables and files, so the record of its installation must hide them too.
+// Hides the settings in the record of a package's installation, because they end up in the package's variables and
+// files.
 import { z } from 'zod';
 import { isTooDeep } from '../../base/documents/index.js';
 import { HIDDEN_VALUE } from '../../base/primitives/index.js';
@@ -10,7 +11,7 @@ type Annotations = Readonly<Record<string, string>>;
 const values = z.record(z.string(), z.unknown());
 const recordSchema = z.looseObject({ settings: values, params: values });
 
-/** Whoever writes a spec can write any annotation, so one that has another form is ignored. */
+/** Parses a package's annotation. A malformed one is ignored, since whoever writes a spec can write any annotation. */
 function readRecord(annotations: Annotations): z.infer<typeof recordSchema> | undefined {
   const text = annotations[PACKAGE_ANNOTATION];
   if (text === undefined) return undefined;
@@ -22,7 +23,10 @@ function readRecord(annotations: Annotations): z.infer<typeof recordSchema> | un
   }
 }
 
-/** Hides the texts and lists that the user has set. A client needs those that the endpoints and commands use, so they stay. */
+/**
+ * Hides the text and list settings that the user has set. Those that the package's endpoints and commands use stay
+ * visible, because a client needs them.
+ */
 export function withHiddenSettings(annotations: Annotations): Annotations {
   const record = readRecord(annotations);
   if (record === undefined) return annotations;

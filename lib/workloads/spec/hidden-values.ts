@@ -1,5 +1,5 @@
-// A spec for a caller who may not see its variables, files and commands. A stored spec does not say which variables came from an
-// `env_file`, so all values are hidden.
+// Hides a spec's variables, files and commands from a caller who may not see them. All values are hidden, because a
+// stored spec does not say which variables came from an `env_file`.
 import type { KeyPath, Problem } from '../../base/documents/index.js';
 import { HIDDEN_VALUE, withHiddenLabels } from '../../base/primitives/index.js';
 import { withoutKeptVariables } from './chronos/kept-fields.js';
@@ -10,7 +10,10 @@ import { withoutWrittenVariables } from './marathon/written.js';
 import type { Spec } from './parse.js';
 import { containerPath, containersOf } from './views.js';
 
-/** These stand for an archive, and for the id with which any task can fetch one. The schema accepts both. */
+/**
+ * Placeholders for a bundle's data, and for an upload's id, with which any task could fetch it. The schema accepts
+ * both.
+ */
 const HIDDEN_DATA = 'hidden==';
 const HIDDEN_UPLOAD = '0'.repeat(32);
 
@@ -38,7 +41,7 @@ export function withHiddenValues(stored: Spec): Spec {
   return { ...service, ...bundle, ...upload, sidecars, annotations: withHiddenSettings(service.annotations) };
 }
 
-/** Keeps a spec that was read with hidden values from running with the placeholders. */
+/** Refuses the placeholders of hidden values, so that a spec which was read with them cannot be applied. */
 export function hiddenValueRefusals(spec: Spec): Problem[] {
   const paths = containersOf(spec).flatMap((one, i): KeyPath[] => [
     ...(['env', 'envTemplates'] as const).flatMap((key) =>

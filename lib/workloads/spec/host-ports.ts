@@ -1,7 +1,10 @@
 import type { JobSpec } from './job.js';
 import type { ServiceSpec } from './service.js';
 
-/** Whether it has a `hostPort`, and an admin may choose one that no agent offers. A stateful instance must reserve its ports. */
+/**
+ * Returns whether a spec has a `hostPort` for which an admin may choose a port that no agent offers. A stateful service
+ * does not qualify, since its instances must reserve their ports.
+ */
 export function canMapAnyPort(spec: ServiceSpec | JobSpec): boolean {
   return (
     spec.kind === 'service' &&

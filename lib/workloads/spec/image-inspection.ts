@@ -19,7 +19,7 @@ export async function inspectImage(
   { image = '', role, user = '', constraints }: Spec,
   list: ListImageVolumes,
 ): Promise<ImageInspection> {
-  // With constraints, only the agents that meet them need to reach the registry.
+  // With constraints, try all agents, since perhaps only those that meet the constraints can reach the registry.
   const mostAgents = constraints.length === 0 ? LIMITS.agents : Infinity;
   let attempt = 0;
   try {

@@ -1,4 +1,4 @@
-/** The one definition of services and jobs. The SDK and the CLI use it too. */
+/** The one definition of services and jobs, which the masters, the SDK and the CLI share. */
 export { keyed, type Problem } from '../../base/documents/index.js';
 export { withoutDefaults } from './brief.js';
 export { canonicalJson, instanceHash } from './canonical.js';

@@ -119,7 +119,8 @@ export const jobSchema = fields.transform((spec, context) => {
   const hasShared = spec.sharedVolumes.length > 0;
   if (hasShared && spec.volumesFrom !== undefined)
     refuse(['volumesFrom'], 'does not go with sharedVolumes: remove one');
-  // MPI's daemons start programs for whoever connects, and only the cluster network has access rules.
+  // An MPI job defaults to the cluster network, the only one with access rules. MPI's daemons start programs for any
+  // client.
   const isGuarded = spec.gang?.mpi === true && spec.network === undefined;
   const network = checkWorkload(isGuarded ? { ...spec, network: CLUSTER_NETWORK } : spec, refuse);
   checkGang(spec, network, refuse);

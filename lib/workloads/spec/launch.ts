@@ -4,7 +4,10 @@ import { lookupProblems } from './lookup-rules.js';
 import type { Spec } from './parse.js';
 import { containerPath, containersOf } from './views.js';
 
-/** Why no cluster could launch a valid spec, as far as that shows without the masters' validation of tasks. */
+/**
+ * Returns the reasons why no cluster could launch a valid spec, as far as they show without the masters' task
+ * validation.
+ */
 export function launchProblems(spec: Spec): Problem[] {
   const containers = containersOf(spec);
   const problems = lookupProblems(spec);

@@ -1,4 +1,4 @@
-/** What follows from `lookups` and `onChange`. */
+/** The rules for a spec's `lookups` and `onChange`. */
 import type { Problem } from '../../base/documents/index.js';
 import { onChange, type OnChange } from './lookups.js';
 import type { Spec } from './parse.js';
@@ -10,12 +10,12 @@ export function onChangeOf(spec: Spec): OnChange {
   return (spec.kind === 'service' ? spec.onChange : undefined) ?? USUAL;
 }
 
-/** Whether an instance returns to its address. In the cluster network each task has its own. */
+/** Returns whether a restarted instance gets its old address. In the cluster network each task gets a new one. */
 export function keepsAddresses(spec: Spec): boolean {
   return spec.kind === 'service' && spec.stateful && spec.network !== 'cluster';
 }
 
-/** What cannot work in a spec, whichever other services there are. */
+/** Returns the problems of a spec's lookups that do not depend on which other services exist. */
 export function lookupProblems(spec: Spec): Problem[] {
   if (spec.kind === 'job') return [];
   const reactions = onChangeOf(spec);

@@ -1,4 +1,7 @@
-/** The endpoints of other services that templates see, and what happens when they or a secret change. */
+/**
+ * The keys `lookups`, which gives templates the endpoints of other services, and `onChange`, which says what happens
+ * when those or a secret change.
+ */
 import { z } from 'zod';
 import { label, seconds, serviceName, withShortForm } from './fields.js';
 

@@ -12,16 +12,16 @@ import { containerPath, containersOf, volumePaths } from './views.js';
 type Mount = ContainerSpec['mounts'][number];
 
 const ARCHIVE = /\.(?:tar|tgz|tbz2|txz|zip|gz|bz2|xz)$/i;
-/** What a shell or Compose would look up on the author's host. */
+/** Matches a source that a shell or Compose would look up on the author's host. */
 const LOCAL_PATH = /^(?:\.\.?(?:\/|$)|[~$])/;
 const OPTIONS_AT_END = /(?:^|:)(?:ro|rw)(?:,\w+)*$|:(?:z|cached|delegated|consistent|nocopy)(?:,\w+)*$/i;
 
-/** Below these, each of a pod's 16 containers has a bit for the sources that it mounts. */
+/** The bits for `PathMarks`. In `CONTAINERS`, each of a pod's 16 containers has one bit for the sources that it mounts. */
 const MARK = { CONTAINERS: 0xffff, WRITTEN: 1 << 16, VOLUME: 1 << 17, FETCHED: 1 << 18 };
 
 /**
- * `unknown` is a directory that an archive may hold, or one through which no container of a pod writes to another.
- * `part` is inside or above a volume of a pod, whose containers can mount only whole volumes.
+ * What a mount finds at its source. `unknown` is a directory that an archive may hold, or that no container of a pod
+ * writes for another. `part` lies inside or above a volume of a pod, whose containers can mount only whole volumes.
  */
 type Content = 'provided' | 'unknown' | 'empty' | 'part';
 
@@ -33,7 +33,7 @@ export function isArchive(uri: ContainerSpec['uris'][number]): boolean {
   return uri.extract && ARCHIVE.test(fetchedName(uri));
 }
 
-/** Returns what a mount of the spec will find at its source. */
+/** Returns a function that tells what a mount of the spec will find at its source. */
 function contentFinder(spec: Spec): (mount: Mount) => Content {
   const containers = containersOf(spec);
   const isPod = containers.length > 1;
@@ -59,7 +59,8 @@ function contentFinder(spec: Spec): (mount: Mount) => Content {
   }
   const volumes = new Set(volumePaths(spec).map((volume) => `/${volume}`));
   const hasArchive = spec.uris.some(isArchive);
-  // For Mesos a relative source is a directory of the sandbox, and for Docker a volume that keeps its data.
+  // In Mesos's containerizer a relative source is meant as scratch space, whereas in Docker it is a volume that keeps
+  // data.
   const isScratch = spec.kind === 'service' && hasMesosContainer(spec);
   return ({ source }) => {
     const found = marks.overlapping(source);
@@ -137,7 +138,10 @@ export function mountWarnings(spec: Spec): Problem[] {
   return [...unknown, ...unusedVolumes(spec)];
 }
 
-/** An image writes where it always does. It finds a volume in the sandbox only if a mount or a setting leads there. */
+/**
+ * Warns of volumes that no mount or setting refers to. An image would not find such a volume, and would write
+ * elsewhere.
+ */
 function unusedVolumes(spec: Spec): Problem[] {
   const containers = containersOf(spec);
   if (spec.kind === 'job' || containers.some(({ image }) => image === undefined)) return [];

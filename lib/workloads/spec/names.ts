@@ -1,13 +1,13 @@
-/** What a service in the cluster network is called, and who may connect to it. */
+/** The keys for a service's names in the cluster network, and for who may connect to it. */
 import { z } from 'zod';
 import { roleFault } from '../../base/resources/index.js';
 import { dependency, label, line, seconds } from './fields.js';
 import { refuseRepeats, type Refuse } from './workload.js';
 
-/** As in lib/protocol/wire, which this module cannot import. */
+/** The name of the cluster network. It repeats a constant of lib/protocol/wire, which this module cannot import. */
 export const CLUSTER_NETWORK = 'cluster';
 
-/** Compose allows underscores, and resolvers pass them on. */
+/** Matches an alias. Underscores are allowed, because Compose allows them and resolvers pass them on. */
 export const ALIAS = /^[a-z\d][\w-]{0,62}(?:\.[a-z\d][\w-]{0,62})*$/;
 
 const role = line.superRefine((name, context) => {

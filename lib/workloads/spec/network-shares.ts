@@ -7,7 +7,7 @@ const SOURCES = {
   cifs: { form: /^\/\/[\w.:-]+\/[^/,][^,]*$/, example: '//HOST/SHARE, such as //nas/media' },
 };
 const PASSWORD_OPTION = /^\s*(?:pass(?:word|wd)?2?=|user(?:name)?=.*%)/i;
-/** With these, `mount` would succeed without the share, or change the share's files. */
+/** Matches the refused options, with which `mount` would succeed without the share, or change the share's files. */
 const REFUSED_OPTION = /^(?:bg|nofail|r?bind|move|remount|loop|x-mount\.\w+)(?==|$)/i;
 
 const absolutePath = line.refine(

@@ -1,13 +1,13 @@
-/** A copy of a service or a job in which one command runs, as with `docker compose run`. */
+/** Builds the spec of a temporary copy of a service or job, in which one command runs, as with `docker compose run`. */
 import { JOB_PREFIX } from './fields.js';
 import type { JobSpec } from './job.js';
 import type { ServiceInput, ServiceSpec } from './service.js';
 import { workloadFields } from './workload.js';
 
-/** An annotation: how many words of `command` are a Compose file's `entrypoint`. */
+/** The annotation that says how many words of `command` are a Compose file's `entrypoint`. */
 export const ENTRYPOINT_WORDS = 'compose.entrypoint-words';
 
-/** What would take the service's traffic, names or place, wait for something, or end the copy early. */
+/** The keys that a copy omits, because they would take the service's traffic, names or place, or delay or end the copy. */
 const LEFT_OUT: ReadonlySet<string> = new Set<keyof ServiceSpec>([
   'aliases',
   'subsets',
@@ -29,7 +29,7 @@ const LEFT_OUT: ReadonlySet<string> = new Set<keyof ServiceSpec>([
   'preempt',
 ]);
 
-/** It has the service's image, variables, files, shared volumes and networks, and only waits. */
+/** Returns the spec of an idle copy with the workload's image, variables, files, shared volumes and networks. */
 export function oneOffCopy(spec: ServiceSpec | JobSpec, name: string): ServiceInput {
   const kept = Object.fromEntries(
     Object.entries(spec).filter(
@@ -50,7 +50,10 @@ export function oneOffCopy(spec: ServiceSpec | JobSpec, name: string): ServiceIn
   };
 }
 
-/** Services admit a job by its name, which its copy lacks. So the copy joins each network whose members all admit the job. */
+/**
+ * Returns the networks whose services all admit the job. The job's copy joins these, because services admit a job by
+ * its name, which the copy lacks.
+ */
 export function networksOpenTo(job: JobSpec, services: readonly ServiceSpec[]): string[] {
   const open = new Map<string, boolean>();
   for (const { allowFrom } of services) {
@@ -60,7 +63,10 @@ export function networksOpenTo(job: JobSpec, services: readonly ServiceSpec[]): 
   return [...open.keys()].filter((network) => open.get(network));
 }
 
-/** What goes before the command. The agent adds the image's entrypoint if the spec has no `command`. */
+/**
+ * Returns the words of a Compose `entrypoint`, which go before the command. If the spec has no `command`, the agent
+ * adds the image's entrypoint.
+ */
 export function writtenEntrypoint({ command, annotations }: ServiceSpec | JobSpec): string[] {
   return Array.isArray(command) ? command.slice(0, Number(annotations[ENTRYPOINT_WORDS] ?? 0)) : [];
 }

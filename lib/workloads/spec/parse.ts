@@ -50,7 +50,8 @@ export function checkSpec(value: unknown): Checked {
       problems: problemsOf(result.error.issues.slice(0, MAX_ISSUES), shapeOfKind(kind)).map(withRoutesAdvice),
     };
   if (result.data.kind === 'volume') return checkSpec(toStoredForm(result.data));
-  // The stored form is the smaller one, and takes longer to make.
+  // The limit applies to the stored form, which is smaller but slower to make. So make it only if the full form is too
+  // large.
   const tooLarge =
     sizeProblem(JSON.stringify(result.data)) &&
     sizeProblem(JSON.stringify(withoutLaterDefaults(result.data)));
@@ -85,8 +86,8 @@ export function parseSpec(input: unknown): Spec {
 }
 
 /**
- * What the JSON of a spec says about whose it is, without validating the rest. Null if that part is invalid.
- * Throws INVALID_ARGUMENT for a text that is too long or not JSON.
+ * Returns the kind, name and role in a spec's JSON without validating the rest, or null if those are invalid. Throws
+ * INVALID_ARGUMENT for a text that is too long or not JSON.
  */
 export function identityOf(text: string): Pick<Spec, 'kind' | 'name' | 'role'> | null {
   const given = fromJson(text);

@@ -1,13 +1,13 @@
 import path from 'node:path';
 
 interface Node {
-  /** The marks of this path, and those of all paths inside it. */
+  /** `own` has the marks of this path, and `inside` those of all paths inside it. */
   own: number;
   inside: number;
   children?: Map<string, Node>;
 }
 
-/** Bit masks on paths in a sandbox. A lookup takes time for its own path only, however many there are. */
+/** A trie of paths in a sandbox, each marked with bits. A lookup's time does not depend on the number of marked paths. */
 export class PathMarks {
   private readonly root: Node = { own: 0, inside: 0 };
 
@@ -22,7 +22,7 @@ export class PathMarks {
     node.own |= bits;
   }
 
-  /** The marks of this path, of those inside it, and of those that it is inside. */
+  /** Returns the combined marks of this path, of the paths inside it, and of its ancestors. */
   overlapping(file: string): number {
     let [node, bits] = [this.root, this.root.own];
     for (const name of namesOf(file)) {

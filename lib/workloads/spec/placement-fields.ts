@@ -1,4 +1,4 @@
-// The attributes and properties of agents that a spec names.
+// Checks the attributes and properties of agents that a spec's placement rules name.
 import type { KeyPath, Problem } from '../../base/documents/index.js';
 import { fieldFault } from './constraints/index.js';
 import type { Spec } from './parse.js';
@@ -6,7 +6,7 @@ import type { Spec } from './parse.js';
 interface FieldUse {
   readonly path: KeyPath;
   readonly field: string;
-  /** The rule keeps tasks off some agents, so it is sound before there are any. */
+  /** Whether the rule only keeps tasks off matching agents, and so makes sense even if no agent has the field. */
   readonly avoids?: boolean;
 }
 
@@ -28,7 +28,7 @@ function fieldUses(spec: Spec): FieldUse[] {
   ];
 }
 
-/** Fields that no agent can have. The schema refuses them only in constraints and affinities. */
+/** Warns of fields that no agent can have. The schema refuses them only in constraints and affinities. */
 export function fieldWarnings(spec: Spec): Problem[] {
   return fieldUses(spec).flatMap(({ path, field }) => {
     const text = fieldFault(field);
@@ -37,11 +37,11 @@ export function fieldWarnings(spec: Spec): Problem[] {
 }
 
 export interface AbsentField extends Problem {
-  /** The rule only has no effect, and may be meant for another cluster or for later agents. */
+  /** Whether the rule merely has no effect. It may be meant for another cluster or for later agents. */
   readonly isAdvice: boolean;
 }
 
-/** Fields that no agent of a cluster has. */
+/** Warns of fields that no agent of the cluster has. */
 export function absentFieldWarnings(
   spec: Spec,
   isPresent: (field: string) => boolean,
@@ -52,7 +52,7 @@ export function absentFieldWarnings(
     const meant = findSimilar(field);
     const isProperty = field.startsWith('@');
     const isRequired = avoids !== true && (path[0] === 'constraints' || path[0] === 'gang');
-    // A spread over `@zone` is spelt correctly, and does no harm in a cluster without zones.
+    // Do not warn of a harmless rule, such as a spread over `@zone` in a cluster without zones.
     if (meant === undefined && (avoids === true || (isProperty && !isRequired))) return [];
     const harm = isRequired ? 'no task can start' : 'this has no effect';
     const remedy =

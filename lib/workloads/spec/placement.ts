@@ -1,4 +1,4 @@
-/** Where instances and runs may go. */
+/** The keys that say on which agents instances and runs may be placed. */
 import { z } from 'zod';
 import { constraintFault } from './constraints/index.js';
 import { line, listOf, serviceName, withShortForm } from './fields.js';
@@ -20,7 +20,7 @@ function checkRule(
   if (message !== null) context.addIssue({ code: 'custom', message });
 }
 
-/** `rack LIKE a.*`, or with colons as in Marathon's UI. */
+/** Expands the short form of a rule, such as `rack LIKE a.*`. Colons may separate the parts, as in Marathon's UI. */
 function expand(short: string): object {
   const [, field, operator, value] =
     /^([^\s:]+)(?:[\s:]+([^\s:]+)(?:[\s:]\s*(.+))?)?$/s.exec(short.trim()) ?? [];

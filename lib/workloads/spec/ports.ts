@@ -3,7 +3,7 @@ import { label, labels, line, portNumber, withShortForm } from './fields.js';
 import { ruleFields } from './route-rules.js';
 
 export const MOST_PORTS = 256;
-/** Each has a record, and a share of the CA's rate limits. */
+/** The most ACME host names in one spec. Each needs a stored record, and counts against the CA's rate limits. */
 export const MOST_ACME_HOSTS = 100;
 
 export const HOST_NAME = /^(?:\*\.)?[a-z\d](?:[a-z\d-]*[a-z\d])?(?:\.[a-z\d](?:[a-z\d-]*[a-z\d])?)*$/;

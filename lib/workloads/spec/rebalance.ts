@@ -1,11 +1,11 @@
-/** Which services may have their instances moved to spread them. */
+/** Decides which services may have their instances moved to spread them over agents. */
 import { MARATHON_ANNOTATION } from './marathon/environment.js';
 import type { ServiceSpec } from './service.js';
 import { hasReplicas } from './unreachable.js';
 import { containersOf } from './views.js';
 import { isSoleUser } from './sole-users.js';
 
-/** Null if the service can be rebalanced. */
+/** Returns why the service cannot be rebalanced, or null if it can. */
 export function rebalanceObstacle(spec: ServiceSpec): string | null {
   if (!hasReplicas(spec))
     return 'instances that are stateful, are per-agent or have volumes stay on their agents';
@@ -17,7 +17,10 @@ export function rebalanceObstacle(spec: ServiceSpec): string | null {
   return null;
 }
 
-/** Without the key `rebalance`, any sign that an instance is where it should be, or must not run twice, opts out. */
+/**
+ * Returns whether to rebalance the service. Without the key `rebalance`, any sign that an instance belongs on its
+ * agent, or must not run twice, turns rebalancing off.
+ */
 export function wantsRebalancing(spec: ServiceSpec): boolean {
   if (rebalanceObstacle(spec) !== null) return false;
   if (spec.rebalance !== undefined) return spec.rebalance;

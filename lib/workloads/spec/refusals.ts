@@ -10,8 +10,8 @@ import { repetitionFault } from './schedules/schedule.js';
 import { uploadRefusals } from './upload.js';
 
 /**
- * Why a valid spec is not accepted: it would not start, or not run as its author meant. These rules are not in the schema, because
- * a stored spec that breaks them must keep working.
+ * Returns the reasons to refuse a spec that passes the schema but would not start, or not run as its author meant.
+ * These rules are not in the schema, because a stored spec that breaks them must keep working.
  */
 export function specRefusals(spec: Spec): Problem[] {
   const ambiguity = spec.kind === 'job' && spec.schedule !== undefined ? cronAmbiguity(spec.schedule) : null;

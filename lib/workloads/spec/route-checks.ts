@@ -1,4 +1,4 @@
-// What is wrong or doubtful in the rules of a spec's routes, taken together.
+// Checks the rules of a spec's routes together, for errors and for ways around them.
 import { EnclosingRoutes, isWithin } from './ingress/index.js';
 import type { KeyPath, Problem } from '../../base/documents/index.js';
 import type { PortSpec } from './ports.js';
@@ -7,14 +7,17 @@ import { expandRoutes, firstRuleKey, orAnyHost, trimPath, type LbSpec, type Rout
 
 type Refuse = (path: KeyPath, message: string) => void;
 
-/** In a spec with rules. Every team's requests pass the lines that these become. */
+/** The most routes and hosts in a spec with rules. They become lines of the load balancer that all teams' requests pass. */
 const MOST = { routes: 100, hosts: 1000 };
-/** Empty segments, dots or spaces that end a segment, and escapes of anything but a space or a character beyond ASCII. */
+/**
+ * Matches a path that has several spellings: one with an empty segment, a dot or space at the end of a segment, or an
+ * escape of an ASCII character other than a space.
+ */
 const AMBIGUOUS_PATH = /\/\/|(?:\.|%20)(?:\/|$)|%(?!20|[89a-f][\da-f])/i;
 
 interface Placed extends RouteSpec {
   readonly owner: PortSpec;
-  /** From `trimPath`. */
+  /** The route's path, without slashes at its end. */
   readonly path: string;
 }
 
@@ -74,7 +77,7 @@ function checkSection(lb: LbSpec, refuse: Refuse): void {
     if (stripPath === true && trimPath(path) === '') refuse(['routes', i, 'stripPath'], needsPath);
 }
 
-/** Ways to an application that its rules do not cover. */
+/** Warns of ways to reach an application that bypass its routes' rules. */
 export function routeWarnings(ports: readonly PortSpec[]): Problem[] {
   if (firstRuleKey(ports) === undefined) return [];
   const routes = placedRoutes(ports).filter(({ redirectTo }) => redirectTo === undefined);
@@ -117,7 +120,10 @@ export function routeWarnings(ports: readonly PortSpec[]): Problem[] {
   return [...warnings.values()];
 }
 
-/** Such as `removes basicAuth of shop.test/admin`, for the requests that are served both before and after. */
+/**
+ * Lists the access rules that an update changes or removes, such as `removes basicAuth of shop.test/admin`. It covers
+ * the requests that are served both before and after.
+ */
 export function changedGuards(before: readonly PortSpec[], after: readonly PortSpec[]): string[] {
   const later = placedRoutes(after);
   return placedRoutes(before).flatMap((route) => {
@@ -142,7 +148,7 @@ function isSameListener(a: PortSpec, b: PortSpec): boolean {
   );
 }
 
-/** Whether `open` brings requests to the path that instances get from `guarded`, with no narrower route in the way. */
+/** Returns whether requests through the route `open` can reach the path that `guarded` protects, without its rules. */
 function leadsAround(open: Placed, guarded: Placed, all: readonly Placed[]): boolean {
   const isLimited = (one: Placed): boolean => (one.allow ?? one.basicAuth) !== undefined;
   const isGuarded = (one: Placed): boolean =>

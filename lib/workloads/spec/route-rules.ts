@@ -3,7 +3,7 @@ import { z } from 'zod';
 import { line } from './fields.js';
 
 const MOST_HEADERS = 32;
-/** HAProxy has one buffer of 16 KiB for these and the application's own. */
+/** The most bytes of a route's `headers`. HAProxy has one buffer of 16 KiB for these and the application's own headers. */
 export const MOST_HEADER_BYTES = 4096;
 const FRAMING_HEADERS = /^(?:content-length|transfer-encoding|connection|keep-alive|upgrade|te|trailer)$/i;
 const RATE = /^([1-9]\d{0,6})\/([smh])$/;
@@ -71,7 +71,7 @@ export const ruleFields = {
 
 type RuleKey = keyof typeof ruleFields;
 export const RULE_KEYS = Object.keys(ruleFields) as RuleKey[];
-/** The rules that keep requests from the instances. */
+/** The rules that can deny a request. */
 export const GUARD_KEYS = ['allow', 'basicAuth', 'rateLimit'] as const;
 
 export function parseRate(text: string): { requests: number; seconds: number } {

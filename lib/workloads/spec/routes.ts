@@ -1,4 +1,4 @@
-// One `lb` section stands for several routes: its own, those of `routes`, and the redirects of `redirectFrom`.
+// Expands an `lb` section into its routes: its own, those of `routes`, and the redirects of `redirectFrom`.
 import { index } from '../../base/primitives/index.js';
 import { EnclosingRoutes, hostRank, isWithin } from './ingress/index.js';
 import type { KeyPath } from '../../base/documents/index.js';
@@ -7,16 +7,16 @@ import { RULE_KEYS } from './route-rules.js';
 
 export type LbSpec = NonNullable<PortSpec['lb']>;
 
-/** A route with all that it inherits. */
+/** A route with its inherited rules filled in. */
 export interface RouteSpec extends Omit<LbSpec, 'routes' | 'redirectFrom' | 'stripPath'> {
-  /** Its place below `lb`. */
+  /** The path of the route's keys below `lb`. */
   readonly at: KeyPath;
   readonly stripPrefix?: string;
-  /** The host that its requests are redirected to. */
+  /** The host that the route's requests are redirected to. */
   readonly redirectTo?: string;
 }
 
-/** The route of `lb` itself comes first. */
+/** Returns all routes of an `lb` section, beginning with the section's own. */
 export function expandRoutes(lb: LbSpec | undefined): RouteSpec[] {
   if (lb === undefined) return [];
   const { routes = [], redirectFrom = [], stripPath, ...main } = lb;
@@ -31,7 +31,10 @@ export function expandRoutes(lb: LbSpec | undefined): RouteSpec[] {
   ];
 }
 
-/** An entry inherits from the route that would get its requests without it. Where that differs by host, it becomes several routes. */
+/**
+ * Expands `lb.routes`. An entry inherits from the route that would get its requests without it. If that differs by
+ * host, the entry becomes several routes.
+ */
 function furtherRoutes(
   entries: NonNullable<LbSpec['routes']>,
   first: RouteSpec,
@@ -58,7 +61,7 @@ function furtherRoutes(
     for (const host of hosts) index(byParent, known.find(host, path) ?? first, host);
     for (const [{ stripPrefix: outer, path: _, ...parent }, names] of byParent) {
       const base = inherit ? { ...bare, ...parent } : bare;
-      // Below a route, the application expects the same paths as there.
+      // A nested route strips the same prefix as its parent by default, since the application expects the same paths.
       const stripPrefix =
         stripPath === undefined && outer !== undefined && isWithin(path, outer) ? outer : path;
       const route: RouteSpec = {
@@ -86,7 +89,7 @@ function mergeHeaders(base: Record<string, string>, own: Record<string, string>)
   return { ...Object.fromEntries(kept), ...own };
 }
 
-/** The first key that gives a route a rule, a redirect or further routes. */
+/** Returns the path of the first key that gives a route a rule, a redirect or further routes, if there is one. */
 export function firstRuleKey(ports: readonly PortSpec[]): KeyPath | undefined {
   for (const [i, { lb }] of ports.entries()) {
     const key = ([...RULE_KEYS, 'redirectFrom', 'routes'] as const).find((one) => lb?.[one]);
@@ -95,7 +98,7 @@ export function firstRuleKey(ports: readonly PortSpec[]): KeyPath | undefined {
   return undefined;
 }
 
-/** Without slashes at its end, so the root is empty. */
+/** Removes the slashes at the end of a path, so the root becomes an empty string. */
 export function trimPath(path = ''): string {
   return path.replace(/(?<!\/)\/+$/, '');
 }

@@ -1,6 +1,6 @@
 /**
- * Finds the paths that an agent cannot set up. It fetches `uris` and `files` first, then adds volumes and a pod's shared
- * directories, and last the secret files. It replaces nothing that is there, and follows no link.
+ * Finds the paths in a sandbox that an agent cannot set up. The agent fetches `uris` and `files` first, then adds
+ * volumes and a pod's shared directories, and last the secret files. It never replaces a file or follows a link.
  */
 import path from 'node:path';
 import type { KeyPath, Problem } from '../../base/documents/index.js';
@@ -9,11 +9,11 @@ import { fetchedName, isArchive } from './mounts.js';
 import type { Spec } from './parse.js';
 import { containerPath, containersOf, volumePaths } from './views.js';
 
-/** A directory that the agent adds to a sandbox. A container has at most 80, so each path is compared with all. */
+/** A directory that the agent adds to a sandbox. A container has at most 80, so comparing each path with all is cheap. */
 interface Attached {
   readonly path: string;
   readonly noun: 'volume' | 'mount';
-  /** Otherwise it is a mount point, below which more can be mounted. */
+  /** Whether the directory is a symbolic link. Otherwise it is a mount point, below which more can be mounted. */
   readonly isLink: boolean;
 }
 
@@ -56,7 +56,7 @@ function fileClashes(one: ContainerSpec, at: KeyPath, attached: readonly Attache
   };
   return [
     ...one.files.flatMap((file, i) => clash(['files', i, 'path'], file.path)),
-    // An archive is unpacked straight from the cache.
+    // Skip a cached archive, which is unpacked straight from the cache and so needs no path in the sandbox.
     ...one.uris.flatMap((uri, i) =>
       uri.cache && isArchive(uri) ? [] : clash(['uris', i], fetchedName(uri)),
     ),
@@ -66,7 +66,10 @@ function fileClashes(one: ContainerSpec, at: KeyPath, attached: readonly Attache
   ];
 }
 
-/** A mount that is merely repeated does no harm, unless it needs an entry in the sandbox of a pod's container. */
+/**
+ * Reports mounts that have the same target. An exact repeat is allowed, unless it is in the sandbox of a pod's
+ * container.
+ */
 function mountClashes({ mounts }: ContainerSpec, at: KeyPath, isPod: boolean): Problem[] {
   const byPath = new Map<string, ContainerSpec['mounts'][number]>();
   return mounts.flatMap((mount, i) => {
@@ -80,7 +83,10 @@ function mountClashes({ mounts }: ContainerSpec, at: KeyPath, isPod: boolean): P
   });
 }
 
-/** `check` gets each volume that is inside another, and whether it is listed before that one. */
+/**
+ * Reports each volume inside another for which `check` returns a text. `isFirst` says that the inner one is listed
+ * first.
+ */
 function eachNestedVolume(spec: Spec, check: (isFirst: boolean) => string | false): Problem[] {
   const volumes = volumePaths(spec);
   const ownCount = volumes.length - spec.sharedVolumes.length;
@@ -94,7 +100,7 @@ function eachNestedVolume(spec: Spec, check: (isFirst: boolean) => string | fals
   });
 }
 
-/** Only a single container with an image has its volumes mounted. A pod's executor has links. */
+/** Returns whether the spec's volumes are mounted, as for a single container with an image. Otherwise they are links. */
 function mountsVolumes(spec: Spec): boolean {
   return spec.image !== undefined && containersOf(spec).length === 1;
 }
@@ -111,7 +117,10 @@ export function sandboxRefusals(spec: Spec): Problem[] {
   ];
 }
 
-/** The order in which an agent mounts volumes is that of their creation, which a spec does not show. */
+/**
+ * Warns of a nested volume that may be mounted before its outer volume. Agents mount volumes in the order of their
+ * creation, which a spec does not show.
+ */
 export function sandboxWarnings(spec: Spec): Problem[] {
   return eachNestedVolume(
     spec,

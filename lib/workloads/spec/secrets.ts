@@ -4,17 +4,17 @@ import type { Spec } from './parse.js';
 import { acmeHostNames } from './ports.js';
 
 export interface SecretReference {
-  /** Without a leading slash. */
+  /** The secret's name, without a leading slash. */
   readonly secret: string;
   readonly path: KeyPath;
 }
 
-/** Every place where a spec names a secret. */
+/** Returns every place where a spec names a secret. */
 export function secretReferences(spec: Spec): SecretReference[] {
   return [...taskSecrets(spec), ...balancerSecrets(spec)];
 }
 
-/** Those that the load balancer is given. */
+/** Returns the spec's secrets that the load balancer gets: certificates, and the passwords of `basicAuth`. */
 export function balancerSecrets({ ports }: Spec): SecretReference[] {
   return ports.flatMap(({ lb }, i) => {
     const named = (name: string | undefined, ...at: KeyPath): SecretReference[] =>
@@ -27,7 +27,7 @@ export function balancerSecrets({ ports }: Spec): SecretReference[] {
   });
 }
 
-/** The cluster's own secrets on which the routes with `lb.acme` depend. */
+/** Returns the names of the cluster's own secrets that the spec's routes with `lb.acme` need. */
 export function acmeSecrets({ ports }: Spec): string[] {
   const hosts = acmeHostNames(ports);
   return hosts.length === 0 ? [] : [ACME_ACCOUNT_SECRET, ...hosts.map(acmeSecret)];
@@ -62,7 +62,7 @@ export function takesPasswordsFrom(spec: Spec, name: string): boolean {
 
 const USERS_NAMED = 20;
 
-/** Why a secret is not deleted. `hidden` counts the users that the caller may not see. */
+/** Explains that a secret is not deleted because specs use it. `hidden` counts those that the caller may not see. */
 export function describeSecretUsers(name: string, users: readonly Spec[], hidden: number): string {
   const parts = users.slice(0, USERS_NAMED).map((spec) => `${spec.kind} ${spec.name}`);
   if (users.length > USERS_NAMED) parts.push(`${users.length - USERS_NAMED} more`);

@@ -35,19 +35,22 @@ export const MOST_DEPENDENCIES = 256;
 const count = z.int().min(0).max(MOST_INSTANCES);
 const never = z.literal('never');
 
-/** Long enough for a load balancer, and each agent's virtual addresses, to see that the instance is no longer ready. */
+/**
+ * The default `drainDelay` of a balanced service. It lets the load balancer, and each agent's virtual addresses, see
+ * that the instance is no longer ready.
+ */
 export const BALANCED_DRAIN_SECONDS = 2;
 
-/** Each instance is told where all the others are. */
+/** The most instances of a stateful service. The limit is lower because each instance is told where all the others are. */
 const MOST_STATEFUL = 1000;
 
 export function mostInstances({ stateful }: { readonly stateful: boolean }): number {
   return stateful ? MOST_STATEFUL : MOST_INSTANCES;
 }
 
-/** The shares of `update` with their defaults. Each has a key that takes a count in its place. */
-/** Of `update.deadline`, in seconds. */
+/** The default of `update.deadline`, in seconds. */
 export const DEFAULT_DEADLINE = 600;
+/** The shares of `update` with their defaults. Each has a key that takes a count in its place. */
 const SHARES = { minHealthy: 1, maxSurge: 0.25 } as const;
 
 const countOrAuto = z.union([count, z.literal('auto')]).default('auto');
@@ -149,7 +152,10 @@ const unreachableFields = z.strictObject({
     .describe('How long an instance that was replaced stays listed as unreachable.'),
 });
 
-/** Once the defaults are filled in, only `auto` shows that `replaceAfter` was not written. */
+/**
+ * Sets `replaceWhenGone: auto` if neither it nor `replaceAfter` is written. Once the defaults are filled in, nothing
+ * else shows that.
+ */
 const unreachable = z.preprocess(
   (given: z.input<typeof unreachableFields>) =>
     isRecord(given) && given.replaceAfter === undefined && given.replaceWhenGone === undefined
@@ -267,7 +273,7 @@ type Fields = z.output<typeof fields>;
 const ONLY_REPLICAS =
   'does not go with stateful, volumes, sharedVolumes or per-agent, whose instances stay on their agents: remove it';
 
-/** Drops an `auto` that has no effect. */
+/** Validates `replaceWhenGone`, and drops an `auto` that has no effect. */
 function checkedUnreachable(
   given: Fields['unreachable'],
   isReplicated: boolean,
@@ -282,7 +288,7 @@ function checkedUnreachable(
   return given;
 }
 
-/** Fills in the port of a check that names none. */
+/** Fills in the first port for a check that names none, and refuses a port that does not exist. */
 function withPort<T extends HealthCheck | ReadinessCheck>(
   check: T,
   ports: readonly PortSpec[],

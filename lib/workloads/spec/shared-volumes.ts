@@ -1,4 +1,4 @@
-/** Services and jobs mount a shared volume by its name. */
+/** The key `sharedVolumes`, with which services and jobs mount a shared volume by its name. */
 import { z } from 'zod';
 import { listOf, sandboxPath, serviceName } from './fields.js';
 

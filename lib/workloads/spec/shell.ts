@@ -1,17 +1,17 @@
-/** Reads commands for the signs of a shell, without parsing its language. */
+/** Looks for shell syntax in commands, without parsing the shell's language. */
 
 const SHELL = /(?:^|\/)(?:a|ba|da|k|z)?sh$/;
 /** Programs that hand their arguments to a shell, or have operators of their own. */
 const TAKES_OPERATORS = /(?:^|\/)(?:ssh|watch|parallel|tmux|find|expr|test|\[|tr|grep|sed)$/;
 const SEPARATOR_OPTION = /^-[dFst]$|^--.*(?:sep|delim)/;
 
-/** Whether a list is `sh -c LINE` or the like. */
+/** Returns whether a command's words run a shell, as `sh -c LINE` does. */
 export function startsShell(items: readonly string[]): boolean {
   const shell = items.findIndex((one) => SHELL.test(one));
   return shell >= 0 && items.slice(shell + 1).some((one) => /^-[a-z]*c$/.test(one));
 }
 
-/** The first item of a list that only a shell would understand. */
+/** Returns the first word of a command that only a shell would understand, such as `&&`. */
 export function findOperator(items: readonly string[]): string | undefined {
   const hasExec = items.some((one) => /^--?exec(?:dir)?$/.test(one));
   if (hasExec || startsShell(items) || TAKES_OPERATORS.test(items[0] ?? '')) return undefined;
@@ -22,7 +22,7 @@ export function findOperator(items: readonly string[]): string | undefined {
   );
 }
 
-/** The variables of ports that a command line reads without a default, and cannot have set itself. */
+/** Returns the port variables that a command line reads without a default, and cannot have set itself. */
 export function portVariablesRead(line: string): string[] {
   if (/(?:^|[\s;&(])(?:\.|source|eval)\s/.test(line)) return [];
   const read = new Set<string>();

@@ -1,4 +1,7 @@
-/** The rules for a single instance that writes to a network share, has a device, or has `update.stopFirst`. Replicas are meant to run side by side. */
+/**
+ * The rules for an instance that must not run twice: a single one that writes to a network share, has a device, or has
+ * `update.stopFirst`. They do not apply to replicas, which are meant to run side by side.
+ */
 import type { ContainerSpec } from './container.js';
 import { DEFAULT_LOST_AFTER, type JobSpec } from './job.js';
 import type { ServiceSpec } from './service.js';
@@ -24,7 +27,7 @@ export function exclusiveSources(spec: Pod): string[] {
   return [...new Set([...writtenShares(spec), ...devices])];
 }
 
-/** The first key that only an admin may use. */
+/** Returns the first key in use that only an admin may use, if there is one. */
 export function adminOnlyKey(spec: Pod): keyof Container | undefined {
   if (containersIn(spec).some((one) => one.readsSandboxes === true)) return 'readsSandboxes';
   return (['networkShares', 'devices'] as const).find((key) =>
@@ -42,7 +45,10 @@ export function isSoleUser(spec: ServiceSpec): boolean {
   return isSingle(spec) && strategy === 'rolling' && (stopFirst || exclusiveSources(spec).length > 0);
 }
 
-/** An unreachable writer may still reach its share. It is replaced only if its spec asks for that. */
+/**
+ * Returns whether an unreachable instance must not be replaced, because it may still write to its network share. It is
+ * replaced only if its spec explicitly asks for that.
+ */
 export function awaitsLostWriter(spec: ServiceSpec): boolean {
   if (!isSingle(spec) || writtenShares(spec).length === 0) return false;
   const { replaceAfter, replaceWhenGone } = spec.unreachable;
@@ -51,14 +57,17 @@ export function awaitsLostWriter(spec: ServiceSpec): boolean {
   return isDefault || replaceAfter === 'never' || !hasReplicas(spec);
 }
 
-/** The same for a job that runs one task at a time: neither a retry nor the next run may start beside that task. */
+/**
+ * Returns whether a job must wait for an unreachable task, which may still write to its network share. This applies to
+ * a job that runs one task at a time, and holds back both a retry and the next run.
+ */
 export function awaitsLostTask(spec: JobSpec): boolean {
   const { count, parallelism = count, gang, overlap, lostAfter } = spec;
   const isSerial = Math.min(count, parallelism) === 1 && gang === undefined && overlap !== 'allow';
   return isSerial && lostAfter === DEFAULT_LOST_AFTER && writtenShares(spec).length > 0;
 }
 
-/** The `unreachable` that is in effect. It is not stored, since scaling changes it. */
+/** Returns the `unreachable` settings that are in effect. They are not stored, since scaling changes them. */
 export function unreachablePolicy(spec: ServiceSpec): ServiceSpec['unreachable'] {
   return awaitsLostWriter(spec) ? { replaceAfter: 'never', forgetAfter: 'never' } : spec.unreachable;
 }

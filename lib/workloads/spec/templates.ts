@@ -1,4 +1,7 @@
-/** The `files` and `envTemplates` of a spec are Liquid templates. docs/reference/spec.md lists what they see. */
+/**
+ * Renders a spec's `files` and `envTemplates`, which are Liquid templates. docs/reference/spec.md lists their
+ * variables.
+ */
 import { createRequire } from 'node:module';
 import { Script, createContext } from 'node:vm';
 import type { Liquid } from 'liquidjs';
@@ -10,15 +13,15 @@ export interface TemplatePeer {
   readonly name: string;
   readonly host: string;
   readonly ip: string;
-  /** Host ports by name. */
+  /** The instance's host ports, by name. */
   readonly ports: Readonly<Record<string, number>>;
 }
 
-/** Where an instance of a service that is looked up listens. */
+/** The address of one instance of a service that `lookups` names. */
 export interface LookupEndpoint {
   readonly ip: string;
   readonly port: number;
-  /** Of a stateful instance. */
+  /** The instance's ordinal, if the service is stateful. */
   readonly ordinal?: number;
 }
 
@@ -27,9 +30,9 @@ export interface TemplateContext extends Omit<TemplatePeer, 'name'> {
   readonly instance: string;
   /** The service's instances by ordinal, this one included. */
   readonly peers: readonly TemplatePeer[];
-  /** Of a gang. */
+  /** In a gang, the port at which the ranks meet on rank 0. */
   readonly masterPort?: number;
-  /** By the names in the spec's `lookups`. */
+  /** The endpoints of each lookup, by its name in the spec's `lookups`. */
   readonly lookups?: Readonly<Record<string, readonly LookupEndpoint[]>> | undefined;
 }
 
@@ -42,15 +45,18 @@ interface Templated {
 }
 
 const MAX_RENDERED_LENGTH = 256 * 1024;
-/** As for a value in `env`. */
+/** The longest rendered variable, which is the same limit as for a value in `env`. */
 const MAX_VARIABLE_LENGTH = 100_000;
 
-/** For all files of one instance together. */
+/** The time limit for rendering all templates of one instance. */
 export const RENDER_LIMIT_MS = 1000;
 
 let engine: Liquid | undefined;
 
-/** Loaded on first use, since most specs have no files. Templates read no other files. */
+/**
+ * Returns the Liquid engine, in which templates cannot read files. It is loaded on first use, since most specs need
+ * none.
+ */
 function liquid(): Liquid {
   if (engine !== undefined) return engine;
   const library = createRequire(import.meta.url)('liquidjs') as { Liquid: typeof Liquid };
@@ -73,7 +79,7 @@ function causeOf(error: unknown): string {
     .slice(0, 500);
 }
 
-/** Why the text is not a template, or null. */
+/** Returns why the text is not a valid template, or null if it is. */
 export function templateFault(text: string, remedy = 'set template: false'): string | null {
   try {
     liquid().parse(text);
@@ -85,7 +91,10 @@ export function templateFault(text: string, remedy = 'set template: false'): str
 
 let runner: { readonly script: Script; readonly context: { work?: () => unknown } } | undefined;
 
-/** Null if the time runs out. V8 then stops the work wherever it is; Liquid's own limit leaves out parsing and filters. */
+/**
+ * Runs `work` with a time limit, and returns null if the time runs out. V8 stops the work wherever it is, whereas
+ * Liquid's own limit does not cover parsing and filters.
+ */
 function within<T>(limitMs: number, work: () => T): T | null {
   runner ??= { script: new Script('work()'), context: createContext({}) };
   runner.context.work = work;
@@ -128,7 +137,10 @@ function rendered<T extends Templated>(one: T, shared: object, begin: (path: str
   return { ...one, env, files };
 }
 
-/** `ip`, `port` and `address` are those of the first endpoint, and empty without one. */
+/**
+ * Returns a lookup as templates see it. `ip`, `port` and `address` are those of the first endpoint, or empty without
+ * one.
+ */
 function lookupScope(found: readonly LookupEndpoint[]): object {
   const endpoints = found.map(({ ip, port, ordinal = null }) => ({
     ip,
@@ -152,7 +164,7 @@ interface TemplatedSpec extends Templated {
 }
 
 /**
- * The spec with the templates of all its containers rendered for one instance. Throws INVALID_ARGUMENT, or DEADLINE if a
+ * Returns the spec with all its templates rendered for one instance. Throws INVALID_ARGUMENT, or DEADLINE if a
  * `limitMs` below the usual limit was not enough.
  */
 export function renderSpec<T extends TemplatedSpec>(

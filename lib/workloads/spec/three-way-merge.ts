@@ -1,4 +1,4 @@
-// For the formats of Marathon and Chronos, which cannot express all of a spec.
+// Merges an update in Marathon's or Chronos's format into a spec, and keeps what those formats cannot express.
 import { isRecord } from '../../base/documents/index.js';
 import { canonicalJson } from './canonical.js';
 
@@ -11,14 +11,14 @@ function named(list: unknown, item: unknown): unknown {
   return list.find((one) => isRecord(one) && one['name'] === item['name']);
 }
 
-/** Makes in `current` the changes that lead from `shown` to `sent`. */
+/** Applies to `current` the changes that lead from `shown`, which the client has read, to `sent`. */
 export function merged(current: unknown, shown: unknown, sent: unknown): unknown {
   if (same(shown, sent)) return current;
   if (Array.isArray(sent)) return sent.map((item) => merged(named(current, item), named(shown, item), item));
   if (!isRecord(current) || !isRecord(shown) || !isRecord(sent)) return sent;
   const own = (from: Record<string, unknown>, key: string): unknown =>
     Object.hasOwn(from, key) ? from[key] : undefined;
-  // A list of arguments shows as `args`, whether it is the spec's `command` or its `args`.
+  // Replace a container's `command` and `args` together, since a client sees a list in either key as `args`.
   const start = ({ command, args }: Record<string, unknown>): object => ({ command, args });
   const restarted = 'cpus' in sent && !same(start(shown), start(sent));
   const entries = Object.keys({ ...current, ...sent }).map((key) => {

@@ -1,11 +1,11 @@
 import path from 'node:path';
 
-/** Each status update repeats them. */
+/** The limits of the reported paths, which every status update repeats. */
 const LIMITS = { paths: 4, characters: 200 } as const;
 
 /**
- * The image's VOLUME paths that no mount covers. One beside a covered path is left out: whoever mounts MongoDB's
- * `/data/db` has no use for `/data/configdb`.
+ * Returns the image's VOLUME paths that no mount covers. A sibling of a covered path is left out, since a user who
+ * mounts MongoDB's `/data/db` has no use for `/data/configdb`.
  */
 export function unkeptVolumes(declared: readonly string[], targets: readonly string[]): string[] {
   const all = declared.map((one) => path.posix.resolve('/', one));

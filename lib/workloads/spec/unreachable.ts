@@ -1,4 +1,4 @@
-/** When an instance on a lost host is replaced. */
+/** The default number of seconds after which an unreachable instance is replaced. */
 export const DEFAULT_REPLACE_AFTER = 60;
 
 interface Kind {

@@ -1,4 +1,4 @@
-/** What follows from a spec. */
+/** Derives facts from a spec, such as its containers and its dependencies. */
 import { remembered } from '../../base/primitives/index.js';
 import type { KeyPath } from '../../base/documents/index.js';
 import type { ContainerSpec } from './container.js';
@@ -6,18 +6,18 @@ import { JOB_PREFIX } from './fields.js';
 import type { JobSpec } from './job.js';
 import type { Spec } from './parse.js';
 
-/** The containers of an instance or a run, the main one first. More than one make a pod. */
+/** Returns the containers of an instance or a run, the main one first. More than one make a pod. */
 export function containersOf(spec: Spec): ContainerSpec[] {
   if (spec.kind === 'job') return [{ ...spec, name: 'main' }];
   return [{ ...spec, name: spec.containerName }, ...spec.sidecars];
 }
 
-/** Where the spec has the keys of `containersOf(spec)[index]`. */
+/** Returns the path in the spec at which the keys of `containersOf(spec)[index]` are. */
 export function containerPath(index: number): KeyPath {
   return index === 0 ? [] : ['sidecars', index - 1];
 }
 
-/** `PORT_ADMIN_API` for the port `admin-api`. */
+/** Returns the name of a port's environment variable, such as `PORT_ADMIN_API` for the port `admin-api`. */
 export function portVariable(name: string): string {
   return `PORT_${name.toUpperCase().replaceAll('-', '_')}`;
 }
@@ -27,28 +27,28 @@ const splitByKind = remembered((dependsOn: readonly string[]) => ({
   jobs: dependsOn.filter((entry) => entry.startsWith(JOB_PREFIX)),
 }));
 
-/** The services that a service depends on, or the parents of a job. */
+/** Returns the services that a service depends on, or the parents of a job. */
 export function prerequisitesOf(spec: Spec): readonly string[] {
   return spec.kind === 'job' ? spec.parents : splitByKind(spec.dependsOn).services;
 }
 
-/** The jobs that run before each version of a service, in their order. */
+/** Returns the jobs that run before each version of a service, in their order. */
 export function requiredJobs(spec: Spec): string[] {
   const entries = spec.kind === 'job' ? [] : splitByKind(spec.dependsOn).jobs;
   return [...new Set(entries)].map((entry) => entry.slice(JOB_PREFIX.length));
 }
 
-/** A job that runs when it is applied, and by nothing else. */
+/** Returns whether a job has no trigger, so that it runs when it is applied. */
 export function isOneOff({ schedule, parents, manual }: JobSpec): boolean {
   return schedule === undefined && parents.length === 0 && !manual;
 }
 
-/** A cycle among specs of one kind, as names with the first repeated at the end. */
+/** Finds a cycle of prerequisites among specs of one kind. Returns its names, with the first repeated at the end. */
 export function findCycle(specs: readonly Spec[]): string[] | undefined {
   return findCycleIn(new Map(specs.map((spec) => [spec.name, prerequisitesOf(spec)])));
 }
 
-/** A cycle of `dependsOn` that has a job in it. */
+/** Finds a cycle of `dependsOn` that includes a job. */
 export function findWaitCycle(specs: readonly Spec[]): { specs: Spec[]; text: string } | undefined {
   const byEntry = new Map(specs.map((spec) => [(spec.kind === 'job' ? JOB_PREFIX : '') + spec.name, spec]));
   const cycle = findCycleIn(new Map([...byEntry].map(([entry, { dependsOn = [] }]) => [entry, dependsOn])));
@@ -83,7 +83,7 @@ export function findCycleIn(edges: ReadonlyMap<string, readonly string[]>): stri
   return undefined;
 }
 
-/** Where a task has persistent volumes in its sandbox, apart from those of `volumesFrom`. */
+/** Returns the paths of a task's persistent volumes in its sandbox, apart from those of `volumesFrom`. */
 export function volumePaths(spec: Spec): string[] {
   return [...(spec.kind === 'service' ? spec.volumes : []), ...spec.sharedVolumes].map(({ path }) => path);
 }

@@ -1,4 +1,4 @@
-/** A volume that has a name of its own. Services and jobs mount it with `sharedVolumes`. */
+/** The schema of a shared volume, which has a name of its own. Services and jobs mount it with `sharedVolumes`. */
 import { z } from 'zod';
 import { backup } from './backup.js';
 import { megabytes, serviceName } from './fields.js';
@@ -6,10 +6,10 @@ import { refusing, workloadFields } from './workload.js';
 import { checkCopyFields, copyFields } from './copies.js';
 import { defaultRole } from './default-roles.js';
 
-/** Only this much is reserved for a volume without a size, which may then hold any amount. */
+/** The space that is reserved for a volume without a size. Such a volume may hold any amount. */
 const RESERVED_MB = 100;
 
-/** The stored form of a volume has these keys too. */
+/** The keys for importing data into a shared volume. The stored form of a volume has them too. */
 export const importFields = {
   awaitImport: z
     .boolean()

@@ -13,10 +13,10 @@ import { cronDoubts } from './schedules/cron-doubts.js';
 import { parseSchedule } from './schedules/schedule.js';
 import { normalizeTimeZone, timeZoneDoubts } from './schedules/time-zones.js';
 
-/** What is doubtful in a normalized spec. For a stored one that includes what would be refused in a new one. */
+/** Returns the warnings about a normalized spec. For a stored spec, they include what would be refused in a new one. */
 export function specWarnings(spec: Spec): Problem[] {
   return [
-    // A stored spec names no local directory, and `apply` is about to send that of a new one.
+    // Skip `upload`: a stored spec names no local directory, and `apply` is about to send that of a new spec.
     ...specRefusals(spec).filter(({ path }) => path[0] !== 'upload'),
     ...marathonWarnings(spec),
     ...scheduleWarnings(spec),
@@ -35,8 +35,8 @@ export function specWarnings(spec: Spec): Problem[] {
 }
 
 /**
- * Shares of `update` that a file gives as a bare `1`. It takes the document as it was written: a normalized spec has the
- * same value for `100%`, and for the defaults of `minHealthy` and of Marathon's apps.
+ * Warns of a share in `update` that is written as a bare `1`, which means 100%. It needs the document as it was
+ * written, since a normalized spec has the same value for `100%` and for some defaults.
  */
 export function shareWarnings({ update }: Record<string, unknown>): Problem[] {
   if (!isRecord(update)) return [];
@@ -49,7 +49,7 @@ export function shareWarnings({ update }: Record<string, unknown>): Problem[] {
   });
 }
 
-/** A schedule with no run left. Only a file is warned of it, since a stored job may have had its runs. */
+/** Warns of a schedule with no run left. Only files get this warning, since a stored job may already have had its runs. */
 export function pastScheduleWarnings(spec: Spec, nowMs: number): Problem[] {
   if (spec.kind !== 'job' || spec.schedule === undefined) return [];
   if (parseSchedule(spec.schedule, spec.timeZone, nowMs)(nowMs - 1) !== null) return [];
@@ -57,7 +57,10 @@ export function pastScheduleWarnings(spec: Spec, nowMs: number): Problem[] {
   return [{ path: ['schedule'], text }];
 }
 
-/** Stateful and per-agent services never surge, and blue-green ones always do. */
+/**
+ * Warns that a surge of 0 is overridden if no instance may stop first. It skips stateful and per-agent services, which
+ * never surge, and blue-green ones, which always do.
+ */
 function surgeWarnings(spec: Spec): Problem[] {
   if (spec.kind !== 'service' || spec.stateful || spec.instances === 'per-agent') return [];
   const { strategy, minHealthy, minHealthyCount, maxSurgeCount } = spec.update;

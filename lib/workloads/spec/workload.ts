@@ -1,4 +1,4 @@
-/** What services and jobs have in common. */
+/** The keys that services and jobs have in common. */
 import { z } from 'zod';
 import { containerPathFault } from '../../base/resources/index.js';
 import { roleFault } from '../../base/resources/index.js';
@@ -90,7 +90,7 @@ function workingDirFault({ workingDir, image }: Pick<ContainerSpec, 'workingDir'
   if (parts.includes('..')) return 'must not contain ..';
   if (/^[~$]/.test(workingDir))
     return 'is not read by a shell, so ~ and $NAME are not replaced. A relative path is in the sandbox';
-  // Through these, a container runtime would reach its own open files.
+  // Through these paths, the container would reach the container runtime's own open files.
   if (isAbsolute && (parts[0] === 'proc' || (parts[0] === 'dev' && parts[1] === 'fd')))
     return 'must not be in /proc or /dev/fd';
   return image !== undefined && !isAbsolute
@@ -145,7 +145,7 @@ export function checkProcess(one: Omit<ContainerSpec, 'name'>, at: Path, refuse:
   );
 }
 
-/** Checks the process and the ports, and returns the network with its default. */
+/** Checks the keys that services and jobs share, and returns the spec's network or its default. */
 export function checkWorkload(
   spec: Workload & { sidecars?: ContainerSpec[]; shared?: boolean },
   refuse: Refuse,

@@ -11,7 +11,7 @@ export function updatedJob(stored: JobSpec, input: JobInput): unknown {
   const sent = checkSpec(withRole).spec as JobSpec | undefined;
   if (sent === undefined) return withRole;
   const shown = asListed(stored);
-  // Manual and one-off jobs are listed with a schedule that has no repetitions.
+  // A manual job is listed with a schedule that has no repetitions, and stays manual if that comes back unchanged.
   const staysManual = stored.manual && sent.schedule === shown.schedule;
   if (staysManual) return merged(stored, shown, sent);
   const schedule = stored.schedule ?? shown.schedule;

@@ -1,4 +1,4 @@
-// Adds and removes the defaults of later keys. Nothing here validates a spec, or changes the object that it is given.
+// Adds and removes the defaults of later keys (see `LaterKey`). Nothing here validates a spec, or changes its argument.
 import { isDeepStrictEqual } from 'node:util';
 import { LATER_KEYS, type LaterKey } from './later-keys.js';
 
@@ -13,9 +13,9 @@ function isSection(value: unknown): value is Section {
   return typeof value === 'object' && value !== null && !Array.isArray(value);
 }
 
-/** The paths of one kind's keys, joined where they begin alike, so that a spec is walked once. */
+/** A node in the trie of one kind's later keys. With the trie, one walk through a spec handles all keys. */
 interface Branch {
-  /** Absent if no later key ends here, or if it has no default. */
+  /** The default of the later key that ends at this node, if there is such a key and it has one. */
   default?: unknown;
   readonly below: Map<string, Branch>;
 }
@@ -36,7 +36,10 @@ function treeFor({ kind = 'service' }: Kinded, keys: readonly LaterKey[]): Branc
   return trees.get(keys)!.get(kind) ?? { below: new Map() };
 }
 
-/** Replaces the values of a section or list. Undefined stands for an absent key. Copies a section only if it changes. */
+/**
+ * Applies `change` to the values of a section or list that the trie has. Undefined stands for an absent key. A section
+ * is copied only if it changes.
+ */
 function mapBelow(
   node: unknown,
   { below }: Branch,
@@ -66,7 +69,7 @@ function stripped(value: unknown, branch: Branch): unknown {
   return branch.default !== undefined && isDeepStrictEqual(own, branch.default) ? undefined : own;
 }
 
-/** The places, such as `ports.0.name`, at which `path` has a value. */
+/** Returns the places, such as `ports.0.name`, at which a path with wildcards has a value. */
 function placesOf(node: unknown, [step, ...rest]: readonly string[], at: readonly string[] = []): string[] {
   if (step === undefined) return node === undefined ? [] : [at.join('.')];
   if (step !== '*') return isSection(node) ? placesOf(node[step], rest, [...at, step]) : [];
@@ -77,17 +80,20 @@ function keysFor({ kind = 'service' }: Kinded, keys: readonly LaterKey[]): Later
   return keys.filter((key) => key.kind === kind);
 }
 
-/** A stored spec as this release's schema would have completed it. Keys of newer releases are kept. */
+/** Fills the defaults of later keys into a stored spec, as this release's schema would. Keys of newer releases are kept. */
 export function withLaterDefaults<T extends Kinded>(spec: T, keys = LATER_KEYS): T {
   return filled(spec, treeFor(spec, keys)) as T;
 }
 
-/** The form in which a spec is stored, sent and hashed: what an earlier release makes of the same file. */
+/**
+ * Removes the later keys that have their defaults. Specs are stored, sent and hashed in this form, which is what an
+ * earlier release makes of the same file.
+ */
 export function withoutLaterDefaults<T extends Kinded>(spec: T, keys = LATER_KEYS): T {
   return stripped(spec, treeFor(spec, keys)) as T;
 }
 
-/** The keys that the previous release does not know and that do not hold their default, each with the command level that it needs. */
+/** Returns the keys in use that the previous release does not know, each with the command level that it needs. */
 export function newKeysInUse(spec: Kinded, keys = LATER_KEYS): { key: string; level: number }[] {
   const stored = withoutLaterDefaults(spec, keys);
   return keysFor(spec, keys).flatMap(({ path, level }) =>

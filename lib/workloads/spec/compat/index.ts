@@ -1,11 +1,11 @@
-/** Specs as they are stored and sent. It loads no schema, so the SDK can import it at no cost. */
+/** Encodes and decodes specs as they are stored and sent. This entry loads no schema, so the SDK can import it cheaply. */
 import { canonicalJson } from '../canonical.js';
 import type { Spec } from '../parse.js';
 import { withLaterDefaults, withoutLaterDefaults } from './defaults.js';
 
 export { newKeysInUse, withLaterDefaults, withoutLaterDefaults } from './defaults.js';
 
-/** Equal specs give equal texts, in every release that knows the keys that they use. */
+/** Returns a spec's stored JSON. Equal specs give equal texts in every release that knows their keys. */
 export function encodeSpec(spec: Spec): string {
   return canonicalJson(withoutLaterDefaults(spec));
 }

@@ -3,15 +3,15 @@ import { LEVEL_OF } from '../../../base/primitives/index.js';
 /** A key that specs have gained since their first release. `../DESIGN.md` says how to add one. */
 export interface LaterKey {
   readonly kind: 'service' | 'job';
-  /** Keys from the top of the spec. `*` stands for each item of a list. */
+  /** The key's path from the top of the spec. `*` stands for each item of a list. */
   readonly path: readonly string[];
-  /** What a spec without the key means, as in the schema. It never changes. Absent for an optional key. */
+  /** The key's default, as in the schema. It must never change. Absent for an optional key. */
   readonly default?: unknown;
   /** The command level that the key needs. Absent if the previous release knows the key. */
   readonly level?: number;
 }
 
-/** A key of containers, which services, their sidecars and jobs have. */
+/** Returns the three entries for a key of containers: one each for services, their sidecars, and jobs. */
 function ofContainers(path: readonly string[], rest: Omit<LaterKey, 'kind' | 'path'> = {}): LaterKey[] {
   return [
     { kind: 'service', path, ...rest },
@@ -31,7 +31,7 @@ const ROUTE_RULES = [
   'timeout',
 ];
 
-/** Append only. A section comes before its keys. */
+/** All later keys. Only append to this list, and put a section before its keys. */
 export const LATER_KEYS: readonly LaterKey[] = [
   { kind: 'service', path: ['update', 'minHealthyCount'], default: 'auto' },
   { kind: 'service', path: ['update', 'maxSurgeCount'], default: 'auto' },

@@ -1,4 +1,4 @@
-/** What a service with `shared: true`, the released form of a volume, may not have. */
+/** The keys that a service with `shared: true`, which is the stored form of a volume, may not have. */
 import type { Refuse } from '../workload.js';
 
 const LISTS = ['sidecars', 'ports', 'sharedVolumes', 'dependsOn'] as const;

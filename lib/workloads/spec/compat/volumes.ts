@@ -1,6 +1,6 @@
 /**
- * The released form of a volume's spec, which records and the API keep: a service with `shared: true`, one volume and no
- * instance. The schema of services accepts that form, and other code reads it through this file.
+ * Converts a volume's spec to and from its stored form, which records and the API use: a service with `shared: true`,
+ * one volume and no instance. The schema of services accepts that form, and other code reads it through this file.
  */
 import type { JobSpec } from '../job.js';
 import type { ServiceInput, ServiceSpec } from '../service.js';
@@ -13,7 +13,7 @@ export function toStoredForm(spec: WorkloadVolumeSpec): ServiceInput {
   return { name, role, constraints, shared: true, volumes: [{ path: 'data', ...volume }] };
 }
 
-/** Null for the spec of a service or job. */
+/** Returns the volume that a stored spec stands for, or null if the spec is a real service or a job. */
 export function volumeSpecOf(spec: Spec): WorkloadVolumeSpec | null {
   if (spec.kind !== 'service' || !spec.shared) return null;
   const { name, role, constraints } = spec;
@@ -21,28 +21,31 @@ export function volumeSpecOf(spec: Spec): WorkloadVolumeSpec | null {
   return { kind: 'volume', name, role, ...volume, constraints };
 }
 
-/** The kind under which the API knows a document. */
+/** Returns the kind under which the API knows a document. A volume is stored as a service. */
 export function storedKind(kind: unknown): unknown {
   return kind === 'volume' ? 'service' : kind;
 }
 
-/** What users call it. */
+/** Returns the kind that users see, which is `volume` for the stored form of a volume. */
 export function kindOf(spec: Spec): Spec['kind'] | 'volume' {
   return (volumeSpecOf(spec) ?? spec).kind;
 }
 
-/** `KIND NAME: KEY: cause`, with the kind and key that the user wrote, for a fault `KEY: cause` of the stored form. */
+/**
+ * Turns a fault `KEY: cause` of the stored form into `KIND NAME: KEY: cause`, with the kind and key that the user
+ * wrote.
+ */
 export function faultLine(spec: Spec, fault: string): string {
   const kind = kindOf(spec);
   return `${kind} ${spec.name}: ${kind === 'volume' ? fault.replace(/^volumes(?:\.0\.size)?:/, 'size:') : fault}`;
 }
 
-/** The stored spec of a volume, with a limit of `size` megabytes. */
+/** Returns the stored spec of a volume with its size limited to `size` megabytes. */
 export function withVolumeSize(spec: ServiceSpec, size: number): ServiceSpec {
   return { ...spec, volumes: spec.volumes.map((one) => ({ ...one, size, unlimited: false })) };
 }
 
-/** The stored spec of a volume after an import. */
+/** Returns the stored spec of a volume after an import, without `awaitImport` and with the imported files' digest. */
 export function withImportDone(spec: ServiceSpec, importDigest: string | undefined): ServiceSpec {
   return { ...spec, volumes: spec.volumes.map((one) => ({ ...one, awaitImport: undefined, importDigest })) };
 }

@@ -1,14 +1,14 @@
-// The syntax of constraints. It has an entry of its own, so that the SDK's placer does not load the schemas.
+// Validates placement constraints. This is a separate entry point, so that the SDK's placer does not load the schemas.
 import { RE2JS, RE2JSException } from 're2js';
 
 const OPERATORS = ['UNIQUE', 'CLUSTER', 'GROUP_BY', 'LIKE', 'UNLIKE', 'MAX_PER', 'IS'];
 const PROPERTIES = ['@hostname', '@region', '@zone'];
 const LONGEST_PATTERN = 1_024;
-/** Matching takes time in proportion to this and to the length of the text. */
+/** The most instructions of a compiled regular expression. Matching time grows with this and with the text's length. */
 const LARGEST_PROGRAM = 2_000;
 const COUNT = /^[1-9]\d{0,8}$/;
 
-/** Why no agent can have the field, or null. */
+/** Returns why no agent can have the field, or null if the field is valid. */
 export function fieldFault(field: string): string | null {
   if (field === '') return 'the field is empty; write hostname, @region, @zone or the name of an attribute';
   if (field.startsWith('@') && !PROPERTIES.includes(field))
@@ -16,7 +16,7 @@ export function fieldFault(field: string): string | null {
   return null;
 }
 
-/** Why the constraint is invalid, or null. */
+/** Returns why the constraint is invalid, or null if it is valid. */
 export function constraintFault(constraint: {
   readonly field: string;
   readonly operator: string;

@@ -1,13 +1,14 @@
-// The value of a secret that `lb.basicAuth` names. No message here quotes any of it.
+// Parses the value of a secret that `lb.basicAuth` names. No message here quotes any of that value.
 
 const MOST_LINES = 1000;
 const LONGEST_LINE = 1024;
-/** As htpasswd and crypt(3) write them. Taken for a password, a hash would let in whoever has seen it. */
+/** Matches a line with a hash from htpasswd or crypt(3). Used as a password, a hash would let in whoever has seen it. */
 const HASH = /^[^:]+:(?:\$\$?(?:apr1|[1567]|2[abxy]?|g?y|argon2\w*)\$|\{S?SHA\})/;
 
 /**
- * The lines of `user:password` that hold, and what is wrong with the value. No line holds after a fault, except that a line in
- * another encoding spoils only itself: release 0.4.0 stored such lists, and their other users must still get in.
+ * Returns the valid `user:password` lines of a secret, and its fault if it has one. A fault invalidates all lines,
+ * except that a line in another encoding invalidates only itself: release 0.4.0 stored such lists, and their other
+ * users must still get in.
  */
 export function parseCredentials(value: string): { credentials: string[]; fault?: string } {
   const refused = (fault: string) => ({ credentials: [], fault });

@@ -1,6 +1,6 @@
 // How the load balancer's routes nest. An empty host is any host, and a path has no slash at its end.
 
-/** An exact name goes before every wildcard, and a longer wildcard before a shorter one. */
+/** Ranks a route's host, with the most specific highest: an exact name, then longer wildcards, then shorter ones. */
 export function hostRank(host: string): number {
   return host === '' || host.startsWith('*') ? host.length : 1000;
 }
@@ -9,19 +9,19 @@ export function isWithin(path: string, parent: string): boolean {
   return (path[parent.length] ?? '/') === '/' && path.startsWith(parent);
 }
 
-/** The routes of one port. */
+/** The routes of one port of the load balancer, indexed to find the route that encloses another. */
 export class EnclosingRoutes<T> {
   private readonly byHost: Map<string, Map<string, T>> = new Map();
   private readonly wildcardLengths: Set<number> = new Set();
 
-  /** The first route for a host and path stays. */
+  /** Adds a route, unless the host and path already have one. */
   add(host: string, path: string, route: T): void {
     const byPath = this.byHost.get(host) ?? new Map<string, T>();
     if (!byPath.has(path)) this.byHost.set(host, byPath.set(path, route));
     if (host.startsWith('*')) this.wildcardLengths.add(host.length);
   }
 
-  /** The route that gets the requests for this host and path, if none has exactly these. */
+  /** Returns the route that would get the requests for this host and path if no route had exactly these. */
   find(host: string, path: string): T | undefined {
     const wildcards = [...this.wildcardLengths]
       .sort((a, b) => b - a)

@@ -1,4 +1,4 @@
-/** An app's health and readiness checks, as keys of a spec. */
+/** Translates a Marathon app's health and readiness checks to keys of a spec. */
 import type { App } from './app-schema.js';
 import { timingOf, type MarathonNotes } from './common.js';
 
@@ -27,7 +27,7 @@ function healthOf(
     if (port === undefined) refuse(['healthChecks', i, 'portIndex'], "must name one of the app's ports");
     return { ...common, path, port };
   }
-  // Marathon's own checks come from outside, and Mesos's from inside the container.
+  // Marathon's own checks come from outside, and so may name a host port. Mesos's checks run inside the container.
   const isFromOutside = !check.protocol.startsWith('MESOS_');
   const port =
     ports.find((one) => (one.containerPort ?? one.hostPort) === check.port) ??

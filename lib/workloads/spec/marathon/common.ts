@@ -1,4 +1,7 @@
-/** What Marathon's apps and pods have in common. Names and defaults follow the RAML files of Marathon 1.11. */
+/**
+ * The schemas and translations that Marathon's apps and pods share. Names and defaults follow Marathon 1.11's RAML
+ * files.
+ */
 import path from 'node:path';
 import { z } from 'zod';
 import type { KeyPath } from '../../../base/documents/index.js';
@@ -9,11 +12,11 @@ import { defaultRole } from '../default-roles.js';
 
 export interface MarathonNotes {
   readonly refuse: Refuse;
-  /** For what is accepted, but has no effect or another one than in Marathon. */
+  /** Reports a field that is accepted, but has no effect or another effect than in Marathon. */
   readonly warn: Refuse;
 }
 
-/** A field without which a task would run wrongly. It passes only if it is empty or has a value that changes nothing. */
+/** Returns the schema of an unsupported field that a task may depend on. It accepts only empty and `harmless` values. */
 export function unsupported(remedy: string, ...harmless: unknown[]) {
   const allowed = new Set([[], {}, ...harmless].map(canonicalJson));
   return z
@@ -22,10 +25,10 @@ export function unsupported(remedy: string, ...harmless: unknown[]) {
     .optional();
 }
 
-/** A field that Marathon only reports, so that what a client read can be sent back. */
+/** The schema of a field that Marathon only reports. It is accepted so that a client can send back what it has read. */
 export const reported = z.unknown().optional();
 
-/** A section that has no effect. It is only kept, to be read back. */
+/** The schema of a section that has no effect, and is kept only to be read back. */
 export const ignored = z.record(z.string(), z.unknown()).optional();
 
 export const executorResources = z
@@ -69,7 +72,7 @@ export const upgrade = z
   .looseObject({ minimumHealthCapacity: z.number().default(1), maximumOverCapacity: z.number().default(1) })
   .prefault({});
 
-/** Marathon's deployments have no deadline, and never turn back by themselves. */
+/** Translates an upgrade strategy to `update`. As in Marathon, a deployment has no deadline and no automatic rollback. */
 export function updateOf({ minimumHealthCapacity, maximumOverCapacity }: z.output<typeof upgrade>): object {
   return {
     minHealthy: minimumHealthCapacity,
@@ -130,7 +133,7 @@ export const checkTiming = {
 const SHORTEST_INTERVAL_SECONDS = 0.1;
 const DAY_SECONDS = 86_400;
 
-/** In Mesos, a timeout of 0 is none. */
+/** Translates the timing of a health check. In Mesos a timeout of 0 means none, so it becomes a day. */
 export function timingOf(check: z.output<z.ZodObject<typeof checkTiming>>): object {
   return {
     grace: check.gracePeriodSeconds,
@@ -141,10 +144,13 @@ export function timingOf(check: z.output<z.ZodObject<typeof checkTiming>>): obje
   };
 }
 
-/** Mesos's default. */
+/** The default grace period for stopping a task, as in Mesos. */
 export const STOP_GRACE_SECONDS = 3;
 
-/** Instances use unreserved resources and those of their role, so the one role that Marathon may accept becomes theirs. */
+/**
+ * Returns an app's or pod's role: the given one, or else the one in `acceptedResourceRoles`. Tepui has no such list,
+ * since instances always use unreserved resources and those of their role.
+ */
 export function roleOf(
   accepted: readonly string[],
   given: string | undefined,
@@ -190,7 +196,7 @@ export function environmentOf(
   return { env: Object.fromEntries(plain), secrets: Object.fromEntries(hidden) };
 }
 
-/** The name for an id, which may be relative to `group`. The root group's name is empty. */
+/** Converts a Marathon id, which may be relative to `group`, to a service's name. The root group's name is empty. */
 export function resolveId(id: string, group: string): string {
   return path.posix.resolve('/', group, id).slice(1);
 }

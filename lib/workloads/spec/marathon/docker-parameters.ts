@@ -1,4 +1,4 @@
-/** `docker.parameters`, which are options of `docker run`, to and from the keys of a spec. */
+/** Translates `docker.parameters`, which are options of `docker run`, to and from the keys of a spec. */
 import type { KeyPath } from '../../../base/documents/index.js';
 import type { ContainerSpec } from '../container.js';
 import type { MarathonNotes } from './common.js';
@@ -31,7 +31,7 @@ export const PARAMETER_KEYS: readonly string[] = [
   'sysctls',
 ];
 
-/** A container does its work without these. */
+/** The parameters that are ignored with a warning, since a container works without them, each with the reason. */
 const WITHOUT_EFFECT: readonly (readonly [RegExp, string])[] = [
   [/^(?:label|name|rm|expose|interactive|tty|detach)$/, 'it only means something to a Docker engine'],
   [/^log-(?:driver|opt)$/, 'output goes to the sandbox, where `tepui logs` reads it'],
@@ -45,10 +45,10 @@ const WITHOUT_EFFECT: readonly (readonly [RegExp, string])[] = [
 ];
 
 export interface MarathonDockerOptions {
-  /** Keys of the spec. */
+  /** The keys of the spec that the parameters set. */
   readonly keys: Record<string, unknown>;
   readonly env: Record<string, string>;
-  /** In the spec's short form. */
+  /** The mounts of `volume` parameters, in the spec's short form. */
   readonly mounts: string[];
   readonly entrypoint: string | undefined;
 }
@@ -57,7 +57,7 @@ function lookUp(table: Readonly<Record<string, string>>, key: string): string | 
   return Object.hasOwn(table, key) ? table[key] : undefined;
 }
 
-/** Docker's sizes are binary, and in bytes without a unit. */
+/** Converts a size of Docker's to megabytes. Its units are binary, and a number without a unit is in bytes. */
 function megabytes(text: string): number | undefined {
   const [, amount, unit = ''] = /^(\d+(?:\.\d+)?) ?(?:([kmgt])i?)?b?$/i.exec(text) ?? [];
   const power = unit === '' ? 0 : 'kmgt'.indexOf(unit.toLowerCase()) + 1;

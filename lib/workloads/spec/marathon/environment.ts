@@ -2,10 +2,10 @@ import type { ContainerSpec } from '../container.js';
 import type { Spec } from '../parse.js';
 import type { ServiceSpec } from '../service.js';
 
-/** Set on the services that were written as Marathon's JSON: `app` or `pod`. */
+/** The annotation of services that were written as Marathon's JSON. Its value is `app` or `pod`. */
 export const MARATHON_ANNOTATION = 'marathon';
 
-/** Ports belong to the whole instance, so an annotation remembers which container declared each. */
+/** Returns the name of the annotation that says which container declared a port. In a spec, ports belong to the pod. */
 export function endpointAnnotation(port: string): string {
   return `marathon/endpoint/${port}`;
 }
@@ -13,14 +13,17 @@ export function endpointAnnotation(port: string): string {
 const RESOURCES = ['cpus', 'mem', 'disk', 'gpus'] as const;
 type Resource = (typeof RESOURCES)[number];
 
-/** Marathon prints doubles, and start scripts split them at the decimal point. */
+/** Formats a resource as Marathon prints a double, since start scripts split the value at the decimal point. */
 function printAmount(amounts: Readonly<Record<Resource, number>>, name: Resource): string {
   return name !== 'gpus' && Number.isInteger(amounts[name])
     ? amounts[name].toFixed(1)
     : String(amounts[name]);
 }
 
-/** What each container of a Marathon pod gets besides `marathonVariables`. `hostPorts` has the published ports, by name. */
+/**
+ * Returns the variables that a container of a Marathon pod gets besides `marathonVariables`. `hostPorts` has the
+ * published ports by name.
+ */
 export function podVariables(
   spec: Spec,
   container: Pick<ContainerSpec, Resource> & { readonly name: string },
@@ -45,7 +48,7 @@ export function podVariables(
   return { MARATHON_CONTAINER_ID: container.name, ...Object.fromEntries([...amounts, ...endpoints]) };
 }
 
-/** The variables that programs under Marathon rely on, beside `HOST` and the ports. */
+/** Returns the variables that programs under Marathon rely on, besides `HOST` and the ports. */
 export function marathonVariables(
   spec: ServiceSpec,
   versionMs: number,

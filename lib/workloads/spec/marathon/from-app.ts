@@ -59,7 +59,7 @@ interface Port {
   readonly lb: object | undefined;
 }
 
-/** A service port is where marathon-lb listened, and so is where `tepui lb` listens. */
+/** Returns the `lb` for a service port. marathon-lb listened on that port, so `tepui lb` does too. */
 function balancer(servicePort: number, protocol: string): object | undefined {
   return servicePort === 0 || protocol !== 'tcp' ? undefined : { mode: 'tcp', port: servicePort };
 }
@@ -157,7 +157,7 @@ function storageOf(app: App, options: MarathonDockerOptions, notes: MarathonNote
   };
 }
 
-/** What Mesos gives a container at least. */
+/** The memory in MB for an app with `mem: 0`, which is the least that Mesos gives a container. */
 const LEAST_MEM = 32;
 
 function build(app: App, notes: MarathonNotes): object {
@@ -201,7 +201,7 @@ function build(app: App, notes: MarathonNotes): object {
   };
 }
 
-/** The service for one of Marathon's apps, whose id and dependencies may be relative to `group`. */
+/** Translates a Marathon app to a service. The app's id and dependencies may be relative to `group`. */
 export function fromApp(json: unknown, group = ''): Translated {
   return translate(appSchema, json, {
     names: appFields(json),

@@ -25,18 +25,18 @@ export function isInGroup(name: string, group: string): boolean {
 export interface GroupApp {
   readonly json: unknown;
   readonly group: string;
-  /** Its place in the outermost group's JSON. */
+  /** The app's path in the JSON of the outermost group. */
   readonly at: KeyPath;
-  /** Those of its groups. */
+  /** The dependencies that the app inherits from its groups. */
   readonly dependencies: readonly string[];
 }
 
 export interface GroupContent {
   readonly apps: GroupApp[];
-  /** Outer groups come first. */
+  /** All groups, with each group before those inside it. */
   readonly groups: { readonly name: string; readonly listsApps: boolean; readonly listsGroups: boolean }[];
   readonly problems: Problem[];
-  /** About the groups themselves. */
+  /** The warnings about the groups themselves, and not about their apps. */
   readonly warnings: Problem[];
 }
 
@@ -54,7 +54,7 @@ function outside(at: KeyPath, group: string): Problem {
 
 const MAX_GROUPS = 1000;
 
-/** The apps of a group and of the groups in it. */
+/** Collects the apps of a Marathon group and of the groups inside it. */
 export function readGroup(json: unknown): GroupContent {
   const content: GroupContent = { apps: [], groups: [], problems: [], warnings: [] };
   let count = 0;
@@ -98,7 +98,7 @@ export function readGroup(json: unknown): GroupContent {
   return content;
 }
 
-/** The app's service with the dependencies of its groups, or its problems at their places in the group. */
+/** Translates an app of a group, and adds its groups' dependencies. The paths of problems begin at the outermost group. */
 export function fromGroupApp(
   app: GroupApp,
   { spec, warnings = [], problems }: Translated = fromApp(app.json, app.group),
@@ -109,7 +109,10 @@ export function fromGroupApp(
   return { spec: { ...spec, dependsOn }, warnings: below(app.at, warnings) };
 }
 
-/** The result replaces each dependency of a spec on a group by dependencies on the group's services, out of `names`. */
+/**
+ * Returns a function that replaces a spec's dependencies on groups with dependencies on their services. `names` lists
+ * all services.
+ */
 export function groupExpander(names: readonly string[]): (spec: ServiceSpec) => ServiceSpec {
   const services = new Set(names);
   const members = new Map<string, Set<string>>([['', services]]);

@@ -10,7 +10,7 @@ import { translate, type FieldNames, type Translated } from './translate.js';
 import { checkPortLabels, networkOf, udpTwins } from './networks.js';
 import { checkPullConfig, readLinuxInfo, warnOfIgnored } from './without-effect.js';
 
-/** Marathon has pods of one container too. */
+/** Returns whether Marathon's API shows the service as a pod. A Marathon pod may have just one container. */
 export function isPod(spec: ServiceSpec): boolean {
   return spec.sidecars.length > 0 || spec.annotations[MARATHON_ANNOTATION] === 'pod';
 }
@@ -140,7 +140,7 @@ function portsOf({ containers }: MarathonPod, network: string, notes: MarathonNo
   return [...all.map(({ port }) => port), ...udpTwins(both, network, notes)];
 }
 
-/** As Marathon's PodNormalization. */
+/** Fills in a pod's id, network and host ports, as Marathon's PodNormalization does. */
 function normalize(pod: MarathonPod): MarathonPod {
   const { networks } = pod;
   const anyHostPort = networks[0]?.mode === 'container' ? undefined : 0;

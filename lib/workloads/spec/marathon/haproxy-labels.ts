@@ -1,4 +1,4 @@
-/** The routes that marathon-lb's labels ask for. Labels are users' text, so each value is checked as the same key of `lb` is. */
+/** Derives routes from marathon-lb's labels. Labels are users' text, so each value is checked like the same key of `lb`. */
 import { remembered } from '../../../base/primitives/index.js';
 import type { Problem } from '../../../base/documents/index.js';
 import { HOST_NAME, URL_PATH, type PortSpec } from '../ports.js';
@@ -14,34 +14,40 @@ import {
 
 export interface LabelRoute {
   readonly mode: 'http' | 'tcp';
-  /** Absent for the shared port. */
+  /** The port to listen on. If absent, the route is on the load balancer's shared HTTP port. */
   readonly port?: number;
   readonly hosts: readonly string[];
   readonly path?: string;
-  /** To HTTPS. */
+  /** Whether plain HTTP is redirected to HTTPS. */
   readonly redirect?: boolean;
 }
 
-/** What a load balancer with one of `groups` does for a port. */
+/** The routes of one port. Only a load balancer in one of `groups` serves them. */
 interface PortRoutes {
   readonly groups: readonly string[];
   readonly routes: readonly LabelRoute[];
   readonly warnings: readonly Problem[];
 }
 
-/** Of hosts times paths, for one port. */
+/** The most pairs of a host and a path for one port. */
 const MOST_ROUTES = 100;
 const MOST_WARNINGS = 10;
 const KNOWN = new Set(['GROUP', 'ENABLED', 'PORT', 'MODE', 'VHOST', 'PATH', 'REDIRECT_TO_HTTPS']);
-/** They limit who may connect, so a port is not served without them. */
+/**
+ * The unsupported labels that limit who may connect. A port with such a label is not served, as it would be
+ * unprotected.
+ */
 const PROTECTIONS = ['AUTH', 'BACKEND_NETWORK_ALLOWED_ACL', 'BIND_ADDR', 'BIND_OPTIONS', 'SSL_CERT'];
-/** In a template: an action of HAProxy that turns clients away, or a test of their password or address. */
+/** Matches an HAProxy action in a template that turns clients away, or a test of their password or address. */
 const ACCESS_RULE = /\s(?:deny|reject|auth|tarpit|silent-drop)(?:\s|$)|http_auth|(?:\{|\bacl\s+\S+)\s+src\s/;
-/** These templates say where a port listens and which requests reach it. Even an empty one restricts access. */
+/**
+ * Matches the template labels that say where a port listens and which requests reach it. Even an empty one restricts
+ * access.
+ */
 const ROUTING_TEMPLATE = /FRONTEND|_ACL/;
-/** These hold lines of a backend, other than the options of its servers. */
+/** Matches the template labels that hold lines of a backend, other than the options of its servers. */
 const BACKEND_TEMPLATE = /BACKEND_(?!SERVER_)\w{0,40}(?:HEAD|OPTIONS|GLUE|TO_HTTPS)/;
-/** A line of a backend that turns no client away. */
+/** Matches a line of a backend that turns no client away. */
 const HARMLESS_LINE =
   /^(?:$|#|(?:backend|balance|hash-type|mode|(?:no )?option|timeout|retries|cookie|stick|stick-table|compression|(?:http|tcp)-check|default-server|fullconn|http-reuse|log|errorfile|reqadd|rspadd|http-(?:request|response) (?:set|add|del)-header)\b)/;
 
@@ -61,7 +67,10 @@ function equivalentOf(label: string): string {
   return key === undefined ? '' : ` (use \`lb.${key}\` in a spec file)`;
 }
 
-/** One for each port; undefined where labels have no say, as for UDP or a route that only `lb` can express. */
+/**
+ * Returns the routes of each port. An item is undefined where labels do not apply, as for UDP or a port with a richer
+ * `lb`.
+ */
 export function labelRoutes(spec: ServiceSpec, assigned?: AssignedPorts): (PortRoutes | undefined)[] {
   if (!hasServicePorts(spec)) return [];
   const numbers = servicePortsOf(spec, assigned);
@@ -80,7 +89,7 @@ export function labelRoutes(spec: ServiceSpec, assigned?: AssignedPorts): (PortR
     }));
   return spec.ports.map((port, i) => {
     if (port.protocol !== 'tcp' || (port.lb !== undefined && !isBareRoute(port))) return undefined;
-    // Apps on different agents may have the same host port, and do not claim it on the load balancer by that alone.
+    // Without labels, a host port does not claim the load balancer's port, since apps on different agents may share it.
     const own = portRoutes(
       spec,
       i,
@@ -91,7 +100,7 @@ export function labelRoutes(spec: ServiceSpec, assigned?: AssignedPorts): (PortR
   });
 }
 
-/** Each warning once. */
+/** Returns the warnings about a service's marathon-lb labels, without repeats. */
 export function labelWarnings(spec: ServiceSpec): Problem[] {
   if (hasHaproxyLabels(spec) && !hasServicePorts(spec)) {
     const text =
@@ -125,7 +134,7 @@ function listIn(text: string | undefined, separator: string | RegExp): string[] 
 
 const sharedGroups = remembered((labels: ServiceSpec['labels']) => listIn(labels['HAPROXY_GROUP'], ','));
 
-/** `rule` is the port's first template that may restrict access. */
+/** Returns the routes that the labels give one port. `rule` is the port's first template label that may restrict access. */
 function portRoutes(
   { labels }: ServiceSpec,
   index: number,

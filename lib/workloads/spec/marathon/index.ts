@@ -1,4 +1,4 @@
-/** Marathon's JSON, to and from services. */
+/** Translates Marathon's JSON to and from service specs. */
 export { resolveId } from './common.js';
 export { withoutNulls } from './reading.js';
 export { marathonPath, type Translated } from './translate.js';

@@ -8,12 +8,12 @@ import { asWritten, type Translated } from './translate.js';
 import { differences, withoutWritten } from './written.js';
 
 /**
- * Makes in `current` the changes that lead from `shown`, which is what Marathon's format says of it, to `sent`.
- * Whatever that format cannot express is kept, so sending back what was read changes nothing.
+ * Applies a Marathon update to the spec `current`, as the changes from `shown`, which is how the spec reads back, to
+ * `sent`. What Marathon's format cannot express is kept, so sending back what was read changes nothing.
  */
 export function withChanges(current: ServiceSpec, shown: Translated, sent: Translated): Translated {
   if (sent.spec === undefined || shown.spec === undefined) return sent;
-  // A share that was changed replaces the count that was shown as a share.
+  // A count in `update` is shown as a share. If the client has changed that share, it replaces the count.
   const update = { ...current.update };
   for (const key of ['minHealthy', 'maxSurge'] as const)
     if (shown.spec.update[key] !== sent.spec.update[key]) update[`${key}Count`] = 'auto';
@@ -23,7 +23,8 @@ export function withChanges(current: ServiceSpec, shown: Translated, sent: Trans
   if (checked.spec === undefined) return checked;
   const spec = checked.spec as ServiceSpec;
   const { written = {}, warnings = [] } = sent;
-  // Scaling must not become an update by way of the annotation.
+  // If the change replaces no instance, as in scaling, keep the annotation, so that it does not turn this into an
+  // update.
   const isScaling =
     instanceHash(spec) === instanceHash(current) && differences(shown.written, written).length === 0;
   if (isScaling) return { spec, warnings, written };

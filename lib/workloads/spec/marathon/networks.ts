@@ -1,4 +1,4 @@
-/** The networks and ports of apps and pods. */
+/** Translates the networks and ports of Marathon's apps and pods. */
 import { z } from 'zod';
 import type { KeyPath } from '../../../base/documents/index.js';
 import { CLUSTER_NETWORK } from '../names.js';
@@ -18,7 +18,10 @@ export const networks = z
 
 export type MarathonNetwork = z.output<typeof networks>[number];
 
-/** DC/OS's overlay network. Agents may have a CNI network of that name, so it is not taken for the cluster network. */
+/**
+ * The name of DC/OS's overlay network. It is not mapped to the cluster network, since agents may have such a CNI
+ * network.
+ */
 const OVERLAY = 'dcos';
 
 export function networkOf([network]: readonly MarathonNetwork[], { warn }: MarathonNotes): string {
@@ -61,7 +64,8 @@ interface Port {
 }
 
 /**
- * A port of a spec has one protocol. The extra UDP ports go last, so that each `$PORTn` stays what it is in Marathon.
+ * Returns an extra UDP port for each port with both protocols, since a port of a spec has only one. The extra ports go
+ * last, so that each `$PORTn` stays as in Marathon.
  */
 export function udpTwins(
   both: readonly (readonly [Port, KeyPath])[],

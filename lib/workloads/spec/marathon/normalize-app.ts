@@ -9,7 +9,7 @@ type Definition = NonNullable<App['portDefinitions']>[number];
 
 const ANY_PORT = { protocol: 'tcp', labels: {} } as const;
 
-/** Before Marathon 1.5, the network was in `docker.network` and `ipAddress`. */
+/** Returns an app's networks. Before Marathon 1.5, they were written in `docker.network` and `ipAddress`. */
 function networksOf({ networks, ipAddress, container }: App): MarathonNetwork[] {
   if (networks.length > 0) return networks;
   const [older, name, labels] = [container?.docker?.network, ipAddress?.networkName, ipAddress?.labels ?? {}];
@@ -92,7 +92,7 @@ export function normalizeApp(app: App, group: string, notes: MarathonNotes): App
       ...check,
       portIndex:
         check.portIndex ?? (check.protocol === 'COMMAND' || check.port !== undefined ? undefined : 0),
-      // The default is only for the checks that Marathon leaves to Mesos.
+      // The default delay of 15 s applies only to the checks that Marathon leaves to Mesos.
       delaySeconds: check.delaySeconds ?? (/^MESOS_|^COMMAND$/.test(check.protocol) ? 15 : 0),
     })),
   };

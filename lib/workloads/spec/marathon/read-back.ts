@@ -1,4 +1,4 @@
-/** A service as Marathon's clients read it: what its spec says, in the words in which it was written. */
+/** Shows a service to Marathon's clients: the content comes from its spec, and the spelling from what the client wrote. */
 import type { Problem } from '../../../base/documents/index.js';
 import { instanceHash } from '../canonical.js';
 import type { Spec } from '../parse.js';
@@ -34,13 +34,16 @@ function readBack(spec: ServiceSpec, instances: number, sort: typeof APP | typeo
   if (written === undefined) return shown;
   const held = holding(shown, written.differences);
   if (written.hash === instanceHash(spec)) return withDifferences(shown, held);
-  // The spec was changed in another way. What was written stays only if it still means what the spec says.
+  // The spec was changed outside Marathon's API. Keep what was written only if it still means what the spec says.
   const ignored = held.filter(([[key]]) => !Object.hasOwn(shown, key!));
   const candidates = [held, ignored].map((some) => withDifferences(shown, some));
   return candidates.find((json) => isFaithful(json, shown, sort)) ?? shown;
 }
 
-/** `instances` is the number that the service wants now, which autoscaling or `per-agent` decide. */
+/**
+ * Returns a service as a Marathon app. `instances` is the number wanted now, which autoscaling or `per-agent` may
+ * decide.
+ */
 export function toApp(spec: ServiceSpec, instances: number): JsonRecord {
   return readBack(spec, instances, APP);
 }
@@ -49,7 +52,10 @@ export function toPod(spec: ServiceSpec, instances: number): JsonRecord {
   return readBack(spec, instances, POD);
 }
 
-/** Reading trusts an annotation that has its spec's hash, and whoever writes a spec can write any annotation. */
+/**
+ * Refuses an annotation that would make Marathon's API misreport the spec. Reading trusts an annotation that has its
+ * spec's hash, and whoever writes a spec can write any annotation.
+ */
 export function marathonRefusals(spec: Spec): Problem[] {
   const written = spec.kind === 'service' ? findWritten(spec) : undefined;
   if (spec.kind !== 'service' || !written?.differences.length || written.hash !== instanceHash(spec))
@@ -60,7 +66,10 @@ export function marathonRefusals(spec: Spec): Problem[] {
   return [{ path: ['annotations', WRITTEN_ANNOTATION], text }];
 }
 
-/** What has no effect, or another one, in the definition that a spec was made from. The paths are Marathon's. */
+/**
+ * Returns warnings about the fields of a spec's Marathon definition that have no effect, or another effect than in
+ * Marathon. Their paths are Marathon's fields.
+ */
 export function marathonWarnings(spec: Spec): readonly Problem[] {
   if (spec.kind !== 'service' || findWritten(spec) === undefined) return [];
   const { warnings = [] } = isPod(spec) ? fromPod(toPod(spec, 1)) : fromApp(toApp(spec, 1));

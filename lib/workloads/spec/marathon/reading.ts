@@ -17,7 +17,7 @@ const MAX_DEPTH = 64;
 const MAX_ISSUES = 100;
 const CONFIDENTIAL = /credential|passw|secret|token|auth/i;
 
-/** What is nested too deeply to be valid is left to the schema. */
+/** Removes the keys whose value is null. A value that is nested too deeply becomes text, for the schema to refuse. */
 export function withoutNulls(value: unknown, depth = 0): unknown {
   if (depth > MAX_DEPTH) return '(nested too deeply)';
   if (Array.isArray(value)) return value.map((one) => withoutNulls(one, depth + 1));
@@ -35,7 +35,10 @@ function hasConfidentialKey(value: unknown): boolean {
   return Object.entries(value).some(([key, one]) => CONFIDENTIAL.test(key) || hasConfidentialKey(one));
 }
 
-/** Spells words as the schema does. Every reader gets unknown keys back, so those that may hold a password are dropped. */
+/**
+ * Corrects the case of enum values, and warns of unknown keys. Every reader of the app gets unknown keys back, so those
+ * that may hold a password are dropped.
+ */
 function respelled(value: unknown, shape: Shape | undefined, path: KeyPath, warnings: Problem[]): unknown {
   if (shape === undefined) return value;
   if (typeof value === 'string')
@@ -47,7 +50,7 @@ function respelled(value: unknown, shape: Shape | undefined, path: KeyPath, warn
   const entries = Object.entries(value).flatMap(([key, one]) => {
     if (known.length === 0 || known.includes(key))
       return [[key, respelled(one, childOf(shape, key), [...path, key], warnings)]];
-    // Clients in Go would take it for that field.
+    // Drop a key that differs from a field only in case, because clients in Go would take it for that field.
     const meant = known.find((name) => name.toUpperCase() === key.normalize('NFKC').toUpperCase());
     const isDropped = meant !== undefined || hasConfidentialKey({ [key]: one });
     const secrecy = isDropped ? '. It may hold a password, so it is not stored' : '';

@@ -1,4 +1,4 @@
-/** Marathon's service ports. The masters keep those that they assign beside the spec, so assigning one changes no spec. */
+/** Handles Marathon's service ports. The masters store assigned ports beside the spec, so assigning one changes no spec. */
 import { remembered } from '../../../base/primitives/index.js';
 import { isRecord } from '../../../base/documents/index.js';
 import type { PortSpec } from '../ports.js';
@@ -6,10 +6,13 @@ import { BALANCED_DRAIN_SECONDS, type ServiceSpec } from '../service.js';
 import { MARATHON_ANNOTATION } from './environment.js';
 import { findWritten } from './written.js';
 
-/** By the name of the port. */
+/** The service ports that the masters have assigned, by the name of the spec's port. */
 export type AssignedPorts = Readonly<Record<string, number>>;
 
-/** A spec can have 20,000 labels, and listing them takes milliseconds. */
+/**
+ * Returns the names of the `HAPROXY_` labels. It is cached, since listing a spec's up to 20,000 labels takes
+ * milliseconds.
+ */
 export const haproxyKeys = remembered((labels: ServiceSpec['labels']): readonly string[] =>
   Object.keys(labels).filter((key) => key.startsWith('HAPROXY_')),
 );
@@ -29,17 +32,20 @@ const writtenPorts = remembered((spec: ServiceSpec): ReadonlyMap<number, unknown
   return ports;
 });
 
-/** True for Marathon's apps, and for other services that are labelled for marathon-lb. Pods have none. */
+/**
+ * Returns whether a service has service ports. Marathon's apps and services with marathon-lb's labels do, but pods do
+ * not.
+ */
 export function hasServicePorts(spec: ServiceSpec): boolean {
   const sort = spec.annotations[MARATHON_ANNOTATION];
   return spec.sidecars.length === 0 && (sort === undefined ? hasHaproxyLabels(spec) : sort === 'app');
 }
 
-/** The service port that the spec itself names. */
+/** Returns the service port that the spec itself names for a port, if any. */
 export function namedServicePort(spec: ServiceSpec, port: PortSpec): number | undefined {
   const named = port.lb?.port ?? (spec.network === 'host' ? port.hostPort : undefined);
   if (named !== undefined || port.protocol !== 'udp') return named;
-  // UDP has no route, so its number is only in what was written.
+  // A UDP port has no `lb`, so its service port is only in the annotation of what was written.
   const written = writtenPorts(spec).get(spec.ports.indexOf(port));
   return typeof written === 'number' && written > 0 ? written : undefined;
 }
@@ -48,7 +54,7 @@ export function assignedTo(assigned: AssignedPorts | undefined, name: string): n
   return assigned !== undefined && Object.hasOwn(assigned, name) ? assigned[name] : undefined;
 }
 
-/** One for each port. 0 stands for none. */
+/** Returns the named or assigned service port for each port of the spec, or 0 where it has none. */
 export function servicePortsOf(spec: ServiceSpec, assigned: AssignedPorts | undefined): number[] {
   const own = hasServicePorts(spec) ? assigned : undefined;
   return spec.ports.map((port) => namedServicePort(spec, port) ?? assignedTo(own, port.name) ?? 0);
@@ -59,7 +65,7 @@ export function isBareRoute({ lb }: PortSpec): boolean {
   return lb?.mode === 'tcp' && lb.address === undefined && lb.allow === undefined;
 }
 
-/** The JSON that `toApp` made of the spec, with the assigned ports in place of 0. */
+/** Fills the assigned service ports into the JSON that `toApp` made of the spec, in place of each 0. */
 export function withServicePorts(
   app: Record<string, unknown>,
   spec: ServiceSpec,
@@ -84,8 +90,9 @@ export function withServicePorts(
 }
 
 /**
- * An app that was read and is sent back names the ports that it was assigned. They stay assigned ports, since a port that a
- * spec names is open on every load balancer. One that moves to another of the app's ports is named.
+ * Removes the assigned service ports from an app that a client has read and sent back. They must stay assigned, since a
+ * port that a spec names is open on every load balancer. A number that moves to another of the app's ports counts as
+ * named.
  */
 export function withoutAssignedPorts(spec: ServiceSpec, assigned: AssignedPorts | undefined): ServiceSpec {
   if (assigned === undefined || spec.annotations[MARATHON_ANNOTATION] !== 'app') return spec;

@@ -1,4 +1,4 @@
-/** What a spec says, as Marathon's app or pod. Clients decode seconds as integers, so they are rounded up. */
+/** Translates a spec to a Marathon app or pod. Clients decode seconds as integers, so they are rounded up. */
 import { shellQuote } from '../../../base/primitives/index.js';
 import type { HealthCheck } from '../checks.js';
 import type { ContainerSpec } from '../container.js';
@@ -11,7 +11,10 @@ import type { JsonRecord } from './written.js';
 
 const { ceil } = Math;
 
-/** Storing a spec sorts its keys, and a list must read back in one order before and after that. */
+/**
+ * Returns the secret files sorted by path, so that their list reads back the same before and after storing sorts the
+ * keys.
+ */
 function sorted(files: ContainerSpec['secretFiles'] = {}): [string, string][] {
   return Object.entries(files).sort(([a], [b]) => (a < b ? -1 : 1));
 }
@@ -54,12 +57,12 @@ function networksOf({ network }: ServiceSpec): JsonRecord[] {
   return [network === 'bridge' ? { mode: 'container/bridge' } : { mode: 'container', name: network }];
 }
 
-/** For a port without `hostPort`. In Marathon, 0 is any free port, and none at all is a port that is not published. */
+/** Returns Marathon's `hostPort` for a port without one: 0 for any free port, or undefined if it is not published. */
 function anyHostPort({ network }: ServiceSpec): 0 | undefined {
   return network === CLUSTER_NETWORK ? undefined : 0;
 }
 
-/** Marathon has only shares, so a count shows as the share that it now is. */
+/** Translates `update` to an upgrade strategy. Marathon has only shares, so a count is shown as its current share. */
 function upgradeOf({ update, instances }: ServiceSpec): JsonRecord {
   const shareFor = (key: 'minHealthy' | 'maxSurge'): number => {
     const count = update[`${key}Count`];
@@ -91,7 +94,7 @@ function appHealthOf({ health, extraHealth, ports }: ServiceSpec): JsonRecord[] 
       portNumber === undefined
         ? { portIndex: ports.findIndex(({ name }) => name === port) }
         : { port: portNumber };
-    // Marathon leaves only one such check to Mesos.
+    // Only the first check gets a MESOS_ protocol, because Marathon allows only one such check.
     return {
       protocol: `${i === 0 ? 'MESOS_' : ''}${type.toUpperCase()}`,
       path,
@@ -217,7 +220,7 @@ function podHealthOf({ health }: ContainerSpec): JsonRecord | undefined {
   return { ...probe, ...timingOf(health) };
 }
 
-/** The ports that a container of a pod declares. */
+/** Returns the ports that one container of a pod declares. */
 export function endpointsOf(spec: ServiceSpec, container: string): ServiceSpec['ports'] {
   return spec.ports.filter(
     ({ name }) => (spec.annotations[endpointAnnotation(name)] ?? spec.containerName) === container,

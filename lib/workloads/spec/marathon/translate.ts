@@ -1,4 +1,4 @@
-/** The frame in which an app or a pod becomes a spec. */
+/** The steps that apps and pods share on their way to a spec: parsing, normalizing, building and validating. */
 import type { z } from 'zod';
 import { isRecord, type KeyPath, type Problem } from '../../../base/documents/index.js';
 import { text as fieldText } from '../fields.js';
@@ -9,11 +9,11 @@ import type { MarathonNotes } from './common.js';
 import { parsed, withoutNulls } from './reading.js';
 import { WRITTEN_ANNOTATION, withWritten, withoutWritten, type JsonRecord } from './written.js';
 
-/** The paths of problems are in Marathon's terms. */
+/** A service with its warnings, or the problems that prevent it. The paths of both are Marathon's fields. */
 export type Translated =
   | {
       readonly spec: ServiceSpec;
-      /** What was accepted, but has no effect or another one than in Marathon. */
+      /** Warnings about fields that have no effect, or another effect than in Marathon. */
       readonly warnings?: readonly Problem[];
       /** The definition as Marathon would normalize it. */
       readonly written?: JsonRecord;
@@ -44,7 +44,7 @@ interface Mapping<Value> {
   readonly plain: (spec: ServiceSpec, instances: number) => JsonRecord;
 }
 
-/** Gives a valid spec the annotation that makes it read back as `written`. */
+/** Adds the annotation that makes a valid spec read back as `written`. If that is too large, it warns instead. */
 export function asWritten(
   spec: ServiceSpec,
   shown: JsonRecord,
@@ -62,7 +62,7 @@ export function asWritten(
   return { spec: withoutWritten(spec), warnings: [...warnings, { path: [], text }], written };
 }
 
-/** Checks the spec that `mapping` makes of Marathon's JSON. */
+/** Translates Marathon's JSON to a spec through `mapping`, and validates the spec. */
 export function translate<T extends z.ZodType<JsonRecord>>(
   schema: T,
   json: unknown,

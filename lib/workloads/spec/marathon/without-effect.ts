@@ -34,7 +34,7 @@ export const linuxInfo = z
   })
   .optional();
 
-/** Returns the spec's `shmSize`. */
+/** Reports the parts of `linuxInfo` that are not supported, and returns its value for the spec's `shmSize`. */
 export function readLinuxInfo(
   info: z.output<typeof linuxInfo>,
   hasImage: boolean,
@@ -59,7 +59,7 @@ export function readLinuxInfo(
 
 const DEFAULT_EXECUTOR: JsonRecord = { cpus: 0.1, mem: 32, disk: 10 };
 
-/** The fields that apps and pods have in different places, and that have no effect. */
+/** Warns of the fields without effect that both apps and pods have, though in different places. */
 export function warnOfIgnored(
   section: {
     check?: JsonRecord | undefined;

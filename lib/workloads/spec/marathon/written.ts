@@ -1,6 +1,7 @@
 /**
- * What a client wrote, where its spec would read back otherwise. An annotation holds the differences, so they restart
- * nothing. Each has the value that it replaces, and counts only while the spec still reads back as that value.
+ * Records in an annotation where a client's JSON differs from how its spec reads back. A change of an annotation
+ * restarts nothing. Each difference has the value that it replaces, and applies only while the spec still reads back as
+ * that value.
  */
 import { isDeepStrictEqual } from 'node:util';
 import { isRecord, isTooDeep, type KeyPath } from '../../../base/documents/index.js';
@@ -12,16 +13,16 @@ export type JsonRecord = Record<string, unknown>;
 
 export const WRITTEN_ANNOTATION = 'marathon/written';
 
-/** Null stands for an absent value. */
+/** One place where the written JSON differs from what the spec shows. Null stands for an absent value. */
 export type Difference = readonly [path: KeyPath, shown: unknown, written: unknown];
 
 export interface WrittenDefinition {
-  /** The spec's `instanceHash` at the time. */
+  /** The spec's `instanceHash` when the definition was written. */
   readonly hash: string;
   readonly differences: readonly Difference[];
 }
 
-/** What Marathon only reports, so that what a client read can be sent back. */
+/** The fields that Marathon only reports. They are accepted so that a client can send back what it has read. */
 export const REPORTED = [
   'version',
   'versionInfo',
@@ -37,7 +38,7 @@ export const REPORTED = [
   'lastTaskFailure',
 ] as const;
 
-/** These always come from the cluster, whatever an annotation says. */
+/** The fields that always come from the cluster's state, whatever an annotation says. */
 const LIVE: ReadonlySet<unknown> = new Set([
   ...REPORTED,
   'id',
@@ -52,7 +53,10 @@ function isLive(path: KeyPath): boolean {
   return LIVE.has(path[0]) || (path[0] === 'scaling' && path[1] === 'instances');
 }
 
-/** Clients decode seconds and sizes as integers, and the cluster gives a number to a service port of TCP. */
+/**
+ * Returns whether a difference need not be recorded, because the value shown is the right one: seconds and sizes are
+ * rounded up for clients, and the cluster numbers TCP service ports.
+ */
 function isFilledIn([path, shown, written]: Difference, definition: JsonRecord): boolean {
   const key = path.at(-1);
   if (typeof written !== 'number') return false;
@@ -80,7 +84,10 @@ export function differences(shown: unknown, written: unknown, path: KeyPath = []
   return [[path, withoutNulls(shown) ?? null, withoutNulls(written) ?? null]];
 }
 
-/** A list only ever loses items at its end. Each node is copied once, into `copies`, and changed in place from then on. */
+/**
+ * Returns `node` with the value at a path replaced. Removing a list's item also removes those after it. Each node is
+ * copied once, into `copies`, and then changed in place.
+ */
 function replaced(node: unknown, [step, ...rest]: KeyPath, value: unknown, copies: Set<unknown>): unknown {
   if (step === undefined) return value ?? undefined;
   const child = replaced(childAt(node, step), rest, value, copies);
@@ -99,7 +106,10 @@ function replaced(node: unknown, [step, ...rest]: KeyPath, value: unknown, copie
   return list;
 }
 
-/** Those that still count. An item that a list loses need not be the same: its service port may have been assigned since. */
+/**
+ * Returns the differences that still apply. The removal of a list's item applies even if the item has changed, since
+ * its service port may have been assigned since.
+ */
 export function holding(shown: JsonRecord, all: readonly Difference[]): Difference[] {
   return all.filter(
     ([path, before, written]) =>
@@ -124,7 +134,7 @@ function isDifference(one: unknown): one is Difference {
   );
 }
 
-/** Whoever writes a spec can write any annotation, so one that has another form is ignored. */
+/** Parses the annotation of what was written. A malformed one is ignored, since whoever writes a spec can write any. */
 export function findWritten({ annotations }: ServiceSpec): WrittenDefinition | undefined {
   const text = annotations[WRITTEN_ANNOTATION];
   if (text === undefined) return undefined;
@@ -136,7 +146,7 @@ export function findWritten({ annotations }: ServiceSpec): WrittenDefinition | u
   }
 }
 
-/** Whether it is an app whose image was meant for Mesos's containerizer. */
+/** Returns whether the service is a Marathon app whose image was meant for Mesos's containerizer. */
 export function hasMesosContainer(spec: ServiceSpec): boolean {
   const all = findWritten(spec)?.differences ?? [];
   return all.some(([path, , written]) => path.join() === 'container,type' && written === 'MESOS');
@@ -147,7 +157,7 @@ export function withoutWritten(spec: ServiceSpec): ServiceSpec {
   return { ...spec, annotations };
 }
 
-/** Docker's `parameters` can set variables too. */
+/** Matches a difference that may hold variables. Docker's `parameters` can set variables too. */
 const NAMES_VARIABLES = /"(?:env|environment|parameters)"/;
 
 export function withoutWrittenVariables(spec: ServiceSpec): ServiceSpec {
@@ -158,7 +168,10 @@ export function withoutWrittenVariables(spec: ServiceSpec): ServiceSpec {
   return { ...spec, annotations: { ...spec.annotations, [WRITTEN_ANNOTATION]: text } };
 }
 
-/** `shown` is how the spec reads back by itself. Only a spec with the annotation gets Marathon's warnings again. */
+/**
+ * Adds the annotation of the differences from `shown`, which is how the spec reads back without it. With `hasWarnings`
+ * it is added even if empty, since only a spec with the annotation gets Marathon's warnings again.
+ */
 export function withWritten(
   spec: ServiceSpec,
   shown: JsonRecord,

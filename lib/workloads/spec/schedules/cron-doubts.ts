@@ -1,4 +1,4 @@
-// Cron expressions that other schedulers read differently, or that people often misread.
+// Detects cron expressions that other schedulers read differently, or that people often misread.
 
 const NUMBER = /^\d+$/;
 
@@ -6,7 +6,7 @@ function splitFields(schedule: string): string[] {
   return schedule.trim().split(/\s+/);
 }
 
-/** Why the expression has two meanings, or null. Only Quartz and AWS need a `?`, and its place tells them apart. */
+/** Returns why a cron expression is ambiguous, or null. Only Quartz and AWS need a `?`, and its place tells them apart. */
 export function cronAmbiguity(schedule: string): string | null {
   const fields = splitFields(schedule);
   if (fields.length < 6 || !fields.includes('?')) return null;
@@ -21,7 +21,7 @@ export function cronAmbiguity(schedule: string): string | null {
     : null;
 }
 
-/** The 2 of `MON#2` and of `*\/2` is no weekday. */
+/** Returns whether a weekday is written as a number. The 2 of `MON#2` or of a step does not count. */
 function hasNumberedWeekday(field: string): boolean {
   return /(?:^|[,+-])\d/.test(field);
 }

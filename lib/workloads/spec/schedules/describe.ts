@@ -4,15 +4,18 @@ import { describeCron, isIsoSchedule, parseSchedule } from './schedule.js';
 const RUNS_SHOWN = 3;
 
 export interface ScheduleDescription {
-  /** `at 02:30, on Monday` */
+  /** The schedule in words, such as `at 02:30, on Monday`. */
   readonly words: string;
-  /** Up to three. */
+  /** The times of the next runs, up to three. */
   readonly nextRunsMs: readonly number[];
-  /** `at 02:30, on Monday (Europe/Berlin); next: Mon 2027-01-04 02:30, …`, with the times in that zone. */
+  /** The whole description, such as `at 02:30, on Monday (Europe/Berlin); next: Mon 2027-01-04 02:30, …`, in that zone. */
   readonly text: string;
 }
 
-/** `anchorMs` is when the job was applied, which starts an interval that names no start. Throws INVALID_ARGUMENT. */
+/**
+ * Describes a schedule and its next runs. `anchorMs` is when the job was applied, at which an interval without a start
+ * begins. Throws INVALID_ARGUMENT.
+ */
 export function describeSchedule(
   schedule: string,
   timeZone: string,
@@ -32,7 +35,7 @@ export function describeSchedule(
 
 const formats = new Map<string, Intl.DateTimeFormat>();
 
-/** `Mon 2027-01-04 02:30`, with seconds unless they are 0. */
+/** Formats a time as `Mon 2027-01-04 02:30`, and adds the seconds unless they are 0. */
 function formatLocalTime(ms: number, timeZone: string): string {
   const format =
     formats.get(timeZone) ??

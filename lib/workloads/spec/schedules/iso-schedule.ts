@@ -1,4 +1,4 @@
-// ISO 8601 repeating intervals (`R5/2030-01-01T02:30:00/P1D`), and single times.
+// Parses ISO 8601 repeating intervals (`R5/2030-01-01T02:30:00/P1D`) and single times.
 import { Temporal } from 'temporal-polyfill';
 
 const DAY_MS = 86_400_000;
@@ -8,7 +8,7 @@ const LONGEST_PERIOD_MS = 1000 * 366 * DAY_MS;
 const LATEST_MS = 253_402_300_799_999;
 const INTERVAL = /^R(\d*|-1)\/([^/]*)\/([^/]*)$/;
 
-/** Throws a RangeError with the cause. */
+/** Returns a function that gives an ISO 8601 schedule's next slot after a time. Throws a RangeError if it is invalid. */
 export function isoSlots(
   text: string,
   timeZone: string,
@@ -23,7 +23,7 @@ export function isoSlots(
   const count = repeats === '' || repeats === '-1' ? Infinity : Number(repeats);
   const { zoned, plain } = startOf(written || new Date(anchorMs).toISOString(), timeZone);
   const { months, days, ms, aboutMs } = periodOf(periodText);
-  // Counted from the start each time, so that a short month or a skipped hour does not shift the later slots.
+  // Count each slot from the start, so that a short month or a skipped hour does not shift the later slots.
   const slot = (n: number): number => {
     if (n === 0 || months + days === 0) return zoned.epochMilliseconds + n * ms;
     const date = plain.add({ months: n * months, days: n * days });
@@ -38,7 +38,7 @@ export function isoSlots(
 
 const UNITS = ['years', 'months', 'weeks', 'days', 'hours', 'minutes', 'seconds', 'milliseconds'] as const;
 
-/** A valid schedule in words: `every 15 minutes from Tue 2030-01-01 02:30, 5 times`. */
+/** Describes a valid schedule in words, such as `every 15 minutes from Tue 2030-01-01 02:30, 5 times`. */
 export function describeIso(text: string, timeZone: string, formatTime: (ms: number) => string): string {
   const start = (written: string): string => formatTime(startOf(written, timeZone).zoned.epochMilliseconds);
   const [, repeats, written, periodText] = INTERVAL.exec(text) ?? [];
@@ -52,7 +52,7 @@ export function describeIso(text: string, timeZone: string, formatTime: (ms: num
   return `every ${period} from ${written ? start(written) : 'when it is applied'}${count}`;
 }
 
-/** A time with an offset is that instant; one without is local time in the zone. */
+/** Parses a schedule's start. A time with an offset is that instant, and a time without one is local to `timeZone`. */
 function startOf(
   text: string,
   timeZone: string,
@@ -76,7 +76,7 @@ interface Period {
   readonly months: number;
   readonly days: number;
   readonly ms: number;
-  /** With months of the average length. */
+  /** The period's approximate length, with months of average length. */
   readonly aboutMs: number;
 }
 
@@ -88,7 +88,7 @@ function periodOf(text: string): Period {
   return period;
 }
 
-/** Null if it is not an ISO 8601 duration. */
+/** Parses an ISO 8601 duration, or returns null if the text is not one. */
 export function durationOf(text: string): Period | null {
   let duration: Temporal.Duration;
   try {

@@ -1,10 +1,10 @@
-// The times at which a job is due, which are called its slots.
+// Computes the times at which a job is due, which are called its slots.
 import { Cron } from 'croner';
 import { TepuiError } from '../../../base/primitives/index.js';
 import { isoSlots } from './iso-schedule.js';
 import { timeZoneFault } from './time-zones.js';
 
-/** The first slot later than a time, or null if there is none. */
+/** Returns the first slot after a time, or null if there is none. */
 export type NextSlot = (afterMs: number) => number | null;
 
 const LONGEST_SCHEDULE = 256;
@@ -15,7 +15,7 @@ export function isIsoSchedule(schedule: string): boolean {
   return /^(R-?\d*\/|\d{4}-\d\d-\d\d)/i.test(schedule.trim());
 }
 
-/** `anchorMs` is the start of an ISO 8601 interval that names none. Throws INVALID_ARGUMENT. */
+/** Parses a cron or ISO 8601 schedule. An interval without a start begins at `anchorMs`. Throws INVALID_ARGUMENT. */
 export function parseSchedule(schedule: string, timeZone: string, anchorMs: number): NextSlot {
   const fault = timeZoneFault(timeZone);
   if (fault !== null) throw new TepuiError('INVALID_ARGUMENT', fault);
@@ -36,7 +36,7 @@ export function parseSchedule(schedule: string, timeZone: string, anchorMs: numb
   }
 }
 
-/** Why the schedule is invalid, or null. */
+/** Returns why the schedule is invalid, or null if it is valid. */
 export function scheduleFault(schedule: string, timeZone: string): string | null {
   try {
     parseSchedule(schedule, timeZone, 0);
@@ -47,7 +47,7 @@ export function scheduleFault(schedule: string, timeZone: string): string | null
   }
 }
 
-/** Why a valid schedule does not do for backups, or null. */
+/** Returns an error text if a valid schedule does not repeat, as a schedule of backups must, and otherwise null. */
 export function repetitionFault(schedule: string, timeZone: string, afterMs: number = 0): string | null {
   const next = parseSchedule(schedule, timeZone, 0);
   return next(next(afterMs) ?? afterMs) === null ? 'must repeat; write one such as "0 3 * * *"' : null;
@@ -56,7 +56,7 @@ export function repetitionFault(schedule: string, timeZone: string, afterMs: num
 const LONG_NAME =
   /\b(?:(?:sun|mon|tues|wednes|thurs|fri|satur)day|tues|weds|thurs?|january|february|march|april|june|july|august|sept(?:ember)?|october|november|december)\b/gi;
 
-/** Writes tabs as spaces and `Monday` as `MON`, which every release reads. */
+/** Rewrites tabs as spaces and `Monday` as `MON`, so that every release can read the schedule. */
 export function normalizeSchedule(written: string): string {
   return written
     .replace(/\n$/, '')
@@ -64,7 +64,7 @@ export function normalizeSchedule(written: string): string {
     .replaceAll(LONG_NAME, (name) => name.slice(0, 3).toUpperCase());
 }
 
-/** `at 02:30, on Monday` */
+/** Describes a cron expression in words, such as `at 02:30, on Monday`. */
 export function describeCron(pattern: string): string {
   const sentence = new Cron(pattern.trim(), { sloppyRanges: true }).describe() ?? pattern;
   return sentence
@@ -74,7 +74,7 @@ export function describeCron(pattern: string): string {
 }
 
 function cronSlots(pattern: string, timeZone: string): NextSlot {
-  // Croner would read it as a date.
+  // Refuse a pattern with a colon, which Croner would read as a date.
   if (pattern.includes(':'))
     throw new RangeError('a date must be written as YYYY-MM-DD, and cron has no colons');
   if (/^(?:CRON_)?TZ=/.test(pattern)) throw new RangeError('the time zone belongs in the key timeZone');
@@ -89,7 +89,10 @@ function cronSlots(pattern: string, timeZone: string): NextSlot {
   return next;
 }
 
-/** The last slot after `afterMs` and up to `untilMs`, or null. It takes some 40 steps, however many slots lie between. */
+/**
+ * Returns the last slot after `afterMs` and up to `untilMs`, or null. It bisects, so it takes some 40 steps however
+ * many slots lie between.
+ */
 export function lastSlot(next: NextSlot, afterMs: number, untilMs: number): number | null {
   let last: number | null = null;
   let high = untilMs;

@@ -1,4 +1,4 @@
-// The names of time zones.
+// Validates and normalizes the names of time zones.
 import { orElse } from '../../../base/primitives/index.js';
 
 /** Zones of the IANA database that are named by an abbreviation, and the places whose rules they have. */
@@ -34,7 +34,7 @@ function resolve(timeZone: string): string | undefined {
   return orElse(undefined, () => new Intl.DateTimeFormat('en', { timeZone }).resolvedOptions().timeZone);
 }
 
-/** `Europe/Brussels` for `CET` and `Asia/Tokyo` for `Japan`, since those are names that every release knows. */
+/** Replaces an alias with a name that every release knows: `CET` with `Europe/Brussels`, or `Japan` with `Asia/Tokyo`. */
 export function normalizeTimeZone(written: string): string {
   const isCountry = /^[a-z]{4,20}$/i.test(written);
   return ALIASES.get(written.toUpperCase()) ?? (isCountry ? resolve(written) : undefined) ?? written;
@@ -44,7 +44,8 @@ const validZones = new Set(['utc']);
 
 export function timeZoneFault(timeZone: string): string | null {
   if (validZones.has(timeZone.toLowerCase())) return null;
-  // Intl also takes offsets in some versions of Node, and ambiguous abbreviations such as PST and IST.
+  // Check the name's form too, since Intl also accepts ambiguous abbreviations such as PST, and in some versions
+  // offsets.
   if (/^([a-z]+\/[\w/+-]+|GMT)$/i.test(timeZone) && resolve(timeZone) !== undefined) {
     validZones.add(timeZone.toLowerCase());
     return null;
