@@ -42,7 +42,7 @@ const RELEASED = [
   // `Volume.holder` and `Software.holders`, after which the platform names its own.
   [
     /holder/i,
-    /^(?:lib\/(?:platform|interfaces|programs|workloads)\/|lib\/client\/named-volumes|test\/(?!.*\/agent\/))/,
+    /^(?:lib\/(?:platform|interfaces|programs|workloads)\/|lib\/client\/operator\/named-volumes|test\/(?!.*\/agent\/))/,
   ],
   // Fields of `--json`.
   [

@@ -1,7 +1,7 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import { SeededRandom, below, chance, pick, type Random } from '../../lib/base/primitives/index.js';
 import { TepuiError, Tree, type ConnectionOptions } from '../../lib/client/index.js';
-import { isDenial } from '../../lib/client/refusals.js';
+import { isDenial } from '../../lib/client/connection/refusals.js';
 import type { History, RegisterAction, RegisterResult } from '../history/history.js';
 import type { Register } from '../invariants/register.js';
 

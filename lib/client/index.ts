@@ -17,14 +17,14 @@ export type {
   SortCandidate,
   Sorter,
 } from '../protocol/wire/index.js';
-export type { ClusterStatus } from './cluster-status.js';
-export type { ConnectionOptions, TlsOptions } from './connection.js';
-export { connectionFromEnv } from './environment.js';
-export type { EventHandlers } from './events.js';
-export type { ExecOptions, ExecOutput, ExecSession, WindowSize } from './exec.js';
+export type { ClusterStatus } from './operator/cluster-status.js';
+export type { ConnectionOptions, TlsOptions } from './connection/connection.js';
+export { connectionFromEnv } from './connection/environment.js';
+export type { EventHandlers } from './operator/events.js';
+export type { ExecOptions, ExecOutput, ExecSession, WindowSize } from './operator/exec.js';
 export type * from './files/types.js';
-export { Framework, type Accepted, type CallTransaction, type KillOptions } from './framework.js';
-export type { FrameworkHandlers, FrameworkOptions, SubscribedEvent } from './framework-options.js';
+export { Framework, type Accepted, type CallTransaction, type KillOptions } from './framework/framework.js';
+export type { FrameworkHandlers, FrameworkOptions, SubscribedEvent } from './framework/options.js';
 export type {
   Attribute,
   CommandInfo,
@@ -42,8 +42,13 @@ export type {
   TaskInfo,
   TaskState,
   TaskStatus,
-} from './mesos.js';
-export { Operator, type ListOptions, type ListTasksOptions, type OperatorOptions } from './operator.js';
+} from './framework/mesos.js';
+export {
+  Operator,
+  type ListOptions,
+  type ListTasksOptions,
+  type OperatorOptions,
+} from './operator/operator.js';
 export type {
   AgentSummary,
   Alarm,
@@ -62,10 +67,10 @@ export type {
   TaskSummary,
   TransferLeadershipReply,
   WireSnapshotFacts,
-} from './operator-replies.js';
-export type * from './scheduled-tasks.js';
-export type { ChangeMembersRequest, RestoreStep } from './operator-requests.js';
-export type { SubscriptionHandlers } from './operator-subscription.js';
+} from './operator/replies.js';
+export type * from './operator/scheduled-tasks.js';
+export type { ChangeMembersRequest, RestoreStep } from './operator/requests.js';
+export type { SubscriptionHandlers } from './operator/subscription.js';
 export type { JobInput, JobSpec, ServiceInput, ServiceSpec, Spec } from '../workloads/spec/index.js';
 export type {
   ApplyOptions,
@@ -81,18 +86,23 @@ export type {
   SpecWarning,
   SpecUpload,
   WaitingTasks,
-} from './services.js';
-export type { DrainOptions } from './sharing/drain.js';
-export type { Quota, QuotaOptions, Quotas } from './sharing/quotas.js';
-export type { Reservation, Reservations, ReserveOptions, UnreserveOptions } from './sharing/reservations.js';
-export type { ExplainReply, RoleStatus } from './sharing/roles.js';
-export type { Volume, VolumeName, VolumeSpec, Volumes } from './sharing/volumes.js';
-export type { TrashEntry, VolumeTrash } from './volume-trash.js';
-export type { Weights } from './sharing/weights.js';
-export type { GangQueue, JobRun, Jobs, JobStatus, JobTask } from './jobs.js';
-export type { ForwardOptions, PortForward } from './forward/port-forward.js';
-export { pickInstance } from './instances.js';
-export type { Logs } from './logs/logs.js';
+} from './operator/services.js';
+export type { DrainOptions } from './operator/sharing/drain.js';
+export type { Quota, QuotaOptions, Quotas } from './operator/sharing/quotas.js';
+export type {
+  Reservation,
+  Reservations,
+  ReserveOptions,
+  UnreserveOptions,
+} from './operator/sharing/reservations.js';
+export type { ExplainReply, RoleStatus } from './operator/sharing/roles.js';
+export type { Volume, VolumeName, VolumeSpec, Volumes } from './operator/sharing/volumes.js';
+export type { TrashEntry, VolumeTrash } from './operator/volume-trash.js';
+export type { Weights } from './operator/sharing/weights.js';
+export type { GangQueue, JobRun, Jobs, JobStatus, JobTask } from './operator/jobs.js';
+export type { ForwardOptions, PortForward } from './operator/forward/port-forward.js';
+export { pickInstance } from './operator/instances.js';
+export type { Logs } from './operator/logs/logs.js';
 export type {
   LogEvent,
   LogGap,
@@ -101,13 +111,13 @@ export type {
   MergeOptions,
   SearchEvent,
   SearchOptions,
-} from './logs/types.js';
+} from './operator/logs/types.js';
 export { Scheduler } from './scheduler/scheduler.js';
 export type * from './scheduler/types.js';
 export { Tree } from './tree/tree.js';
 export type * from './tree/types.js';
-export type { LogOptions, TaskFiles } from './task-files.js';
-export type { SnapshotSink } from './snapshot.js';
+export type { LogOptions, TaskFiles } from './operator/task-files.js';
+export type { SnapshotSink } from './connection/snapshot.js';
 export {
   amount,
   hasEnded,
@@ -119,7 +129,7 @@ export {
   type Demand,
   type ImageTaskSpec,
   type TaskSpec,
-} from './tasks.js';
+} from './framework/tasks.js';
 export { agentFacts } from './placement/agent-facts.js';
 export { constraintFault } from '../workloads/spec/constraints/index.js';
 export { binPacking, spreading } from './placement/fitness.js';
@@ -149,7 +159,7 @@ export type {
   Authorizer,
   Credentials,
 } from '../protocol/auth/index.js';
-export type { NamedVolume, NamedVolumes } from './named-volumes.js';
+export type { NamedVolume, NamedVolumes } from './operator/named-volumes.js';
 export type {
   FailoverPlan,
   Move,
@@ -157,4 +167,4 @@ export type {
   StoredVolume,
   VolumeAddress,
   VolumeData,
-} from './volume-data.js';
+} from './operator/volume-data.js';

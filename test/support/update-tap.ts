@@ -1,7 +1,11 @@
 import type { TaskStatus } from '../../lib/client/index.js';
 import type { SchedulerReply, SchedulerRequest } from '../../lib/protocol/wire/index.js';
-import { systemPorts, type ClientPorts } from '../../lib/client/connection.js';
-import type { MasterConnection, CallStream, StreamHandlers } from '../../lib/client/master-connection.js';
+import { systemPorts, type ClientPorts } from '../../lib/client/connection/connection.js';
+import type {
+  MasterConnection,
+  CallStream,
+  StreamHandlers,
+} from '../../lib/client/connection/master-connection.js';
 
 export interface Subscription {
   /** Of the master that serves the stream. */

@@ -1,9 +1,14 @@
 import { TepuiError, formatSize } from '../../base/primitives/index.js';
 import { receivePath, sendPath, type DirectoryListing, type Transfer } from '../../protocol/files/index.js';
 import { SOFTWARE_CHECKSUM } from '../../protocol/wire/index.js';
-import { checkAddresses, systemPorts, type ClientPorts, type ConnectionOptions } from '../connection.js';
-import { Endpoints } from '../endpoints.js';
-import { MasterRequests } from '../requests.js';
+import {
+  checkAddresses,
+  systemPorts,
+  type ClientPorts,
+  type ConnectionOptions,
+} from '../connection/connection.js';
+import { Endpoints } from '../connection/endpoints.js';
+import { MasterRequests } from '../connection/requests.js';
 import type { DownloadOptions, FileReference, UploadOptions } from './types.js';
 import { Semaphore } from '../../base/tools/index.js';
 

@@ -1,5 +1,5 @@
 import { formatValue } from '../../base/resources/index.js';
-import type { Offer } from '../mesos.js';
+import type { Offer } from '../framework/mesos.js';
 import type { AgentFacts } from './types.js';
 
 /** Returns the properties of an offer's agent that constraints can test. */

@@ -1,5 +1,5 @@
 import { TepuiError } from '../../base/primitives/index.js';
-import { TASKS_PER_LAUNCH } from '../tasks.js';
+import { TASKS_PER_LAUNCH } from '../framework/tasks.js';
 import { PlacementAmounts } from './amounts.js';
 import { DEFAULT_WEIGHT, type Candidates } from './candidates.js';
 import { countTest, countsTasks, describeConstraint } from './constraints.js';

@@ -1,6 +1,6 @@
 import type { Resources } from '../../base/resources/index.js';
-import type { Offer } from '../mesos.js';
-import { ordinaryResources } from '../offer-pool.js';
+import type { Offer } from '../framework/mesos.js';
+import { ordinaryResources } from '../framework/offer-pool.js';
 import { agentFacts } from './agent-facts.js';
 import { PlacementAmounts } from './amounts.js';
 import { PortSet } from './port-set.js';

@@ -1,4 +1,4 @@
-import type { Offer } from '../mesos.js';
+import type { Offer } from '../framework/mesos.js';
 
 /**
  * The properties of an agent that constraints can test. They are plain data, so that a framework can store them with

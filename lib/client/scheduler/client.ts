@@ -1,10 +1,10 @@
 import { hostname } from 'node:os';
 import { TepuiError, randomHex } from '../../base/primitives/index.js';
 import type { Given, api } from '../../protocol/wire/index.js';
-import type { ClientPorts } from '../connection.js';
-import { Deferred } from '../deferred.js';
+import type { ClientPorts } from '../connection/connection.js';
+import { Deferred } from '../connection/deferred.js';
 import type { FileClient } from '../files/index.js';
-import { ownUser } from '../framework-options.js';
+import { ownUser } from '../framework/options.js';
 import { Tree, fenceWrites } from '../tree/tree.js';
 import type { CheckOperation } from '../tree/types.js';
 import { ReplicaElection } from './election.js';

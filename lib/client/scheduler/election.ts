@@ -1,7 +1,7 @@
 import type { ErrorCode, TepuiError } from '../../base/primitives/index.js';
 import { asTepuiError } from '../../protocol/net/index.js';
 import type { api } from '../../protocol/wire/index.js';
-import { Deferred } from '../deferred.js';
+import { Deferred } from '../connection/deferred.js';
 import { IN_ONE_SESSION } from '../tree/lock-wait.js';
 import type { Tree } from '../tree/tree.js';
 import type { Grant } from '../tree/types.js';

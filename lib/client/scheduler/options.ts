@@ -1,7 +1,7 @@
 // Checks the options of `Scheduler.start` and `Scheduler.connect`, and converts them to a scheduler's settings.
 import { TepuiError } from '../../base/primitives/index.js';
 import type { Given, api } from '../../protocol/wire/index.js';
-import { checkAddresses } from '../connection.js';
+import { checkAddresses } from '../connection/connection.js';
 import { nameOfFitness } from '../placement/fitness.js';
 import {
   ANY,

@@ -1,8 +1,8 @@
 import { relayService, schedulersService, type Given, type api } from '../../protocol/wire/index.js';
-import type { ClientPorts, ConnectionOptions } from '../connection.js';
-import { Endpoints } from '../endpoints.js';
+import type { ClientPorts, ConnectionOptions } from '../connection/connection.js';
+import { Endpoints } from '../connection/endpoints.js';
 import { FileClient } from '../files/index.js';
-import { MasterRequests } from '../requests.js';
+import { MasterRequests } from '../connection/requests.js';
 import { listedTaskOf } from './task-info.js';
 import type { ListedTask, ListedTaskState, TaskLogs } from './types.js';
 

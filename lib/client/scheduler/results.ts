@@ -6,7 +6,7 @@ import {
   type Timers,
 } from '../../base/primitives/index.js';
 import type { api } from '../../protocol/wire/index.js';
-import { Deferred } from '../deferred.js';
+import { Deferred } from '../connection/deferred.js';
 import { ResultOrder } from './result-order.js';
 import { ownOperations } from './spec.js';
 import { newStep, type SchedulerStream, type Step } from './stream.js';

@@ -1,7 +1,7 @@
 import { TepuiError, randomHex, type Random } from '../../base/primitives/index.js';
 import { asTepuiError } from '../../protocol/net/index.js';
 import type { Given, api } from '../../protocol/wire/index.js';
-import { systemPorts, type ClientPorts } from '../connection.js';
+import { systemPorts, type ClientPorts } from '../connection/connection.js';
 import type { DownloadOptions, FileReference, UploadOptions } from '../files/index.js';
 import {
   ANY,

@@ -2,7 +2,7 @@
 import { createHash } from 'node:crypto';
 import { TepuiError } from '../../base/primitives/index.js';
 import { scheduledTaskCodec, type api } from '../../protocol/wire/index.js';
-import type { ImageTaskSpec } from '../tasks.js';
+import type { ImageTaskSpec } from '../framework/tasks.js';
 import {
   checkOptions,
   isRecord,

@@ -1,11 +1,11 @@
 import { BoundedQueue, TepuiError, type TimerHandle } from '../../base/primitives/index.js';
 import type { SystemPorts } from '../../base/tools/system/index.js';
 import { schedulersService, type Given, type api } from '../../protocol/wire/index.js';
-import type { ClientPorts } from '../connection.js';
-import { Endpoints } from '../endpoints.js';
-import { StreamLink } from '../link.js';
-import type { CallStream } from '../master-connection.js';
-import { isDenial, isRepeatable } from '../refusals.js';
+import type { ClientPorts } from '../connection/connection.js';
+import { Endpoints } from '../connection/endpoints.js';
+import { StreamLink } from '../connection/link.js';
+import type { CallStream } from '../connection/master-connection.js';
+import { isDenial, isRepeatable } from '../connection/refusals.js';
 import { refusalError } from '../tree/channel.js';
 
 const REQUEST_STEPS = 500;

@@ -1,7 +1,7 @@
 // Converts what the masters say about a task to the SDK's types.
 import { TepuiError } from '../../base/primitives/index.js';
 import type { api } from '../../protocol/wire/index.js';
-import type { TaskState } from '../mesos.js';
+import type { TaskState } from '../framework/mesos.js';
 import { refusalError } from '../tree/channel.js';
 import type { ListedTask, ListedTaskState, TaskResult, TaskValue } from './types.js';
 

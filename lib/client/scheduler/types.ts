@@ -1,9 +1,9 @@
-import type { ConnectionOptions } from '../connection.js';
+import type { ConnectionOptions } from '../connection/connection.js';
 import type { FileReference } from '../files/index.js';
-import type { FrameworkOptions } from '../framework-options.js';
-import type { TaskState } from '../mesos.js';
+import type { FrameworkOptions } from '../framework/options.js';
+import type { TaskState } from '../framework/mesos.js';
 import type { Constraint, Fitness } from '../placement/types.js';
-import type { ImageTaskSpec, TaskSpec } from '../tasks.js';
+import type { ImageTaskSpec, TaskSpec } from '../framework/tasks.js';
 import type { TransactionOperation } from '../tree/types.js';
 
 /** The options of `Scheduler.start`. Each replica that becomes the active one stores its settings in the scheduler. */

@@ -1,7 +1,7 @@
 // What the stream of a `Tree` offers to its writes, reads and subscriptions, and asks of them.
 import type { TepuiError } from '../../base/primitives/index.js';
 import { errorFromRefusal, type Given, type api } from '../../protocol/wire/index.js';
-import type { MasterConnection } from '../master-connection.js';
+import type { MasterConnection } from '../connection/master-connection.js';
 
 export interface ZnodeChannel {
   /** Opens the stream, unless it is open or the `Tree` is closed. */

@@ -1,5 +1,5 @@
 import type { SystemPorts } from '../../base/tools/system/index.js';
-import type { Endpoints } from '../endpoints.js';
+import type { Endpoints } from '../connection/endpoints.js';
 
 /** What the parts of one `Tree` share. Its stream and its renewals use one connection, so they leave a dead master together. */
 export interface TreeContext {

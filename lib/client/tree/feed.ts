@@ -1,6 +1,6 @@
 import type { TepuiError } from '../../base/primitives/index.js';
-import { Deferred } from '../deferred.js';
-import { closedError } from '../requests.js';
+import { Deferred } from '../connection/deferred.js';
+import { closedError } from '../connection/requests.js';
 
 /** Produces the values of a {@link Feed}, and decides how many of them it buffers. */
 export interface FeedSource<T> {

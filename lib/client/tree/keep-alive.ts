@@ -1,8 +1,8 @@
 import { TepuiError, formatDuration, type TimerHandle } from '../../base/primitives/index.js';
 import type { SystemPorts } from '../../base/tools/system/index.js';
 import type { api } from '../../protocol/wire/index.js';
-import { StreamLink } from '../link.js';
-import type { CallStream } from '../master-connection.js';
+import { StreamLink } from '../connection/link.js';
+import type { CallStream } from '../connection/master-connection.js';
 import type { TreeContext } from './context.js';
 
 export interface KeepAliveHandlers {

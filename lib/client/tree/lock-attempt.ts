@@ -1,6 +1,6 @@
 import { TepuiError, formatDuration } from '../../base/primitives/index.js';
 import type { api } from '../../protocol/wire/index.js';
-import { Deferred } from '../deferred.js';
+import { Deferred } from '../connection/deferred.js';
 import type { TreeContext } from './context.js';
 import type { WireOperation } from './operations.js';
 import { creationFailed, deleteOwnedZnode } from './owned-znodes.js';

@@ -1,5 +1,5 @@
 import { TepuiError } from '../../base/primitives/index.js';
-import { isRepeatable } from '../refusals.js';
+import { isRepeatable } from '../connection/refusals.js';
 import { LockAttempt, type ContenderRequest } from './lock-attempt.js';
 import type { SessionOpener } from './session-opener.js';
 import type { ZnodeStream } from './stream.js';

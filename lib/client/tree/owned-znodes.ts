@@ -1,7 +1,7 @@
 // Creates and deletes the znodes of locks and registrations. Such a znode is never left behind under a live znode
 // session, where it would stay for ever. If that cannot be ensured, the session is abandoned.
 import type { TepuiError, TimerHandle, Timers } from '../../base/primitives/index.js';
-import { isRepeatable } from '../refusals.js';
+import { isRepeatable } from '../connection/refusals.js';
 import type { WireOperation } from './operations.js';
 import type { TreeWrites } from './writes.js';
 import type { ZnodeSession } from './znode-session.js';

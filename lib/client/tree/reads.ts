@@ -1,8 +1,8 @@
 import type { TepuiError } from '../../base/primitives/index.js';
 import type { Given, api } from '../../protocol/wire/index.js';
-import type { SettleCall } from '../calls.js';
-import type { MasterConnection } from '../master-connection.js';
-import { CUT_OFF_TIMEOUT_MS, CallPipeline } from '../pipeline.js';
+import type { SettleCall } from '../connection/calls.js';
+import type { MasterConnection } from '../connection/master-connection.js';
+import { CUT_OFF_TIMEOUT_MS, CallPipeline } from '../connection/pipeline.js';
 import { numberOfId, refusalError, requestId, type ChannelUser, type ZnodeChannel } from './channel.js';
 import { ANSWER_TIMEOUT_MS, type TreeContext } from './context.js';
 

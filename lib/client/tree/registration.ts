@@ -1,7 +1,7 @@
 import { TepuiError } from '../../base/primitives/index.js';
 import { asTepuiError } from '../../protocol/net/index.js';
 import type { Stat } from '../../protocol/wire/index.js';
-import { closedError } from '../requests.js';
+import { closedError } from '../connection/requests.js';
 import { creationFailed, deleteOwnedZnode } from './owned-znodes.js';
 import type { SessionOpener } from './session-opener.js';
 import type { ZnodeStream } from './stream.js';

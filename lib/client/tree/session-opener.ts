@@ -1,8 +1,8 @@
 import { asTepuiError } from '../../protocol/net/index.js';
 import type { TepuiError, TimerHandle } from '../../base/primitives/index.js';
 import { znodesService } from '../../protocol/wire/index.js';
-import { isRepeatable } from '../refusals.js';
-import { MasterRequests, closedError } from '../requests.js';
+import { isRepeatable } from '../connection/refusals.js';
+import { MasterRequests, closedError } from '../connection/requests.js';
 import { ANSWER_TIMEOUT_MS, type TreeContext } from './context.js';
 import type { TreeOptions } from './types.js';
 import type { TreeWrites } from './writes.js';

@@ -1,7 +1,7 @@
 import type { SessionId, TepuiError } from '../../base/primitives/index.js';
 import type { Given, api } from '../../protocol/wire/index.js';
-import { StreamLink } from '../link.js';
-import type { CallStream } from '../master-connection.js';
+import { StreamLink } from '../connection/link.js';
+import type { CallStream } from '../connection/master-connection.js';
 import { ID_KINDS, kindOfId, refusalError, type ChannelUser, type ZnodeChannel } from './channel.js';
 import { openAtAnyRelease } from './compat/separate-calls.js';
 import type { TreeContext } from './context.js';

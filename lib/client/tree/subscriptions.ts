@@ -6,7 +6,7 @@ import {
   type TimerHandle,
 } from '../../base/primitives/index.js';
 import type { Given, api } from '../../protocol/wire/index.js';
-import { isRepeatable } from '../refusals.js';
+import { isRepeatable } from '../connection/refusals.js';
 import { refusalError, requestId, type ChannelUser, type ZnodeChannel } from './channel.js';
 import type { TreeContext } from './context.js';
 

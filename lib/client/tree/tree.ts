@@ -1,11 +1,11 @@
 import { setMaxListeners } from 'node:events';
 import { TepuiError } from '../../base/primitives/index.js';
 import type { Given, Stat, api } from '../../protocol/wire/index.js';
-import { closeSession } from '../close-session.js';
-import { checkAddresses, systemPorts, type ClientPorts } from '../connection.js';
-import { Deferred } from '../deferred.js';
-import { Endpoints } from '../endpoints.js';
-import { MasterRequests } from '../requests.js';
+import { closeSession } from '../connection/close-session.js';
+import { checkAddresses, systemPorts, type ClientPorts } from '../connection/connection.js';
+import { Deferred } from '../connection/deferred.js';
+import { Endpoints } from '../connection/endpoints.js';
+import { MasterRequests } from '../connection/requests.js';
 import {
   ACL,
   ANY,

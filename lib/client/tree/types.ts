@@ -1,6 +1,6 @@
 import type { TepuiError } from '../../base/primitives/index.js';
 import type { ReadConsistency, Stat } from '../../protocol/wire/index.js';
-import type { ConnectionOptions } from '../connection.js';
+import type { ConnectionOptions } from '../connection/connection.js';
 
 /** The options of a `Tree`. */
 export interface TreeOptions extends ConnectionOptions {

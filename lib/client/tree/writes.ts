@@ -1,10 +1,10 @@
 import { TepuiError, type SessionId } from '../../base/primitives/index.js';
 import type { api } from '../../protocol/wire/index.js';
-import type { SettleCall } from '../calls.js';
-import type { MasterConnection } from '../master-connection.js';
-import { CUT_OFF_TIMEOUT_MS } from '../pipeline.js';
-import { isDenial } from '../refusals.js';
-import { CallSession } from '../session.js';
+import type { SettleCall } from '../connection/calls.js';
+import type { MasterConnection } from '../connection/master-connection.js';
+import { CUT_OFF_TIMEOUT_MS } from '../connection/pipeline.js';
+import { isDenial } from '../connection/refusals.js';
+import { CallSession } from '../connection/session.js';
 import { numberOfId, refusalError, requestId, type ChannelUser, type ZnodeChannel } from './channel.js';
 import { ANSWER_TIMEOUT_MS, type TreeContext } from './context.js';
 import type { WireOperation } from './operations.js';

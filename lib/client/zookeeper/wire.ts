@@ -7,8 +7,8 @@ import {
   masterTlsOptions,
   parseAddress,
 } from '../../protocol/net/index.js';
-import type { TlsOptions } from '../connection.js';
-import { reasonOf } from '../tcp-probe.js';
+import type { TlsOptions } from '../connection/connection.js';
+import { reasonOf } from '../connection/tcp-probe.js';
 
 /** One connection as a stream of bytes. After `destroy`, its listener gets no more calls. */
 export interface Wire {

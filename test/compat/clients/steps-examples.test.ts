@@ -7,7 +7,7 @@ import { lostTasksIn } from '../../../chaos/history/evidence.js';
 import type { HistoryEvent } from '../../../chaos/history/history.js';
 import type { ChaosReport } from '../../../chaos/report/report.js';
 import { shellLine } from '../../../lib/base/primitives/index.js';
-import { SEEDS } from '../../cluster/chaos-programs/seeds.js';
+import { SEEDS } from '../../cluster/chaos-runs/programs/seeds.js';
 import { tempDirectory } from '../../support/temp-directory.js';
 import { TepuiProcess } from '../../support/tepui-process.js';
 import { runTool } from '../frameworks/install.js';

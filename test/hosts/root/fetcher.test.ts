@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import fs from 'node:fs';
-import { TAR_BZ2, TAR_XZ, zip } from '../../unit/agent/fetcher/archives.js';
-import { fetcherHarness, read } from '../../unit/agent/fetcher/harness.js';
+import { TAR_BZ2, TAR_XZ, zip } from '../../unit/agent/tasks/fetcher/archives.js';
+import { fetcherHarness, read } from '../../unit/agent/tasks/fetcher/harness.js';
 
 const NOBODY = { uid: 65_534, gid: 65_534 };
 

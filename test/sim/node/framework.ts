@@ -11,7 +11,7 @@ import type { OpenedSession } from '../../../lib/cluster/coordination/index.js';
 import { quotaWrite } from '../../../lib/cluster/master/index.js';
 import { encodeCommand } from '../../../lib/consensus/state/index.js';
 import type { SchedulerReply, SchedulerRequest, mesos } from '../../../lib/protocol/wire/index.js';
-import { isRepeatable } from '../../../lib/client/refusals.js';
+import { isRepeatable } from '../../../lib/client/connection/refusals.js';
 import { check } from '../violation.js';
 import type { AgentPorts } from './agent.js';
 import { Line } from './line.js';

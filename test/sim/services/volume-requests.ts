@@ -1,6 +1,6 @@
 import { TepuiError } from '../../../lib/base/primitives/index.js';
-import type { Invoke } from '../../../lib/client/services.js';
-import { VolumeData } from '../../../lib/client/volume-data.js';
+import type { Invoke } from '../../../lib/client/operator/services.js';
+import { VolumeData } from '../../../lib/client/operator/volume-data.js';
 import type { Spec } from '../../../lib/workloads/spec/index.js';
 import type { Fleet } from './fleet.js';
 

@@ -4,7 +4,7 @@ import { spawnSync } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
 import { forPorcupine } from '../../../chaos/checkers/porcupine.js';
 import { checkRegister } from '../../../chaos/invariants/linearizability.js';
-import { BEGIN, longHistory, type Flaw } from './long-histories.js';
+import { BEGIN, longHistory, type Flaw } from './invariants/long-histories.js';
 
 const SEEDS = 20;
 const FLAWS: readonly (Flaw['kind'] | null)[] = [

@@ -46,7 +46,7 @@ describe('the test tiers', () => {
       )
       .filter((directory) => !quick.some((file) => file.startsWith(`dist/test/unit/${directory}/`)));
     assert.deepEqual(untested, []);
-    assert.ok(quick.includes('dist/test/cluster/main-job.test.js'));
+    assert.ok(quick.includes('dist/test/cluster/setup/main-job.test.js'));
   });
 
   it('are the only directories of test, beside support', () => {

@@ -10,9 +10,9 @@ import {
   type ServerStreaming,
   type api,
 } from '../../../protocol/wire/index.js';
-import type { CallStream, MasterConnection, StreamHandlers } from '../../master-connection.js';
-import type { StreamTypes } from '../../messages.js';
-import { isRepeatable } from '../../refusals.js';
+import type { CallStream, MasterConnection, StreamHandlers } from '../../connection/master-connection.js';
+import type { StreamTypes } from '../../connection/messages.js';
+import { isRepeatable } from '../../connection/refusals.js';
 import { CallSlots } from './call-slots.js';
 
 type Request = Given<api.ZnodeRequest>;

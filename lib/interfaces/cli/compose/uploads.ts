@@ -1,6 +1,6 @@
 /** Sends the local files that are too large for their specs, unless the masters have them already. */
 import { randomBytes } from 'node:crypto';
-import { formatSize } from '../../../client/uploads/index.js';
+import { formatSize } from '../../../client/operator/uploads/index.js';
 import { renewUploads, sendUpload } from '../upload/upload.js';
 import type { ComposeAction, ComposeStep } from './steps.js';
 import { findStoredSpec } from './stored-spec.js';

@@ -131,7 +131,7 @@ async function checkAsMasters({ flags }: Context<ApplyFlags>, { loaded, compose 
   try {
     validateApply(specs, flags.manager ?? compose?.manager ?? '');
     if (specs.some((spec) => localUpload(spec) !== undefined))
-      (await import('../../../client/uploads/index.js')).packUploads(specs, '.');
+      (await import('../../../client/operator/uploads/index.js')).packUploads(specs, '.');
   } catch (error) {
     throw withPlaces(error, loaded);
   }

@@ -1,5 +1,5 @@
 import type { SpecUpload } from '../../../client/index.js';
-import { formatSize } from '../../../client/uploads/index.js';
+import { formatSize } from '../../../client/operator/uploads/index.js';
 import { OWN_IGNORE_FILE } from '../../../protocol/files/index.js';
 import { printable } from '../table.js';
 

@@ -2,7 +2,7 @@
 import { TepuiError, repeat } from '../../../base/primitives/index.js';
 import type { FileReference } from '../../../client/index.js';
 import { FileClient } from '../../../client/internal/index.js';
-import { formatSize, shrinkingAdvice } from '../../../client/uploads/index.js';
+import { formatSize, shrinkingAdvice } from '../../../client/operator/uploads/index.js';
 import type { DirectoryEntry, DirectoryListing } from '../../../protocol/files/index.js';
 import { filesService } from '../../../protocol/wire/index.js';
 import { untilInterrupted, withOperator } from '../commands/with-operator.js';

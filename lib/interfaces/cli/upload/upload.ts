@@ -1,7 +1,11 @@
 import { randomBytes } from 'node:crypto';
 import { repeat, type TimerHandle } from '../../../base/primitives/index.js';
 import type { Operator } from '../../../client/index.js';
-import { packDirectory, tryPackDirectory, type PackedUpload } from '../../../client/uploads/index.js';
+import {
+  packDirectory,
+  tryPackDirectory,
+  type PackedUpload,
+} from '../../../client/operator/uploads/index.js';
 import { UPLOAD_LIMITS, storedUploadUri, uploadUri, uploadsService } from '../../../protocol/wire/index.js';
 import type { Context } from '../context.js';
 import { EXIT } from '../exit.js';

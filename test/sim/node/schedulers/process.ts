@@ -1,5 +1,5 @@
 import type { SeededRandom } from '../../../../lib/base/primitives/index.js';
-import type { ClientPorts } from '../../../../lib/client/connection.js';
+import type { ClientPorts } from '../../../../lib/client/connection/connection.js';
 import { MS } from '../../schedule.js';
 import { Host, type HostClock } from '../host.js';
 import type { Ending, World } from '../world.js';

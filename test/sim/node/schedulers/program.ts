@@ -1,6 +1,6 @@
 import { TepuiError, between, chance, pick, type Random } from '../../../../lib/base/primitives/index.js';
-import type { ClientPorts } from '../../../../lib/client/connection.js';
-import { Deferred } from '../../../../lib/client/deferred.js';
+import type { ClientPorts } from '../../../../lib/client/connection/connection.js';
+import { Deferred } from '../../../../lib/client/connection/deferred.js';
 import {
   Scheduler,
   type RunOptions,
@@ -9,7 +9,7 @@ import {
   type TaskResult,
   type TransactionOperation,
 } from '../../../../lib/client/index.js';
-import { isRepeatable } from '../../../../lib/client/refusals.js';
+import { isRepeatable } from '../../../../lib/client/connection/refusals.js';
 import { check } from '../../violation.js';
 import type { Host } from '../host.js';
 import type { AnswerRules, SeenResult } from './answer-rules.js';

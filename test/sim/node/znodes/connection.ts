@@ -3,8 +3,8 @@ import type {
   CallStream,
   MasterConnection,
   StreamHandlers,
-} from '../../../../lib/client/master-connection.js';
-import type { StreamTypes } from '../../../../lib/client/messages.js';
+} from '../../../../lib/client/connection/master-connection.js';
+import type { StreamTypes } from '../../../../lib/client/connection/messages.js';
 import {
   ZNODE_REQUEST_STREAM,
   operatorService,

@@ -1,5 +1,5 @@
 import { TepuiError, type ErrorCode } from '../../../../lib/base/primitives/index.js';
-import { isRepeatable } from '../../../../lib/client/refusals.js';
+import { isRepeatable } from '../../../../lib/client/connection/refusals.js';
 import type { TreeHistory } from './tree-history.js';
 
 const AFTER_FAULTS: readonly ErrorCode[] = ['SESSION_EXPIRED', 'GROWTH_REFUSED'];

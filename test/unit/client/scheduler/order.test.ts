@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import fc from 'fast-check';
-import { Deferred } from '../../../../lib/client/deferred.js';
+import { Deferred } from '../../../../lib/client/connection/deferred.js';
 import { Scheduler } from '../../../../lib/client/index.js';
 import type { Dial, StreamTypes } from '../../../../lib/client/internal/index.js';
 import { ResultOrder } from '../../../../lib/client/scheduler/result-order.js';

@@ -4,9 +4,9 @@ import { readSdkExports, type SdkExport } from './sdk-exports.js';
 /** An export belongs to the first section that matches its file. The last section takes the rest. */
 const SECTIONS: readonly (readonly [title: string, files: RegExp])[] = [
   ['Schedulers', /^lib\/client\/scheduler\//],
-  ['Frameworks and tasks', /^lib\/client\/(?:framework|tasks\.|mesos\.)/],
+  ['Frameworks and tasks', /^lib\/client\/framework\//],
   ['Znodes', /^lib\/client\/tree\//],
-  ['Connections and errors', /^lib\/client\/(?:connection|environment)|\/base\/primitives\//],
+  ['Connections and errors', /^lib\/client\/connection\/(?:connection|environment)|\/base\/primitives\//],
   ['Placement', /^lib\/client\/placement\/|\/constraints\//],
   ['Modules', /\/protocol\/auth\/|\/wire\/module-types/],
   ['Operators', /./],

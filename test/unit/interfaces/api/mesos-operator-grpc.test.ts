@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import type { AgentId } from '../../../../lib/base/primitives/index.js';
 import { Operator } from '../../../../lib/client/index.js';
 import { mesosOperatorService, type master } from '../../../../lib/protocol/wire/index.js';
-import { addAgent } from '../../cluster/master/allocation/teams.js';
+import { addAgent } from '../../cluster/master/allocator/teams.js';
 import { eventually } from '../../../support/eventually.js';
 import { ListenerWorld, Received } from './listener-world.js';
 

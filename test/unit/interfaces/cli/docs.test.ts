@@ -5,7 +5,7 @@ import type { mesos } from '../../../../lib/protocol/wire/index.js';
 import { FakeServer } from '../../client/zookeeper/fake-server.js';
 import { snakeCase } from '../../client/fake-group.js';
 import { Harness, documentedCluster } from './harness.js';
-import { documentedTree } from './zk-harness.js';
+import { documentedTree } from './zk/harness.js';
 
 interface Example {
   readonly argv: readonly string[];

@@ -4,7 +4,7 @@ import { randomBytes } from 'node:crypto';
 import fs from 'node:fs';
 import path from 'node:path';
 import { Parser, type ReadEntry } from 'tar';
-import { packDirectory } from '../../../../lib/client/uploads/index.js';
+import { packDirectory } from '../../../../lib/client/operator/uploads/index.js';
 import { tempDirectory } from '../../../support/temp-directory.js';
 
 describe('the archive of an upload', () => {

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { startHint } from '../../../../lib/interfaces/cli/services/progress.js';
-import { camel } from '../../../../lib/client/camel.js';
+import { camel } from '../../../../lib/client/operator/camel.js';
 import { planStop } from '../../../../lib/platform/orchestrator/api/stop-start.js';
 import type { BackupHistory } from '../../../../lib/platform/orchestrator/volumes/backups/records.js';
 import { JOIN_TIMEOUT_MS } from '../../../../lib/platform/backups/rebuild/agents.js';

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
-import { LogPages } from '../../../../lib/client/logs/pages.js';
-import { StoredOutput } from '../../../../lib/client/logs/stored.js';
+import { LogPages } from '../../../../lib/client/operator/logs/pages.js';
+import { StoredOutput } from '../../../../lib/client/operator/logs/stored.js';
 import { TepuiError } from '../../../../lib/base/primitives/index.js';
 import { storesGap } from '../../../../lib/platform/observe/search/logsql.js';
 import type { api } from '../../../../lib/protocol/wire/index.js';

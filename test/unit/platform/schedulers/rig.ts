@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { SeededRandom, TurnBudget, type FrameworkId } from '../../../../lib/base/primitives/index.js';
-import type { ClientPorts } from '../../../../lib/client/connection.js';
+import type { ClientPorts } from '../../../../lib/client/connection/connection.js';
 import { Scheduler, type SchedulerNotice } from '../../../../lib/client/index.js';
 import { CoordinationService, ZnodeServices } from '../../../../lib/cluster/coordination/index.js';
 import { ACCESS_NAMESPACES, encodeReport } from '../../../../lib/cluster/master/index.js';

@@ -12,7 +12,7 @@ import {
   type api,
   type mesos,
 } from '../../../../../lib/protocol/wire/index.js';
-import { Team, addAgent } from '../allocation/teams.js';
+import { Team, addAgent } from '../allocator/teams.js';
 import { World, acceptedAt, taskInfo } from '../world.js';
 import { AgentWorld } from './agent-world.js';
 

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import fc from 'fast-check';
 import { checkJob } from '../../../../../chaos/invariants/jobs.js';
-import { camel } from '../../../../../lib/client/camel.js';
+import { camel } from '../../../../../lib/client/operator/camel.js';
 import { setPaused } from '../../../../../lib/platform/orchestrator/jobs/commands.js';
 import { JobRig, START_MS } from './rig.js';
 

@@ -40,7 +40,7 @@ import {
   withStatusDetails,
   type api,
 } from '../../../../../lib/protocol/wire/index.js';
-import { addAgent } from '../../../cluster/master/allocation/teams.js';
+import { addAgent } from '../../../cluster/master/allocator/teams.js';
 import { World } from '../../../cluster/master/world.js';
 import { quiet } from '../../../../support/quiet.js';
 

@@ -1,0 +1,88 @@
+import assert from 'node:assert/strict';
+import type { StateMachine } from '../../../../../lib/consensus/state/index.js';
+import { sharedUserFindings } from '../../../../../lib/platform/observe/doctor/users.js';
+import { planApply, type ApplyContext } from '../../../../../lib/platform/orchestrator/api/apply.js';
+import { restartWrites } from '../../../../../lib/platform/orchestrator/api/changes.js';
+import { findSharedUsers } from '../../../../../lib/platform/orchestrator/index.js';
+import { ServiceRecords } from '../../../../../lib/platform/orchestrator/services/records.js';
+import { FULL_ACCESS, UNRESTRICTED } from '../../../../../lib/protocol/auth/index.js';
+import { parseSpec } from '../../../../../lib/workloads/spec/index.js';
+import { ModelCluster } from '../support/model-cluster.js';
+
+describe('the Unix users of services', () => {
+  let cluster: ModelCluster;
+
+  beforeEach(() => (cluster = new ModelCluster(1, 1)));
+
+  function apply(input: object, manager = '', more: Partial<ApplyContext> = {}): void {
+    const specs = [{ spec: parseSpec({ command: 'serve', ...input }) }];
+    cluster.call((situation) =>
+      planApply({ ...situation, ...more }, { specs, remove: [], prune: false, manager }).flatMap(
+        ({ writes }) => writes,
+      ),
+    );
+  }
+
+  /** Gives the service the record that release 0.5.0 would have stored for this author. */
+  function storeAsReleased(name: string, principal?: string): void {
+    const grant = principal === undefined ? UNRESTRICTED : { root: false, privileged: false, principal };
+    cluster.call(({ world }) => {
+      const records = new ServiceRecords(world, name);
+      return [{ key: records.key, value: { ...records.desired()!, grant, installation: undefined } }];
+    });
+  }
+
+  async function findings(): Promise<string[]> {
+    const withoutTasks = { tasks: { get: () => null } } as unknown as StateMachine;
+    const found = await findSharedUsers(cluster.truth, withoutTasks, FULL_ACCESS, true);
+    return sharedUserFindings(found).map(({ summary }) => summary);
+  }
+
+  it("of a package wait for an agent that knows the installation's uid, and keep that uid through a restart", async () => {
+    cluster.changeAgent('a0', { protocol: 5 });
+    apply({ name: 'db/server' }, 'package:db');
+    await cluster.run(5000);
+    assert.match(
+      JSON.stringify(cluster.service('db/server').waiting),
+      /needs an upgrade for a Unix user of its own/,
+    );
+    cluster.changeAgent('a0', { protocol: 6 });
+    await cluster.healthy('db/server');
+    cluster.call((situation) => restartWrites(situation, { name: 'db/server' }));
+    await cluster.until(() => cluster.tasks.size === 2);
+    assert.deepEqual(
+      [...cluster.tasks.values()].map(({ info }) => info.grant?.uidOwner),
+      ['package:db', 'package:db'],
+    );
+  });
+
+  it('stay as they are while a master is old, which refuses a changed spec that needs a uid', () => {
+    const old = { mastersBelow: (level: number) => (level > 16 ? ['m2'] : null) };
+    apply({ name: 'db/server' }, 'package:db');
+    storeAsReleased('db/server');
+    apply({ name: 'db/server' }, 'package:db', old);
+    assert.equal(new ServiceRecords(cluster.truth, 'db/server').desired()!.installation, undefined);
+    assert.throws(() => apply({ name: 'db/server', mem: 64 }, 'package:db', old), /level 17 .* upgrade m2/);
+  });
+
+  it("are named by the doctor while they are shared or a host's account that no policy had to list", async () => {
+    apply({ name: 'db/server' }, 'package:db');
+    for (const [name, user] of [
+      ['of-admin', 'nobody'],
+      ['of-team', 'nobody'],
+      ['as-tepui', 'tepui'],
+      ['fine', 'www'],
+    ])
+      apply({ name, user });
+    storeAsReleased('db/server');
+    for (const name of ['of-team', 'as-tepui']) storeAsReleased(name, 'olga');
+    assert.deepEqual(await findings(), [
+      "The service as-tepui runs as the host's account tepui",
+      "The service db/server runs as the agent's user",
+      'The service of-admin runs as the shared user nobody',
+      'The service of-team runs as the shared user nobody',
+    ]);
+    apply({ name: 'db/server' }, 'package:db');
+    assert.equal((await findings()).length, 3);
+  });
+});
