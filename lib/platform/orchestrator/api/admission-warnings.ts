@@ -9,7 +9,7 @@ import {
 import { ownerOf, type OwnerKind } from '../engine/records.js';
 import { liveRecord, type Proposal } from './references.js';
 
-/** They tell nothing of what the caller may not read. */
+/** Returns a warning for each entry that admits nobody. The warnings reveal nothing that the caller may not read. */
 export function admissionWarnings(proposal: Proposal, spec: Spec): Problem[] {
   if (spec.kind !== 'service' || spec.allowFrom === undefined) return [];
   const { services = [], roles = [], anyRole = false } = spec.allowFrom;
@@ -25,7 +25,7 @@ export function admissionWarnings(proposal: Proposal, spec: Spec): Problem[] {
         : `${entry} has the role ${client.role}, and cannot connect; add that to allowFrom.roles`;
     const inGroup = readable(proposal, kind, `${groupOf(spec.name)}/${name}`);
     if (inGroup !== undefined) return `there is no ${kind} ${name}; write the whole name, ${inGroup.name}`;
-    // A job may exist only while it runs.
+    // A missing job is no fault, since a job may exist only while it runs.
     return kind === 'job' ? undefined : `there is no service ${name} that you may read; check its spelling`;
   };
   return services.flatMap((entry, i) => {

@@ -54,7 +54,7 @@ import { borrowFaults, resizeFaults, volumeFaults } from './volume-faults.js';
 
 interface Submitted extends ExpectedVersion {
   readonly spec: Spec;
-  /** One that exists stays with its manager. */
+  /** Whether a service or job that exists keeps its manager. */
   readonly keepManager?: boolean;
 }
 
@@ -65,7 +65,7 @@ export interface ApplyInput {
   readonly manager: string;
   readonly abandonVolumes?: boolean;
   readonly restrictedLike?: string | undefined;
-  /** The same in each attempt of one call. */
+  /** The client's id of the call, which is the same in each attempt. */
   readonly requestId?: string | undefined;
   /** The version that an undo goes back to. */
   readonly undoTo?: number;
@@ -74,7 +74,7 @@ export interface ApplyInput {
 export interface PlannedChange {
   readonly change: api.SpecChange;
   readonly writes: readonly Write[];
-  /** About the change, as opposed to the spec. */
+  /** Warnings about the change, as opposed to those about the spec itself. */
   readonly warnings: readonly Problem[];
   /** Warnings that `strict` does not count. */
   readonly advice?: readonly Problem[];
@@ -87,7 +87,7 @@ export interface ApplyContext {
   readonly nowMs: number;
   readonly mastersBelow: MastersBelow;
   readonly hasSecret: (name: string) => boolean;
-  /** In thousandths. */
+  /** Returns a role's quota limit for a resource, in thousandths. */
   readonly quotaLimit?: (role: string, resource: string) => number | undefined;
 }
 
@@ -193,7 +193,10 @@ function withExposures(
   }));
 }
 
-/** Marathon's clients roll back by sending an earlier version. */
+/**
+ * Throws if the spec is an exposed earlier version that the caller may not restore.
+ * Marathon's clients roll back by sending such a spec.
+ */
 function checkRestoredVersion({ world, access }: ApplyContext, before: Spec, spec: Spec): void {
   if (spec.kind === 'job' || isVolumeEdit(before, spec)) return;
   const records = new ServiceRecords(world, spec.name);
@@ -213,7 +216,7 @@ function storedVersions(world: World, desired: Desired<Spec> | null): Spec[] {
   return [spec, ...earlier.map((one) => one.spec)];
 }
 
-/** Pruning leaves alone what the caller may not write. */
+/** Returns the services and jobs that the apply removes, by name or by pruning. Pruning skips those that the caller may not write. */
 function removals(
   { world, access }: ApplyContext,
   { remove, prune, manager }: ApplyInput,
@@ -276,7 +279,7 @@ function planSpec(
   const records = new ServiceRecords(world, name);
   const isSameVersion = before !== null && (before_json === after_json || isScaling(before.spec, spec));
   const retry = spec.kind === 'service' && isSameVersion ? retryWrites(records, nowMs) : [];
-  // An undo authorizes its jobs itself, and only if they will run.
+  // An undo authorizes its jobs separately, and only if they will run.
   const mayRunJobs = spec.kind === 'service' && undoTo === undefined && (!isSameVersion || retry.length > 0);
   const jobs = mayRunJobs ? authorizeJobs(proposal, spec, nowMs) : undefined;
   const isTakeover = before !== null && before.manager !== manager;
@@ -289,7 +292,7 @@ function planSpec(
     ...(isTakeover && { manager_before: before.manager, manager_after: manager }),
   };
   const warnings = [
-    // Projects that share a volume apply it in turn, and a prune keeps its data.
+    // A volume's takeover gets no warning: projects that share a volume apply it in turn, and a prune keeps its data.
     ...(isTakeover && kindOf(spec) !== 'volume' ? [takeoverWarning(before.manager, manager)] : []),
     ...(job?.warnings ?? []),
     ...admissionWarnings(proposal, spec),
@@ -339,7 +342,7 @@ function planSpec(
       ? { grant: before.grant, installation: before.installation }
       : { grant: wanted, installation };
   const readable = readableAfter(proposal, spec);
-  // Whoever applies the spec that a rollback has restored accepts that rollback.
+  // Applying the spec that a rollback has restored accepts that rollback.
   const rollback = kind === 'service' ? records.desired()?.rollback : undefined;
   const accepted = rollback !== undefined &&
     rollback.accepted !== true && { rollback: { ...rollback, accepted: true } };

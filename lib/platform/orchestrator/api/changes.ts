@@ -1,4 +1,4 @@
-// The calls that change one service. Each gives the writes for the state as it is.
+// The calls that change one service. Each returns the writes for the current state.
 import { checkIfVisible, checkLaunch } from '../../../protocol/auth/index.js';
 import { TepuiError } from '../../../base/primitives/index.js';
 import { encodeSpec, kindOf, mostInstances, rebalanceObstacle } from '../../../workloads/spec/index.js';
@@ -96,7 +96,10 @@ function scaled(records: ServiceRecords, desired: DesiredService, instances: num
   ];
 }
 
-/** A restart or an undo runs the jobs of `dependsOn` only for code that they have never succeeded for. */
+/**
+ * Authorizes the jobs of `dependsOn` for a restart or an undo. Those run the jobs only for
+ * code that they have never succeeded for.
+ */
 function jobsFor(
   { world, access, nowMs }: ApplyContext,
   records: ServiceRecords,
@@ -129,7 +132,7 @@ export function restartWrites(situation: ApplyContext, { name }: api.ServiceName
   );
 }
 
-/** The version to which an undo goes back. 0 asks for the default. */
+/** Returns the version to which an undo goes back: `version`, or for 0 the last good version that differs from the current one. */
 export function undoTarget(records: ServiceRecords, desired: DesiredService, version: number): VersionRecord {
   const versions = records.versions();
   const target = version === 0 ? lastGood(records, desired) : records.version(version);
@@ -153,7 +156,7 @@ export function undoWrites(situation: ApplyContext, request: api.UndoServiceRequ
     next.grant,
     callerGrant(situation.world, situation.access, next.spec, [next.spec]),
   );
-  // A version that ran as the agent's user would not work under the caller's own uid.
+  // The caller must be allowed to launch as the agent's user if the version did, since it would not work under the caller's own uid.
   for (const one of grantedRights(target))
     if (one.user === '' && one.uidOwner === undefined) checkLaunch(situation.access, one);
   checkNotExposed(situation.access, records, target);
@@ -181,7 +184,7 @@ export function undoWrites(situation: ApplyContext, request: api.UndoServiceRequ
   return [...writes.filter(({ key }) => !marks.some((one) => one.key === key)), ...marks];
 }
 
-/** Then going back to it starts no task. */
+/** Whether all of the service's instances already run this version, so that going back to it starts no task. */
 function runsInFull(records: ServiceRecords, { hash }: VersionRecord): boolean {
   const running = records
     .instances()
@@ -197,7 +200,7 @@ function checkSecretsExist(situation: ApplyContext, { spec, version }: VersionRe
   if (lines.length > 0) invalid(lines.join('\n'));
 }
 
-/** The last good version whose return changes something. A restart alone is no change, once it is complete. */
+/** Returns the last good version whose return would change something. Undoing a completed restart alone changes nothing. */
 function lastGood(records: ServiceRecords, desired: DesiredService): VersionRecord | null {
   const status = records.status();
   const builds = status?.pins?.[desired.hash] ?? {};

@@ -1,4 +1,4 @@
-// One call is one command, so that it changes all or nothing.
+// Checks that a call fits into one command, which it must so that it changes all or nothing.
 import { TepuiError } from '../../../base/primitives/index.js';
 import { mapInSlices } from '../../../base/offload/index.js';
 import {
@@ -8,7 +8,7 @@ import {
   type RecordWrite,
 } from '../../../consensus/state/index.js';
 
-/** As `items.map(encode)`. Throws TOO_LARGE as soon as the records cannot fit into one command. */
+/** Works like `items.map(encode)`, but throws TOO_LARGE as soon as the records cannot fit into one command. */
 export async function encodeWithinLimits<Item>(
   { limits }: StateMachine,
   items: readonly Item[],

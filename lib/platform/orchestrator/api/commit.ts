@@ -26,15 +26,21 @@ import { checkNewPasswordLists } from './secret-users.js';
 import { withServicePorts } from './service-ports.js';
 import { withVirtualNumbers } from './virtual-numbers.js';
 
-/** Calls that add a dependency on one service conflict with each other, and one of them wins each round. */
+/**
+ * The most attempts at a commit. Calls that add a dependency on one service conflict with
+ * each other, and only one wins each round.
+ */
 const ATTEMPTS = 200;
-/** Above the default of `limits.openCalls`, so that one principal's open calls do not fill the line. */
+/**
+ * The most calls that wait for their turn. It is above the default of `limits.openCalls`, so
+ * that one principal cannot fill the line.
+ */
 const LINE_LIMIT = 2_500;
 
 interface CommitOptions {
-  /** It makes every check, and commits nothing. */
+  /** Whether to make every check, but commit nothing. */
   readonly dryRun?: boolean;
-  /** The writes only record volumes that have passed the check of quota, and are reserved. */
+  /** Whether to skip the checks of disk quota, because the writes only record volumes that have passed them and are reserved. */
   readonly isDiskReserved?: boolean;
   readonly requestId?: string | undefined;
   /** Gets the warnings about claims of each attempt, before its commit. */
@@ -42,8 +48,8 @@ interface CommitOptions {
 }
 
 /**
- * Calls that rewrite a guard record would all conflict, so on one master they take turns. The first in the line has the turn,
- * and each of the others is woken by its function.
+ * The line of calls that rewrite a guard record. They would all conflict, so on one master they take
+ * turns. The first in the line has the turn, and each of the others waits for its function to be called.
  */
 const lineOf = remembered<ApiParts, (() => void)[]>(() => []);
 
@@ -123,7 +129,10 @@ export async function commitWrites(
   }
 }
 
-/** The client may have repeated the call at another master and gone on, and this one would undo its later changes. */
+/**
+ * Throws if the client has left. It may have repeated the call at another master and gone
+ * on, and this call would undo its later changes.
+ */
 function checkPresent({ isGone }: Caller): void {
   if (isGone?.() === true) throw new TepuiError('DEADLINE', 'the client left before its change was made');
 }

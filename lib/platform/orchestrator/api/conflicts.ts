@@ -6,7 +6,7 @@ import type { DesiredService } from '../services/records.js';
 import { changeIdOf } from '../services/versions.js';
 import { jsonOf } from './digest.js';
 
-/** What the sender read. */
+/** The version or change that the sender of a spec has read. */
 export interface ExpectedVersion {
   readonly expectedVersion?: number | undefined;
   readonly expectedChangeId?: string | undefined;
@@ -23,7 +23,10 @@ export function isScaling(before: Spec, after: Spec): boolean {
   return encodeSpec({ ...before, instances: after.instances }) === jsonOf(after);
 }
 
-/** Throws BAD_VERSION. `before` is null if there is no such service or job. */
+/**
+ * Throws BAD_VERSION unless the stored spec is the one that the sender expects. `before` is
+ * null if there is no such service or job.
+ */
 export function checkExpected(
   spec: Spec,
   before: Desired<Spec> | null,
@@ -52,8 +55,9 @@ export function checkExpected(
 }
 
 /**
- * Scaling makes no version, so a version does not show whether the sender saw it. A spec that changes only the number is
- * itself a request to scale, unless it brings back a number that was replaced without a condition.
+ * Whether the spec may undo a scaling that its sender has not seen. Scaling makes no new
+ * version, so the expected version cannot tell. A spec that changes only the number is itself a
+ * request to scale, unless it brings back a number that was replaced without a condition.
  */
 function mayUndoScaling(current: DesiredService, spec: Spec): boolean {
   if (spec.kind === 'job' || spec.instances === current.spec.instances) return false;

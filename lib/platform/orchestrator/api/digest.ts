@@ -1,4 +1,4 @@
-// What planning asks about a spec. It is costly to work out, so an apply does that ahead, and off the event loop.
+// Caches what planning asks about a spec. That is costly to work out, so an apply does it ahead, off the event loop.
 import { remembered } from '../../../base/primitives/index.js';
 import type { OffloadTask } from '../../../base/offload/index.js';
 import {
@@ -31,12 +31,15 @@ export const labelRoutesOf = remembered((spec: ServiceSpec): readonly LabelRoute
   labelRoutes(spec).flatMap((one) => one?.routes ?? []),
 );
 
-/** The hash of a service's instances. A restart changes it, although the spec stays. */
+/** Returns the hash of a version's instances. A restart changes the hash, although the spec stays the same. */
 export function hashOf(spec: ServiceSpec, restart: number): string {
   return restart === 0 ? specHash(spec) : `${specHash(spec)}.${restart}`;
 }
 
-/** The refusals that no stored version of the spec has, so that what is stored can be scaled, updated and rolled back. */
+/**
+ * Returns the spec's refusals that none of its stored versions has, so that a stored spec
+ * can still be scaled, updated and rolled back.
+ */
 export function newRefusals(spec: Spec, storedVersions: () => readonly Spec[]): Problem[] {
   const found = ownRefusals(spec);
   if (found.length === 0) return [];
@@ -50,7 +53,7 @@ export interface DigestedSpec {
   readonly launchFaults: string[];
   readonly refused: Problem[];
   readonly doubts: Problem[];
-  /** Empty for a job. */
+  /** The hash of a service's instances. Empty for a job. */
   readonly hash: string;
 }
 
@@ -71,7 +74,7 @@ export const DIGEST_SPEC: OffloadTask<string, DigestedSpec> = {
   },
 };
 
-/** The digest's spec, about which the functions above now answer at once. */
+/** Fills this file's caches from a digest, so that its functions answer at once for the spec. Returns that spec. */
 export function adopt({ spec, json, launchFaults, refused, doubts, hash }: DigestedSpec): Spec {
   jsons.set(spec, json);
   faults.set(spec, launchFaults);
@@ -81,7 +84,7 @@ export function adopt({ spec, json, launchFaults, refused, doubts, hash }: Diges
   return spec;
 }
 
-/** The spec as a release without `replaceWhenGone: auto` reads it. What is known about the spec is not worked out again. */
+/** Returns the spec as a release without `replaceWhenGone: auto` reads it, reusing the cached results of the original. */
 export const withoutAutoReplacement = remembered((spec: Spec): Spec => {
   if (spec.kind !== 'service' || spec.unreachable.replaceWhenGone !== 'auto') return spec;
   const { replaceWhenGone: _, ...unreachable } = spec.unreachable;

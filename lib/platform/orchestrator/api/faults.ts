@@ -16,7 +16,7 @@ import {
   type Spec,
 } from '../../../workloads/spec/index.js';
 
-/** No more are shown, and each costs a look at every agent. */
+/** The most resources that are reported as too large. No more are shown, and each costs a look at every agent. */
 const MOST_EXCESSES = 20;
 
 const SAMPLE_AGENT: EngineAgent = {
@@ -31,7 +31,7 @@ const SAMPLE_AGENT: EngineAgent = {
   mode: 'active',
 };
 
-/** Each reads `KEY: cause`, as those of `launchFaults` do. */
+/** Returns the faults of a spec, given its stored version and the agents. Each reads `KEY: cause`, as those of `launchFaults` do. */
 export function faultsOf(spec: Spec, before: Spec | null, agents: readonly EngineAgent[]): string[] {
   const changes = spec.kind === 'service' && before?.kind === 'service' ? changeFaults(spec, before) : [];
   return [...changes, ...(waitsForAgent(spec) ? [] : sizeProblems(spec, before, agents).map(keyed))];
@@ -47,7 +47,10 @@ function changeFaults(spec: ServiceSpec, before: ServiceSpec): string[] {
   return [];
 }
 
-/** As in Marathon, an app or pod that no agent is large enough for waits in the queue. */
+/**
+ * Whether the spec is a Marathon app or pod. As in Marathon, it waits in the queue if no
+ * agent is large enough, instead of being refused.
+ */
 export function waitsForAgent(spec: Spec): boolean {
   return spec.kind === 'service' && spec.annotations[MARATHON_ANNOTATION] !== undefined;
 }
@@ -59,7 +62,10 @@ export function sizeWarnings(spec: Spec, agents: readonly EngineAgent[]): Proble
   }));
 }
 
-/** A cluster without agents takes any size, and a spec may keep the size that it has. */
+/**
+ * Returns the resources of which the spec needs more than any agent has. A cluster without
+ * agents takes any size, and a spec may keep its size.
+ */
 function sizeProblems(spec: Spec, before: Spec | null, agents: readonly EngineAgent[]): Problem[] {
   const needsOf = (one: Spec): Map<string, number> =>
     quantitiesByName(

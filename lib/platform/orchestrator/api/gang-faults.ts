@@ -1,4 +1,4 @@
-// Gangs that could never start, even with the cluster to themselves.
+// Finds gangs that could never start, even with the cluster to themselves.
 import { UNRESTRICTED } from '../../../protocol/auth/index.js';
 import { describeWait } from '../../../client/placement/index.js';
 import { asDeclared, roleAndAncestors } from '../../../base/resources/index.js';
@@ -19,8 +19,8 @@ const NO_NETWORK =
   'gang.mpi: needs the cluster network, which is off. Set network.range on the masters, or let whoever reaches the agents run code in the job with `network: host` (CLI: --host-network)';
 
 /**
- * Returns a function for one request, since it remembers what the agents have. As for single tasks, a cluster without
- * agents takes any size, and a spec may keep the size that it has.
+ * Returns a function that finds a gang's faults. Use it for one request only, since it caches what the agents
+ * have. As for single tasks, a cluster without agents takes any size, and a spec may keep the size that it has.
  */
 export function gangFaultFinder(cluster: Cluster): (spec: Spec, before: Spec | null) => string[] {
   const { agents } = cluster;
@@ -50,7 +50,10 @@ function lacksNetwork(spec: Spec, agents: readonly EngineAgent[]): boolean {
   return needsIt && agents.length > 0 && agents.every(({ network }) => network === undefined);
 }
 
-/** Without what an upgrade of the agents, or their joining the network, would change. */
+/**
+ * Returns a gang's shape, or null for other specs. It omits the needs that an upgrade of the
+ * agents, or their joining the network, would meet.
+ */
 function shapeOf(spec: Spec): GangShape | null {
   if (spec.kind !== 'job' || spec.gang === undefined) return null;
   const { role, cpus, memMb, scalars, ports, constraints = [] } = requestOf(spec, UNRESTRICTED);

@@ -5,7 +5,7 @@ import { askEach, callVolumes, type VolumeParts } from '../volumes/agent-calls.j
 import type { CopySet } from '../volumes/core/copies/records.js';
 import { reportingAgents, type Reports } from '../volumes/core/copies/reports.js';
 
-/** An agent that has just died must not hold up the others' reports. */
+/** How long to wait for a report, so that an agent that has just died does not hold up the others' reports. */
 const REPORT_MS = 2_000;
 
 export async function callCopies(
@@ -19,7 +19,7 @@ export async function callCopies(
   return answer;
 }
 
-/** Asks each agent once, and gives the reports on any of the sets. */
+/** Asks each agent of the sets once, and returns a function that gives the reports on one set. */
 export async function askReports(
   parts: VolumeParts,
   sets: readonly CopySet[],
@@ -41,7 +41,7 @@ export function askStatus(parts: VolumeParts, agentId: string): Promise<api.Copy
   return unlessLate(parts, callCopies(parts, agentId, { verb: 'STATUS' }));
 }
 
-/** Null if the agent refuses, or is slow to answer. */
+/** Resolves with the agent's answer, or with null if the agent refuses or is slow. */
 export function unlessLate<T>({ timers }: VolumeParts, answer: Promise<T>): Promise<T | null> {
   return new Promise((resolve) => {
     const timer = timers.after(REPORT_MS, () => resolve(null));

@@ -44,7 +44,10 @@ export function setPlan(
   };
 }
 
-/** An agent preallocates the sizes in its plan, so a copy that waits for more disk keeps its old size. */
+/**
+ * Returns the disk reserved for a copy's volume. An agent preallocates the sizes in its
+ * plan, so a copy that waits for more disk keeps its old size.
+ */
 function grantedMb(world: World, place: CopyPlace | undefined, path: string): number {
   const held = place === undefined ? [] : holdingOf(world, place).volumes;
   return (
@@ -55,7 +58,10 @@ function grantedMb(world: World, place: CopyPlace | undefined, path: string): nu
   );
 }
 
-/** A revoked agent has no key, so its peers neither send it snapshots nor accept any from it. */
+/**
+ * Returns an agent's address and key for copying. A revoked agent has no key, so its peers
+ * neither send it snapshots nor accept any from it.
+ */
 export function peerOf(stateMachine: StateMachine, world: World, agentId: string): api.CopyPeer {
   const { ip = '', copyHost } = world.agent(agentId) ?? {};
   const key = isRevokedAgent(stateMachine, agentId) ? '' : (copyHost?.key ?? '');
@@ -74,7 +80,7 @@ export class CopyPlanFeed {
     this.parts = parts;
   }
 
-  /** Resolves with the agent's `CopyPlan` once it has another digest. Each agent can wait with one call. */
+  /** Resolves with the agent's `CopyPlan` once its digest differs from `known`. Only one call can wait for each agent. */
   async planAfter(agentId: string, known: string): Promise<Uint8Array> {
     const { replica, view } = this.parts;
     if (!this.isFollowing) this.follow();

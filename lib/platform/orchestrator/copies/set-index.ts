@@ -14,7 +14,7 @@ class SetIndex {
     this.view = view;
   }
 
-  /** By id. */
+  /** Returns all copy sets, ordered by id. */
   sets(): CopySet[] {
     const owners = new Set([...this.homes, ...this.view.pendingOwners()]);
     return [...owners]
@@ -22,7 +22,7 @@ class SetIndex {
       .sort((a, b) => (a.id < b.id ? -1 : 1));
   }
 
-  /** Calls back when a set or one of its members may have changed. Returns its removal. */
+  /** Calls `listener` when a set or one of its members may have changed. Returns the function that removes the listener. */
   listen(listener: () => void): () => void {
     this.listeners.add(listener);
     return () => this.listeners.delete(listener);

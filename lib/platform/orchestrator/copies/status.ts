@@ -1,4 +1,4 @@
-// What the doctor and the metrics read.
+// The state of volumes' copies, as the doctor and the metrics read it.
 import type { Access } from '../../../protocol/auth/index.js';
 import type { AgentId } from '../../../base/primitives/index.js';
 import { mapInSlices } from '../../../base/offload/index.js';

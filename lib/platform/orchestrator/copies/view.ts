@@ -25,7 +25,10 @@ import { automaticView, describeMixedModes } from '../volumes/core/copies/leases
 
 const REASONS_SHOWN = 3;
 
-/** Asks the agents of these volumes' sets. The result gives nothing for a volume without copies. */
+/**
+ * Asks the agents of these volumes' sets for reports. Returns a function that gives a
+ * volume's `copies`, or nothing if it has none.
+ */
 export async function readCopies(
   parts: VolumeParts,
   volumes: readonly WorkloadVolume[],

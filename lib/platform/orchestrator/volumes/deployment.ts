@@ -14,7 +14,10 @@ import { nameSome } from './core/users.js';
 import { awaitedWriters } from './resized-writers.js';
 import { declarationOf, sharedVolume } from '../compat/stored-volumes.js';
 
-/** The core of the owners `service/NAME`. The core of services also deletes the records of a volume. */
+/**
+ * Runs one step of an owner `service/NAME`, which is a service or a shared volume. The core
+ * of services deletes a removed volume's records.
+ */
 export function stepServiceOrVolume(name: string, world: World, nowMs: number): EngineStep {
   const step = withCopySets(name, world, nowMs, stepOwner(name, world, nowMs));
   assertInvariants(world, step.writes ?? []);

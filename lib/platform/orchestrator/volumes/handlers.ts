@@ -45,7 +45,7 @@ type CopyAction = 'volume.export' | 'volume.import';
 
 export function volumesHandlers(parts: VolumeParts): Handlers<VolumesMethods> {
   const send = async (volume: KnownVolume, request: api.TransferRequest, call: Given<api.VolumeCall>) => {
-    // The prefix keeps clients away from the copies of moves.
+    // The prefix keeps clients from reaching the transfers of moves.
     const named = { ...call, volume: volume.name, transfer: `client/${request.transfer}` };
     return (await callVolumes(parts, volume.agent, named)).transfer!;
   };
@@ -124,7 +124,10 @@ function checkMayImport(world: World, access: Access, volume: KnownVolume): void
   checkMayReplaceFiles(world, access, holdersOf(world, volume));
 }
 
-/** Whoever may write the spec of a volume that awaits its import may fill it. Null unless the caller has that right, and needs it. */
+/**
+ * Returns the target on which `service.write` lets the caller fill a volume that awaits its
+ * import. Null unless the caller has that right, and needs it.
+ */
 function firstImportTarget(world: World, access: Access, volume: KnownVolume): Target | null {
   if (access.allows('volume.import', volumeTarget(volume)) || !access.allows('service.write')) return null;
   const name = volumeAt(world, tenantsIn(world).get(volume.reservation), volume)?.holder.name;
@@ -133,7 +136,10 @@ function firstImportTarget(world: World, access: Access, volume: KnownVolume): T
   return access.allows('service.write', target) ? target : null;
 }
 
-/** Such a caller could make the same files with a task. */
+/**
+ * Whether imported files keep set-id bits and capabilities: only if the caller could make
+ * the same files with a privileged root task.
+ */
 function mayImportPrivileges(access: Access, { role }: KnownVolume): boolean {
   return access.allows('task.launch', { role, user: 'root', privileged: true });
 }
@@ -224,7 +230,10 @@ async function listVolumes(
   return { volumes };
 }
 
-/** Whoever can make the cluster forget a volume is told of it. */
+/**
+ * Whether the caller may see the volume. That includes anyone who can make the cluster
+ * forget it by removing or draining its agent.
+ */
 function sees(access: Access, volume: KnownVolume, service: string): boolean {
   const { role } = volume;
   const target = volumeTarget(volume);

@@ -7,7 +7,10 @@ import { callVolumes, type VolumeParts } from './agent-calls.js';
 
 const LONGEST_IMAGE = 1000;
 
-/** The agent contacts the registry with the role's login, so this needs the right to run the image. */
+/**
+ * Asks an agent for the volumes that an image declares. It contacts the registry with the
+ * role's login, so the caller must be allowed to run the image.
+ */
 export async function listImageVolumes(
   parts: VolumeParts,
   access: Access,

@@ -9,17 +9,17 @@ import { borrowersIn } from './core/users.js';
 import { allServiceRecords, type KnownVolume } from './inventory.js';
 import { movesOf } from '../compat/stored-volumes.js';
 
-/** `VolumeStatus.move` describes them. */
+/** The parts that a reservation can have in a move. `VolumeStatus.move` describes each. */
 type Part = 'source' | 'target' | 'abandoned' | 'kept' | 'copy';
 
-/** By the label of the reservation. */
+/** Returns the part of each reservation that is in a move, held, or a copy, by the reservation's label. */
 export function partsInMoves(world: World): Map<string | undefined, Part> {
   const parts = new Map<string | undefined, Part>();
   for (const records of allServiceRecords(world)) {
     for (const { reservation, hold } of records.releases())
       if (hold !== undefined) parts.set(reservation, hold);
     for (const { from, target } of movesOf(world, records).filter(isUnderWay)) {
-      // The target of a restore in place is its source.
+      // Set `source` last, since the target of a restore in place is also its source.
       if (target !== undefined) parts.set(target.reservation, 'target');
       parts.set(from.reservation, 'source');
     }

@@ -21,7 +21,7 @@ export interface KnownVolume {
   readonly resource: ParsedResource;
   readonly path: string;
   readonly sizeMb: number;
-  /** The label of its reservation, if the orchestrator made that. */
+  /** The label of the volume's reservation, if the orchestrator made that reservation. */
   readonly reservation: string | undefined;
 }
 
@@ -46,7 +46,7 @@ export function volumeTarget({ name, role, resource }: KnownVolume): Target {
   return { id: name.id, role, owner: resource.traits?.disk?.persistence?.principal ?? '' };
 }
 
-/** Also those of deleted services that have kept their volumes. */
+/** Returns the records of all services and shared volumes, including deleted services that have kept their volumes. */
 export function allServiceRecords(world: World): ServiceRecords[] {
   return holderNames(world).map((name) => new ServiceRecords(world, name));
 }
@@ -56,7 +56,7 @@ export function limitMbOf(volume: WorkloadVolume | undefined, { sizeMb }: KnownV
   return volume !== undefined && volume.limitMb === undefined ? UNLIMITED_MB : sizeMb;
 }
 
-/** The volume whose present copy this is. */
+/** Returns the service's or shared volume whose current copy is this persistent volume, if there is one. */
 export function volumeAt(
   world: World,
   tenant: VolumeTenant | undefined,
@@ -70,11 +70,11 @@ export function volumeAt(
 
 export interface VolumeTenant {
   readonly service: string;
-  /** Null once the reservation is released. */
+  /** The slot that has the reservation, or null once the reservation is released. */
   readonly slot: Slot | null;
 }
 
-/** By the label of the reservation. */
+/** Returns the service and slot that each reservation belongs to, by the reservation's label. */
 export function tenantsIn(world: World): Map<string | undefined, VolumeTenant> {
   return new Map(
     allServiceRecords(world).flatMap((records): [string, VolumeTenant][] => [
@@ -91,13 +91,13 @@ export function tenantsIn(world: World): Map<string | undefined, VolumeTenant> {
   );
 }
 
-/** The target of an import, which also says whether the volume belongs to a package. */
+/** Returns the target for the access check of an import, which also says whether the volume belongs to a package. */
 export function importTarget(world: World, volume: KnownVolume): Target {
   const ofPackage = holdersOf(world, volume).some(({ name }) => isOfPackage(world, volumeOwner(name)));
   return { ...volumeTarget(volume), ...(ofPackage && { ofPackage }) };
 }
 
-/** Empty for a framework's volume. */
+/** Returns the service or shared volume that the volume belongs to. Empty for a framework's volume. */
 export function holdersOf(world: World, { reservation, role }: KnownVolume): VolumeHolder[] {
   const tenant = tenantsIn(world).get(reservation);
   return tenant === undefined ? [] : [{ name: tenant.service, role }];

@@ -38,9 +38,9 @@ type MoveMethods = Pick<VolumesMethods, 'moveInstance' | 'adoptVolumes' | 'cance
 interface Subject {
   readonly records: ServiceRecords;
   readonly slot: Slot;
-  /** What messages call it. */
+  /** What messages call the instance or volume. */
   readonly title: string;
-  /** What commands call its volumes. */
+  /** What commands call the subject's volumes. */
   readonly volumeName: string;
   readonly last: VolumeMove | undefined;
 }
@@ -82,7 +82,7 @@ export function moveHandlers(parts: VolumeParts): Handlers<MoveMethods> {
     moveInstance: (request, caller) =>
       change(caller, request, (subject, situation) => {
         const to = request.to_agent_id || undefined;
-        // Then `agents drain --move-volumes` can be repeated.
+        // Return a move that is already under way, so that `agents drain --move-volumes` can be repeated.
         if (subject.last !== undefined && isUnderWay(subject.last) && to === undefined) return subject.last;
         checkAgents(parts, subject, to);
         return {
@@ -144,7 +144,7 @@ export function moveHandlers(parts: VolumeParts): Handlers<MoveMethods> {
   };
 }
 
-/** An import into either copy would be lost. */
+/** Throws VOLUME_IN_USE for the source or target of a move, since an import into either would be lost. */
 export function checkNotMoving(world: World, { name, reservation }: KnownVolume): void {
   if (reservation === undefined) return;
   const moves = allServiceRecords(world).flatMap((records) => movesOf(world, records).filter(isUnderWay));

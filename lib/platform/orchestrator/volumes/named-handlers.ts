@@ -25,7 +25,7 @@ import { HolderUsers, volumeView } from './view.js';
 import { instanceVolumeName, parseVolumeName, type WorkloadVolume } from './volume.js';
 import { readCopies } from '../copies/view.js';
 
-/** A list does not wait longer for its agents. They go on measuring, so a later list has their figures. */
+/** How long a list waits for agents to measure their volumes. They go on measuring, so a later list has their figures. */
 const MEASURE_MS = 3_000;
 
 type NamedMethods = Pick<
@@ -81,7 +81,10 @@ export function seesVolume(access: Access, { role, holder: { name } }: WorkloadV
   );
 }
 
-/** One volume, or for `SERVICE:ORDINAL` all of that instance. Throws UNKNOWN_VOLUME, also for those that the caller may not see. */
+/**
+ * Returns the named volume, or for `SERVICE:ORDINAL` all of that instance. Throws
+ * UNKNOWN_VOLUME, also for volumes that the caller may not see.
+ */
 export function findVolumes(
   world: World,
   access: Access,
@@ -144,7 +147,7 @@ export function removeWrites(situation: ApplyContext, name: string): Write[] {
     throw inUse(
       `belongs to instance ${holder.ordinal} of ${holder.name}; stop or scale down the service first, or start the instance on an empty volume with \`tepui volumes replace ${all}\``,
     );
-  // The unchanged main record makes this conflict with a start or a scaling up.
+  // Rewrite the unchanged main record, so that this commit conflicts with a start or a scaling up.
   const guard = desired === null ? [] : [{ key: records.key, value: desired }];
   return [...guard, ...releaseWrites(records, slotOf(world, holder)!)];
 }

@@ -4,7 +4,10 @@ import type { ApiParts } from '../api/parts.js';
 import { volumeExposureWrites } from '../rights/old-versions.js';
 import type { VolumeHolder } from '../rights/reach.js';
 
-/** To be called before the caller's files enter these volumes, so that no earlier version with more rights gets them. */
+/**
+ * Marks the earlier versions with more rights than the caller, so that no rollback gives
+ * them its files. Call it before the files enter the volumes.
+ */
 export async function recordNewFiles(
   parts: ApiParts,
   caller: Caller,

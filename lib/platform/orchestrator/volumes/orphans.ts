@@ -35,7 +35,7 @@ async function survey(parts: VolumeParts, agentId: string): Promise<Survey> {
       () => (unanswered.push(agentName(agent)), []),
     ),
   );
-  // A volume that was deleted meanwhile is in the state before, and one that was created in the state after.
+  // Check the state before and after the survey: a volume that was deleted meanwhile is in the first, and a new one in the second.
   const after = (await currentState(parts.replica)).agents;
   const isKnown = ({ agent, orphan }: Found): boolean =>
     [agent, after.get(agent.agentId)].some((one) =>
@@ -44,7 +44,7 @@ async function survey(parts: VolumeParts, agentId: string): Promise<Survey> {
   return { found: found.flat().filter((one) => !isKnown(one)), unanswered };
 }
 
-/** The id of a service's volume begins with its name and ordinal. */
+/** Returns the prefix of the ids of an instance's volumes: its service's name and its ordinal. */
 function namePrefix(service: string, { ordinal }: Slot): string {
   return `${flatName(service)}-${ordinal}`;
 }
@@ -53,7 +53,7 @@ function idPrefix(id: string): string | undefined {
   return /^(.+)\.[0-9a-f]+-\w+$/.exec(id)?.[1];
 }
 
-/** The record of a removed agent keeps its resources. */
+/** Returns the volumes that the slot had on its agent. That works for a removed agent too, whose record keeps its resources. */
 function formerVolumes(
   stateMachine: StateMachine,
   slot: Slot,
@@ -108,7 +108,7 @@ export async function listOrphans(
   return { orphans, unanswered: access.allows('agent.read') ? unanswered : [] };
 }
 
-/** Those on the hosts of removed agents, so that the doctor need not ask every agent. */
+/** Returns the orphans on hosts whose earlier agent was removed, so that the doctor need not ask every agent. */
 export async function returnedOrphans(
   parts: VolumeParts,
   access: Access,
@@ -127,7 +127,7 @@ export async function returnedOrphans(
   return replies.flatMap((reply) => reply?.orphans ?? []);
 }
 
-/** The agent that has the slot's volumes as orphans. Throws UNKNOWN_VOLUME unless one has all that the instance had. */
+/** Finds the agent that has the slot's volumes as orphans. Throws UNKNOWN_VOLUME unless one agent has all that the instance had. */
 export async function findOrphans(
   parts: VolumeParts,
   access: Access,
@@ -180,7 +180,7 @@ export async function findOrphans(
   return { to: agent.agentId, volumes, areOwn: own.length > 0 };
 }
 
-/** Gives each orphan its volume. A directory's name lacks the path, which only the record of a removed agent may have. */
+/** Matches each orphan to a volume's path. A directory's name lacks the path, which only the record of a removed agent may have. */
 function matchPaths(
   stateMachine: StateMachine,
   volumes: readonly MovedVolume[],

@@ -5,10 +5,10 @@ import { findService } from '../api/rights.js';
 import type { Write } from '../engine/core.js';
 import type { WorkloadVolume } from './volume.js';
 
-/** As for every size in a spec. */
+/** The largest size of a volume, as for every size in a spec. */
 const LARGEST_MB = 1e9;
 
-/** Changes only the size in the stored spec, which keeps its manager and its grant. */
+/** Returns the writes that change only a volume's size in the stored spec, which keeps its manager and its grant. */
 export function resizeWrites(
   situation: ApplyContext,
   [{ name, holder, path, role, isShared }, ...others]: readonly [WorkloadVolume, ...WorkloadVolume[]],

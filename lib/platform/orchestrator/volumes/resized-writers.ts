@@ -19,7 +19,7 @@ function readyCount(world: World, name: string): number {
   return new ServiceRecords(world, name).instances().filter((one) => conditionOf(world, one).passing).length;
 }
 
-/** The writers that have yet to restart, or to have as many ready instances as before. `earlier` is the previous result. */
+/** Returns the writers that have yet to restart, or to have as many ready instances as before. `earlier` is the previous result. */
 export function awaitedWriters(
   world: World,
   volume: string,

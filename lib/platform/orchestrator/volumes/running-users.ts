@@ -12,7 +12,10 @@ export interface RunningUser {
   readonly instance: string;
 }
 
-/** The instances to kill. Throws VOLUME_IN_USE for a job's or a framework's task, which nothing might start again. */
+/**
+ * Returns the instances that must be killed to free the volume. Throws VOLUME_IN_USE for a
+ * job's or a framework's task, which might never be restarted.
+ */
 export function runningUsers({ view, replica }: VolumeParts, volume: KnownVolume): RunningUser[] {
   const { reservation, agent, resource, name } = volume;
   const world = view.world();

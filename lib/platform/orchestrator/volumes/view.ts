@@ -17,7 +17,7 @@ interface User extends api.VolumeUser {
   readonly role: string;
 }
 
-/** The users of each holder's volumes. It looks at every spec once. */
+/** Indexes the users of each holder's volumes, reading every spec only once. */
 export class HolderUsers {
   private readonly world: World;
   private readonly byHolder: Map<string, Set<User>> = new Map();
@@ -66,7 +66,7 @@ export class HolderUsers {
   }
 }
 
-/** `silent`: the agents that count as connected, but that the leader does not hear. */
+/** Returns a volume as the API shows it. `silent` has the agents that count as connected, but that the leader does not hear. */
 export function volumeView(
   world: World,
   access: Access,

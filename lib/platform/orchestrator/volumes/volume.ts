@@ -3,11 +3,14 @@ import type { BackupSpec } from '../../../workloads/spec/index.js';
 import type { ReleaseRecord } from '../services/records.js';
 import { isRestoring, type VolumeMove } from './core/move-records.js';
 
-/** Volumes with the same holder have one reservation, so they are placed, moved and released together. */
+/**
+ * A holder: a stateful instance or a shared volume. Its volumes have one reservation, so
+ * they are placed, moved and released together.
+ */
 export interface HolderRef {
-  /** Of the stateful service, or of the shared volume itself. Access rules use this name. */
+  /** The name of the stateful service, or of the shared volume itself. Access rules use this name. */
   readonly name: string;
-  /** 0 for a shared volume. */
+  /** The instance's ordinal, or 0 for a shared volume. */
   readonly ordinal: number;
 }
 
@@ -16,44 +19,44 @@ export interface WorkloadVolume {
   readonly name: string;
   readonly role: string;
   readonly holder: HolderRef;
-  /** Tells the volumes of one holder apart. */
+  /** The volume's path, which tells the volumes of one holder apart. */
   readonly path: string;
-  /** Specs may list it in `sharedVolumes`. */
+  /** Whether specs may list the volume in `sharedVolumes`. */
   readonly isShared: boolean;
-  /** A spec asks for it. Otherwise it is only kept. */
+  /** Whether a spec asks for the volume. If none does, the volume is only kept. */
   readonly isDeclared: boolean;
-  /** What is reserved, or is to be. */
+  /** The size that is reserved, or is to be. */
   readonly sizeMb: number;
-  /** Absent if it may hold any amount. */
+  /** The most that the volume may hold. Absent if it may hold any amount. */
   readonly limitMb: number | undefined;
-  /** Null until it has been created on an agent. */
+  /** Where the volume is, or null until it has been created on an agent. */
   readonly place: VolumeLocation | null;
-  /** A task has had it, so a missing directory means lost data. */
+  /** Whether a task has had the volume, so that a missing directory means lost data. */
   readonly wasUsed: boolean;
-  /** Undefined if its spec does not say, or it has none. */
+  /** The volume's backup settings. Undefined if its spec has none, or the volume has no spec. */
   readonly backup: BackupSpec | undefined;
   readonly lastMove: VolumeMove | undefined;
 }
 
 export interface VolumeLocation extends ReleaseRecord {
   readonly host: string;
-  /** Of Mesos's persistent volume. Null if that was destroyed, or its agent was removed. */
+  /** The id of the Mesos persistent volume. Null if that was destroyed, or its agent was removed. */
   readonly id: string | null;
 }
 
-/** Without a path, it stands for all volumes of the instance. No service has a colon in its name. */
+/** Returns `SERVICE:ORDINAL/PATH`, or without a path the name for all volumes of the instance. No service has a colon in its name. */
 export function instanceVolumeName({ name, ordinal }: HolderRef, path?: string): string {
   return `${name}:${ordinal}${path === undefined ? '' : `/${path}`}`;
 }
 
-/** Only `name` is present for the name of a shared volume. */
+/** Splits a volume's name into its parts. A shared volume's name has only `name`. */
 export function parseVolumeName(text: string): { name: string; ordinal?: number; path?: string | undefined } {
   const plain = text.replace(/^\//, '');
   const [, name, ordinal, path] = /^([^:]+):(\d{1,6})(?:\/(.+))?$/.exec(plain) ?? [];
   return name === undefined ? { name: plain } : { name, ordinal: Number(ordinal), path };
 }
 
-/** Whether its users must stay away, because it is about to be copied. */
+/** Whether no task may start with the volume, because it is being copied or is about to be. */
 export function isClosed({ lastMove }: WorkloadVolume): boolean {
   return ['stopping', 'copying', 'copied'].includes(lastMove?.state ?? '');
 }

@@ -14,7 +14,10 @@ export interface ReservedSizes {
   readonly volumes: readonly { readonly path: string; readonly size: number }[];
 }
 
-/** In thousandths of a megabyte. A volume never shrinks, also when an earlier version returns. */
+/**
+ * Returns the space that a volume lacks, in thousandths of a megabyte. A volume never
+ * shrinks, even when an earlier version returns.
+ */
 function lacking(spec: ReservedSizes, volume: ParsedResource): number {
   const wanted = spec.volumes.find(({ path }) => path === volume.traits?.disk?.volume?.containerPath);
   return Math.max(0, Math.round((wanted?.size ?? 0) * 1000) - quantityOf([volume], 'disk'));

@@ -1,5 +1,5 @@
-// What no commit may do to volumes. The rules check changes, so a record that an earlier release left cannot block its
-// repair.
+// Checks that no commit endangers a volume. The rules check changes, so a bad record from an
+// earlier release cannot block its own repair.
 import assert from 'node:assert/strict';
 import type { Write } from '../../engine/core.js';
 import type { World } from '../../engine/world.js';

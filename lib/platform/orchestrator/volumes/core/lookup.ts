@@ -12,9 +12,9 @@ import { isConverting } from './move-records.js';
 
 export interface Located {
   readonly agentId: string;
-  /** For the task's record. */
+  /** The volumes, in the form for the task's record. */
   readonly shares: readonly Share[];
-  /** For the task's `LaunchIdentity`. */
+  /** The volumes, in the form for the task's `LaunchIdentity`. */
   readonly shared: readonly api.TaskLaunchSharedVolume[];
   readonly used: readonly string[];
   readonly copySets: readonly api.TaskLaunchCopySetEpoch[];
@@ -22,7 +22,7 @@ export interface Located {
 
 export interface Unavailable {
   readonly obstacle: string;
-  /** It is expected to end, so a job waits for that. */
+  /** Whether the obstacle is expected to end, so that a job waits without an error. */
   readonly isBrief?: true;
 }
 
@@ -36,7 +36,7 @@ export function volumeOwners(uses: readonly { readonly from: string }[]): Owner[
   return uses.map(({ from }) => volumeOwner(from));
 }
 
-/** Null for a spec without shared volumes. */
+/** Returns where the spec's shared volumes are, or why a task cannot have them now. Null for a spec without shared volumes. */
 export function locateShared(world: World, spec: Spec): Located | Unavailable | null {
   const found: (Spec['sharedVolumes'][number] & Ready)[] = [];
   for (const use of spec.sharedVolumes) {

@@ -9,7 +9,7 @@ import { companionsOf, instancesAmong, liveSpec } from './users.js';
 
 type Group = Pick<VolumeMove, 'group' | 'groupInstances'>;
 
-/** What must leave the agent together with the slot of the volume or service `name`. */
+/** Returns the volumes and instances that must leave the agent together with the slot of the volume or service `name`. */
 export function groupOf(world: World, name: string, { role, agentId }: Slot): Group {
   const first = sharedVolume(world, name)?.name ?? liveSpec(world, volumeOwner(name))?.sharedVolumes[0]?.from;
   if (first === undefined) return {};
@@ -22,7 +22,7 @@ export function groupOf(world: World, name: string, { role, agentId }: Slot): Gr
   return group.length > 1 ? { group } : {};
 }
 
-/** The rest of the group of a move of `name`. */
+/** Returns the other holders in the group of a move of `name`. */
 export function fellowHolders(
   name: string,
   { ordinal, group = [], groupInstances = [] }: VolumeMove,
@@ -31,7 +31,7 @@ export function fellowHolders(
   return all.filter((one) => one.name !== name || one.ordinal !== ordinal);
 }
 
-/** A move that is undefined was given up and forgotten. */
+/** Returns the other moves of the group, and watches their owners. A move is undefined if it was given up and forgotten. */
 export function fellowsOf(pass: Pass, own: VolumeMove): [name: string, move: VolumeMove | undefined][] {
   return fellowHolders(pass.records.name, own).map((holder) => {
     if (holder.name !== pass.records.name) pass.watches.push(volumeOwner(holder.name));
@@ -53,13 +53,13 @@ export function awaitsFellowCopies(pass: Pass, move: VolumeMove): boolean {
   );
 }
 
-/** The move that chooses the agent for this one, which may be this one itself. */
+/** Returns the move of the group that chooses the agent, which may be `move` itself. */
 export function followedMove(pass: Pass, move: VolumeMove): VolumeMove | undefined {
   const [first = pass.records.name] = move.group ?? [];
   return first === pass.records.name ? move : fellowsOf(pass, move)[0]?.[1];
 }
 
-/** Users run on for as long as the copy could not begin. */
+/** Returns why the users should not stop yet, or null. They keep running for as long as the copying could not begin. */
 export function whyNotStop(pass: Pass, move: VolumeMove): string | null {
   const ends = move.kind === 'adoption' || isRestore(move) ? [move.target!] : [move.from, move.target!];
   if (ends.some(({ agentId }) => pass.world.agent(agentId)?.status !== 'connected'))

@@ -4,14 +4,14 @@ import type { ReleaseRecord, Slot } from '../../services/records.js';
 /** The last operation on the volumes of a stateful instance, or on a shared volume. `compat/stored-volumes.ts` reads and writes its record. */
 export type VolumeMove = TransferMove | Adoption | RestoreMove | ConversionMove | SwitchMove;
 
-/** `copying` means that the users have stopped. */
+/** The states that all kinds of move share. From `copying` on, the users have stopped. */
 type SharedState = 'placing' | 'waiting' | 'stopping' | 'copying' | 'copied' | 'done' | 'failed';
 
 export interface VolumeOperation<State = SharedState> {
   readonly id: string;
   readonly ordinal: number;
   readonly state: State;
-  /** What it waits for, why it failed, or what its copy has left out. */
+  /** What the move waits for, why it failed, or what its copy has left out. */
   readonly message: string;
   readonly startedMs: number;
   readonly from: ReleaseRecord;
@@ -19,17 +19,17 @@ export interface VolumeOperation<State = SharedState> {
   readonly to?: string | undefined;
   /** The new reservation, which is written here before it is made. Absent once the move is over. */
   readonly target?: Slot | undefined;
-  /** The shared volumes that move together under this id, itself included. The first chooses the agent. */
+  /** The shared volumes that move together under this id, including this move's own. The first chooses the agent. */
   readonly group?: readonly string[] | undefined;
   /** The stateful instances that mount the volumes of `group`, and move with them. For a restore: all other holders that it covers. */
   readonly groupInstances?: readonly { readonly name: string; readonly ordinal: number }[] | undefined;
-  /** Why it is to be given up. */
+  /** Why the move is to be given up. */
   readonly abort?: string;
 }
 
 /** An operation that reserves its own target, which the driver then fills. */
 interface Filling<State = SharedState> extends VolumeOperation<State> {
-  /** That of `target`, for the engine. */
+  /** The agent of `target`. It is here for the engine, as `RecordClaim.agentId`. */
   readonly agentId?: string | undefined;
   readonly volumes?: readonly MovedVolume[] | undefined;
   readonly copiedBytes?: number;
@@ -37,14 +37,14 @@ interface Filling<State = SharedState> extends VolumeOperation<State> {
 
 export type FillingMove = TransferMove | Adoption | RestoreMove;
 
-/** The files pass through the leader to another agent. */
+/** A move whose files pass through the leader to another agent. */
 export interface TransferMove extends Filling {
   readonly kind: 'transfer';
-  /** Both agents compared extended attributes and ACLs. Release 0.2.0 neither does that nor writes this. */
+  /** Whether both agents compared extended attributes and ACLs. Release 0.2.0 neither compares them nor writes this field. */
   readonly xattrsVerified?: boolean;
 }
 
-/** Nothing is copied: `to` has the directories as orphans. */
+/** A move that copies nothing, because the agent `to` already has the directories as orphans. */
 export interface Adoption extends Filling {
   readonly kind: 'adoption';
 }
@@ -54,11 +54,14 @@ export interface RestoreMove extends Filling<SharedState | 'staging'> {
   readonly restore: Restore;
 }
 
-/** The volumes join or leave the copy set that has the key `set`. */
+/** A move in which the volumes join or leave the copy set that has the key `set`. */
 export interface ConversionMove extends VolumeOperation {
   readonly kind: 'conversion';
   readonly set: string;
-  /** The move that had ended before. A conversion follows a restore at once, while clients await its result. */
+  /**
+   * The holder's previous move, put back afterwards. A conversion may follow a restore at
+   * once, while clients still await the restore's result.
+   */
   readonly previous: VolumeMove | undefined;
 }
 
@@ -70,25 +73,34 @@ export interface SwitchMove extends VolumeOperation {
 }
 
 export interface Restore {
-  /** A volume that is not listed keeps its files in place, and is empty in a new reservation. */
+  /**
+   * The backup of each volume. A volume that is not listed keeps its files in a restore in
+   * place, and is empty in a new reservation.
+   */
   readonly sources: readonly RestoreSource[];
   readonly isShared: boolean;
-  /** `target` is the slot itself. */
+  /** Whether the restore is in place, so that `target` is the slot itself. */
   readonly inPlace: boolean;
-  /** The files keep their set-id bits and capabilities. */
+  /** Whether the files keep their set-id bits and capabilities. */
   readonly privileged: boolean;
-  /** It is tried again after every failure, as when a cluster is rebuilt. */
+  /** Whether the restore is retried after every failure, as when a cluster is rebuilt. */
   readonly retries: boolean;
-  /** The old agent was silent when the restore was asked for, so nobody has chosen to give up its files. */
+  /**
+   * Whether the old volumes are kept. Their agent was silent when the restore was requested,
+   * so nobody has chosen to give up their files.
+   */
   readonly keepsOld?: boolean;
-  /** The instance has lost its host, and its constraints may allow no other. It waits for the service's other instances, but they do not wait for it. */
+  /**
+   * Set if the instance has lost its host, and its constraints may allow no other. It waits
+   * for the other instances' restores, but they do not wait for it.
+   */
   readonly isLate?: true;
-  /** What an instance of a recovered copy will ask for. Default: as much as its original. */
+  /** The resources that an instance of a recovered copy will ask for. By default, as much as its original. */
   readonly demand?: { readonly cpus: number; readonly mem: number };
   readonly totalBytes?: number;
-  /** Why the last attempt failed, while it is tried again. */
+  /** Why the last attempt failed, while the restore is retried. */
   readonly failure?: string | undefined;
-  /** A user has cancelled it, or has dismissed its failure. */
+  /** Whether a user has cancelled the restore, or has dismissed its failure. */
   readonly cancelled?: true;
   readonly endedMs?: number;
 }
@@ -98,7 +110,10 @@ export interface RestoreSource {
   readonly backup: StoredBackup;
 }
 
-/** The `agentId` of a slot that a restore has made for volumes that did not exist. It keeps users from getting empty ones. */
+/**
+ * The `agentId` of a slot that a restore has made for volumes that did not exist. The slot
+ * keeps users from getting empty volumes meanwhile.
+ */
 export const NO_AGENT = '';
 
 export interface MovedVolume {
@@ -114,7 +129,10 @@ export function isUnderWay(move: VolumeMove | undefined): boolean {
   return move !== undefined && move.state !== 'done' && move.state !== 'failed';
 }
 
-/** From here on the new reservation may hold the only copy, so giving it up would delete the data. */
+/**
+ * Whether an adoption can no longer be given up. Its new reservation may hold the only copy,
+ * so releasing that would delete the data.
+ */
 export function isPastReturn({ kind, state }: VolumeMove): boolean {
   return kind === 'adoption' && (state === 'copying' || state === 'copied');
 }
@@ -127,17 +145,17 @@ export function isRestoring(move: VolumeMove | undefined): boolean {
   return isRestore(move) && isUnderWay(move);
 }
 
-/** Such a restore holds nothing yet, and may wait for days. */
+/** Whether the move is a late restore that still waits for an agent. It holds nothing yet, and may wait for days. */
 export function awaitsHost(move: VolumeMove | undefined): boolean {
   return isRestore(move) && move.restore.isLate === true && move.state === 'placing';
 }
 
-/** Its volumes are joining or leaving a copy set. */
+/** Whether the move's volumes are joining or leaving a copy set right now. */
 export function isConverting(move: VolumeMove | undefined): boolean {
   return move?.kind === 'conversion' && isUnderWay(move);
 }
 
-/** Its users have stopped, so its files may be replaced, or have been. */
+/** Whether the move's users have stopped, so that its files may be replaced, or have been. */
 export function hasReachedSwap(move: VolumeMove | undefined): boolean {
   return ['copying', 'copied', 'done'].includes(move?.state ?? '');
 }

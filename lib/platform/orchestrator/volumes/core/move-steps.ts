@@ -15,11 +15,11 @@ import { borrowersOf, companionsOf, nameSome } from './users.js';
 /** What differs between the move of a shared volume and that of a stateful instance. */
 export interface Mover {
   readonly needs: ReservationNeeds;
-  /** What notes call it. */
+  /** Returns what the service's notes call the moved instance or volume. */
   subject(move: VolumeMove): string;
   /** Completes the want that chooses the new agent. */
   choose(want: Want, move: VolumeMove): Want;
-  /** Whether a task may have the old copy. */
+  /** Whether a task may still have the old copy mounted. */
   isUsed(move: VolumeMove): boolean;
   /** Takes a move that has its new reservation through `waiting` and `stopping` to `copying`. */
   stopUsers(move: VolumeMove): VolumeMove;
@@ -58,7 +58,7 @@ export function giveUp(pass: Pass, move: FillingMove, why: string): VolumeMove {
   return over(move, 'failed', why);
 }
 
-/** In a group, the first volume chooses the agent and the others wait for that. */
+/** Adds the want that reserves a move's target. In a group, the first volume chooses the agent and the others wait for that choice. */
 export function wantTarget(pass: Pass, mover: Mover, move: FillingMove, slot: Slot): void {
   const want = targetWant(pass, mover.needs, move, slot);
   const first = followedMove(pass, move);
@@ -67,10 +67,10 @@ export function wantTarget(pass: Pass, mover: Mover, move: FillingMove, slot: Sl
     pass.wants.push({ ...want, request: { ...want.request, agentId: first.target.agentId } });
 }
 
-/** Reserves on another agent what is needed, with every volume that the slot has. */
+/** Returns the want that reserves the holder's needs on the target agent, with every volume that the slot has. */
 function targetWant(pass: Pass, needs: ReservationNeeds, move: FillingMove, slot: Slot): Want {
   const { world, records } = pass;
-  // A volume that lacks the space to grow where it is gets its full size.
+  // Use the spec's size if it is larger, so that a volume which lacked the space to grow gets its full size.
   const volumes = (move.volumes ?? volumesOf(pass, slot)).map((one) => ({
     ...one,
     size: Math.max(one.size, needs.volumes.find(({ path }) => path === one.path)?.size ?? 0),
@@ -111,7 +111,10 @@ function withOrphanIds(operation: mesos.OfferOperation, moved: readonly MovedVol
   return { ...operation, create: { volumes: volumes ?? [] } };
 }
 
-/** The users see `stopping` for a whole step before the copy begins, so none that was just being launched is missed. */
+/**
+ * Takes a shared volume's move through `stopping` to `copying`. It stays in `stopping` for a
+ * whole step, so no task that was just being launched is missed.
+ */
 export function closeShared(pass: Pass, move: VolumeMove): VolumeMove {
   if (move.state === 'waiting') {
     const obstacle = whyNotStop(pass, move);

@@ -25,15 +25,15 @@ import { holdingOf } from './reservations.js';
 import { isResultKept, stepRestore } from './restores.js';
 
 export interface Moves {
-  /** The ordinals that have a move under way. A drain leaves their instances to it. */
+  /** The ordinals that have a move under way. A drain leaves the stop of their instances to the move. */
   readonly moving: Set<number>;
   /** The ordinals that must not start. */
   readonly held: Set<number>;
-  /** A slot was rewritten. Nothing else may write slots in this step. */
+  /** Whether a slot was rewritten. Nothing else may then write slots in this step. */
   switched: boolean;
 }
 
-/** Without a mover, the service or volume is being deleted, or only its volumes are left. */
+/** Advances all moves of one service or shared volume. `mover` is null if that is being deleted, or only its volumes are left. */
 export function stepMoves(pass: Pass, mover: Mover | null): Moves {
   const moves: Moves = { moving: new Set(), held: new Set(), switched: false };
   const { world, records } = pass;
@@ -46,7 +46,7 @@ export function stepMoves(pass: Pass, mover: Mover | null): Moves {
     }
     const slot = records.slots().find(({ reservation }) => reservation === before.from.reservation);
     const move = stepMove(pass, mover, before, slot, placing);
-    // One at a time, so that constraints count every other instance where it is and where it is going.
+    // Place one move at a time, so that constraints count every other instance both where it is and where it is going.
     if (before.kind !== 'switch' && before.state === 'placing' && move.state === 'placing')
       placing ??= before;
     if (move.state === 'done') moves.switched = true;
@@ -58,7 +58,7 @@ export function stepMoves(pass: Pass, mover: Mover | null): Moves {
   return moves;
 }
 
-/** `placing`: an earlier move of the service that is looking for an agent. */
+/** Advances one move. `placing` is an earlier move of the same service that is still looking for an agent. */
 function stepMove(
   pass: Pass,
   mover: Mover | null,
@@ -71,7 +71,8 @@ function stepMove(
   if (slot === undefined) return giveUp(pass, move, 'the instance was replaced');
   const fault = faultOf(pass, move, slot, mover);
   if (fault !== null) return giveUp(pass, move, fault);
-  // After the snapshot, the move may have been given up and the old copy used again. So the driver compares the two.
+  // The state was restored, and after its snapshot the old copy may have been used again. Go
+  // back, so that the driver compares both copies.
   if (move.kind === 'transfer' && move.state === 'copied' && isStaleMove(pass.world, pass.records.name, move))
     return { ...move, state: 'copying', message: '' };
   if (move.state === 'copied') return awaitsFellowCopies(pass, move) ? move : switchOver(pass, move, slot);
@@ -119,7 +120,10 @@ function faultOf(pass: Pass, move: TransferMove | Adoption, slot: Slot, mover: M
   return isCopying && mover.isUsed(move) ? 'a task used the volume during the copy' : null;
 }
 
-/** The slot, the release of the old copy and the move are committed together, and not if a cancellation came first. */
+/**
+ * Points the slot to the new copy, and releases the old one. Both are committed with the
+ * move's end, so not if a cancellation came first.
+ */
 function switchOver(pass: Pass, move: TransferMove | Adoption, slot: Slot): VolumeMove {
   const { name } = pass.records;
   const hold = move.kind === 'adoption' || move.xattrsVerified === true ? undefined : 'kept';
@@ -131,7 +135,7 @@ function switchOver(pass: Pass, move: TransferMove | Adoption, slot: Slot): Volu
 
 function advance(pass: Pass, mover: Mover, move: TransferMove | Adoption, target: Slot): VolumeMove {
   if (move.state === 'copying') return move;
-  // Its leader was lost before the reservation was made.
+  // The leader that recorded the target was lost before the reservation was made, so place the move again.
   if (holdingOf(pass.world, target).all.length === 0)
     return { ...move, state: 'placing', target: undefined, agentId: undefined };
   return mover.stopUsers(move);

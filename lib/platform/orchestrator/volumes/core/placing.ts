@@ -15,14 +15,17 @@ import {
 } from '../../launch/index.js';
 import { declarationOf } from '../../compat/stored-volumes.js';
 
-/** The other operators compare an instance with its siblings. */
+/** The constraint operators that test only the agent. The others compare an instance with the service's other instances. */
 const VALUE_OPERATORS: ReadonlySet<string> = new Set(['IS', 'LIKE', 'UNLIKE', 'CLUSTER']);
 
 export function valueConstraints({ constraints }: Pick<Spec, 'constraints'>): Spec['constraints'] {
   return constraints.filter(({ operator, value }) => VALUE_OPERATORS.has(operator) && value !== undefined);
 }
 
-/** The want of the volume that chooses the agent for all its companions. It reserves only its own space. */
+/**
+ * Returns the want of the volume that chooses the agent, enlarged to need space for its
+ * companions and users too. It reserves only its own space.
+ */
 export function withCapacityFor(
   world: World,
   want: Want,

@@ -26,16 +26,16 @@ import { grow, spaceToGrow, type ReservedSizes } from './growth.js';
 /** What a reservation is to have. */
 export interface ReservationNeeds extends ReservedSizes {
   readonly role: string;
-  /** Besides its ports and volumes. */
+  /** The resources to reserve besides the ports and volumes. */
   readonly demand: Resources;
   readonly ports: ServiceSpec['ports'];
-  /** Ends the id of a new volume, in place of its number. */
+  /** The suffix of a new volume's id, in place of the volume's index. */
   readonly idSuffix?: string;
-  /** Which agents suit it, if it lacks these ports. */
+  /** Returns the placement request for a reservation that lacks these ports. */
   request(ports: ServiceSpec['ports']): Want['request'];
 }
 
-/** For volumes alone, on any agent. */
+/** Returns the needs of a reservation that has only volumes, on any agent. */
 export function diskNeeds(
   role: string,
   volumes: ReservedSizes['volumes'],
@@ -48,11 +48,11 @@ export function diskNeeds(
 export interface ReservedResources {
   readonly all: Resources;
   readonly volumes: Resources;
-  /** All but the volumes, without the reservation. */
+  /** All resources but the volumes, with the reservation removed from them. */
   readonly plain: Resources;
 }
 
-/** What the agent has under the label. Nothing if the agent was removed. */
+/** Returns the resources that the agent has under the reservation's label. Empty if the agent was removed. */
 export function holdingOf(world: World, { agentId, reservation }: ReleaseRecord): ReservedResources {
   const all = (world.agent(agentId)?.resources ?? []).filter((one) => reservationLabel(one) === reservation);
   const rest = all.filter((one) => volumeId(one) === null);
@@ -76,7 +76,10 @@ export function volumeSizes(world: World, slots: readonly Slot[]): Map<string, n
   return sizes;
 }
 
-/** Whoever reserves can set any label, but only its own principal. */
+/**
+ * Returns the label of a reservation that the orchestrator made. It checks the principal,
+ * since anyone who reserves can set any label.
+ */
 export function reservationLabel({ traits }: ParsedResource): string | undefined {
   const last = traits?.reservations.at(-1);
   if (last?.principal !== PRINCIPAL) return undefined;
@@ -108,7 +111,7 @@ export function portsOf(
   return Object.fromEntries(entries);
 }
 
-/** Makes a new slot, or adds what is needed to a slot's reservation. Null if nothing is missing. */
+/** Returns a want that makes a new slot, or adds what is needed to a slot's reservation. Null if nothing is missing. */
 export function reserveWant(
   world: World,
   records: ServiceRecords,
@@ -163,14 +166,17 @@ export function reserveWant(
   };
 }
 
-/** Adds the space that is reserved for their growth to volumes that no launch will grow. Null if they have their sizes. */
+/**
+ * Returns a want that grows volumes into their reserved space, for volumes that no launch
+ * will grow. Null if they have their sizes.
+ */
 export function growthWant(world: World, sizes: ReservedSizes, place: ReleaseRecord): Want | null {
   const { all, volumes } = holdingOf(world, place);
   const { operations } = grow(sizes, volumes, place.role);
   return operations.length === 0 ? null : wantOn(place, all, operations);
 }
 
-/** Operations on what is reserved already. */
+/** Returns a want that runs operations on resources which are already reserved. */
 export function wantOn(
   { role, agentId }: ReleaseRecord,
   held: Resources,
@@ -180,7 +186,7 @@ export function wantOn(
   return { request, reserved: held, grant: () => ({ writes: [], operations }) };
 }
 
-/** Gives back a reservation: all of it, or all but its volumes. Null if there is nothing to give back. */
+/** Returns a want that releases a reservation, with or without its volumes. Null if there is nothing to release. */
 export function releaseWant(world: World, slot: ReleaseRecord, withVolumes: boolean): Want | null {
   const { volumes: all, plain } = holdingOf(world, slot);
   const volumes = withVolumes ? all : [];

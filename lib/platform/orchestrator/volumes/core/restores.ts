@@ -23,7 +23,10 @@ import { liveSpec } from './users.js';
 
 const RESULT_KEPT_MS = 86_400_000;
 
-/** Without a mover, no spec asks for the volumes. `placing`: an earlier move of the service that is looking for an agent. */
+/**
+ * Advances a restore. `mover` is null if no spec asks for the volumes. `placing` is an
+ * earlier move of the service that is still looking for an agent.
+ */
 export function stepRestore(
   pass: Pass,
   mover: Mover | null,
@@ -38,7 +41,10 @@ export function stepRestore(
   return { ...next, kind: 'restore', restore: { ...move.restore, failure: undefined, endedMs: pass.nowMs } };
 }
 
-/** A recovered copy is about to run like its original, so it needs an agent that would take one of that service's instances. */
+/**
+ * Returns the mover for volumes without a spec. A recovered copy is about to run like its
+ * original, so it gets an agent that could run that service.
+ */
 function moverWithoutSpec(pass: Pass, { from, to, restore }: RestoreMove): Mover {
   const mover = sharedMover(pass, diskNeeds(from.role, [], restore.isShared));
   const base = restore.sources.find(({ backup }) => backup.replay !== undefined)?.backup;
@@ -55,7 +61,10 @@ function moverWithoutSpec(pass: Pass, { from, to, restore }: RestoreMove): Mover
   };
 }
 
-/** Clients and the doctor must be able to read how the restore or failover of a volume without a spec has ended. */
+/**
+ * Whether to keep the ended move of a volume without a spec, so that clients and the doctor
+ * can read how its restore or failover ended.
+ */
 export function isResultKept(pass: Pass, move: VolumeMove): boolean {
   const isOfSet = 'set' in move && pass.records.slots().length > 0;
   const sinceMs = isRestore(move) ? move.restore.endedMs : isOfSet ? move.startedMs : undefined;
@@ -69,7 +78,7 @@ function findFault(pass: Pass, mover: Mover | null, move: RestoreMove): string |
   if (move.abort !== undefined) return move.abort;
   const agent = move.to === undefined ? undefined : world.agent(move.to);
   if (agent === null) return 'its agent was removed';
-  // It may have ended since that snapshot, and would then replace newer files.
+  // The restore may have ended after the state's snapshot, and repeating it would then replace newer files.
   if (isStaleMove(world, records.name, move) && !(restore.retries && move.state === 'placing'))
     return "the cluster's state was restored or recovered meanwhile; check which files the volumes have";
   const fellows = fellowsOf(pass, move);
@@ -78,7 +87,7 @@ function findFault(pass: Pass, mover: Mover | null, move: RestoreMove): string |
   const hasSwapped = all.some((one) => one?.state === 'copied' || one?.state === 'done');
   if (name !== undefined && !hasSwapped)
     return `the restore of ${name} ended: ${failed?.message ?? 'it was deleted'}`;
-  // Some volumes may have their new files, so the others must follow.
+  // Do not give up from here on: some volumes may have their new files, so the others must follow.
   if (hasReachedSwap(move)) return null;
   if (records.desired()?.deleted === true) return `${records.name} was deleted`;
   const isShared = declarationOf(world, records.name) !== null;
@@ -116,7 +125,7 @@ function advance(
     wantPlace(pass, mover, move, slot);
     return { ...move, message: '' };
   }
-  // Its leader was lost before the reservation was made.
+  // The leader that recorded the target was lost before the reservation was made, so place the restore again.
   if (!restore.inPlace && holdingOf(world, target).all.length === 0)
     return { ...move, state: 'placing', target: undefined, agentId: undefined };
   if (state === 'staging' || state === 'copying') return move;
@@ -125,20 +134,21 @@ function advance(
   if (state === 'waiting' && lacksFiles(world, move)) return { ...move, message: 'waits for its agent' };
   if (state === 'waiting' && behind !== undefined)
     return { ...move, message: `waits for the files of ${behind}` };
-  // Tasks on a lost host have only the old copy. They are killed when it returns.
+  // Do not wait for tasks on a lost host. They have only the old copy, and are killed when the host returns.
   if (state === 'stopping' && !restore.inPlace && isLost(world.agent(slot.agentId)))
     return { ...move, state: 'copying', message: '' };
   return mover.stopUsers(move);
 }
 
-/** An agent that restarts loses its downloads. */
+/** Whether the restore's files may not be downloaded yet. A silent agent counts, since an agent that restarts loses its downloads. */
 function lacksFiles(world: World, { state, target }: VolumeMove): boolean {
   if (state === 'waiting') return !isHeard(world.agent(target!.agentId));
   return state === 'placing' || state === 'staging';
 }
 
 function wantPlace(pass: Pass, mover: Mover, move: RestoreMove, slot: Slot): void {
-  // There the instance's old reservation has its ports, CPUs and memory, which it gets again after the switch.
+  // On the same agent, reserve only disk. The old reservation has the instance's ports, CPUs
+  // and memory, which it gets again after the switch.
   const isSameAgent = move.to === slot.agentId;
   const needs: ReservationNeeds = {
     ...mover.needs,

@@ -32,7 +32,7 @@ function hasRestore(world: World, name: string, { ordinal }: Pick<Slot, 'ordinal
   return isRestoring(lastMoveOf(world, { name, ordinal }));
 }
 
-/** Drops the slots whose reservation was never made. */
+/** Returns the slots that stay, and deletes those whose reservation was never made. */
 export function keptSlots(pass: Pass): Slot[] {
   return pass.records.slots().filter((slot) => {
     if (isKept(pass, slot)) return true;
@@ -41,7 +41,7 @@ export function keptSlots(pass: Pass): Slot[] {
   });
 }
 
-/** Why the slot's volumes cannot be used in `role`. `name` is what commands call them. */
+/** Returns why the slot's volumes cannot be used in `role`, or null. `name` is what commands call the volumes. */
 export function slotFault(world: World, slot: Slot, role: string, name: string): string | null {
   const remedy = `start with empty volumes by \`tepui volumes replace ${name}\``;
   const restore = `run \`tepui backups restore ${name}\``;
@@ -63,9 +63,9 @@ export function slotFault(world: World, slot: Slot, role: string, name: string):
 }
 
 /**
- * Gives back the reservations that no instance needs: those of ordinals from `count` on, except for their volumes, and
- * all of those that were released. It runs for every service, since volumes outlive their service.
- * Placement still counts the slots below `returning`, because their instances will start where those slots are.
+ * Releases the reservations that no instance needs: those of ordinals from `count` on, except for their volumes,
+ * and everything in a release record. It runs for every service, since volumes outlive their service. Placement
+ * still counts the slots below `returning`, because their instances will start where those slots are.
  */
 export function releaseUnused(pass: Pass, count: number, returning: number = count): void {
   const { world, records } = pass;
@@ -98,7 +98,10 @@ export function releaseUnused(pass: Pass, count: number, returning: number = cou
   }
 }
 
-/** Without its slot, a stopped instance whose agent was removed would start again with empty volumes, unasked. */
+/**
+ * Whether to keep the slot of a stopped instance whose agent was removed. Without the slot,
+ * it would silently start again with empty volumes.
+ */
 function awaitsAdoption(
   { world, records }: Pass,
   { agentId, volumes = [] }: Pick<Slot, 'agentId' | 'volumes'>,

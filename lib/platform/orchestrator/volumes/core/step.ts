@@ -19,7 +19,7 @@ import { growthWant, holdingOf, reserveWant, volumePath } from './reservations.j
 import { keptSlots, releaseUnused, slotFault } from './slots.js';
 import { borrowersOf, companionsOf, instancesAmong, mounts, sharersIn } from './users.js';
 
-/** `waits`: for something other than space on an agent. */
+/** Whether a volume `waits` for something other than space on an agent. */
 type Progress = 'waits' | 'proceeds';
 
 export function stepVolume(pass: Pass, volume: Declaration): Progress {
@@ -48,7 +48,10 @@ function wait(pass: Pass, note: string): Progress {
   return 'waits';
 }
 
-/** Beside a companion or a stateful user that has a place. If none has, the first volume by name chooses for all. */
+/**
+ * Asks for a new volume's place, beside a companion or a stateful user that has one. If none
+ * has, the first volume by name chooses for all.
+ */
 function place(pass: Pass, volume: Declaration): Progress {
   const { world, records } = pass;
   const companions = companionsOf(world, volume.name, volume.role);
@@ -70,7 +73,7 @@ function place(pass: Pass, volume: Declaration): Progress {
   return 'proceeds';
 }
 
-/** Shows the users that the volume is there, what its limit is, and whether its directory must exist. */
+/** Records in the slot, for the users, that the volume is there, what its limit is, and whether its directory must exist. */
 function publish(pass: Pass, { name, path, unlimited }: Declaration, slot: Slot): void {
   const held = holdingOf(pass.world, slot).volumes.filter((one) => volumePath(one) === path);
   const value = readySlot(pass.records, slot, {

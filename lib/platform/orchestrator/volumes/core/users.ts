@@ -1,4 +1,4 @@
-// Who uses a shared volume. These look at every service and job, so the cores ask only while something changes.
+// Finds the users of shared volumes. These functions scan every service and job, so the cores call them only while something changes.
 import { index } from '../../../../base/primitives/index.js';
 import type { Spec } from '../../../../workloads/spec/index.js';
 import type { Desired } from '../../engine/core.js';
@@ -50,7 +50,10 @@ export function mounts({ sharedVolumes }: Spec, name: string): boolean {
   return sharedVolumes.some(({ from }) => from === name);
 }
 
-/** The volumes that must be on one agent with `name`, the nearest first and itself before all, and the specs that cause that. */
+/**
+ * Returns the volumes that must be on one agent with `name`, itself first and then the
+ * nearest, and the specs whose mounts tie them together.
+ */
 export function companionsOf(world: World, name: string, role: string): { volumes: string[]; users: Spec[] } {
   const sharers = new Map<string, Set<Spec>>();
   for (const spec of sharersIn(world))

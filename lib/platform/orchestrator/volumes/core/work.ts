@@ -1,4 +1,4 @@
-// What the records ask of the driver, and what the outcomes change.
+// The work that the records ask of the driver, and how its outcomes change them.
 import { takesTasks, type World } from '../../engine/world.js';
 import { ServiceRecords, type ReleaseRecord } from '../../services/records.js';
 import { isStaleMove, movesOf } from '../../compat/stored-volumes.js';
@@ -18,11 +18,17 @@ import { borrowersIn } from './users.js';
 export type VolumeWork =
   | { readonly kind: 'transfer'; readonly move: TransferMove | Adoption }
   | { readonly kind: 'restore'; readonly move: RestoreMove }
-  /** `inspect`: look for files in the target of a move that was given up. `discard`: delete where no offers are made. */
+  /**
+   * `inspect` looks for files in the target of a move that was given up. `discard` releases
+   * a reservation on an agent that makes no offers.
+   */
   | { readonly kind: 'inspect' | 'discard'; readonly release: ReleaseRecord }
   | { readonly kind: 'call'; readonly set: CopySet; readonly call: DueCall };
 
-/** By a key that stays the same while the work is due. Its outcome counts only for that long. */
+/**
+ * Returns the due work for a service or volume, each under a key that stays the same while
+ * it is due. An outcome counts only for that long.
+ */
 export function dueWork(world: World, name: string): Map<string, VolumeWork> {
   const records = new ServiceRecords(world, name);
   const due = new Map<string, VolumeWork>();
@@ -50,7 +56,7 @@ export function needsFiles(world: World, name: string, move: VolumeMove): move i
   return hasTarget && !isStaleMove(world, name, move);
 }
 
-/** Once some volumes may have their new files, the operation is tried again instead of given up. */
+/** Returns the move after a failed attempt. Once some volumes may have their new files, it is retried instead of given up. */
 export function afterFailure(move: FillingMove, failure: string, isPassing: boolean = false): VolumeMove {
   if (move.kind === 'adoption') return { ...move, message: failure };
   if (move.kind === 'restore' && (isPassing || move.restore.retries || hasReachedSwap(move)))

@@ -20,19 +20,22 @@ import { LeaderTerm, type DriverParts } from './leader-term.js';
 const POLL_MS = 2_000;
 const LEASE_POLL_MS = 500;
 /**
- * More wait their turn, since they share the relay with all clients and the masters' connections with consensus. Restores have
- * no limit here, since one may wait for the others. Each agent queues its downloads.
+ * How much work of each kind may run at once, since it shares the relay with all clients and the masters' connections
+ * with consensus. Restores have no limit here, since one may wait for the others. Each agent queues its own downloads.
  */
 const MOST_AT_ONCE = { transfer: 8, inspect: 8, discard: 8, call: 32, restore: Infinity } as const;
 
-/** On the leader, it does the work that the core of volumes asks for, and brings it the agents' reports. An idle one has no timer. */
+/**
+ * Runs on the leader: does the work that the core of volumes asks for, and passes it the
+ * agents' reports. It has no timer while idle.
+ */
 export class VolumeDriver {
   private readonly parts: DriverParts;
   private readonly logger: Logger;
   private readonly running: Map<string, VolumeWork['kind']> = new Map();
   /** The owners that had work at their last review. */
   private readonly again: Set<Owner> = new Set();
-  /** By their intervals. Each stays here until its poll has ended. */
+  /** The timer of each poll, by its interval. An entry stays until its poll has ended. */
   private readonly timers: Map<number, TimerHandle> = new Map();
   private last: LeaderTerm | null = null;
   private isWritingHolds = false;
@@ -43,7 +46,7 @@ export class VolumeDriver {
     this.logger = logger;
   }
 
-  /** Returns its stop. */
+  /** Starts the driver, and returns the function that stops it. */
   start(): () => void {
     const { replica, view, timers } = this.parts;
     replica.handleCalls(CALL_METHODS.leases, (_from, question, reply) => {
@@ -141,7 +144,10 @@ export class VolumeDriver {
     if (sets.length > 0 && !this.stopped) this.pollAfter(LEASE_POLL_MS, () => this.pollLeases());
   }
 
-  /** Reports count only for the term, the history and the record in which they were asked for. */
+  /**
+   * Asks the agents about the sets, and commits what `step` makes of the reports. Reports
+   * are dropped if the term, the history or the record has changed since.
+   */
   private async decide(sets: CopySet[], step: (set: CopySet, reports: Reports) => Write[]): Promise<void> {
     const { view } = this.parts;
     const [leaderTerm, history] = [this.leaderTerm(), view.world().historyStart];

@@ -46,7 +46,7 @@ export class LeaderTerm {
     return kind === 'leading' && term === this.term && !this.isStopped();
   }
 
-  /** A restore of the state begins all leases anew. */
+  /** Returns the leader's view of a set's lease. A restore of the state resets all leases. */
   leaseOf({ id }: CopySet): LeaderLease {
     const history = this.parts.view.world().historyStart;
     if (this.leases?.history !== history)
@@ -60,7 +60,10 @@ export class LeaderTerm {
     if (this.leases !== undefined) this.leases.bySet = bySet;
   }
 
-  /** For writes that the core has made in this turn. It fails with BAD_VERSION if one of the records changes first. */
+  /**
+   * Commits writes that the core has made in this turn of the event loop. Fails with
+   * BAD_VERSION if one of the records changes first.
+   */
   async write(writes: readonly Write[]): Promise<void> {
     const world = this.parts.view.world();
     assertInvariants(world, writes);
@@ -76,7 +79,7 @@ export class LeaderTerm {
     if (writes.length > 0) await commit(parts.replica, { kind: 'records-write', term, writes });
   }
 
-  /** The move as it is now, for as long as the core wants this leader to fill its target. */
+  /** Returns the move's current record, or null once the core no longer wants this leader to fill its target. */
   current<Kind extends FillingMove>(name: string, { id, kind, ordinal, target }: Kind): Kind | null {
     const world = this.parts.view.world();
     const move = lastMoveOf(world, { name, ordinal });

@@ -19,7 +19,7 @@ import { MoveCopy } from './transfer.js';
 
 const REPEAT_MS = 100;
 
-/** `key` is that of `dueWork` for the service or volume `name`. */
+/** The context of one piece of work. `key` is its key in `dueWork` for the service or volume `name`. */
 interface Job {
   readonly leaderTerm: LeaderTerm;
   readonly logger: Logger;
@@ -43,7 +43,7 @@ async function callAgent(job: Job, call: DueCall): Promise<void> {
   const { replica, view, clock } = leaderTerm.parts;
   const { verb, agentId, epoch, members, to = '', snapshot } = call;
   for (; ; await leaderTerm.pause(REPEAT_MS)) {
-    // A leader that was replaced must not act on an old record.
+    // Read the current state first, since a leader that was replaced must not act on an old record.
     await currentState(replica);
     const before = stillDue(job);
     if (before?.kind !== 'call') return;
@@ -72,7 +72,7 @@ async function callAgent(job: Job, call: DueCall): Promise<void> {
   }
 }
 
-/** Lifts the hold if the volumes are empty and unused, and keeps them if they have files. */
+/** Inspects a held reservation. It lifts the hold if the volumes are empty and unused, and marks them as kept if they have files. */
 async function inspect(job: Job, release: ReleaseRecord): Promise<void> {
   const { parts } = job.leaderTerm;
   const agent = parts.replica.stateMachine.agents.get(release.agentId as AgentId)!;
@@ -84,7 +84,7 @@ async function inspect(job: Job, release: ReleaseRecord): Promise<void> {
     return all.every(({ empty }) => empty);
   };
   const hasFiles = !(await areEmpty(true));
-  // A task or the copy may still write.
+  // Leave the hold while the volumes are in use, since a task or the copying may still write.
   if (!hasFiles && !(await areEmpty(false))) return;
   const due = stillDue(job);
   if (due?.kind !== 'inspect' || due.release !== release) return;
@@ -93,7 +93,10 @@ async function inspect(job: Job, release: ReleaseRecord): Promise<void> {
     job.logger.warn({ ...release }, 'the volumes that a move or a restore has left have files, and are kept');
 }
 
-/** The command has no term, so a quorum confirms the release first. */
+/**
+ * Destroys the volumes of a released reservation, or unreserves it. The command carries no
+ * term, so a quorum confirms the release first.
+ */
 async function discard(job: Job, release: ReleaseRecord): Promise<void> {
   const { replica, view } = job.leaderTerm.parts;
   await currentState(replica);

@@ -1,4 +1,4 @@
-// A renewal waits for a quorum, and neither for the engine nor for the driver's other work.
+// Renews the leases of copy sets' primaries. A renewal waits for a quorum, but neither for the engine nor for the driver's other work.
 import { TepuiError } from '../../../../base/primitives/index.js';
 import { LeaderLease, type LeaderRenewal } from '../../../../workloads/leases/index.js';
 import { CALL_METHODS } from '../../../../cluster/master/index.js';
@@ -21,7 +21,7 @@ export function askForLeases(replica: Replica, agentId: string, question: Uint8A
   );
 }
 
-/** `leaderTerm` is that of the moment at which the question arrived. */
+/** Answers an agent's request to renew its leases. `leaderTerm` must be the term in which the request arrived. */
 export async function renewLeases(leaderTerm: LeaderTerm | null, question: Uint8Array): Promise<Uint8Array> {
   const { agent_id: agentId, requests } = LEASE_REQUESTS.decode(question);
   if (
@@ -34,14 +34,14 @@ export async function renewLeases(leaderTerm: LeaderTerm | null, question: Uint8
   const keys = new Map(sets.map((set) => [set.id, setKey(set)]));
   const grants = requests.map(async (request) => {
     const key = keys.get(request.set_id);
-    // Nobody promotes a copy of a set that the masters do not have.
+    // Grant a lease on an unknown set, since nobody promotes a copy of a set that the masters do not have.
     if (key === undefined) return [{ set_id: request.set_id, version: 0, grantors: [] }];
     return renew(leaderTerm, key, renewalOf(agentId, request)).catch(() => []);
   });
   return LEASE_GRANTS.encode({ grants: (await Promise.all(grants)).flat() });
 }
 
-/** Empty for a refusal. */
+/** Renews the lease of one set. Returns the grant, or an empty list for a refusal. */
 async function renew(leaderTerm: LeaderTerm, key: string, request: LeaderRenewal): Promise<api.LeaseGrant[]> {
   const { replica, view, clock } = leaderTerm.parts;
   const world = view.world();
@@ -61,7 +61,10 @@ async function renew(leaderTerm: LeaderTerm, key: string, request: LeaderRenewal
   return renew(leaderTerm, key, request);
 }
 
-/** The operator answers for an agent that was removed. */
+/**
+ * Asks a copy's agent for its epoch, and reports that to the lease. A removed agent counts
+ * as having no set, on the operator's word.
+ */
 async function hear({ parts }: LeaderTerm, lease: LeaderLease, set: CopySet, agentId: string): Promise<void> {
   const sets = parts.view.world().agent(agentId) === null ? [] : (await askStatus(parts, agentId))?.sets;
   const { epoch = 0, primary: isPrimary = false } = sets?.find(({ id }) => id === set.id) ?? {};

@@ -15,7 +15,10 @@ import { volumesOf } from '../../compat/stored-volumes.js';
 import { parseVolumeName } from '../volume.js';
 import { PASSING, LeaderTerm, volumeIn } from './leader-term.js';
 
-/** Polls slow down as a state lasts. `waitLimitMs`: how long a passing fault goes unreported. */
+/**
+ * The timing of a restore. Polls slow down while its state stays the same. `waitLimitMs` is
+ * how long a temporary fault goes unreported.
+ */
 const LIMITS = {
   shortestPollMs: 50,
   longestPollMs: 2_000,
@@ -24,7 +27,10 @@ const LIMITS = {
   retryMs: 15_000,
 } as const;
 
-/** The agent keeps the downloads under the restore's id, so the next leader goes on. An agent that restarts begins anew. */
+/**
+ * Drives one restore. The agent keeps the downloads under the restore's id, so the next
+ * leader continues it. An agent that restarts begins anew.
+ */
 export class RestoreRun {
   private readonly holderName: string;
   private readonly move: RestoreMove;
@@ -83,7 +89,10 @@ export class RestoreRun {
     await this.leaderTerm.update(this.holderName, move, (one) => ({ ...one, state: 'copied', message }));
   }
 
-  /** A database spools its last commits as it stops, and a later recovery may want them back. */
+  /**
+   * Archives the spooled files before the swap, and returns warnings. A database spools its
+   * last commits as it stops, and a later recovery may need them.
+   */
   private async saveSpools(): Promise<string[]> {
     const { parts } = this.leaderTerm;
     const volumes = volumesOf(parts.view.world(), { name: this.holderName, ordinal: this.move.ordinal });
@@ -99,7 +108,7 @@ export class RestoreRun {
     );
     const { replica, view } = this.leaderTerm.parts;
     const known = volumeIn(this.leaderTerm.parts, target!, source.path);
-    // A volume always gets its own files back. Those of another are a gain, as an import is.
+    // Disk quota never keeps a volume from getting its own files back. Another volume's files count against quota, like an import.
     const isOwn = parseVolumeName(source.backup.name).name === this.holderName;
     const leftMb = isOwn ? Infinity : diskLeftMb(replica.stateMachine, view.world(), known.role);
     return this.call(source, {
@@ -120,7 +129,7 @@ export class RestoreRun {
   }: RestoreSource): Given<api.BackupFilesReplay> | undefined {
     if (replay === undefined) return undefined;
     const { archive, last, targetMs } = replay;
-    // The instances of a rebuild have restores of their own, which begin together.
+    // Use the start time as the id, since a rebuild's instances have separate restores that begin together.
     return {
       ...position,
       repository: this.archives,
@@ -128,7 +137,7 @@ export class RestoreRun {
       last,
       target_ms: targetMs,
       id: `${this.move.startedMs}`,
-      // A rebuild replaces nothing, so it may as well try.
+      // A rebuild replaces no files, so it may try even without spare disk space.
       needs_headroom: !this.move.restore.retries,
     };
   }
@@ -142,7 +151,7 @@ export class RestoreRun {
 
   private async handleFailure({ code, message }: TepuiError): Promise<void> {
     const { clock, replica } = this.leaderTerm.parts;
-    // The record names a new volume before that is created.
+    // UNKNOWN_VOLUME is temporary too, since the record names a new volume before that is created.
     const isPassing = PASSING.has(code) || code === 'COPY_LOST' || code === 'UNKNOWN_VOLUME';
     this.failingSinceMs ??= clock.monotonicMs();
     if (isPassing && clock.monotonicMs() - this.failingSinceMs < LIMITS.waitLimitMs) return;
@@ -152,7 +161,7 @@ export class RestoreRun {
       afterFailure(move, failure, isPassing),
     );
     if (isPassing || this.current() === null) return;
-    // The operator may correct the credentials meanwhile.
+    // Forget the credentials, since the operator may correct them before the retry.
     this.repository = this.archives = undefined;
     await this.close();
     await this.leaderTerm.pause(LIMITS.retryMs);

@@ -14,7 +14,10 @@ import { PASSING, LeaderTerm, volumeIn } from './leader-term.js';
 
 const LIMITS = { waitLimitMs: 30_000, retryMs: 100, attempts: 3, reportMs: 2_000 } as const;
 
-/** The agents keep the state of each volume's copy under the move's id, so the next leader goes on where this one stops. */
+/**
+ * Drives one transfer or adoption. The agents keep the state of each volume's copy, so the
+ * next leader continues where this one stops.
+ */
 export class MoveCopy {
   private readonly service: string;
   private readonly move: TransferMove | Adoption;
@@ -29,7 +32,7 @@ export class MoveCopy {
     this.move = move;
   }
 
-  /** Rejects only if it cannot record the outcome. */
+  /** Fills the target, and records the outcome in the move. Rejects only if it cannot record the outcome. */
   async run(): Promise<void> {
     const { leaderTerm, service } = this;
     const { kind, from, target, volumes = [] } = this.move;
@@ -62,9 +65,12 @@ export class MoveCopy {
     }
   }
 
-  /** The target has files from an earlier leader's copy, or from an instance before a restore. They are never replaced. */
+  /**
+   * Throws unless a target that already has files equals the source. They are from an
+   * earlier leader's copy or from before a restore, and are never replaced.
+   */
   private async checkCopied(source: KnownVolume, target: KnownVolume): Promise<void> {
-    // A restore has taken the masters back into a move that was finished.
+    // An empty source means that a restore of the state has taken the masters back into a move that had finished.
     if (await this.isEmpty(source)) return;
     if ((await this.digestOf(source)) !== (await this.digestOf(target)))
       throw new TepuiError(
@@ -110,7 +116,7 @@ export class MoveCopy {
         while (!(await this.call(target, { verb: 'WRITE', offset, last: true, digest })).done);
         break;
       }
-      // The source sends nothing while it hashes a long hole, and the target ends an import that gets no call.
+      // Keep the import alive: the source sends nothing while it hashes a long hole, and the target ends an import that gets no call.
       if (data.length === 0) await this.call(target, { verb: 'WRITE', offset });
       for (const from = offset; offset === from && data.length > 0;)
         ({ offset } = await this.call(target, { verb: 'WRITE', offset, data }));

@@ -20,7 +20,7 @@ export interface TrashedFiles {
   readonly agent: AgentView;
   readonly id: string;
   readonly name: string;
-  /** Absent, with an empty role, if only masters of 0.2.0 have known the volume. */
+  /** The volume's resource. Absent, with an empty role, if only masters of 0.2.0 have known the volume. */
   readonly resource: ParsedResource | undefined;
   readonly role: string;
   readonly home: Home | undefined;
@@ -33,7 +33,10 @@ export interface TrashedFiles {
 
 type EntryAction = 'volume.export' | 'volume.import' | 'volume.delete';
 
-/** Undefined for a framework's volume. It reads only the resource, since the service's records may be gone. */
+/**
+ * Returns where a volume belongs, or undefined for a framework's volume. It reads only the
+ * resource, since the service's records may be gone.
+ */
 export function homeOf(resource: ParsedResource): Home | undefined {
   const [, flat, ordinal] = /^(.+)-(\d+)\.\w+$/.exec(reservationLabel(resource) ?? '') ?? [];
   if (flat === undefined) return undefined;
@@ -53,7 +56,7 @@ export function volumeNameOf(resource: ParsedResource): string {
     : instanceVolumeName({ name: home.service, ordinal: home.ordinal }, home.path);
 }
 
-/** All entries, or the one with the id `only`. */
+/** Returns an agent's entries in the trash: all of them, or the one with the id `only`. */
 export async function readTrash(
   parts: VolumeParts,
   agent: AgentView,
@@ -81,7 +84,7 @@ export async function readTrash(
   return { entries, keepMs: answer.trash_ms };
 }
 
-/** New entries shift the pages, and an agent of 0.5.0 always sends the first one, so a page can repeat entries. */
+/** Reads all pages, and drops repeated entries. New entries shift the pages, and an agent of 0.5.0 always sends the first one. */
 async function allPages(ask: (offset: number) => Promise<api.VolumeAnswer>): Promise<api.VolumeAnswer> {
   let trash: readonly api.VolumeAnswerTrashed[] = [];
   for (let offset = 0; ; offset += TRASH_PAGE_ENTRIES) {
@@ -93,7 +96,7 @@ async function allPages(ask: (offset: number) => Promise<api.VolumeAnswer>): Pro
   }
 }
 
-/** Undefined also for an entry that the caller may not see. */
+/** Returns an entry of the trash, or undefined if it does not exist or the caller may not see it. */
 export async function findEntry(
   parts: VolumeParts,
   access: Access,

@@ -5,7 +5,7 @@ import type { api } from '../../../../protocol/wire/index.js';
 import { callVolumes, type VolumeParts } from '../agent-calls.js';
 import { entryTarget, findEntry } from './entries.js';
 
-/** One call of an export whose request has `from_trash`. */
+/** Handles one call of an export whose request has `from_trash`. */
 export async function exportEntry(
   parts: VolumeParts,
   access: Access,

@@ -76,7 +76,10 @@ function arrivingRoles({ view }: VolumeParts, agents: readonly AgentView[]): str
     .map(({ role }) => role);
 }
 
-/** Likewise for volumes with copies, such as a former original. Their files are copied into the trash, which takes time. */
+/**
+ * Returns the role of each copy set with files on their way into an agent's trash, such as a
+ * former original's. They are copied there, which takes time.
+ */
 async function rolesLeavingCopies(parts: VolumeParts, agents: readonly AgentView[]): Promise<string[]> {
   const sets = setIndexOf(parts.view).sets();
   const reportsOn = await askReports(parts, sets);

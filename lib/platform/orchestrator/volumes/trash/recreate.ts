@@ -1,5 +1,5 @@
-// Makes an empty volume for an entry of the trash that has no successor. That of a service or a shared volume comes back as if
-// it had been kept at the removal, so the next apply finds it.
+// Makes an empty volume for an entry of the trash that has no successor. A service's or shared
+// volume comes back as if it had been kept at the removal, so the next apply finds it.
 import type { Access } from '../../../../protocol/auth/index.js';
 import { TepuiError, type AgentId } from '../../../../base/primitives/index.js';
 import { asTepuiError, type Caller } from '../../../../protocol/net/index.js';
@@ -50,7 +50,7 @@ function findObstacle(
   { service, ordinal, path, isShared }: Home,
 ): string | null {
   const { role } = entry;
-  // A label has only the end of a very long name.
+  // A label keeps only the end of a very long name, so the whole name is unknown.
   if (flatName(`/${service}`) === flatName(service)) return 'apply its spec first';
   const records = new ServiceRecords(world, service);
   const desired = records.desired();
@@ -76,7 +76,10 @@ export function isBeingPlaced(world: World, { home, role }: TrashedFiles): boole
   return home.isShared || home.ordinal < Number(wantedInstances(desired));
 }
 
-/** The new names derive from the entry's id, so a repeat goes on where an interrupted call stopped. */
+/**
+ * Creates the empty volume and its slot. Their names derive from the entry's id, so a repeat
+ * continues where an interrupted call stopped.
+ */
 export async function recreate(parts: VolumeParts, caller: Caller, entry: TrashedFiles): Promise<void> {
   const { home, role, agent } = entry;
   const former = entry.resource!;
@@ -89,7 +92,7 @@ export async function recreate(parts: VolumeParts, caller: Caller, entry: Trashe
   const disk = former.traits!.disk!;
   const persistence = { ...disk.persistence!, id: `${label}-${isShared ? SHARED_VOLUME_SUFFIX : 0}` };
   const [volume] = reserved([withTraits(former, { disk: { ...disk, persistence } })], place);
-  // The volume comes first, since the core drops a slot that holds nothing. The slot must follow even if the client has left.
+  // Create the volume first, since the core drops a slot that holds nothing. The slot must follow even if the client has left.
   await createVolume(parts, caller.access, entry, agentId as AgentId, volume!);
   await commitWrites(
     parts,
@@ -110,11 +113,11 @@ export async function recreate(parts: VolumeParts, caller: Caller, entry: Trashe
 
 function keptSlot({ replica }: VolumeParts, { ordinal, isShared }: Home, place: ReleaseRecord): Slot {
   const { hostname: host = '', ip = '' } = agentFacts(replica.stateMachine, place.agentId) ?? {};
-  // A shared volume's limit was in its spec. A guess could kill its users, so it has none until it is applied again.
+  // A shared volume's limit was in its spec. A guessed limit could kill its users, so the volume has none until it is applied again.
   return { ...place, ordinal, host, ip, ports: {}, ...(isShared && { shared: {} }) };
 }
 
-/** Reserves its space too, unless that is still reserved. */
+/** Creates a persistent volume on the agent, and reserves its space unless that is still reserved. */
 async function createVolume(
   { replica, view }: VolumeParts,
   access: Access,

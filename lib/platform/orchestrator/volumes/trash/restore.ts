@@ -1,6 +1,6 @@
-// A restore stages the files beside each volume while its users run. Then the agent keeps new tasks waiting, the users are
-// killed, and the directories are swapped. All its state is on the agents, which give it up after 60 s without a call, so a
-// client that dies leaves no service stopped.
+// Restores volumes from the trash. The files are staged beside each volume while its users run. Then the
+// agent keeps new tasks waiting, the users are killed, and the directories are swapped. All state is on
+// the agents, which drop it after 60 s without a call, so a client that dies leaves no service stopped.
 import { TepuiError } from '../../../../base/primitives/index.js';
 import { asTepuiError, type Caller } from '../../../../protocol/net/index.js';
 import { currentState } from '../../../../consensus/replica/index.js';
@@ -62,7 +62,7 @@ export async function restoreVolumes(
   }
 }
 
-/** Those that are not restored yet. */
+/** Returns the requested entries that are not restored yet, after checking the caller's rights. */
 async function findEntries(
   parts: VolumeParts,
   { access }: Caller,
@@ -84,7 +84,7 @@ async function findEntries(
   return [...entries.values()].filter(({ isRestored }) => !isRestored);
 }
 
-/** Just after a replacement or an apply, the new volume is about to be made. */
+/** Waits briefly for the entries' new volumes, which are about to be made just after a replacement or an apply. */
 async function awaitSuccessors(parts: VolumeParts, entries: readonly TrashedFiles[]): Promise<void> {
   const { clock, timers, view } = parts;
   const untilMs = clock.monotonicMs() + LIMITS.placementMs;
@@ -94,7 +94,7 @@ async function awaitSuccessors(parts: VolumeParts, entries: readonly TrashedFile
     await new Promise<void>((resolve) => timers.after(LIMITS.pollMs, resolve));
 }
 
-/** Returns the services whose instances must be restarted. */
+/** Throws unless the caller may restore the entry into the target. Returns the services whose instances must be restarted. */
 function checkPair(parts: VolumeParts, { access }: Caller, { entry, target }: Pair): string[] {
   checkTarget(parts, access, entry, target);
   const services = [...new Set(runningUsers(parts, target).map(({ service }) => service))];
@@ -166,7 +166,7 @@ async function stage(parts: VolumeParts, pair: Pair, untilMs: number): Promise<a
   return staged;
 }
 
-/** Their replacements do not run before the swap, so a repeat does not kill those. */
+/** Kills the volumes' running users. Their replacements do not run before the swap, so a repeated call does not kill those. */
 async function killUsers(parts: VolumeParts, caller: Caller, pairs: readonly Pair[]): Promise<void> {
   await commitWrites(parts, caller, (situation) => {
     const users = pairs.flatMap(({ target }) => runningUsers(parts, target));
@@ -183,7 +183,7 @@ async function swap(parts: VolumeParts, pair: Pair): Promise<void> {
       `${pair.entry.name} has all its old or all its new files, and \`tepui volumes trash\` lists the others: ${asTepuiError(error).message}`,
     );
   });
-  // Otherwise the entry stays until it expires.
+  // If this call fails, the entry merely stays in the trash until it expires.
   await callSource(parts, pair, { verb: 'MARK_RESTORED' }).catch(() => {});
 }
 

@@ -17,7 +17,10 @@ import {
 import { checkNotMoving } from '../move-handlers.js';
 import { homeOf, volumeNameOf, type TrashedFiles } from './entries.js';
 
-/** The volume of the entry's role that has the name `into`, or else the entry's name. Undefined if the latter does not exist. */
+/**
+ * Returns the volume of the entry's role that is named `into`. Without `into`, returns the
+ * volume with the entry's name, or undefined if there is none.
+ */
 export function findTarget(parts: VolumeParts, entry: TrashedFiles, into: string): KnownVolume | undefined {
   const tenants = tenantsIn(parts.view.world());
   const present = parts.replica.stateMachine.agents
@@ -51,7 +54,10 @@ export function findTarget(parts: VolumeParts, entry: TrashedFiles, into: string
   return found;
 }
 
-/** A framework may use one id on several agents for different data. */
+/**
+ * Whether the volume has taken the entry's place. A framework's volume must be on the same
+ * agent, since one id may mean different data on another.
+ */
 export function isSuccessor({ resource, reservation, agent }: KnownVolume, entry: TrashedFiles): boolean {
   if (volumeNameOf(resource) !== entry.name) return false;
   if (entry.home !== undefined) return reservation !== undefined;

@@ -16,10 +16,10 @@ import {
 } from './records.js';
 import { commitSwitch } from './switches.js';
 
-/** A copy that is older lags. */
+/** A copy whose snapshot is older than this counts as lagging. */
 export const LAG_MS = 60_000;
 
-/** By the id of each agent that has answered. Null if it does not have the set. */
+/** A set's status on each agent that has answered, by agent id. The status is null if the agent does not have the set. */
 export type Reports = ReadonlyMap<string, api.CopySetStatus | null>;
 
 export function compareSnapshots(a: SnapshotId, b: SnapshotId): number {
@@ -39,7 +39,7 @@ export function isSealedCopy(
   return status?.snapshot?.epoch === set.epoch && isSealed(recorded, shutdownNotice(status));
 }
 
-/** The snapshot of a copy, if it has every member. A sealed one does not age. */
+/** Returns a copy's snapshot if it has every member. A snapshot that the primary sealed at its shutdown has the age 0. */
 export function usableSnapshot(
   world: World,
   set: CopySet,
@@ -55,7 +55,7 @@ export function usableSnapshot(
     : status.snapshot;
 }
 
-/** The newest copy on which the users can start, among all or only on the agent `to`. */
+/** Returns the newest copy on which the users can start. With `to`, only the copy on that agent is considered. */
 export function bestCopy(
   world: World,
   set: CopySet,
@@ -70,13 +70,13 @@ export function bestCopy(
     .sort((a, b) => compareSnapshots(b.snapshot, a.snapshot))[0];
 }
 
-/** After a restore of the state, any agent may be the primary. */
+/** Returns the agents to ask about a set. After a restore of the state that is every agent, since any may be the primary. */
 export function reportingAgents(world: World, set: CopySet): string[] {
   if (isConfirmed(world, set)) return [set.primary, ...liveCopies(set).map(({ agentId }) => agentId)];
   return world.agents().flatMap(({ id, copyHost }) => (copyHost === undefined ? [] : id));
 }
 
-/** The reports must have been asked for while the set's record was as it is now. */
+/** Returns the writes that follow from the agents' reports. The set's record must not have changed since they were asked for. */
 export function afterReports(world: World, set: CopySet, reports: Reports, nowMs: number): Write[] {
   if (!isConfirmed(world, set)) return confirm(world, set, reports, nowMs);
   const copies = set.copies.map((copy) => {
@@ -91,10 +91,13 @@ export function afterReports(world: World, set: CopySet, reports: Reports, nowMs
   return copies.every((one, i) => one === set.copies[i]) ? [] : [setWrite({ ...set, copies })];
 }
 
-/** Follows the agents, and never lowers the epoch. While their reports leave a doubt, only a manual failover goes on. */
+/**
+ * After a restore of the state, takes the primary and the epoch from the agents' reports, but never lowers
+ * the epoch. While the reports leave a doubt it writes nothing, and only a manual failover can go on.
+ */
 function confirm(world: World, set: CopySet, reports: Reports, nowMs: number): Write[] {
   const change = switchOf(set);
-  // The core ends such a switch first.
+  // Wait until the core has given up a switch that is not promoting yet.
   if (change !== undefined && change.phase !== 'promoting') return [];
   const known = [...reports].flatMap(([agentId, status]) => (status === null ? [] : { agentId, ...status }));
   const epoch = Math.max(set.epoch, ...known.map((one) => one.epoch));
@@ -125,7 +128,8 @@ function confirm(world: World, set: CopySet, reports: Reports, nowMs: number): W
     });
   }
   if (silent.length > 0) return [];
-  // A higher epoch that no snapshot has is that of a fence, whose switch never came.
+  // Confirm the primary unless a snapshot has a higher epoch. A higher epoch without a
+  // snapshot is from a fence whose switch never came.
   if (primary !== undefined)
     return known.some(({ snapshot }) => (snapshot?.epoch ?? 0) > primary.epoch) ? [] : [setWrite(confirmed)];
   if (epoch > set.epoch) return [];

@@ -14,7 +14,10 @@ import { REVIEW_MS, replenish } from './replenish.js';
 import { seatUsers } from './capacity.js';
 import { stepSwitch } from './switches.js';
 
-/** The two never write in the same step, since both write slots and moves. Every write causes another step. */
+/**
+ * Adds the work on the owner's copy sets to its own step. Both write slots and moves, so the
+ * sets wait for a step without writes, which every write causes.
+ */
 export function withCopySets(name: string, world: World, nowMs: number, own: EngineStep): EngineStep {
   if (own.writes?.length) return own;
   const sets = setsUnder(world, volumeOwner(name));

@@ -1,5 +1,5 @@
-// A planned move and a failover: stop the users, send the last increment, fence the copy, switch in one commit, and promote.
-// A failover leaves out the first two while the primary is silent.
+// Switches a copy set to a new primary, in a planned move or a failover: stop the users, send the last increment,
+// fence the copy, switch in one commit, and promote. A failover skips the first two while the primary is silent.
 import type { Write } from '../../../engine/core.js';
 import { isHeard, isLost, takesTasks, type World } from '../../../engine/world.js';
 import { whyUnusable } from '../../../services/absent.js';
@@ -24,19 +24,22 @@ import {
 
 const PRIMARIES_KEPT = 8;
 const PLACING_MS = 60_000;
-/** A host that shuts down needs its time for the last snapshot. */
+/** The shorter wait for capacity on the target in a shutdown, when the host needs its remaining time for the last snapshot. */
 const SHUTDOWN_PLACING_MS = 5_000;
 const FLUSH_MS = 120_000;
 export const MOVE_RETRY_MS = 120_000;
-/** Beyond every epoch that a restore of the masters' state may have erased. */
+/** What a failover adds to an unconfirmed epoch, to get beyond every epoch that a restore of the masters' state may have erased. */
 const EPOCH_LEAP = 1_000_000;
 
-/** For a failover, `snapshot` is the one whose loss was accepted. */
+/** The parameters of a new switch. For a failover, `snapshot` is the snapshot whose loss of later writes was accepted. */
 export interface SwitchOrder extends Pick<Switch, 'id' | 'to' | 'snapshot' | 'awaitsLease' | 'seeksRoom'> {
   readonly nowMs: number;
 }
 
-/** The set must have no change, and its members no move. If `to` has no copy, it gets one first. */
+/**
+ * Returns the writes that begin a planned move. The set must have no change, and its members
+ * no move. If `to` has no copy, it gets one first.
+ */
 export function beginMove(world: World, before: CopySet, { nowMs, ...order }: SwitchOrder): Write[] {
   const change: Switch = {
     ...order,
@@ -49,7 +52,10 @@ export function beginMove(world: World, before: CopySet, { nowMs, ...order }: Sw
   return beginChange(world, { ...before, change }, presentMembers(world, before.members), () => details);
 }
 
-/** It replaces any other change. `to` must have a copy, and without `awaitsLease` the caller answers for it that a silent primary no longer writes. */
+/**
+ * Returns the writes that begin a failover, which replaces any other change. `to` must have a
+ * copy. Without `awaitsLease`, the caller must make sure that a silent primary no longer writes.
+ */
 export function beginFailover(world: World, before: CopySet, { nowMs, ...order }: SwitchOrder): Write[] {
   const highest = Math.max(before.epoch, switchOf(before)?.epoch ?? 0, order.snapshot?.epoch ?? 0);
   const epoch = highest + (isConfirmed(world, before) ? 1 : EPOCH_LEAP);
@@ -99,7 +105,7 @@ export function stepSwitch(pass: Pass, set: CopySet, change: Switch): Write[] {
 
 function withFailover({ world, nowMs: atMs }: Pass, set: CopySet, change: Switch): CopySet {
   const { kind, id, to, awaitsLease, sinceMs } = change;
-  // The old primary may have written on while its lease was waited out.
+  // Add the time since the fence, since the old primary may have gone on writing until its lease ran out.
   const lossMs = change.lossMs && Math.ceil(change.lossMs + Math.max(0, world.ageMs(sinceMs, atMs)));
   const last = { id, atMs, from: set.primary, to: to!, isAutomatic: awaitsLease !== undefined, lossMs };
   return kind === 'failover' ? { ...set, lastFailover: last, awaitsUsers: true } : set;
@@ -140,7 +146,10 @@ function mayBeFenced(phase: Switch['phase']): boolean {
   return phase === 'fencing' || phase === 'fenced';
 }
 
-/** A copy that was fenced accepts the primary again only in the new epoch. A failover may have replaced a switch that had fenced. */
+/**
+ * Gives up a switch. If a copy may have been fenced, also by a switch that this one
+ * replaced, the old primary takes the new epoch, since that copy accepts no earlier one.
+ */
 function callOff({ world, nowMs }: Pass, set: CopySet, change: Switch, message: string): Write[] {
   const takesEpoch = isConfirmed(world, set) && (mayBeFenced(change.phase) || change.epoch > set.epoch + 1);
   const primary = world.agent(set.primary);
@@ -150,7 +159,7 @@ function callOff({ world, nowMs }: Pass, set: CopySet, change: Switch, message: 
     to: change.to,
     ...(primary?.shutdown ? { inShutdown: true } : { inDrain: primary?.mode === 'draining' }),
   };
-  // A failover after a restore has taken the primary on trust.
+  // A failover after a restore assumed the primary without confirmation, so make the set unconfirmed again.
   const doubt = change.epoch - set.epoch >= EPOCH_LEAP && { epoch: set.epoch, history: -1 };
   return [
     setWrite({ ...set, epoch: takesEpoch ? change.epoch : set.epoch, ...doubt, change: undefined, failure }),
@@ -158,7 +167,10 @@ function callOff({ world, nowMs }: Pass, set: CopySet, change: Switch, message: 
   ];
 }
 
-/** Where a planned move could go. A copy that has just failed, or has no capacity for the users, comes last. */
+/**
+ * Returns the agents with a current copy that a planned move could go to. One that has just
+ * failed, or lacks capacity for the users, comes last.
+ */
 export function readyCopies(world: World, set: CopySet): string[] {
   const rank = (one: CopyRecord): number =>
     Number(one.agentId === set.failure?.to) + Number(one.crampedMs !== undefined);
@@ -185,7 +197,7 @@ function noteInMoves(world: World, set: CopySet, message: string): Write[] {
   );
 }
 
-/** The copy's reservations become the slots, and the slots' become a copy. So no disk is reserved twice. */
+/** Returns the writes that make the copy the primary. Its reservations and the slots' are exchanged, so no disk is reserved twice. */
 export function commitSwitch(world: World, set: CopySet, change: Switch): Write[] {
   const copy = copyOn(set, change.to)!;
   const exchanges = presentMembers(world, set.members).map((member) => {
