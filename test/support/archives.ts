@@ -59,7 +59,7 @@ export async function writeArchive(
   return file;
 }
 
-/** Entries that found a cluster of three and write some nodes: `/n0`, `/n1`, … */
+/** Returns log entries that found a cluster of three masters and create the znodes `/n0`, `/n1` and so on. */
 export function sampleEntries(nodes: number): Uint8Array[] {
   const proposer = 'm1@0000000000000001' as NodeId;
   const member = (n: number): Command => ({
@@ -85,7 +85,7 @@ export function sampleEntries(nodes: number): Uint8Array[] {
   );
 }
 
-/** The snapshot file of a cluster c1 of m1, m2 and m3 with some nodes in its tree. */
+/** Writes the snapshot file of the cluster c1, with masters m1 to m3 and some znodes. Returns its path. */
 export async function clusterArchive(
   directory: string,
   nodes: number = 3,

@@ -7,13 +7,13 @@ import {
   type KeyObject,
 } from 'node:crypto';
 
-// Certificates for tests, made on the spot: nothing expires in the repository and no other program is needed.
-// Just enough X.509 (RFC 5280) in DER: version 3, one common name, P-256 keys, ECDSA with SHA-256.
+// Generates certificates for tests, so that none expires in the repository and no other program is needed. It writes
+// just enough X.509 (RFC 5280) in DER: version 3, one common name, P-256 keys, and ECDSA with SHA-256.
 
 export interface Identity {
-  /** PEM. */
+  /** The certificate in PEM. */
   readonly cert: Buffer;
-  /** PEM, PKCS #8. */
+  /** The private key in PEM, as PKCS #8. */
   readonly key: Buffer;
 }
 
@@ -39,7 +39,7 @@ function commonName(name: string): Buffer {
   return sequence(der(0x31, sequence(oid('550403'), der(0x0c, Buffer.from(name)))));
 }
 
-/** From the beginning of one year to that of another. */
+/** A period of validity, from the beginning of one year to the beginning of another. */
 export type Years = readonly [from: number, to: number];
 
 const ALWAYS: Years = [2000, 2100];
@@ -52,7 +52,7 @@ function extension(id: string, critical: boolean, value: Uint8Array): Buffer {
   return critical ? sequence(oid(id), yes, octets(value)) : sequence(oid(id), octets(value));
 }
 
-/** Subject alternative names: `localhost`, other host names, URIs and IPv4 addresses. */
+/** Encodes the subject alternative names: `localhost`, and the given host names, URIs and IPv4 addresses. */
 function alternativeNames(addresses: readonly string[]): Buffer {
   const names = addresses.map((address) =>
     /^[\d.]+$/.test(address)
@@ -91,7 +91,7 @@ function pem(key: KeyObject): Buffer {
   return Buffer.from(key.export({ type: 'pkcs8', format: 'pem' }));
 }
 
-/** A fresh authority of that name. With `parent`, it is an intermediate one. */
+/** Creates a certificate authority. With `parent`, it is an intermediate authority. */
 export function authority(
   name: string,
   parent?: { readonly name: string; readonly key: Buffer },
@@ -106,7 +106,7 @@ export function authority(
   };
 }
 
-/** A certificate of `by` (made by `authority(byName)`) for a process that answers at `addresses`. */
+/** Issues a certificate for a process at `addresses`. `by` is the result of `authority(byName)`. */
 export function certificate(
   name: string,
   addresses: readonly string[],
@@ -127,7 +127,7 @@ export function certificate(
   return { cert, key: pem(privateKey) };
 }
 
-/** A chain of strangers' certificates whose signatures are as slow to verify as this Node's curves allow. */
+/** Returns an untrusted certificate chain whose signatures are as slow to verify as this Node's curves allow. */
 export function slowChain(length: number): Identity {
   const namedCurve = getCurves().includes('sect571r1') ? 'sect571r1' : 'P-521';
   const authorityKeys = generateKeyPairSync('ec', { namedCurve });

@@ -12,7 +12,7 @@ export function member(id: string, address: string, more: Partial<Instance> = {}
   return { id, agent_id: '', address, ports: {}, version: 0, ready: true, cluster_network: true, ...more };
 }
 
-/** Of the role `shop`. */
+/** Returns the catalogue's entry for a service of the role `shop` in the cluster network. */
 export function inNetwork(
   name: string,
   number: number,
@@ -31,7 +31,7 @@ export function inNetwork(
   return service(name, { role: 'shop', instances, network: { virtual_number: number, ...closed, ...more } });
 }
 
-/** Three instances each. One of each of the first 100 services runs in the first subnet. */
+/** Returns a catalogue of services with three instances each. The first 100 services each have one in the first subnet. */
 export function manyServices(count: number): { catalogue: api.DiscoveredService[]; tasks: LocalTask[] } {
   const tasks: LocalTask[] = [];
   const catalogue = Array.from({ length: count }, (_, n) => {

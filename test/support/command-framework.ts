@@ -21,10 +21,10 @@ export interface TestCommand {
   readonly outcome: Outcome;
 }
 
-/** Eighty fit on an agent of 4 CPUs. */
+/** The resources of one task. Eighty such tasks fit on an agent with 4 CPUs. */
 const SIZE = { cpus: 0.05, memMb: 16 };
 
-/** What a task should be last heard as: state and message. */
+/** Returns the state and message that the task's last status update should have. */
 export function expectedEnd({ outcome }: TestCommand): readonly [state: string, message: string] {
   if ('signal' in outcome) return ['TASK_FAILED', `Command terminated with signal ${outcome.signal}`];
   const state = outcome.code === 0 ? 'TASK_FINISHED' : 'TASK_FAILED';
@@ -32,8 +32,8 @@ export function expectedEnd({ outcome }: TestCommand): readonly [state: string, 
 }
 
 /**
- * A framework on the public SDK that launches commands when told to and knows what is unanswered. Each command
- * appends one line to a file of its own in `runs`, outside its sandbox, when it starts.
+ * A framework on the public SDK that launches commands on request, and counts its unanswered calls. At each start, a
+ * command appends a line to its own file in `runs`, outside its sandbox.
  */
 export class CommandFramework {
   readonly framework: Framework;
@@ -46,7 +46,7 @@ export class CommandFramework {
   private readonly last: Map<string, { readonly state: TaskState; readonly agentId: string }> = new Map();
   private readonly held: TaskStatus[] = [];
   private holding = false;
-  /** Calls that were made and not answered. */
+  /** The numbers of calls that have been made and not yet answered. */
   readonly unanswered: { launches: number; acknowledgements: number } = { launches: 0, acknowledgements: 0 };
 
   constructor(addresses: readonly string[], runs: string, tap: UpdateTap) {
@@ -64,7 +64,7 @@ export class CommandFramework {
     this.framework = new Framework(options, tap.ports);
   }
 
-  /** Launched for certain and not known to have ended. */
+  /** The number of tasks whose launch was accepted, and that are not known to have ended. */
   get active(): number {
     return [...this.launchedAt.keys()].filter((id) => !this.hasEnded(id)).length;
   }
@@ -77,12 +77,12 @@ export class CommandFramework {
     return new Set([...this.offers.values()].map(({ agent_id: id }) => id.value)).size;
   }
 
-  /** Updates that were received and whose acknowledgement is held back. */
+  /** The number of status updates whose acknowledgement is held back. */
   get heldBack(): number {
     return this.held.length;
   }
 
-  /** Of what is held back: a task's start, which its end will have to wait for, and an end, which nothing follows. */
+  /** Two held-back updates, or null if either kind is missing: a task's start, which delays that task's end, and an end. */
   get startAndEndHeldBack(): readonly [start: TaskStatus, end: TaskStatus] | null {
     const start = this.held.find(({ state }) => state === 'TASK_RUNNING');
     const end = this.held.find(({ state }) => hasEnded(state));
@@ -121,7 +121,7 @@ export class CommandFramework {
     this.holding = true;
   }
 
-  /** Acknowledges what was held back, but for `kept`. */
+  /** Stops holding back, and acknowledges the held updates except those in `kept`. */
   release(kept: readonly TaskStatus[] = []): void {
     this.holding = false;
     for (const status of this.held.splice(0)) {
@@ -130,13 +130,13 @@ export class CommandFramework {
     }
   }
 
-  /** Lines that the command has written, each a start of it. */
+  /** Returns the lines that the command has written, one for each time that it started. */
   starts(id: string): string[] {
     return readFileSync(path.join(this.runs, id), 'utf8').trimEnd().split('\n');
   }
 
   private launchWaiting(): void {
-    // Offers of both agents are mostly here: each takes its share.
+    // Split the waiting commands evenly among the offers, of which there is usually one for each agent.
     for (const [id, offer] of this.offers) {
       if (this.waiting.length === 0) return;
       const share = Math.ceil(this.waiting.length / this.offers.size);
@@ -158,7 +158,7 @@ export class CommandFramework {
     for (const { id } of commands) this.launchedAt.set(id, Date.now());
   }
 
-  /** An offer of before the failover: surely not launched, so the same tasks again. */
+  /** Handles a failed launch. If it was certainly not done, as with an offer from before a failover, it is repeated. */
   private refused(commands: readonly TestCommand[], error: unknown): void {
     this.unanswered.launches--;
     if (!(error instanceof TepuiError) || error.certainty !== 'not-done') {

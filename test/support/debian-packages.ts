@@ -3,7 +3,10 @@ import { mkdirSync } from 'node:fs';
 import { cached, runTool } from '../compat/frameworks/install.js';
 import { exclusively } from '../../chaos/software/host-lock.js';
 
-/** apt does not wait for its locks on the package lists and the downloads. Shell scripts take this one with `flock`. */
+/**
+ * The lock around apt, which does not wait for its own locks on lists and downloads. Shell scripts take it with
+ * `flock`.
+ */
 const APT_LOCK = '/var/lock/tepui-tests-apt';
 
 /** Installs those of the packages that are missing. Needs root on Debian. */
@@ -30,7 +33,7 @@ export function unpackedDebianPackages(...names: string[]): string {
   });
 }
 
-/** Call it before entering a network namespace that has no way out. */
+/** Installs the ACME test server Pebble. Call this before entering an isolated network namespace. */
 export function installPebble(): void {
   debianPackages('pebble', 'curl');
 }

@@ -1,7 +1,7 @@
 import { loadSync, type PackageDefinition } from '@grpc/proto-loader';
 import { protosDirectory } from '../../lib/protocol/wire/schema-files.js';
 
-/** Files of protos/ as another program would load them. */
+/** Loads files of protos/ with proto-loader, as a third-party program would. */
 export function describedSchemas(paths: readonly string[]): PackageDefinition {
   return loadSync([...paths], {
     longs: String,

@@ -42,9 +42,9 @@ export interface DevClusterOptions {
   readonly respawn?: boolean;
   readonly limits?: boolean;
   readonly secure?: boolean;
-  /** A directory that is kept between two clusters. By default a new temporary one, which is removed at the end. */
+  /** A directory that outlives the cluster. The default is a temporary directory, which is removed at the end. */
   readonly dir?: string;
-  /** Default: one at which the ports are free. */
+  /** The value of `--port-offset`. The default is an offset at which the ports are free. */
   readonly portOffset?: number;
 }
 
@@ -111,7 +111,7 @@ export class DevCluster extends LoopbackCluster {
     return this.announcement.masters.find((master) => master.id === id)!;
   }
 
-  /** The pid that the process of `id` has now: it changes when it is respawned. */
+  /** Returns the current pid of a master or agent, which changes when it is respawned. */
   override pid(id: string): number {
     return Number(readFileSync(path.join(this.dataDir(id), 'pid'), 'utf8').trim());
   }
@@ -120,7 +120,7 @@ export class DevCluster extends LoopbackCluster {
     return (await this.operator.tasks({ completed: true })).items;
   }
 
-  /** Kills the leader once all masters are up, waits for the next one, and returns the id of the first. */
+  /** Kills the leader once all masters are up, waits for the next election, and returns the killed master's id. */
   async killLeader(): Promise<string> {
     const before = await eventually(async () => {
       const status = await this.operator.status();

@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs';
 
-/** A fenced block of a page: its language, what else its first line says, and its text. */
+/** A fenced code block of a documentation page. `where` is the rest of its first line, after the language. */
 export interface Block {
   readonly language: string;
   readonly where: string;
@@ -9,7 +9,7 @@ export interface Block {
 
 export interface Command {
   readonly line: string;
-  /** What the page shows below it. */
+  /** The lines that the page shows below the command. */
   readonly output: readonly string[];
 }
 
@@ -26,7 +26,7 @@ export function parseBlocks(page: string): Block[] {
   return blocks;
 }
 
-/** The commands of a console block, each after `$ `. */
+/** Returns the commands of a console block, each of which follows `$ `. */
 export function commandsOf({ text }: Block): Command[] {
   return text
     .split(/^\$ /m)
@@ -37,7 +37,7 @@ export function commandsOf({ text }: Block): Command[] {
     });
 }
 
-/** Without what differs from run to run: commits, ids, numbers, who leads, and the widths of columns. */
+/** Masks what differs from run to run in a command's output: commits, ids, numbers, Raft roles and column widths. */
 export function shapeOf(output: string): string {
   return output
     .replaceAll(/\+[0-9a-f]{8}(\.modified)?\b/g, '')

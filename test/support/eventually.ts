@@ -3,9 +3,9 @@ import { setTimeout as pause } from 'node:timers/promises';
 const POLL_MS = 5;
 
 /**
- * Waits until `condition` gives something other than false, undefined or an exception, and returns it. Fails
- * with the last exception, or with `what`, when that has not happened by the deadline. For what other processes
- * do; inside one process await the event itself.
+ * Polls until `condition` returns something other than false or undefined without throwing, and returns that value. At
+ * the deadline it fails with `what` and the last exception. Use it to wait for other processes; within one process,
+ * await the event itself.
  */
 export async function eventually<T>(
   condition: () => T | false | undefined | Promise<T | false | undefined>,

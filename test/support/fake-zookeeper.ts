@@ -21,19 +21,19 @@ interface Waiting {
   readonly type: number;
 }
 
-/** A server that greets, says yes to everything, and misbehaves as it is told. It answers in the next turn. */
+/** A fake ZooKeeper server that accepts every request, unless it is told to misbehave. It answers in the next turn. */
 export class FakeZooKeeper {
-  /** Paths of creates. */
+  /** The paths of the create requests received. */
   readonly created: string[] = [];
-  /** Sessions that it gave, and sessions that came from elsewhere. */
+  /** `opened` has the sessions that this server created, and `attached` those that clients resumed here. */
   readonly opened: string[] = [];
   readonly attached: string[] = [];
   asked = 0;
-  /** Most requests of one connection that waited for an answer. */
+  /** The most requests that one connection had waiting for an answer at once. */
   mostWaiting = 0;
-  /** Sessions from elsewhere are not known. */
+  /** If set, the server refuses to resume any session. */
   forgetful = false;
-  /** The error of every answer. */
+  /** The error code of every answer, or 0 for success. */
   refusing = 0;
   private readonly server: Server;
   private readonly sockets = new Set<Socket>();
@@ -58,12 +58,12 @@ export class FakeZooKeeper {
     return `127.0.0.1:${this.port}`;
   }
 
-  /** After so many answers it says nothing for `ms`, once. */
+  /** Makes the server fall silent once, for `ms`, after this many answers. */
   stallAfter(answers: number, ms: number): void {
     this.stall = { answers, ms };
   }
 
-  /** After so many answers it closes the connection that it serves then, once. */
+  /** Makes the server close the current connection once, after this many answers. */
   closeAfter(answers: number): void {
     this.closing = answers;
   }

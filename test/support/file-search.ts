@@ -1,7 +1,10 @@
 import fs from 'node:fs';
 import path from 'node:path';
 
-/** The regular files below `directory` that contain the text, plainly or as hexadecimal or base64 at any alignment. */
+/**
+ * Returns the regular files below `directory` that contain the text, plainly, in hexadecimal, or in base64 at any
+ * alignment.
+ */
 export function filesContaining(directory: string, text: string): string[] {
   const shifted = [0, 1, 2].map((from) => Buffer.from(text.slice(from)).toString('base64').slice(0, -4));
   const forms = [text, Buffer.from(text).toString('hex'), ...shifted];
@@ -12,7 +15,7 @@ export function filesContaining(directory: string, text: string): string[] {
       const content = entry.isFile() ? fs.readFileSync(file) : Buffer.alloc(0);
       return forms.some((form) => content.includes(form)) ? [file] : [];
     } catch (error) {
-      // Its process runs on, and has deleted it.
+      // A running process has deleted the file meanwhile.
       if ((error as NodeJS.ErrnoException).code === 'ENOENT') return [];
       throw error;
     }

@@ -2,7 +2,7 @@ import { TepuiError, Tree, type ClusterStatus, type Operator } from '../../lib/c
 import { LoopbackCluster, freeListeners, type Listeners } from './loopback-cluster.js';
 import { tepui, type Ending, type TepuiProcess } from './tepui-process.js';
 
-/** Masters that come and go as an operator has them, by the commands that an operator has. */
+/** A cluster whose masters are added and removed with the operator's own commands. */
 export class GrowingGroup extends LoopbackCluster {
   readonly addresses: readonly string[];
   readonly operator: Operator;
@@ -27,12 +27,12 @@ export class GrowingGroup extends LoopbackCluster {
     return group;
   }
 
-  /** What an operator types: `tepui members …`. */
+  /** Runs `tepui members …` against the cluster. */
   members(...args: readonly string[]): Promise<Ending> {
     return tepui(['members', ...args, '--masters', this.addresses.join(','), '--timeout', '20']);
   }
 
-  /** Starts a new master with a token of its own, and one address. */
+  /** Adds a master and starts it with its join token. It knows only the address of the master `via`. */
   async join(id: string, via: string): Promise<void> {
     const { stdout, stderr, code } = await this.members('add', id, '--json');
     if (code !== 0) throw new Error(`members add: ${stderr}`);
@@ -54,7 +54,7 @@ export class GrowingGroup extends LoopbackCluster {
     ]);
   }
 
-  /** How the master ended by itself. */
+  /** Waits for a master to exit by itself, and returns its exit code and output. */
   async ended(id: string): Promise<Ending> {
     const process = this.processes.get(id)!;
     await this.until(`${id} has ended`, () => process.hasEnded);
@@ -65,7 +65,10 @@ export class GrowingGroup extends LoopbackCluster {
     await this.waitFor(what, async () => reached(await this.operator.status(1000)));
   }
 
-  /** Exactly these vote, and that is committed: a change counts from the moment it is proposed, and may be lost. */
+  /**
+   * Waits until exactly these masters vote, and that is committed. A change takes effect when it is proposed, and may
+   * be lost.
+   */
   untilVoters(...ids: readonly string[]): Promise<void> {
     let seenAt = Infinity;
     return this.until(`${ids.join(', ')} vote`, ({ leader, members }) => {
@@ -83,7 +86,10 @@ export class GrowingGroup extends LoopbackCluster {
   }
 }
 
-/** Writes without a pause, each when the one before was answered; remembers what was acknowledged and what failed. */
+/**
+ * Clients that each create znodes one after another without a pause, and record which writes succeeded and which
+ * failed.
+ */
 export class Writers {
   readonly acknowledged: string[] = [];
   readonly failures: string[] = [];
@@ -96,7 +102,7 @@ export class Writers {
     this.loops = Array.from({ length: count }, (_, i) => this.loop(i));
   }
 
-  /** Names that were acknowledged and are not there. */
+  /** Returns the znodes whose creation was acknowledged, but that do not exist. */
   async lost(): Promise<string[]> {
     const found = await Promise.all(
       this.acknowledged.map(async (name) => ((await this.tree.get(name)) === null ? [name] : [])),
@@ -109,7 +115,7 @@ export class Writers {
     await Promise.all(this.loops);
   }
 
-  /** What is being written meanwhile is given up: with every master gone it would never be answered. */
+  /** Stops without waiting for the pending writes, which would never be answered if all masters are gone. */
   async close(): Promise<void> {
     this.stopped = true;
     await this.tree.close();

@@ -13,15 +13,15 @@ export function haproxyProgram(version: (typeof HAPROXY_VERSIONS)[number]): stri
   return path.join(cached('haproxy-trixie', installFromDebian13), 'haproxy');
 }
 
-/** It runs with Debian 13's loader and libraries, so the host's packages stay as they are. */
+/** Unpacks Debian 13's HAProxy, which runs with its own loader and libraries, so the host's packages stay as they are. */
 function installFromDebian13(directory: string): void {
   unpackWithDependencies('haproxy', directory);
   const triplet = readdirSync(`${directory}/usr/lib`).find((name) => name.includes('-linux-'));
   const libraries = `${directory}/usr/lib/${triplet}`;
   const loader = readdirSync(libraries).find((name) => name.startsWith('ld-linux'));
-  // The loader's file name becomes the name of the process.
+  // Copy the loader to a file named haproxy, because its file name becomes the name of the process.
   copyFileSync(`${libraries}/${loader}`, `${libraries}/haproxy`);
-  // A reload executes argv[0] again.
+  // Make argv[0] this script, because a reload executes argv[0] again.
   const line = `exec '${libraries}/haproxy' --argv0 "$0" --library-path '${libraries}' '${directory}/usr/sbin/haproxy' "$@"`;
   writeFileSync(`${directory}/haproxy`, `#!/bin/sh\n${line}\n`, { mode: 0o755 });
 }

@@ -11,7 +11,7 @@ import { authority, certificate } from './certificates.js';
  */
 export class Hosts {
   readonly dir: string;
-  /** Why the three addresses are not used; empty when they are. */
+  /** Why the three addresses cannot be used on this system, or empty if they can. */
   readonly shortcoming: string;
   readonly offset: PortLease;
 
@@ -27,7 +27,7 @@ export class Hosts {
     return new Hosts(dir, shortcoming, await leaseOffset(3));
   }
 
-  /** Where port `port` of host `n` is. */
+  /** Returns the real address and port that stand for `port` on the simulated host `n`. */
   listener(n: number, port: number): { readonly host: string; readonly port: number } {
     return this.shortcoming === ''
       ? { host: `127.0.0.${n}`, port: port + this.offset.start }
@@ -38,7 +38,10 @@ export class Hosts {
     return path.join(this.dir, host);
   }
 
-  /** Text of the page as it is on `host`: names, addresses, ports and paths. */
+  /**
+   * Replaces the names, addresses, ports and paths in a page's text with those of the simulated hosts, as `host` sees
+   * them.
+   */
   translate(text: string, host: string): string {
     return text
       .replaceAll(/\b(?:10\.0\.0\.|host)(\d)(?:\.example\.org)?:(\d+)/g, (_, n: string, port: string) => {
@@ -48,7 +51,7 @@ export class Hosts {
       .replaceAll(/\/(etc|var\/lib)\/tepui/g, path.join(this.directory(host), '$1'));
   }
 
-  /** Writes a file of the page where `host` has it. */
+  /** Writes a file that the page shows into the directories of `host`, and returns its path. */
   write(host: string, file: string, text: string): string {
     const place = this.translate(file, host);
     mkdirSync(path.dirname(place), { recursive: true });
@@ -56,7 +59,7 @@ export class Hosts {
     return place;
   }
 
-  /** An authority, the certificates of each host's master and agent, and for `client` only the authority's own. */
+  /** Creates a CA, and certificates for each host's master and agent. The host `client` gets only the CA's certificate. */
   giveCertificates(): void {
     const own = authority('tepui test authority');
     this.write('client', '/etc/tepui/ca.pem', own.cert.toString());

@@ -1,6 +1,9 @@
 import { get, type RequestOptions } from 'node:http';
 
-/** The body of an answer with status 200, else `status N`. Without an agent, each request has its own connection. */
+/**
+ * Sends a GET, and returns the body if the status is 200, or else `status N`. Without an agent, no connection is
+ * reused.
+ */
 export function httpGet(url: string, options: RequestOptions = {}): Promise<string> {
   return new Promise((resolve, reject) => {
     get(url, { ...options, agent: options.agent ?? false }, (response) => {

@@ -31,7 +31,7 @@ export class InitCluster extends LoopbackCluster {
   initialized!: Initialized;
   private readonly offsets = new Map<string, number>();
 
-  /** Runs a command that finds the cluster by the context of `init`. */
+  /** Runs a `tepui` command, which finds the cluster through the context that `init` has saved. */
   cli(...args: string[]): Promise<Ending> {
     return this.runCli(args, { cwd: this.dir });
   }
@@ -42,7 +42,7 @@ export class InitCluster extends LoopbackCluster {
     return JSON.parse(stdout) as T;
   }
 
-  /** The flags that place a process, and keep it from starting. */
+  /** Returns the flags of `init` or `join` that give a process its id, directory and ports, and keep it from starting. */
   async flagsOf(role: Role, id: string, dir: string = id): Promise<string[]> {
     const shared = ['--id', id, '--dir', path.join(this.dir, dir), '--no-start'];
     if (role === 'agent')
@@ -89,7 +89,7 @@ export class InitCluster extends LoopbackCluster {
     return `127.0.0.1:${port + this.offsets.get(id)!}`;
   }
 
-  /** As the admin, trusting the CAs that m1 trusts now. */
+  /** Returns a client with the admin's token. It trusts the CAs that m1 trusts now. */
   operator(masters: readonly string[] = ['m1']): Operator {
     const { token, ca } = this.initialized;
     return new Operator({

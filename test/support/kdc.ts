@@ -7,9 +7,9 @@ import { unpackedDebianPackages } from './debian-packages.js';
 import { Program } from './program.js';
 
 export const REALM = 'TEPUI.TEST';
-/** Its principals can get tickets for the services of `REALM`. */
+/** A second realm, whose principals can get tickets for the services of `REALM`. */
 export const FOREIGN_REALM = 'OTHER.TEST';
-/** kazoo names the service after the server's IP address. `Kdc.jvm` makes the Java client do the same. */
+/** ZooKeeper's service principal. kazoo names it after the server's IP address, and `Kdc.jvm` makes Java do the same. */
 export const ZOOKEEPER_SERVICE: string = `zookeeper/127.0.0.1@${REALM}`;
 
 /** The KDC, its tools and their libraries. They are only unpacked, so the host gets no daemon and no /etc/krb5.conf. */
@@ -23,7 +23,7 @@ const REALMS = [REALM, FOREIGN_REALM];
 export class Kdc {
   /** The variables for a master, or any other program that uses the host's Kerberos library. */
   readonly env: Readonly<Record<string, string>>;
-  /** The flags for a JVM. */
+  /** The flags with which a JVM uses this KDC. */
   readonly jvm: readonly string[];
   private readonly directory: string;
   private readonly software: string;
@@ -156,7 +156,7 @@ default = FILE:${this.file('kdc.log')}
   }
 }
 
-/** A section of a JAAS file that logs in with a keytab. */
+/** Returns a section of a JAAS file that logs in with a keytab. */
 export function jaasSection(section: string, principal: string, keytab: string): string {
   const options = `useKeyTab=true storeKey=true useTicketCache=false keyTab="${keytab}" principal="${principal}"`;
   return `${section} { com.sun.security.auth.module.Krb5LoginModule required ${options}; };\n`;

@@ -6,7 +6,7 @@ export interface LogLine {
   readonly message: string;
 }
 
-/** Keeps what an operator would read. */
+/** A logger that keeps its lines in memory, except those at debug level. */
 export class KeptLog implements Logger {
   readonly lines: LogLine[] = [];
 

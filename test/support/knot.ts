@@ -10,13 +10,13 @@ import { eventually } from './eventually.js';
 
 type Server = 'primary' | 'secondary';
 
-/** Returns the directory of its programs. Call it before entering a network namespace that has no way out. */
+/** Installs Knot, and returns the directory of its programs. Call this before entering an isolated network namespace. */
 export function installKnot(): string {
   debianPackages('libknot13', 'libzscanner4', 'liburcu8', 'libedit2');
   return path.join(unpackedDebianPackages('knot'), 'usr/sbin');
 }
 
-/** NS records name no port, so each server has port 53 of an address of its own. */
+/** Runs both Knot servers. NS records name no port, so each listens on port 53 of its own loopback address. */
 export class Knot {
   readonly primary: string;
   readonly secondary: string;
@@ -32,7 +32,7 @@ export class Knot {
     this.secondary = `${subnet}.54`;
   }
 
-  /** Each zone has the given lines, and the name servers ns1 and ns2. */
+  /** Starts both servers. Each zone gets the given records, and the name servers ns1 and ns2. */
   async start(zones: Readonly<Record<string, readonly string[]>>): Promise<void> {
     const head = [
       '$TTL 1',
@@ -63,7 +63,7 @@ export class Knot {
     }
   }
 
-  /** While it is frozen, the secondary answers from the zones that it has. */
+  /** Freezes or thaws zone transfers. While they are frozen, the secondary answers from the zones that it has. */
   transfers(verb: 'freeze' | 'thaw'): void {
     execFileSync(`${this.programs}/knotc`, ['-b', '-c', `${this.dir}/secondary/conf`, `zone-${verb}`]);
   }

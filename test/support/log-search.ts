@@ -9,7 +9,7 @@ const io = processIo();
 
 export const SMALL_SERVICE = { cpus: 0.01, mem: 32, update: { stableFor: 0.1, watchFor: 0 }, stopGrace: 0.1 };
 
-/** All pages, oldest line first. */
+/** Fetches all pages of a log search, and returns their lines, oldest first. */
 export async function searchAll(
   operator: Operator,
   query: Partial<api.SearchLogsRequest>,
@@ -37,7 +37,7 @@ export function cliEnv(cluster: SecuredCluster, token: string): Record<string, s
   return { TEPUI_MASTERS: cluster.grpc.join(), TEPUI_TLS_CA: ca, TEPUI_TOKEN: token, TEPUI_TIMEOUT: '60' };
 }
 
-/** In this process, which is cheaper. */
+/** Runs a CLI command inside the test's process, which is cheaper than starting one. */
 export function runCli(cluster: SecuredCluster, token: string, ...args: string[]): Promise<Ending> {
   return run(cliEnv(cluster, token), args, false);
 }
@@ -63,7 +63,7 @@ async function run(env: Record<string, string>, args: string[], isTerminal: bool
   return { code, stdout, stderr };
 }
 
-/** It may read what is in the role of its own name, and no agents. */
+/** Returns a token that may read the workloads and logs in the role `team`, but no agents. */
 export async function teamToken(cluster: SecuredCluster, team: string): Promise<string> {
   const actions = ['service.read', 'job.read', 'task.read', 'sandbox.read'];
   await cluster.put({ name: team, rules: [{ actions, roles: [team] }] });
@@ -74,7 +74,7 @@ export function numbers(first: number, last: number): string[] {
   return Array.from({ length: last - first + 1 }, (_, i) => String(first + i));
 }
 
-/** Without their prefixes. */
+/** Splits the output of `tepui logs` into lines, without the prefixes that name their tasks. */
 export function printedLines(output: string): string[] {
   return output
     .split('\n')

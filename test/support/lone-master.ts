@@ -3,9 +3,9 @@ import { LoopbackCluster, freeListeners, type Listeners } from './loopback-clust
 import type { Ending, TepuiProcess } from './tepui-process.js';
 
 interface LoneOptions {
-  /** The address of its HTTP listener, which is off otherwise. */
+  /** The address of the master's HTTP listener, which is off by default. */
   readonly http?: string;
-  /** For a master with `auth`. */
+  /** The client's token, for a master that is configured with `auth`. */
   readonly token?: string;
 }
 
@@ -13,9 +13,9 @@ interface LoneOptions {
 export class LoneMaster {
   readonly dataDir: string;
   readonly address: string;
-  /** For ZooKeeper clients. */
+  /** The address of the master's ZooKeeper listener. */
   readonly listener: string;
-  /** Nodes whose creation was acknowledged and whose deletion was not, with their data. */
+  /** The znodes, with their data, whose creation was acknowledged and whose deletion was not. */
   readonly promised: Map<string, Buffer> = new Map();
   process: TepuiProcess | null = null;
   private readonly cluster: LoopbackCluster;
@@ -31,7 +31,7 @@ export class LoneMaster {
     this.listener = zookeeper;
   }
 
-  /** `more`: further keys of its configuration. */
+  /** Configures a master in `directory` without starting it. `more` has further keys of its configuration. */
   static async in(directory: string, more: object = {}, options: LoneOptions = {}): Promise<LoneMaster> {
     const cluster = new LoopbackCluster(directory);
     const listen = { ...(await freeListeners()), http: options.http ?? 'off' };
@@ -39,12 +39,12 @@ export class LoneMaster {
     return new LoneMaster(cluster, listen, options.token);
   }
 
-  /** Starts it and waits until it leads; `before`: commands of bash that run first, limits mostly. */
+  /** Starts the master and waits until it leads. `before` has bash commands to run first, such as `ulimit`. */
   async start(before?: string, program?: string): Promise<void> {
     await this.end();
     const process = this.cluster.start('master', 'm1', { before, program });
     this.process = process;
-    // Calls without an answer then end at once.
+    // Close the client when the master exits, so that unanswered calls fail at once.
     void process.whenEnded.then(() => this.closeTree());
     this.tree = new Tree({ addresses: [this.address], callTimeoutMs: 3_000 });
     const operator = new Operator({ addresses: [this.address], token: this.token });
@@ -68,7 +68,7 @@ export class LoneMaster {
     await this.process?.end();
   }
 
-  /** Creates a node of incompressible data; null when that was acknowledged, else the code of the error. */
+  /** Creates a znode with incompressible data. Returns null if that was acknowledged, and otherwise the error's code. */
   async create(sizeBytes: number): Promise<string | null> {
     const name = `/n${this.created++}`;
     const data = noise(sizeBytes, this.created);
@@ -83,7 +83,7 @@ export class LoneMaster {
     return code;
   }
 
-  /** Names of nodes that were promised and are not there as they were. */
+  /** Returns the names of the acknowledged znodes that are missing or have other data. */
   async broken(): Promise<string[]> {
     const wrong: string[] = [];
     for (const [name, data] of this.promised) {

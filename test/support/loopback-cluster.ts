@@ -20,7 +20,7 @@ export interface ProcessConfig {
   readonly [key: string]: unknown;
 }
 
-/** Addresses for one master. */
+/** Returns free loopback addresses for the listeners of one master. */
 export async function freeListeners(): Promise<Listeners> {
   const first = await freePort(4);
   const at = (n: number): string => `127.0.0.1:${first + n}`;
@@ -45,7 +45,7 @@ export class LoopbackCluster {
   /** Without `dir`, the cluster has a temporary directory, which `stop` deletes. */
   constructor(dir?: string) {
     this.dir = dir ?? tempDirectory().path;
-    // The users of packages must reach their sandboxes.
+    // Let other users traverse the directory, since packages' users must reach their sandboxes.
     if (existsSync(this.dir)) chmodSync(this.dir, 0o711);
     this.ownsDir = dir === undefined;
   }
@@ -71,7 +71,7 @@ export class LoopbackCluster {
     return this.start(role, config.id, options);
   }
 
-  /** With the configuration that it has. */
+  /** Starts a process with its existing configuration file. */
   start(role: Role, id: string, options?: ProcessOptions): TepuiProcess {
     return this.spawn(role, id, ['--config', this.configOf(role, id)], options);
   }
@@ -87,7 +87,7 @@ export class LoopbackCluster {
     return must(this.processes.get(id), id).pid;
   }
 
-  /** Returns the pid that got the signal. */
+  /** Sends a signal to a process, and returns its pid. */
   signal(id: string, signal: NodeJS.Signals): number {
     const pid = this.pid(id);
     process.kill(pid, signal);
@@ -98,7 +98,7 @@ export class LoopbackCluster {
     await this.processes.get(id)?.end(signal);
   }
 
-  /** Unlike `end`, it leaves the lifeline open, so an agent's task supervisor and tasks keep running. */
+  /** Ends a process, but unlike `end` leaves its lifeline open, so an agent's task supervisor and tasks keep running. */
   async endKeepingTasks(id: string, signal: NodeJS.Signals = 'SIGTERM'): Promise<void> {
     const process = must(this.processes.get(id), id);
     assert.ok(!process.hasEnded, `${id} had exited: ${process.stderr}`);
@@ -115,14 +115,14 @@ export class LoopbackCluster {
     return tepui(args, { ...options, env: { ...this.env, ...options.env } });
   }
 
-  /** A client that `stop` closes. */
+  /** Returns a client of the cluster, which `stop` closes. */
   connect(options: ConstructorParameters<typeof Operator>[0]): Operator {
     const operator = new Operator(options);
     this.operators.push(operator);
     return operator;
   }
 
-  /** Like `eventually`, but fails with the logs. */
+  /** Waits like `eventually`, and adds the processes' logs to the error if that fails. */
   waitFor<T>(what: string, condition: () => Promise<T | false | undefined>): Promise<T> {
     return eventually(condition, LIMIT_MS, what).catch((cause: unknown) => {
       throw new Error(`${String(cause)}\n${this.logs()}`, { cause });

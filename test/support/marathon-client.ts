@@ -20,7 +20,7 @@ export interface MarathonApp {
   readonly tasksHealthy: number;
 }
 
-/** An app that answers every request with `body`. */
+/** Returns a Marathon app that answers every request with `body`. */
 export function webApp(id: string, body: string, more: object = {}): object {
   return {
     id,
@@ -40,7 +40,7 @@ export class MarathonClient {
     this.url = `http://${address}`;
   }
 
-  /** Asserts the status, and returns the JSON of the answer. */
+  /** Sends a request to Marathon's API, asserts the status, and returns the JSON of the answer. */
   async send<T = unknown>(status: number, method: string, path: string, body?: unknown): Promise<T> {
     const content =
       body === undefined ? {} : { body: typeof body === 'string' ? body : JSON.stringify(body) };

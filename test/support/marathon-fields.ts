@@ -10,7 +10,10 @@ function isEmpty(value: unknown): boolean {
   );
 }
 
-/** The paths of the fields of `sent` that `read` lacks, or has with another value. Marathon's words have any case. */
+/**
+ * Returns the paths of the fields of `sent` that are missing or different in `read`. The case of enum values is
+ * ignored.
+ */
 export function lostFields(sent: unknown, read: unknown, path: readonly string[] = []): string[] {
   if (sent === read || sent === null || sent === undefined || (isEmpty(sent) && isEmpty(read))) return [];
   const key = path.at(-1) ?? '';
@@ -27,7 +30,10 @@ export function lostFields(sent: unknown, read: unknown, path: readonly string[]
   return isSameWord || (isAssigned && typeof read === 'number') ? [] : [path.join('.')];
 }
 
-/** An app's fields in the places where Marathon returns them. It follows AppNormalization.scala, and shares no code with Tepui's. */
+/**
+ * Moves an app's fields to the places where Marathon returns them. It follows AppNormalization.scala, and shares no
+ * code with Tepui's translation.
+ */
 export function inMarathonsPlaces(app: Json): Json {
   const { uris, ports, ipAddress, ...rest } = app as Json & {
     uris?: string[];

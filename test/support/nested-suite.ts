@@ -6,9 +6,9 @@ const MOCHA = fileURLToPath(new URL('../../../node_modules/mocha/bin/mocha.js', 
 const REPORTER = fileURLToPath(new URL('./report/nested-reporter.js', import.meta.url));
 
 export interface NestedSuiteOptions {
-  /** For each test of the suite. */
+  /** The time limit for each test of the suite. */
   readonly timeoutMs: number;
-  /** The suite sees no other variables. */
+  /** The suite's environment variables. It inherits none from this process. */
   readonly env?: NodeJS.ProcessEnv;
   /** Further flags of Mocha. */
   readonly flags?: readonly string[];

@@ -27,14 +27,14 @@ export function startTepui(host: DaemonHost, name: string, args: readonly string
 }
 
 export interface SiteOptions {
-  /** `KEY=VALUE`, for `--set`. */
+  /** Settings of the masters and of the agents, each as `KEY=VALUE` for `--set`. */
   readonly master?: readonly string[];
   readonly agent?: readonly string[];
-  /** With 3, two more hosts have a master each. */
+  /** The number of masters. With 3, two more hosts have a master each. */
   readonly masters?: 1 | 3;
-  /** The masters are on the agents' hosts, and `control` has only the operator's commands. */
+  /** If set, the masters run on the agents' hosts, and `control` runs only the operator's commands. */
   readonly colocated?: boolean;
-  /** The hosts after so many have no agent. */
+  /** The number of hosts that run an agent. */
   readonly agents?: 1 | 2 | 3;
   readonly diskMb?: number;
 }
@@ -47,7 +47,7 @@ const flagsOf = (pairs: readonly string[] = []): string[] => pairs.flatMap((pair
  */
 export class NetworkSite extends Site {
   declare readonly hosts: [DaemonHost, DaemonHost, DaemonHost];
-  /** This host is not in the cluster network. */
+  /** The host of the operator's commands. It is not in the cluster network. */
   readonly control: DaemonHost = new DaemonHost('control', 9, this.dir);
   /** `init` saves a context, with which the commands on the first master's host find the cluster. */
   protected override readonly initCommand: string = 'tepui init';
@@ -76,7 +76,7 @@ export class NetworkSite extends Site {
     await Promise.all(this.masterHosts.map((host) => host.stop('master', 'SIGKILL')));
   }
 
-  /** Lets commands on this host reach the masters. */
+  /** Adds a CLI context on a host, so that commands there reach the masters. */
   async addContext(host: DaemonHost): Promise<void> {
     const { token, ca } = this.initialized;
     const flags = ['--masters', this.access.addresses.join(), '--token', token, '--ca', ca];
@@ -94,7 +94,7 @@ export class NetworkSite extends Site {
     return this.tepuiOn(this.control, ...args);
   }
 
-  /** Like `tepui`, for arguments that are separated by spaces. */
+  /** Runs a command like `tepui`, but takes its arguments as one line with spaces between them. */
   cli(line: string): Promise<string> {
     return this.tepui(...line.split(' '));
   }

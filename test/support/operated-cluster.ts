@@ -36,7 +36,10 @@ export class OperatedCluster extends DevCluster {
     this.launch('agent', { id: 'own', hostname: 'own.test', masters: this.grpcAddresses, ...config });
   }
 
-  /** Unlike `killLeader`, it resolves before the next election, so the test's next calls meet the failover. */
+  /**
+   * Kills the leader. Unlike `killLeader`, it does not wait for the election, so the test's next calls meet the
+   * failover.
+   */
   async startFailover(): Promise<void> {
     const { get_master } = await this.read('GET_MASTER');
     const { port } = get_master.master_info!;
@@ -69,7 +72,7 @@ export class OperatedCluster extends DevCluster {
     >;
   }
 
-  /** Waits for an outstanding offer with such a resource, and declines the others. */
+  /** Waits for an offer with a resource that `wanted` accepts, and declines the other offers. */
   offer(wanted: (resource: mesos.Resource) => boolean): Promise<mesos.Offer> {
     const find = async (): Promise<mesos.Offer | undefined> => {
       for (const offer of this.offers.values()) {
@@ -85,7 +88,7 @@ export class OperatedCluster extends DevCluster {
     return eventually(find, TIMEOUT_MS, `an offer with ${String(wanted)}`);
   }
 
-  /** Sends the operation with one offer after the other until a master takes the call. */
+  /** Sends the operation with one offer after another until a master accepts the call. */
   async accept(
     wanted: (resource: mesos.Resource) => boolean,
     operation: (offer: mesos.Offer) => mesos.OfferOperation,
@@ -103,7 +106,10 @@ export class OperatedCluster extends DevCluster {
     }
   }
 
-  /** Launches until an offer is still valid, and resolves with the task's first update in `state`. */
+  /**
+   * Launches a task, and again if it is dropped for a stale offer. Resolves with its first update in `state`, or its
+   * end.
+   */
   async run(
     id: string,
     wanted: (resource: mesos.Resource) => boolean,
@@ -121,7 +127,7 @@ export class OperatedCluster extends DevCluster {
     }
   }
 
-  /** Resolves with the task's update in `state`, or with one in which it is over. */
+  /** Waits for a status update of the task that is in `state`, or that is terminal. */
   update(id: string, state: mesos.TaskState, from = 0): Promise<mesos.TaskStatus> {
     const counts = (one: mesos.TaskStatus): boolean =>
       one.task_id.value === id &&

@@ -22,7 +22,7 @@ export class PartitionedGroup extends LoopbackCluster {
     this.operator = this.connect({ addresses: this.addresses });
   }
 
-  /** Resolves when all of them serve; `zookeeper` is that part of each one's configuration. */
+  /** Starts the masters, and resolves when all serve. `zookeeper` is that section of each master's configuration. */
   static async start(zookeeper: object = {}): Promise<PartitionedGroup> {
     const listeners = new Map<string, Listeners>();
     for (const id of IDS) listeners.set(id, await freeListeners());
@@ -34,7 +34,7 @@ export class PartitionedGroup extends LoopbackCluster {
       const others = network.linksFrom(id).map((link) => {
         return [link.to, `127.0.0.1:${network.link(link).port}`] as const;
       });
-      // Else they would dial each other past the proxies.
+      // Without `membersOnly`, the masters would dial each other directly and bypass the proxies.
       const members = { members: { [id]: listen.peer, ...Object.fromEntries(others) }, membersOnly: true };
       group.launch('master', { id, listen: { ...listen, http: 'off' }, ...members, zookeeper });
     }
@@ -54,7 +54,7 @@ export class PartitionedGroup extends LoopbackCluster {
     return this.operator.status(1000);
   }
 
-  /** Who leads, once one of `among` does. */
+  /** Waits until one of `among` leads, and returns its id. */
   leader(among: readonly string[] = IDS): Promise<string> {
     return this.waitFor(`one of ${among.join(', ')} leads`, async () => {
       const { members } = await this.status();
@@ -62,10 +62,10 @@ export class PartitionedGroup extends LoopbackCluster {
     });
   }
 
-  /** Resolves when `id` leads and serves: the former leader answers as soon as it follows, which is a commit earlier. */
+  /** Transfers leadership to `id`, and waits until it also serves. The transfer itself returns one commit before that. */
   async handOver(id: string): Promise<void> {
     await this.waitFor(`${id} takes over`, async () => {
-      // Refused while `id` has not been heard from for an election timeout, as on a crowded host.
+      // This is retried, since it is refused while `id` has been silent for an election timeout, as on a busy host.
       await this.operator.transferLeadership(id);
       await this.serving();
       return (await this.leader()) === id;
@@ -82,7 +82,7 @@ export class PartitionedGroup extends LoopbackCluster {
     });
   }
 
-  /** Nothing passes between `id` and the others until the returned function is called. */
+  /** Partitions `id` from the other masters. Returns a function that heals the partition. */
   cutOff(id: string): () => void {
     const links = [...this.network.linksFrom(id), ...this.network.linksTo(id)];
     const undo = links.map((link) => this.network.link(link).sever());

@@ -20,7 +20,7 @@ export class PrivateDns {
   private readonly socket = createSocket('udp4');
   private readonly directory = tempDirectory();
 
-  /** A command that runs its further arguments. */
+  /** A command prefix that makes a program use this DNS server. */
   get wrapper(): readonly [string, ...string[]] {
     return ['unshare', '--mount', 'sh', '-c', MOUNT, this.directory.path];
   }

@@ -10,7 +10,7 @@ export function isAlive(pid: number): boolean {
   }
 }
 
-/** Processes whose command line mentions `text`, this one excluded. */
+/** Returns the processes whose command line contains `text`, except this process. */
 export function processesMentioning(text: string): { pid: number; command: string }[] {
   const lines = execFileSync('ps', ['-eo', 'pid=,args='], { encoding: 'utf8' }).split('\n');
   return lines.flatMap((line) => {

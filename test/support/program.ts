@@ -4,10 +4,10 @@ import { createInterface } from 'node:readline';
 import { StringDecoder } from 'node:string_decoder';
 import { eventually } from './eventually.js';
 
-/** Long enough for a JVM on a crowded host. */
+/** The default time limit of a wait, which is long enough for a JVM on a busy host. */
 export const TIMEOUT_MS = 180_000;
 
-/** Kills the process group `$0` if its input ends without a line, as it does when this process dies. */
+/** A script that kills the process group `$0` if its input ends without a line, as it does when the test's process dies. */
 const GUARD = 'read -r _ || kill -s KILL -- "-$0"';
 
 export interface Ending {
@@ -18,9 +18,12 @@ export interface Ending {
 
 export interface ProgramOptions {
   readonly cwd?: string;
-  /** Added to the variables of this process. `undefined` removes one. */
+  /** Variables to add to those of the test's process. A value of `undefined` removes a variable. */
   readonly env?: NodeJS.ProcessEnv | undefined;
-  /** The program exits when the pipe at its descriptor 3 closes. It gets no input, process group or guard. */
+  /**
+   * Set for a program that exits when the pipe at its descriptor 3 closes. It then gets no input, process group or
+   * guard.
+   */
   readonly lifeline?: boolean;
 }
 
@@ -30,7 +33,7 @@ export class Program {
   readonly whenEnded: Promise<Ending>;
   stdout = '';
   stderr = '';
-  /** Of the standard output. */
+  /** The lines of the program's standard output. */
   readonly lines: string[] = [];
   private readonly hasGroup: boolean;
   private isSilent = false;
@@ -51,7 +54,8 @@ export class Program {
     createInterface(child.stdout!).on('line', (line) => this.lines.push(line));
     (child.stdin ?? child.stdio[3])!.on('error', () => undefined);
     const guard = this.hasGroup && child.pid !== undefined ? guardGroup(child.pid) : undefined;
-    // Not 'close': what the process leaves behind (a task supervisor) goes on holding the lifeline.
+    // Do not wait for 'close', since a process that it leaves behind, such as a task supervisor, keeps the lifeline
+    // open.
     const events = [once(child, 'exit'), once(child.stdout!, 'end'), once(child.stderr!, 'end')];
     this.whenEnded = Promise.all(events).then(() => {
       this.isSilent = true;
@@ -68,12 +72,12 @@ export class Program {
     return this.child.exitCode !== null || this.child.signalCode !== null;
   }
 
-  /** The exit code, once it has ended. */
+  /** Resolves with the exit code when the program has ended. */
   get exited(): Promise<number | null> {
     return this.whenEnded.then(({ code }) => code);
   }
 
-  /** The end of its output, for the message of a failed test. */
+  /** The end of the program's output, for the message of a failed test. */
   get tail(): string {
     return `${this.lines.slice(-40).join('\n')}\n${this.stderr.slice(-8000)}`;
   }
@@ -82,7 +86,7 @@ export class Program {
     this.child.stdin!.write(`${line}\n`);
   }
 
-  /** Like `eventually`, but gives up when the process exits, and fails with the end of its output. */
+  /** Waits like `eventually`, but gives up when the program exits. The error includes the end of its output. */
   async until<T>(
     condition: () => T | false | undefined | Promise<T | false | undefined>,
     what: string,
@@ -110,7 +114,7 @@ export class Program {
     return this.until(find, `a line like ${pattern}`, limitMs);
   }
 
-  /** Waits for a line that starts with `prefix`, after the one that the last call found. Returns its rest. */
+  /** Waits for the next line that starts with `prefix`, after the line that the last call found. Returns the rest of it. */
   async next(prefix: string): Promise<string> {
     const index = await this.until(() => {
       const found = this.lines.findIndex((line, i) => i >= this.position && line.startsWith(prefix));
@@ -120,13 +124,13 @@ export class Program {
     return this.lines[index]!.slice(prefix.length).trim();
   }
 
-  /** Closes its input, and resolves with its exit code. */
+  /** Closes the program's input, and resolves with its exit code. */
   finish(): Promise<number | null> {
     this.child.stdin!.end();
     return this.exited;
   }
 
-  /** Sends `signal` unless it has ended; resolves when it has. */
+  /** Sends `signal` to the program unless it has ended, and waits for its end. */
   async end(signal: NodeJS.Signals = 'SIGTERM'): Promise<Ending> {
     if (!this.hasEnded) this.child.kill(signal);
     const ending = await this.whenEnded;
@@ -144,7 +148,7 @@ export class Program {
     await this.end('SIGKILL');
   }
 
-  /** Closes the lifeline: whatever still holds its other end ends itself. */
+  /** Closes the lifeline pipe, so that every process that still holds its other end exits. */
   sever(): void {
     this.child.stdio[3]?.destroy();
   }

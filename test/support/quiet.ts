@@ -1,6 +1,6 @@
 import type { Logger } from '../../lib/base/primitives/index.js';
 
-/** Says nothing. */
+/** A logger that discards everything. */
 export const quiet: Logger = {
   debug: () => {},
   info: () => {},

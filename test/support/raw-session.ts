@@ -24,13 +24,13 @@ export interface SessionKey {
 
 export const NEW_SESSION: SessionKey = { id: NO_SESSION, password: new Uint8Array(PASSWORD_BYTES) };
 
-/** A frame as it came, and the request that it answers; null for an event. */
+/** A received frame, and the request that it answers. `request` is null for a watch event. */
 export interface Received {
   readonly frame: Buffer;
   readonly request: ZkRequest | null;
 }
 
-/** One connection to a ZooKeeper server, with nothing made easy: what it sends and gets is seen as it is. */
+/** A low-level connection to a ZooKeeper server, without retries, on which a test sees each frame as it is. */
 export class RawSession {
   private readonly socket: Socket;
   private readonly splitter = new ZkFrameSplitter(64 * 1024 * 1024);
@@ -95,7 +95,7 @@ export class RawSession {
     return this.isClosed;
   }
 
-  /** Sends the requests in one piece. */
+  /** Sends the requests in one write. */
   send(requests: readonly ZkRequest[]): void {
     for (const request of requests) {
       const xid = writeRequest(this.writer, ++this.xid, request);
@@ -108,7 +108,7 @@ export class RawSession {
     this.socket.write(bytes);
   }
 
-  /** What came until all that was sent is answered, or the server closed the connection. */
+  /** Waits until all requests are answered or the connection is closed, and returns the frames received. */
   async answers(): Promise<Received[]> {
     const received: Received[] = [];
     await this.until(() => {
@@ -120,7 +120,7 @@ export class RawSession {
     return received;
   }
 
-  /** What came up to the answer of a sync, without that answer: everything that was to be said of what is done. */
+  /** Sends a sync, and returns the watch events before its answer. Those cover all changes that were complete. */
   async settle(): Promise<Received[]> {
     if (this.isClosed) return [];
     this.send([{ op: OP.sync, path: '/' }]);
@@ -128,7 +128,7 @@ export class RawSession {
     return all.filter(({ request }) => request === null);
   }
 
-  /** Frames until one of them is an event that `wanted` takes. */
+  /** Waits for a watch event that `wanted` accepts, and returns all frames received until then. */
   async event(wanted: (frame: Buffer) => boolean): Promise<Received[]> {
     const received: Received[] = [];
     await this.until(() => {

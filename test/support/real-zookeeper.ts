@@ -5,7 +5,7 @@ import { freePort } from '../../chaos/cluster/ports.js';
 import { Program } from './program.js';
 
 export const DEBIAN_ZOOKEEPER = '/usr/share/java/zookeeper.jar';
-/** For servers that hold little and live for seconds. */
+/** JVM flags for servers that hold little data and live for seconds. */
 export const SMALL_JVM = ['-Xmx384m', '-XX:TieredStopAtLevel=1', '-XX:+UseSerialGC', '-Xshare:auto'];
 
 export interface RealZooKeeperOptions {
@@ -44,7 +44,7 @@ export class RealZooKeeper {
       clientPort: port,
       clientPortAddress: '127.0.0.1',
       'admin.enableServer': false,
-      // A kill loses nothing that the kernel has.
+      // Skip fsync, since killing the process loses nothing that the kernel has.
       forceSync: 'no',
       ...settings,
     };
@@ -73,7 +73,10 @@ export class RealZooKeeper {
   }
 }
 
-/** A server that is still loading may accept the connection and never answer. */
+/**
+ * Returns whether a ZooKeeper server answers `srvr`. One that is still loading may accept the connection and never
+ * answer.
+ */
 export function servesClients(address: string): Promise<boolean> {
   const port = Number(address.split(':')[1]);
   return new Promise((resolve) => {

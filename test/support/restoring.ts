@@ -6,7 +6,7 @@ import {
   type StateRecord,
 } from '../../lib/consensus/state/index.js';
 
-/** A snapshot as it is staged: its facts, and all its records. */
+/** A snapshot that is ready to be staged for a restore: the fields of its `restore-begin` command, and its records. */
 export interface StagedSnapshot {
   readonly begin: Omit<Extract<RestoreCommand, { kind: 'restore-begin' }>, 'kind' | 'restore' | 'anyCluster'>;
   readonly records: readonly StateRecord[];
@@ -22,7 +22,7 @@ export function snapshotOf(stateMachine: StateMachine): StagedSnapshot {
   return { begin: { ...facts, records: records.length }, records: Array.from(records) };
 }
 
-/** The steps up to the settling, in order. */
+/** Returns the commands that stage a snapshot: `restore-begin`, and then each `restore-chunk`. */
 export function stagingSteps(
   { begin, records }: StagedSnapshot,
   restore: string,

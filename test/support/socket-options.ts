@@ -1,7 +1,7 @@
 import { connect } from 'node:net';
 
-// Node has no way to ask a socket for its options, and the effect of Nagle's algorithm is a matter of time. So this looks
-// at what its handles of TCP are told.
+// Records the TCP options that this process sets, by intercepting calls on Node's socket handles. Node cannot read a
+// socket's options back, and the effect of Nagle's algorithm shows only in timing.
 
 type Setter = (this: Handle, on: boolean, ...more: unknown[]) => unknown;
 
@@ -20,7 +20,7 @@ export interface SocketOptions {
 }
 
 export interface SocketOptionsWatch {
-  /** Of the connections of this process that were given any option since the watch began. */
+  /** Returns the options of this process's open connections that were given any option since the watch began. */
   ofOpenSockets(): SocketOptions[];
   stop(): void;
 }

@@ -1,6 +1,6 @@
 import { leaseOffset, type PortLease } from '../../chaos/cluster/ports.js';
 
-/** A value for `--port-offset` that belongs to the calling suite. Read it in hooks and tests. */
+/** Leases a `--port-offset` for the calling suite. Call the returned function in hooks and tests to get it. */
 export function suiteOffset(masters: number, agents: number = 0): () => number {
   let lease: PortLease | undefined;
   before(async () => {

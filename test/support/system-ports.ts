@@ -20,7 +20,7 @@ export const systemTimers: Timers = {
   },
 };
 
-/** Looks again after each turn of the loop until `reached`. Fails after `limitMs`. */
+/** Polls every millisecond until `reached` returns true. Fails after `limitMs`. */
 export async function until(what: string, reached: () => boolean, limitMs: number = 8000): Promise<void> {
   const endMs = performance.now() + limitMs;
   while (!reached()) {

@@ -2,13 +2,13 @@ import { once } from 'node:events';
 import { connect, createServer, type AddressInfo, type Server, type Socket } from 'node:net';
 
 /**
- * A path to `target` that can be partitioned. Connections then stay open and nothing passes on them, as when a network
- * drops every packet. The path can also delay replies, and close connections as a proxy without a backend does.
+ * A TCP proxy to `target` that can be partitioned. Connections then stay open and nothing passes on them, as when a
+ * network drops every packet. It can also delay replies, and close connections as a proxy without a backend does.
  */
 export class TcpPath {
   /** How long the target's bytes are held back. Only raise it, or bytes would overtake each other. */
   replyDelayMs = 0;
-  /** So many of the next connections are closed at their first bytes, in turn with a FIN and with a reset. */
+  /** How many of the next connections are closed at their first bytes, alternately with a FIN and with a reset. */
   connectionsToClose = 0;
   private readonly server: Server;
   private readonly target: { readonly host: string; readonly port: number };

@@ -8,7 +8,10 @@ export type { Ending };
 
 export const TEPUI: string = fileURLToPath(new URL('../../../bin/tepui', import.meta.url));
 
-/** Where `dev` records its clusters in tests: commands of the user or of another test process must not find those. */
+/**
+ * The directory in which `tepui dev` records its clusters. It is private, so that no user or other test process finds
+ * them.
+ */
 const STATE_HOME = path.join(TEPUI, `../../dist/test-state/${randomUUID()}`);
 process.once('exit', () => rmSync(STATE_HOME, { recursive: true, force: true }));
 
@@ -17,11 +20,11 @@ export interface ProcessOptions {
   readonly program?: string | undefined;
   readonly cwd?: string;
   readonly env?: Readonly<Record<string, string>>;
-  /** Commands of bash that run before `tepui` in the same process: limits, mostly. */
+  /** Bash commands, such as `ulimit`, that run before `tepui` in the same process. */
   readonly before?: string | undefined;
 }
 
-/** One `bin/tepui …` of a test. */
+/** A process of `bin/tepui` that a test has started. */
 export class TepuiProcess extends Program {
   constructor(
     args: readonly string[],
@@ -37,7 +40,7 @@ export class TepuiProcess extends Program {
   }
 }
 
-/** Runs `bin/tepui …` to its end, and what it leaves behind. */
+/** Runs a `tepui` command to its end, and then ends the processes that it has left behind. */
 export async function tepui(args: readonly string[], options: ProcessOptions = {}): Promise<Ending> {
   const process = new TepuiProcess(args, options);
   const ending = await process.whenEnded;
@@ -45,7 +48,7 @@ export async function tepui(args: readonly string[], options: ProcessOptions = {
   return ending;
 }
 
-/** The last lines of a process's log, for the message of a failed test. */
+/** Returns the last lines of a process's log, for the message of a failed test. */
 export function logTail(directory: string, lines = 15): string {
   const file = path.join(directory, 'log.jsonl');
   if (!existsSync(file)) return `no ${file}`;

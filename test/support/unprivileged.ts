@@ -3,7 +3,7 @@ import path from 'node:path';
 
 const NOBODY = 65_534;
 
-/** Runs `work` in `directory`, the root of a disk of its own: `lost+found` lies in it, which whoever runs this may not read. */
+/** Runs `work` while `directory` looks like the root of a file system, with a `lost+found` that the user may not read. */
 export function onDiskOfItsOwn<T>(directory: string, work: () => T | Promise<T>): Promise<T> {
   return besideClosed(directory, 'lost+found', work);
 }

@@ -8,7 +8,7 @@ import type {
 } from '../../lib/client/connection/master-connection.js';
 
 export interface Subscription {
-  /** Of the master that serves the stream. */
+  /** The address of the master that serves the stream. */
   readonly address: string;
   readonly frameworkId: string;
 }
@@ -23,17 +23,17 @@ interface Update {
 }
 
 /**
- * Listens on a framework's own wire, below the SDK, which hides updates that come again. Keeps each task's
- * updates in the order of their first arrival, and what was wrong with it; and the framework's subscriptions.
+ * Observes a framework's connection below the SDK, which hides repeated status updates. It records each task's updates
+ * in the order of their first arrival, violations of that order, and the framework's subscriptions.
  */
 export class UpdateTap {
   readonly ports: ClientPorts;
   readonly updates: Map<string, Update[]> = new Map();
   readonly violations: string[] = [];
-  /** What the group answered to each SUBSCRIBE: the SDK itself would go on under the id that it has. */
+  /** The masters' answer to each SUBSCRIBE. The SDK would not show a changed id, since it keeps the id that it has. */
   readonly subscriptions: Subscription[] = [];
   private readonly byUuid: Map<string, Update> = new Map();
-  /** Acknowledgements on the way, by sequence number in the framework's session. */
+  /** The updates whose acknowledgement is unanswered, by its sequence number in the framework's session. */
   private readonly underWay: Map<number, Update> = new Map();
 
   constructor(addresses: readonly string[]) {
@@ -41,7 +41,7 @@ export class UpdateTap {
     this.ports = { world: real.world, dial: (address) => this.tap(real.dial(address)) };
   }
 
-  /** How often the update arrived: it is sent again on every new stream until it is acknowledged. */
+  /** Returns how often an update has arrived. It is sent again on every new stream until it is acknowledged. */
   arrivals({ uuid }: TaskStatus): number {
     return uuid === undefined ? 0 : (this.byUuid.get(hex(uuid))?.arrivals ?? 0);
   }

@@ -43,7 +43,10 @@ export class VirtualTime implements Clock, Timers {
     this.nowMs = untilMs;
   }
 
-  /** Moves from timer to timer, letting promises settle in between, until `reached`; fails after `limitMs`. */
+  /**
+   * Runs timer after timer, letting promises settle in between, until `reached` is true. Fails after `limitMs` of
+   * virtual time.
+   */
   async until(what: string, reached: () => boolean, limitMs: number = 60_000): Promise<void> {
     const untilMs = this.nowMs + limitMs;
     while (!reached()) {
@@ -52,7 +55,7 @@ export class VirtualTime implements Clock, Timers {
     }
   }
 
-  /** Runs the next timer due by `untilMs`. False when there is none. */
+  /** Runs the next timer that is due by `untilMs`. Returns false if there is none. */
   private runNext(untilMs: number): boolean {
     const next = this.pending
       .filter(({ atMs }) => atMs <= untilMs)

@@ -22,7 +22,7 @@ export class VolumeCluster extends DevCluster {
     await eventually(async () => (await this.operator.agents()).items.length === options.agents, TIMEOUT_MS);
   }
 
-  /** In this process. With `answer`, on a terminal where the user types that. */
+  /** Runs a CLI command inside the test's process. With `answer`, it acts as if a user typed that at a prompt. */
   async tepui(line: string, answer?: string): Promise<Finished> {
     const harness = new Harness();
     Object.assign(harness.env, this.env, { TEPUI_TIMEOUT: '60' });
@@ -38,7 +38,7 @@ export class VolumeCluster extends DevCluster {
     return finished;
   }
 
-  /** As a process of its own, between pipes. */
+  /** Runs a CLI command as a separate process, with `input` on its standard input, and collects its output. */
   async piped(
     line: string,
     input: Buffer = Buffer.alloc(0),
@@ -50,7 +50,7 @@ export class VolumeCluster extends DevCluster {
     return { code: child.exitCode, out, err };
   }
 
-  /** A service with the volume `data`. Resolves once it is ready. */
+  /** Deploys a service with the volume `data`, and resolves once it is healthy. */
   async deploy(name: string, command: string, more: Partial<ServiceInput> = {}): Promise<void> {
     const spec = { name, command, cpus: 0.1, mem: 32, role: 'db', volumes: [{ path: 'data', size: 100 }] };
     await this.operator.services.apply([{ ...spec, drainDelay: 0, update: { stableFor: 0.1 }, ...more }]);
@@ -70,7 +70,7 @@ export class VolumeCluster extends DevCluster {
     return (await this.operator.volumeData.list({ service })).find((one) => one.ordinal === ordinal)!;
   }
 
-  /** All that the agents have on disk for the service's volumes, staging directories included. */
+  /** Returns the agents' directories for the service's volumes, including staging directories. */
   directories(service: string): string[] {
     const below = (parent: string): string[] =>
       fs.existsSync(parent) ? fs.readdirSync(parent).map((name) => path.join(parent, name)) : [];
@@ -79,7 +79,7 @@ export class VolumeCluster extends DevCluster {
       .filter((one) => path.basename(one).startsWith(`${service}-`));
   }
 
-  /** The path of a file in the volume that the instance has now. */
+  /** Returns the path of a file in the volume that the instance has now. */
   async file(service: string, name: string, ordinal = 0): Promise<string> {
     const { id, agentId } = await this.volumeOf(service, ordinal);
     const own = this.directories(service).find(

@@ -18,7 +18,7 @@ const TIMEOUT_MS = 90_000;
 /** An HTTP server for `tepui notifications add NAME --webhook URL --after 1s`. */
 export class WebhookReceiver {
   readonly requests: Received[] = [];
-  /** Of its answers. With null it does not answer. */
+  /** The HTTP status of the server's answers. With null, it does not answer. */
   status: number | null = 200;
   url = '';
   private readonly server: http.Server = http.createServer((request, response) => {
@@ -44,7 +44,7 @@ export class WebhookReceiver {
     return receiver;
   }
 
-  /** Those that it has accepted. */
+  /** The notifications that the server has answered with 200. */
   get messages(): NotificationMessage[] {
     return this.requests
       .filter(({ status }) => status === 200)

@@ -16,7 +16,7 @@ import { eventually } from './eventually.js';
 const LIMIT_MS = 20_000;
 const OPEN = [{ permissions: 31, scheme: 'world', id: 'anyone' }];
 
-/** The answer's error, and what follows the header. Throws when the connection is closed instead. */
+/** Sends a request, and returns the answer's error code and body. Throws if the connection is closed instead. */
 export async function tryAsk(
   session: RawSession,
   request: ZkRequest,
@@ -31,7 +31,7 @@ export async function tryAsk(
   return { err: readReplyHeader(body).err, body };
 }
 
-/** The body of the answer; throws for a refusal or a closed connection. */
+/** Sends a request, and returns the body of the answer. Throws for an error or a closed connection. */
 export async function ask(session: RawSession, request: ZkRequest): Promise<JuteReader> {
   const { err, body } = await tryAsk(session, request);
   assert.equal(err, ZK_ERROR.ok);
@@ -50,7 +50,7 @@ export function setRequest(path: string, text: string): ZkRequest {
   return { op: OP.setData, path, data: Buffer.from(text), version: -1 };
 }
 
-/** Null: it is not there. */
+/** Returns a znode's stat, or null if it does not exist. */
 export async function statOf(session: RawSession, path: string): Promise<WireStat | null> {
   const { err, body } = await tryAsk(session, { op: OP.exists, path, watch: false });
   if (err === ZK_ERROR.noNode) return null;
@@ -64,8 +64,8 @@ export async function textAt(session: RawSession, path: string): Promise<string>
 }
 
 /**
- * Opens a session, or takes up that of `former`. Tries again, as clients do: a member closes the connection while it
- * does not know that all others know sessions, and as long as it has not applied what the client has seen.
+ * Opens a session, or resumes that of `former`. It retries as clients do, because a master closes the connection until
+ * it knows that all masters support sessions, and has applied what the client has seen.
  */
 export function openSession(address: string, timeoutMs: number, former?: RawSession): Promise<RawSession> {
   const key = former?.key ?? NEW_SESSION;

@@ -7,7 +7,7 @@ import { SYSTEM } from '../../../lib/client/internal/index.js';
 import { TepuiError } from '../../../lib/base/primitives/index.js';
 import type { FilesAnswer, FromAgent, ToAgent } from './agent-process.js';
 
-/** An agent process whose masters are the test: streams go through the channel to the parent process. */
+/** The program of an agent whose masters are played by the test. Its streams go over IPC to the parent process. */
 const links = new Map<number, LinkEvents>();
 let lastLink = 0;
 const fileCalls = new Map<number, (answer: FilesAnswer) => void>();
@@ -22,7 +22,7 @@ const connector: MasterConnector = {
     links.set(link, events);
     tell({ kind: 'connect', link, address, registration });
     return {
-      // The callback of a reply cannot cross the channel.
+      // A reply's `onSent` callback cannot be sent over IPC, so call it here.
       send: (message) => {
         if (message.kind !== 'relayed-reply') return tell({ kind: 'send', link, message });
         tell({ kind: 'reply', reply: { ...message.reply, body: Buffer.from(message.reply.body) } });
@@ -49,7 +49,7 @@ const connector: MasterConnector = {
   close: () => {},
 };
 
-/** The channel carries a Buffer as JSON. */
+/** Restores the body of a relayed call to a Buffer, which IPC has turned into JSON. */
 function withBytes(message: MasterMessage): MasterMessage {
   if (message.kind !== 'relayed-call') return message;
   return { ...message, call: { ...message.call, body: Buffer.from(message.call.body) } };
@@ -61,7 +61,7 @@ process.on('message', (message: ToAgent) => {
   if (message.kind === 'deliver') events?.onMessage(withBytes(message.message));
   else if (links.delete(message.link)) events?.onClosed(message.reason);
 });
-// The channel to the test may go before this process does.
+// The IPC channel to the test may close before this process exits.
 process.on('disconnect', () => {});
 
 const lifeline = lifelineFd(process.env);

@@ -25,7 +25,7 @@ export type FromAgent =
   | { readonly kind: 'files'; readonly call: number; readonly method: string; readonly base64: string }
   | { readonly kind: 'close'; readonly link: number };
 
-/** The encoded reply, as base64, or a refusal. */
+/** The answer to a call of the file store: the encoded reply as base64, or an error. */
 export type FilesAnswer = string | Pick<TepuiError, 'code' | 'message'>;
 
 export type ToAgent =
@@ -36,9 +36,9 @@ export type ToAgent =
 const MAIN = fileURLToPath(new URL('./agent-main.js', import.meta.url));
 
 export interface RigOptions {
-  /** Environment of the agent process. */
+  /** The environment variables of the agent process. */
   readonly env?: NodeJS.ProcessEnv;
-  /** A command that is given the agent's command line, and becomes the agent. */
+  /** A command to put before the agent's command line. It must exec the agent. */
   readonly wrapper?: readonly string[];
   readonly supervisorMain?: string;
   readonly isolation?: Partial<IsolationSettings>;
@@ -47,11 +47,14 @@ export interface RigOptions {
     'http' | 'timing' | 'logs' | 'sandboxes' | 'volumes' | 'limits' | 'startTimeoutMs' | 'copiesListen'
   > &
     Partial<Pick<AgentOptions, 'resources'>>;
-  /** A path below the rig's directory. */
+  /** The name of the agent's data directory within the rig's temporary directory. Default: `a1`. */
   readonly subdirectory?: string;
 }
 
-/** A directory, masters, and one agent process after another. Call `close()` whatever happens. */
+/**
+ * Runs one agent process at a time in a temporary directory, against a `MasterDouble`. Always call `close()` or
+ * `stop()`.
+ */
 export class AgentRig {
   readonly master: MasterDouble = new MasterDouble();
   readonly replies: RelayedCall[] = [];
@@ -80,7 +83,7 @@ export class AgentRig {
     const { env = {}, supervisorMain, isolation, wrapper = [] } = this.options;
     const [execPath, ...execArgv] = [...wrapper, process.execPath];
     const agent = fork(MAIN, [this.directory, ...(supervisorMain === undefined ? [] : [supervisorMain])], {
-      // A group of its own, as `tepui dev` gives each of its processes.
+      // Give the agent its own process group, as `tepui dev` does for each of its processes.
       detached: true,
       ...(wrapper.length > 0 && { execPath, execArgv }),
       stdio: ['ignore', output, output, 'pipe', 'ipc'],
@@ -99,7 +102,7 @@ export class AgentRig {
     return agent;
   }
 
-  /** Ends the pipe that every process of the rig holds, as the death of this process would. */
+  /** Closes the lifeline pipe that all of the rig's processes hold, as the death of the test's process would. */
   closeLifeline(): void {
     (this.agent?.stdio[3] as { destroy(): void } | null)?.destroy();
   }
@@ -126,7 +129,7 @@ export class AgentRig {
     return fs.readFileSync(this.sandbox(task, file), 'utf8');
   }
 
-  /** What agents and task supervisors wrote, for the messages of failing tests. */
+  /** Returns the output of the rig's agents and task supervisors, for the message of a failing test. */
   log(): string {
     const files = [
       path.join(this.temporary.path, 'agent.out'),
@@ -138,7 +141,7 @@ export class AgentRig {
       .join('\n');
   }
 
-  /** Like `close`, but the supervisor gets to remove the cgroups of its tasks. */
+  /** Ends the rig like `close`, but first lets the task supervisor remove the cgroups of its tasks. */
   async stop(): Promise<void> {
     const supervisor = this.supervisorPid();
     process.kill(supervisor, 'SIGTERM');
@@ -172,7 +175,7 @@ export class AgentRig {
     if (message.kind === 'connect') {
       const { link, address, registration } = message;
       const tell = (order: ToAgent): void => {
-        // An agent that was killed may not have been noticed yet: what it is told is lost, as on a broken stream.
+        // The agent may have been killed a moment ago. The message is then lost, as on a broken stream.
         if (agent.connected) agent.send(order, () => undefined);
       };
       const connection: Connection = {

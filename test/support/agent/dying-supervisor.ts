@@ -7,8 +7,8 @@ import { lifelineFd } from '../../../lib/agent/common/lifeline.js';
 import { agentDirectory } from '../../../lib/agent/common/names.js';
 
 /**
- * A task supervisor that is killed at the start of a task whose id is `dies-before-spawn` or `dies-after-spawn`:
- * between the synced intent and the process, or between the process and its record.
+ * Spawns tasks for a task supervisor that kills itself at a chosen point. For the task `dies-before-spawn`, that is
+ * after the intent is synced. For `dies-after-spawn`, it is before the new process is recorded.
  */
 const spawn: SpawnTask = (order, events, piping) => {
   if (order.taskId === 'dies-before-spawn') process.kill(process.pid, 'SIGKILL');
@@ -18,7 +18,7 @@ const spawn: SpawnTask = (order, events, piping) => {
       ...events,
       onStarted: (pid) => {
         if (order.taskId === 'dies-after-spawn') {
-          // Its process must have got to work, or there would be nothing to find.
+          // Wait until the task's process runs, so that the next supervisor has something to find.
           while (!fs.existsSync(path.join(order.sandbox, 'ready'))) continue;
           process.kill(process.pid, 'SIGKILL');
         }

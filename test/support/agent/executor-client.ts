@@ -27,9 +27,9 @@ export function statusOf(
   return { task_id: { value: taskId }, state, source: 'SOURCE_EXECUTOR', uuid: randomBytes(16), ...more };
 }
 
-/** Calls the executor API with what an executor finds in its environment. */
+/** A client of the executor API, configured from an executor's environment variables. */
 export class ExecutorClient {
-  /** Of the latest subscription. */
+  /** The events of the latest subscription. */
   events: executor.Event[] = [];
   stream: IncomingMessage | undefined;
   private readonly env: Readonly<Record<string, string>>;
@@ -44,7 +44,7 @@ export class ExecutorClient {
     return this.events.map(({ type }) => type);
   }
 
-  /** Resolves at the first event. */
+  /** Subscribes, and resolves when the first event has arrived. */
   async subscribe(subscribe: executor.CallSubscribe = {}): Promise<void> {
     const response = await this.post({ type: 'SUBSCRIBE', subscribe });
     if (response.statusCode !== 200) throw new Error(`${response.statusCode}: ${await text(response)}`);

@@ -14,7 +14,7 @@ import { ExecutorClient, statusOf } from './executor-client.js';
 import { launch, statesOf, type LaunchOptions } from './launches.js';
 
 export const LIMIT_MS = 10_000;
-/** Timers of at least this length, which are those of executors, run only when the test advances `time`. */
+/** Timers of at least this length, such as those of executors, fire only when the test advances `time`. */
 const LONG_MS = 2000;
 
 /** An executor that has subscribed and has its first task. */
@@ -58,7 +58,7 @@ export class ExecutorHarness extends AgentHarness {
     return launch(this.master, taskId, { ...options, task: { executor: info, ...options.task } });
   }
 
-  /** Launches a task on the run that `first` began. */
+  /** Launches another task on the executor process that `first` started. */
   launchBeside(first: LaunchOrder, taskId: string): LaunchOrder {
     const { executorId, revision } = first.executor!;
     return this.launch(taskId, { executor_id: { value: executorId } }, { executorRevision: revision });

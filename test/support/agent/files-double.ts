@@ -7,12 +7,12 @@ const { readFile, writeFile } = filesService.methods;
 
 type Request = api.ReadFileRequest | api.WriteFileRequest;
 
-/** The masters' store of files as an agent knows it. Requests and replies are encoded, so that they can cross processes. */
+/** A test double of the masters' file store. Requests and replies are encoded, so that they can cross processes. */
 export class FilesDouble {
   readonly stored: Map<string, Buffer> = new Map();
   readonly reads: api.ReadFileRequest[] = [];
   readonly writes: api.WriteFileRequest[] = [];
-  /** May delay a call, or refuse it with a code. */
+  /** Runs before each call. A test can replace it to delay the call, or to refuse it with an error code. */
   intercept: (request: Request) => ErrorCode | undefined | Promise<ErrorCode | undefined> = () => undefined;
   private readonly partial: Map<string, Buffer> = new Map();
 

@@ -26,9 +26,9 @@ export interface LaunchOptions {
   readonly group?: string;
   readonly frameworkId?: FrameworkId;
   readonly reportStarting?: boolean;
-  /** Makes it a service's task. */
+  /** The restart policy. If set, the task is launched as a service's task. */
   readonly restart?: Partial<RestartPolicy>;
-  /** Default: the revision of this launch, which begins a new run. */
+  /** Identifies the run of the executor. The default is this launch's revision, which begins a new run. */
   readonly executorRevision?: number;
 }
 
@@ -66,7 +66,7 @@ export function launch(master: MasterDouble, taskId: string, options: LaunchOpti
   return order;
 }
 
-/** The states that one launch has reported, without repeats. */
+/** Returns the states that one launch has reported, without repeats. */
 export function statesOf(master: MasterDouble, { task }: LaunchOrder): string[] {
   const updates = master
     .updatesOf(task)

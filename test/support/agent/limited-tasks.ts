@@ -28,7 +28,7 @@ export async function ending(rig: AgentRig, { task }: LaunchOrder): Promise<Stat
   return rig.master.lastOf(task)!;
 }
 
-/** Waits for the update that says that the task's process has ended `count` times, and is down or runs again. */
+/** Waits for the status update with this restart `count`. `down` says whether the process is down or runs again. */
 export function restarted(
   rig: AgentRig,
   { task }: LaunchOrder,
@@ -62,5 +62,8 @@ export async function written(rig: AgentRig, id: string, file = 'stdout'): Promi
   return rig.read(id, file).trim();
 }
 
-/** Like `redis-server --daemonize yes`: a new session, no parent, and nothing left of its environment. */
+/**
+ * A command that daemonizes like `redis-server --daemonize yes`: with a new session, no parent and an empty
+ * environment.
+ */
 export const DAEMON = `(env -i setsid /bin/sh -c 'echo $$ > pid; exec /bin/sleep 600' &)`;

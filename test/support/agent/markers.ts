@@ -3,7 +3,10 @@ import path from 'node:path';
 
 export const MARKER_TEXT = 'outside the tree';
 
-/** Makes a directory with marker files, and returns a function that describes all that could change about it. */
+/**
+ * Creates a directory with marker files. Returns a function that lists their metadata, so that a test can detect
+ * changes.
+ */
 export function markedDirectory(directory: string, names: readonly string[]): () => string[] {
   for (const name of names) {
     fs.mkdirSync(path.dirname(path.join(directory, name)), { recursive: true });

@@ -28,15 +28,15 @@ type ExecutorExit = Extract<AgentMessage, { kind: 'executor-exit' }>;
 type Answer = (registration: AgentRegistration) => MasterMessage | undefined;
 
 /**
- * The masters as an agent knows them: answers registrations, launches and kills, and commits the updates it gets
- * (unless told not to), with a revision that grows.
+ * A test double of the masters for one agent. It answers registrations and sends launches and kills. While `commits` is
+ * true, it commits each status update with a rising revision.
  */
 export class MasterDouble {
   readonly connections: Connection[] = [];
-  /** Everything received, repeats included. */
+  /** All status updates received, including repeats. */
   readonly received: StatusUpdate[] = [];
   readonly messages: ExecutorMessage[] = [];
-  /** Repeats included. */
+  /** All reports of executors' exits, including repeats. */
   readonly exits: ExecutorExit[] = [];
   readonly files: FilesDouble = new FilesDouble();
   heartbeats = 0;
@@ -44,7 +44,7 @@ export class MasterDouble {
   commits = true;
   unknownTasks: TaskRef[] = [];
   answer: Answer = () => this.registered();
-  /** Uuids of committed updates. */
+  /** The uuids of the committed status updates. */
   private readonly committed = new Set<string>();
   onReceived: (update: StatusUpdate) => void = () => {};
 
@@ -100,7 +100,7 @@ export class MasterDouble {
     });
   }
 
-  /** The cluster has no logins, no uploads and nothing to move. Long polls stay open. */
+  /** Answers an agent's question as a cluster with no logins, no uploads and nothing to move. Long polls get no answer. */
   private asked(connection: Connection, { id, question }: AgentQuestion): void {
     const nothing = new Uint8Array(0);
     if (question.kind === 'registry' || question.kind === 'shutdown' || question.kind === 'upload')
@@ -128,7 +128,7 @@ export class MasterDouble {
     this.connection?.deliver({ kind: 'kill', frameworkId, taskId, ...grace, revision: ++this.revision });
   }
 
-  /** Updates of a task without repeats, in the order of their first arrival. */
+  /** Returns a task's status updates without repeats, in the order of their first arrival. */
   updatesOf(ref: TaskRef): StatusUpdate[] {
     const seen = new Set<string>();
     return this.received.filter(({ frameworkId, taskId, uuid }) => {

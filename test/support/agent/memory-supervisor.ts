@@ -66,7 +66,7 @@ export class MemorySupervisor implements Supervisor {
     this.end(ref, { kind: 'exited', exit: { exitCode, atMs: 1 }, killed });
   }
 
-  /** Its record of a task disappears. */
+  /** Drops the supervisor's record of a task, without telling the agent. */
   lose(ref: TaskRef): void {
     this.held.delete(taskKey(ref));
   }

@@ -19,7 +19,7 @@ const RETRY_MS = 50;
 const { MESOS_AGENT_ENDPOINT, MESOS_FRAMEWORK_ID, MESOS_EXECUTOR_ID } = process.env;
 const unacknowledgedTasks = new Map<string, object>();
 const unacknowledgedUpdates = new Map<string, object>();
-/** Finishes when the agent is away, so that its update has to wait for the next subscription. */
+/** A task that finishes while the agent is down, so that its update has to wait for the next subscription. */
 let finishesAlone: Id | undefined;
 
 function post(call: object): ClientRequest {

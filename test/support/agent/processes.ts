@@ -1,6 +1,6 @@
 import fs from 'node:fs';
 
-/** Whether a process runs; a zombie does not. */
+/** Returns whether a process is running. A zombie does not count. */
 export function isRunning(pid: number): boolean {
   if (!fs.existsSync('/proc/self')) return answersSignals(pid);
   try {
@@ -20,7 +20,7 @@ function answersSignals(pid: number): boolean {
   }
 }
 
-/** Live processes that mention `text` in their environment or command line; none where there is no /proc. */
+/** Returns the live processes with `text` in their environment or command line. Without /proc, the list is empty. */
 export function processesMentioning(text: string): number[] {
   if (!fs.existsSync('/proc/self')) return [];
   return fs
@@ -48,7 +48,7 @@ export function killEverythingOf(directory: string): void {
       try {
         process.kill(pid, 'SIGKILL');
       } catch {
-        // Gone meanwhile.
+        // The process has exited meanwhile.
       }
     }
   }

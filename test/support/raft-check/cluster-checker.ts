@@ -9,7 +9,7 @@ import { GroupHistory } from './history.js';
 import { checkConfigurationRule, followLog, readWholeLog } from './log-mirror.js';
 import { holds, newObserver, preVoteKey, type DurableView, type Observer } from './observer.js';
 
-/** What a node was just given. `other`: a proposal, a report of the host, `ready()`. */
+/** The input that a Raft node has just handled. `other` is a proposal, a report of the host, or `ready()`. */
 export type Cause =
   | { readonly type: 'message'; readonly message: RaftMessage }
   | { readonly type: 'tick' }
@@ -33,7 +33,7 @@ export class ClusterChecker {
     return this.history.lastCommitted;
   }
 
-  /** A node was constructed from `durable`. Call before its first input. */
+  /** Reports that a node was constructed from `durable`. Call it before the node's first input. */
   started(node: RaftNodeView, durable: DurableView): void {
     const observer = this.observers.get(node.id) ?? newObserver(node.id, durable);
     this.observers.set(node.id, observer);
@@ -54,22 +54,22 @@ export class ClusterChecker {
     this.check(observer, node, { type: 'other' });
   }
 
-  /** The node crashed or stopped: only what is durable remains. */
+  /** Reports that a node has crashed or stopped, so that only its durable state remains. */
   stopped(id: NodeId): void {
     this.observer(id).view = null;
   }
 
-  /** The disk of `id` was damaged within what the fault plan allows: its durable promises no longer count. */
+  /** Reports that a node's disk was damaged as the fault plan allows. Its promises of durability are no longer checked. */
   damaged(id: NodeId): void {
     this.observer(id).damaged = true;
   }
 
-  /** The disk of `id` holds all it promised again. */
+  /** Reports that a node's disk again holds all that the node has promised. */
   repaired(id: NodeId): void {
     this.observer(id).damaged = false;
   }
 
-  /** After every input, and after every `ready()`. */
+  /** Checks a node's state. Call it after every input, and after every `ready()`. */
   stepped(id: NodeId, cause: Cause): void {
     const observer = this.observer(id);
     this.check(
@@ -79,13 +79,13 @@ export class ClusterChecker {
     );
   }
 
-  /** Before any of `messages`, as taken from a `Ready`, is delivered; durable state is as of now. */
+  /** Checks the messages of a `Ready` against the node's durable state. Call it before any of them is delivered. */
   emitted(id: NodeId, messages: readonly RaftMessage[]): void {
     const observer = this.observer(id);
     for (const message of messages) checkEmitted(observer, message, this.history);
   }
 
-  /** After the write was completed and reported by `persisted()`. */
+  /** Checks a node's durable state. Call it after a write has completed and was reported to the node with `persisted()`. */
   persisted(id: NodeId): void {
     const observer = this.observer(id);
     const view = must(observer.view, () => `${id} is down`);
@@ -103,7 +103,7 @@ export class ClusterChecker {
     this.check(observer, view, { type: 'other' });
   }
 
-  /** Entry by entry, as the state machine takes them. */
+  /** Reports that a node's state machine has applied an entry. Call it for each entry, in order. */
   applied(id: NodeId, entry: LogEntry): void {
     const observer = this.observer(id);
     assert(
@@ -114,7 +114,7 @@ export class ClusterChecker {
     this.history.applied(id, entry);
   }
 
-  /** The state machine was replaced by a snapshot that ends at `index`. */
+  /** Reports that a node's state machine was replaced by a snapshot that ends at `index`. */
   installed(id: NodeId, index: LogIndex): void {
     const observer = this.observer(id);
     assert(
@@ -124,12 +124,15 @@ export class ClusterChecker {
     observer.applied = index;
   }
 
-  /** Digest of the state of `id` after it applied `index`. */
+  /** Reports the digest of a node's state after it has applied `index`, and checks that all nodes agree on it. */
   digest(id: NodeId, index: LogIndex, digest: string): void {
     this.history.digest(id, index, digest);
   }
 
-  /** S9, costly, for the end of a run: the last committed entry is durable on a quorum of `view`'s configuration. */
+  /**
+   * Checks that the last committed entry is durable on a quorum of `view`'s configuration (S9). It is costly, so call
+   * it at the end of a run.
+   */
   checkDurability(view: RaftNodeView): void {
     const index = this.history.lastCommitted;
     const term = this.history.committedTerm(index) ?? 0;
@@ -154,7 +157,7 @@ export class ClusterChecker {
     remember(observer, view);
   }
 
-  /** S8, S9, S12. */
+  /** Checks that the commit index never falls, and that each newly committed entry is valid (S8, S9, S12). */
   private checkCommit(observer: Observer, view: RaftNodeView): void {
     if (view.commit === observer.commit) return;
     const { id, commit } = view;
@@ -167,10 +170,13 @@ export class ClusterChecker {
     if (isNew) this.checkFirstCommit(observer, view);
   }
 
-  /** S8: the first to commit is a leader, by an entry of its own term that a quorum holds durably. */
+  /**
+   * Checks that the first node to commit an entry is a leader, with an entry of its own term that is durable on a
+   * quorum (S8).
+   */
   private checkFirstCommit(observer: Observer, view: RaftNodeView): void {
     const { id, commit, term } = view;
-    // A leader that commits its own removal has stepped down by the time we look.
+    // A leader that commits its own removal has already stepped down when this check runs.
     const led = view.role === 'leader' || (observer.role === 'leader' && observer.term === term);
     assert(led, () => `S8 ${id}, a ${view.role}, is the first to commit ${commit}`);
     const entryTerm = view.termAt(commit);
@@ -201,12 +207,12 @@ export class ClusterChecker {
       () => `S18 ${id} still leads although a configuration without it is committed`,
     );
     this.checkMatch(observer, view);
-    // A peer that left and came back is given an election timeout again.
+    // Forget removed peers, so that one that returns gets a new election timeout.
     for (const peer of observer.heard.keys()) if (!isMember(configuration, peer)) observer.heard.delete(peer);
     if (cause.type === 'tick') checkQuorumHeard(observer, view);
   }
 
-  /** S1, S7. */
+  /** Checks that a new leader is the only one of its term, and has all committed entries (S1, S7). */
   private checkElected(observer: Observer, view: RaftNodeView): void {
     const { id, term } = view;
     this.history.led(id, term);
@@ -221,7 +227,7 @@ export class ClusterChecker {
     observer.match.clear();
   }
 
-  /** S15: what the leader counts as held by a peer is there, unless a later leader has taken over since. */
+  /** Checks that each peer durably holds the leader's match index for it, unless the peer is in a later term (S15). */
   private checkMatch(observer: Observer, view: RaftNodeView): void {
     for (const peer of view.matches()) {
       if (peer.match <= (observer.match.get(peer.id) ?? 0)) continue;
@@ -248,7 +254,7 @@ function restart(observer: Observer, node: RaftNodeView): void {
   observer.match.clear();
 }
 
-/** S3, S4. */
+/** Checks that a node's term never falls, and that its vote does not change within a term (S3, S4). */
 function checkTermAndVote(observer: Observer, view: RaftNodeView): void {
   const { id, term, vote } = view;
   assert(term >= observer.term, () => `S3 ${id}: term falls from ${observer.term} to ${term}`);
@@ -258,7 +264,7 @@ function checkTermAndVote(observer: Observer, view: RaftNodeView): void {
   );
 }
 
-/** S19, and what S20 counts. */
+/** Checks that a pre-vote request changes no state (S19), and records when each peer was heard (for S20). */
 function noteMessage(observer: Observer, view: RaftNodeView, message: RaftMessage): void {
   if (message.term === view.term) observer.heard.set(message.from, observer.ticks);
   if (message.type !== 'vote' || !message.pre) return;
@@ -274,7 +280,7 @@ function noteMessage(observer: Observer, view: RaftNodeView, message: RaftMessag
   if (complete && !leaderHeard) observer.grantable.add(preVoteKey(message.from, message.term));
 }
 
-/** S20: nobody leads longer than an election timeout and a tick without hearing a quorum. */
+/** Checks that no leader goes longer than an election timeout and a tick without hearing from a quorum (S20). */
 function checkQuorumHeard(observer: Observer, view: RaftNodeView): void {
   const limit = view.electionTicks + 1;
   const heard = hasQuorum(view.configuration, (id) => {

@@ -3,7 +3,7 @@ import type { AppendReply, RaftMessage, VoteReply, VoteRequest } from '../../../
 import type { GroupHistory } from './history.js';
 import { preVoteKey, type Observer } from './observer.js';
 
-/** S2, S3, S13, S19: whatever a message promises is durable at the moment it leaves. */
+/** Checks that whatever a message promises is durable at the moment when it is sent (S2, S3, S13, S19). */
 export function checkEmitted(observer: Observer, message: RaftMessage, history: GroupHistory): void {
   switch (message.type) {
     case 'vote':

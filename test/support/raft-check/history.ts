@@ -3,20 +3,20 @@ import { decodeConfiguration } from '../../../lib/consensus/raft/configuration-c
 import { isJoint, sameNodes } from '../../../lib/consensus/raft/membership.js';
 import type { Configuration, LogEntry, LogIndex, Term } from '../../../lib/consensus/raft/types.js';
 
-/** One entry as the group ever held it. */
+/** An entry that some node of the group has held. */
 interface KnownEntry {
   readonly fingerprint: number;
-  /** Null when the entry before it was compacted at the node that showed it. */
+  /** The term of the previous entry, or null if the node that showed this entry had compacted that one. */
   prevTerm: Term | null;
 }
 
 interface Committed {
   readonly term: Term;
-  /** Term of the leader that first committed it. */
+  /** The term of the leader that first committed the entry. */
   readonly byTerm: Term;
 }
 
-/** What the group as a whole has ever done: no node knows it, every node must agree with it. */
+/** The history of the whole Raft group, which no single node knows. Every node's state must agree with it. */
 export class GroupHistory {
   private readonly leaders = new Map<Term, NodeId>();
   private readonly votes = new Map<string, NodeId>();
@@ -30,14 +30,14 @@ export class GroupHistory {
     return this.highest;
   }
 
-  /** S1: at most one leader a term, over all restarts. */
+  /** Records a leader, and checks that each term has at most one, across all restarts (S1). */
   led(id: NodeId, term: Term): void {
     const known = this.leaders.get(term) ?? id;
     assert(known === id, () => `S1 election safety: ${known} and ${id} both led term ${term}`);
     this.leaders.set(term, id);
   }
 
-  /** S2: all grants of `voter` in a term name one candidate. */
+  /** Records a vote, and checks that the voter grants all its votes in a term to one candidate (S2). */
   granted(voter: NodeId, term: Term, candidate: NodeId): void {
     const key = `${voter} ${term}`;
     const known = this.votes.get(key) ?? candidate;
@@ -49,8 +49,8 @@ export class GroupHistory {
   }
 
   /**
-   * S6: entries with equal index and term are equal, and so are the ones before them; by induction one step
-   * back is enough. True when the entry was never seen before.
+   * Records an entry and checks log matching (S6): entries with equal index and term are equal, and so are their
+   * predecessors. By induction, one step back is enough. Returns true if the entry is new.
    */
   saw(entry: LogEntry, prevTerm: Term | null): boolean {
     const terms = this.entries.get(entry.index) ?? new Map<Term, KnownEntry>();
@@ -71,7 +71,10 @@ export class GroupHistory {
     return false;
   }
 
-  /** S9: what was committed once stays. Returns true if the index was not known to be committed before. */
+  /**
+   * Records a commit, and checks that a committed entry never changes (S9). Returns true if the index is newly
+   * committed.
+   */
   commit(id: NodeId, index: LogIndex, term: Term, byTerm: Term): boolean {
     const known = this.committed.get(index);
     if (known !== undefined) {
@@ -90,14 +93,14 @@ export class GroupHistory {
     return this.committed.get(index)?.term ?? null;
   }
 
-  /** The highest index committed by a leader of a term below `term`: its later leaders must hold it (S7). */
+  /** Returns the highest index that was committed in a term below `term`. The leader of `term` must hold it (S7). */
   lastCommittedBefore(term: Term): LogIndex {
     let index = this.highest;
     while (index > 0 && (this.committed.get(index)?.byTerm ?? 0) >= term) index--;
     return index;
   }
 
-  /** S10: what is applied at an index is the same everywhere. */
+  /** Checks that a node applies the entry that was committed at its index (S10). */
   applied(id: NodeId, entry: LogEntry): void {
     const term = this.committedTerm(entry.index);
     assert(
@@ -111,7 +114,7 @@ export class GroupHistory {
     );
   }
 
-  /** S10: after applying `index`, all states are alike. */
+  /** Checks that all nodes have the same state after applying `index` (S10). */
   digest(id: NodeId, index: LogIndex, digest: string): void {
     const known = this.digests.get(index) ?? digest;
     assert(known === digest, () => `S10 ${id} differs after ${index}: ${digest}, others have ${known}`);
@@ -123,7 +126,7 @@ function fingerprintOf(entry: LogEntry): number {
   return crc32c(entry.data, entry.kind.length);
 }
 
-/** S17: consecutive configurations share quorums (thesis §4.3). */
+/** Checks that the quorums of consecutive configurations overlap (S17; Raft thesis, §4.3). */
 export function checkStep(previous: Configuration, entry: LogEntry): void {
   const next = decodeConfiguration(entry.data);
   const allowed = isJoint(previous)

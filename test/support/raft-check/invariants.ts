@@ -3,15 +3,15 @@ import type { PeerProgress } from '../../../lib/consensus/raft/types.js';
 import type { RaftNodeView } from '../../../lib/consensus/raft/view.js';
 
 /**
- * Relations that hold at one node after every input, whatever the others do. The names S11 and so on are used
- * by the cluster checks too; each names one property of the protocol.
+ * Checks the invariants of one node, which hold after every input whatever the others do. Labels such as S11, which the
+ * cluster's checks use too, each name one property of the protocol.
  */
 export function checkNode(node: RaftNodeView): void {
   checkOrder(node);
   if (node.role === 'leader') checkLeader(node);
 }
 
-/** S11: applied ≤ handed out ≤ commit ≤ last; stable ≤ last; terms never fall along the log or exceed ours. */
+/** Checks that applied ≤ handed out ≤ commit ≤ last, stable ≤ last, and the last entry's term ≤ the node's term (S11). */
 function checkOrder(node: RaftNodeView): void {
   const { id, applied, handedOut, commit, lastIndex, stableIndex } = node;
   assert(
@@ -45,7 +45,8 @@ function checkLeader(node: RaftNodeView): void {
       () => `S16 in flight while not streaming: ${progressOf(node, peer)}`,
     );
   }
-  // Changes inherited from earlier leaders may be committed without this one knowing it yet.
+  // Count pending changes only after the leader's first commit, since inherited ones may be committed without its
+  // knowing.
   const settled = node.commit >= (node.leadingFrom ?? 0);
   assert(
     !settled || node.uncommittedConfigurations <= 1,

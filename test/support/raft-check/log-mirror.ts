@@ -6,15 +6,15 @@ import type { RaftNodeView } from '../../../lib/consensus/raft/view.js';
 import { checkStep, type GroupHistory } from './history.js';
 import type { Observer } from './observer.js';
 
-/** Takes in the log of a node that just started. */
+/** Records the whole log of a node that has just started. */
 export function readWholeLog(observer: Observer, view: RaftNodeView, history: GroupHistory): void {
   startFromBase(observer, view);
   for (let index = view.firstIndex; index <= view.lastIndex; index++) see(observer, view, history, index);
 }
 
 /**
- * Compares the log with the last look at it and takes in what is new: S5, S6, S9. Walks back only as far as
- * the log changed, since equal terms at an index mean equal logs below it (S6).
+ * Checks and records what has changed in a node's log since the last call (S5, S6, S9). It walks back only as far as
+ * the log has changed, since equal terms at an index mean equal logs below it.
  */
 export function followLog(observer: Observer, view: RaftNodeView, history: GroupHistory): void {
   if (view.baseIndex() > observer.commit) startFromBase(observer, view);
@@ -42,7 +42,7 @@ function checkTruncation(observer: Observer, view: RaftNodeView, from: LogIndex)
   assert(from > observer.commit, () => `S9 ${id} truncates from ${from}, committed is ${observer.commit}`);
 }
 
-/** Nothing is known of the log but its base: at a start, and when a snapshot (above the commit index) replaced it. */
+/** Forgets all of a node's log but its base. This happens at a start, and when a snapshot has replaced the log. */
 function startFromBase(observer: Observer, view: RaftNodeView): void {
   observer.terms = [];
   observer.configurations = [{ index: view.baseIndex(), configuration: view.baseConfiguration() }];
@@ -57,7 +57,7 @@ function see(observer: Observer, view: RaftNodeView, history: GroupHistory, inde
   observer.configurations.push({ index, configuration: decodeConfiguration(entry.data) });
 }
 
-/** S17: the leader that begins a change has committed in its own term, and quorums overlap. */
+/** Checks that quorums overlap in a configuration change, and that its leader has committed in its own term (S17). */
 function checkChange(observer: Observer, view: RaftNodeView, index: LogIndex): void {
   const entry = view.entryAt(index);
   checkStep(observer.configurations.at(-1)!.configuration, entry);
@@ -68,7 +68,7 @@ function checkChange(observer: Observer, view: RaftNodeView, index: LogIndex): v
   );
 }
 
-/** S17: in force is the last configuration of the log, else that of the snapshot below it. */
+/** Checks that a node uses the last configuration in its log, or else that of its snapshot (S17). */
 export function checkConfigurationRule(observer: Observer, view: RaftNodeView): void {
   const expected = observer.configurations.at(-1)!;
   if (view.configuration === expected.configuration) return;
@@ -78,6 +78,6 @@ export function checkConfigurationRule(observer: Observer, view: RaftNodeView): 
       `S17 ${view.id} acts by ${JSON.stringify(view.configuration)}, ` +
       `but entry ${expected.index} says ${JSON.stringify(expected.configuration)}`,
   );
-  // Configurations never change: this one need not be compared again.
+  // Keep the node's own object. Configurations are immutable, so the next check only has to compare references.
   observer.configurations.splice(-1, 1, { index: expected.index, configuration: view.configuration });
 }

@@ -9,18 +9,18 @@ import type {
 } from '../../../lib/consensus/raft/types.js';
 import type { RaftNodeView } from '../../../lib/consensus/raft/view.js';
 
-/** What survives a crash of one node; always current, also while the node is down. */
+/** The state of a node that survives a crash. It is always current, even while the node is down. */
 export interface DurableView extends LogReader {
   readonly hardState: HardState;
 }
 
-/** What the checker remembers of one node between two looks at it. */
+/** What the checker remembers of one node between two checks. */
 export interface Observer {
   readonly id: NodeId;
   durable: DurableView;
-  /** Null while the node is down. */
+  /** The running node, or null while it is down. */
   view: RaftNodeView | null;
-  /** Its disk was damaged: it may miss what it once promised to keep. */
+  /** Whether the node's disk was damaged, so that it may lack what it has promised to keep. */
   damaged: boolean;
 
   role: RaftRole;
@@ -29,17 +29,17 @@ export interface Observer {
   commit: LogIndex;
   applied: LogIndex;
   electionElapsed: number;
-  /** Term of each entry, by index; holes where the log was compacted. */
+  /** The term of each entry, by index, with holes where the log was compacted. */
   terms: Term[];
-  /** Configurations of the log, ascending; the first may be the base's. */
+  /** The configurations in the log, by ascending index. The first may be that of the log's base. */
   configurations: { readonly index: LogIndex; readonly configuration: Configuration }[];
-  /** Highest term of a vote or acknowledgement that left this node. */
+  /** The highest term of a vote or acknowledgement that this node has sent. */
   promisedTerm: Term;
 
-  /** Ticks of this node's clock, and when its leader incarnation last heard each peer. */
+  /** `ticks` counts this node's ticks as leader, and `heard` has the tick at which it last heard from each peer. */
   ticks: number;
   heard: Map<NodeId, number>;
-  /** Pre-vote requests that could be granted when they arrived, as `preVoteKey`. */
+  /** The `preVoteKey` of each pre-vote request that could be granted when it arrived. */
   grantable: Set<string>;
   match: Map<NodeId, LogIndex>;
 }
@@ -66,7 +66,10 @@ export function newObserver(id: NodeId, durable: DurableView): Observer {
   };
 }
 
-/** Whether `index` of `term` is durable there, as an entry or under a snapshot. */
+/**
+ * Returns whether a node durably holds this entry, in its log or its snapshot. A node with a damaged disk always
+ * counts.
+ */
 export function holds(observer: Observer | undefined, index: LogIndex, term: Term): boolean {
   if (observer === undefined) return false;
   const { durable } = observer;

@@ -5,7 +5,7 @@ interface Entry {
   readonly reason: string;
 }
 
-/** What a page says below each third-level heading: the name of a test or suite, and why it may be skipped. */
+/** Parses the page of allowed skips. Each third-level heading names a test or suite, and its text gives the reason. */
 function entriesOf(page: string): Entry[] {
   return page
     .split(/^### /m)
@@ -18,8 +18,8 @@ function entriesOf(page: string): Entry[] {
 }
 
 /**
- * What is wrong between the page that allows skips and the tests that ran; empty when nothing is.
- * A `partial` run left some tests out, so an entry may name a test that it did not reach.
+ * Returns the mismatches between the page of allowed skips and the tests that ran. A `partial` run left some tests out,
+ * so an entry may then name a test that did not run.
  */
 export function checkSkips(page: string, ran: readonly RanTest[], partial = false): string[] {
   if (ran.length === 0) return ['no test was reported: the run did not go through the reporter'];
@@ -40,7 +40,7 @@ export function checkSkips(page: string, ran: readonly RanTest[], partial = fals
   ];
 }
 
-/** An entry may name a suite: it holds for each of its tests. */
+/** Returns whether an entry covers a test. An entry that names a suite covers all its tests. */
 function holdsFor(entry: Entry, test: string): boolean {
   return test === entry.name || test.startsWith(nameOf([entry.name, '']));
 }

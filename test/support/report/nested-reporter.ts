@@ -1,7 +1,10 @@
 import Mocha from 'mocha';
 import { recordTests } from './record.js';
 
-/** For a suite that runs inside one test: it prints each title, and records the tests in the outer run's TEST_REPORT. */
+/**
+ * The reporter for a suite that runs inside one test. It prints each title, and records the tests in the outer
+ * TEST_REPORT.
+ */
 export default class NestedReporter extends Mocha.reporters.Spec {
   constructor(runner: Mocha.Runner, options: Mocha.MochaOptions) {
     super(runner, options);

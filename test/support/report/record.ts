@@ -1,13 +1,13 @@
 import { appendFileSync, openSync } from 'node:fs';
 import Mocha from 'mocha';
 
-/** One test of a run as the runner named it, from the outermost suite inwards, and whether it was skipped. */
+/** One test of a run: its titles from the outermost suite inwards, and whether it was skipped. */
 export interface RanTest {
   readonly titles: readonly string[];
   readonly skipped: boolean;
 }
 
-/** One name for a test wherever people write it. */
+/** Returns a test's full name, as test/SKIPS.md writes it. */
 export function nameOf(titles: readonly string[]): string {
   return titles.join(' › ');
 }
@@ -15,11 +15,11 @@ export function nameOf(titles: readonly string[]): string {
 const { EVENT_TEST_END, EVENT_TEST_PENDING } = Mocha.Runner.constants;
 
 /**
- * Appends a JSON line per test to the file: what really ran, and what was skipped in whatever way (`skip`, no
- * body, a hook that skips). At once, so that a run that crashes has reported what it did.
+ * Appends a JSON line to the file for each test that ran or was skipped in any way (`skip`, no body, or a hook). Each
+ * line is written at once, so that a run that crashes still has a report.
  */
 export function recordTests(runner: Mocha.Runner, file: string, parallel = false): void {
-  // A nested suite may mount another file system over the report's directory.
+  // Open the file only once, because a nested suite may mount another file system over its directory.
   const descriptor = openSync(file, 'a');
   let lastMs = performance.now();
   const record = (test: Mocha.Test, skipped: boolean): void => {
@@ -32,7 +32,7 @@ export function recordTests(runner: Mocha.Runner, file: string, parallel = false
     appendFileSync(descriptor, `${JSON.stringify({ ...line, failed, file: test.file, ms })}\n`);
   };
   runner.on(EVENT_TEST_PENDING, (test) => record(test, true));
-  // Follows a skipped test, too.
+  // This event also fires for a skipped test, which is already recorded.
   runner.on(EVENT_TEST_END, (test) => {
     if (!test.isPending()) record(test, false);
   });

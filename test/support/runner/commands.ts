@@ -16,11 +16,11 @@ export const PROGRAMS: Readonly<Record<string, readonly string[]>> = {
 };
 
 interface DirectorySettings {
-  /** For each test. The default is in test/mocha.cjs. */
+  /** The time limit for each test. The default is in test/mocha.cjs. */
   readonly timeoutMinutes?: number;
-  /** A command that runs Mocha. */
+  /** A command to put before Mocha's command line. */
   readonly wrapper?: readonly string[];
-  /** A test that fails leaves the cluster broken for the later ones. */
+  /** Stops at the first failure, since a failed test leaves the cluster broken for the later ones. */
   readonly bail?: true;
 }
 
@@ -41,11 +41,14 @@ const SETTINGS: Readonly<Record<string, DirectorySettings>> = {
   'compat/zookeeper': { timeoutMinutes: 5 },
 };
 
-/** Its tests run one at a time, each in a network namespace, after a download of the package's software. */
+/**
+ * The directory of the catalogue's tests. They run one at a time in a network namespace, after a download of the
+ * software.
+ */
 const CATALOG = 'compat/catalog';
 const QUICK = 'quick';
 
-/** Files with the same key run in one Mocha. */
+/** Returns a file's batch. The files of one batch run in one Mocha command. */
 function batchKey({ name, tags }: TestFile): string {
   if (NODE_ONLY.some((directory) => isAtOrBelow(name, directory)))
     return tags.includes('slow') ? 'slow' : QUICK;
@@ -69,7 +72,10 @@ function batchCommand(key: string, files: readonly TestFile[], flags: readonly s
   ];
 }
 
-/** Names come first. Of the flags after them, all but --tag, --without and --share are Mocha's. */
+/**
+ * Returns the commands for the arguments of `npm test`. Names come first, and all flags but --tag, --without and
+ * --share go to Mocha.
+ */
 export function testCommands(files: readonly TestFile[], args: readonly string[]): string[][] {
   if (Object.hasOwn(PROGRAMS, args[0] ?? '')) return [[...PROGRAMS[args[0]!]!, ...args.slice(1)]];
   const firstFlag = args.findIndex((one) => one.startsWith('-'));

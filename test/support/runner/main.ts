@@ -13,7 +13,7 @@ function main(args: readonly string[]): number {
   }
   let isInterrupted = false;
   let exitCode = 0;
-  // Ctrl-C reaches the command too, which may still have to clean up.
+  // Ignore Ctrl-C here. It reaches the running command too, which may still have to clean up.
   process.on('SIGINT', () => {});
   const wrapper = ownUserRecords();
   for (const command of testCommands(files, args)) {

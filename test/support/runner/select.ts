@@ -15,11 +15,11 @@ export interface TestFile {
 }
 
 export interface Selection {
-  /** Directories or files. The end of a path is enough. */
+  /** The directories or files to run. The end of a path is enough. */
   readonly names: readonly string[];
   readonly tag?: string | undefined;
   readonly without?: string | undefined;
-  /** `K/N`: only every Nth file, from the Kth on. */
+  /** With `K/N`, only every Nth file is run, from the Kth on. */
   readonly share?: string | undefined;
 }
 
@@ -47,8 +47,8 @@ export function isAtOrBelow(name: string, directory: string): boolean {
 }
 
 /**
- * The directory or file whose path ends in `given`. Of several, the one nearest to test/ wins, and a directory wins
- * over a file.
+ * Returns the directory or file whose path ends in `given`. Of several, the one nearest to test/ wins, and then a
+ * directory.
  */
 function resolveName(files: readonly TestFile[], given: string): string {
   const wanted = given.replace(/^(?:dist\/)?test\//, '').replace(/(?:\.test\.[jt]s|\/)$/, '');
@@ -77,7 +77,10 @@ function shareOf<T>(all: readonly T[], share: string): T[] {
   return all.filter((_, i) => i % n === k - 1);
 }
 
-/** Without names, the tests that need only Node. Without names and tags, only the quick ones among those. */
+/**
+ * Returns the selected files. Without names, it selects the tests that need only Node; without a tag too, only the
+ * quick ones.
+ */
 export function selectFiles(files: readonly TestFile[], selection: Selection): TestFile[] {
   const { names, tag, share = '1/1' } = selection;
   const without = selection.without ?? (names.length === 0 && tag === undefined ? 'slow' : undefined);

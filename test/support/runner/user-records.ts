@@ -1,4 +1,4 @@
-// An agent that runs as root adds the users of teams and packages to /run/userdb, where they would outlast the tests.
+// Gives the tests their own /run/userdb. An agent that runs as root adds users there, which would outlast the tests.
 import { spawnSync } from 'node:child_process';
 
 /** The tools have their full paths, since CI runs the tests with a bare PATH. */

@@ -18,41 +18,41 @@ import type {
   KvSnapshot,
 } from '../../../lib/consensus/storage/types.js';
 
-/** What a write is about, for schedules and fault plans: `kv raft`, `slots witness`, `file identity.json`. */
+/** The target of a write, by which tests delay it or make it fail, such as `kv raft` or `file identity.json`. */
 export type DiskAction = `${'kv' | 'slots' | 'file'} ${string}`;
 
 export interface MemoryDiskOptions {
   /** Called before a write takes effect; the write waits for the promise. Default: no wait. */
   readonly schedule?: (action: DiskAction) => Promise<void>;
-  /** Default 1 TiB. */
+  /** The free space that the disk reports. Default: 1 TiB. */
   readonly freeBytes?: number;
-  /** Batches of each database that `journals` remembers, for what LevelDB may lose or bring back. Default: none. */
+  /** How many batches of each database `journals` keeps, to simulate what LevelDB may lose or bring back. Default: none. */
   readonly keepBatches?: number;
 }
 
 interface Fault {
   readonly action: DiskAction;
-  /** `write`: nothing reaches the disk. `sync`: the data is there, but the caller is told that it is not. */
+  /** With `write`, nothing reaches the disk. With `sync`, the data is written, but the caller gets an error. */
   readonly kind: 'write' | 'sync';
   readonly error: Error;
 }
 
 /**
- * The in-memory implementation of a data directory: what survives a power cut, and the faults that a test asks for. A
- * session is one process's view, and `powerCut` ends it. Every write that was reported to a session as done is in here.
+ * An in-memory data directory, which simulates power cuts and injected faults. A session is one process's view of it,
+ * and `powerCut` ends the session. The disk holds every write that was reported to a session as done.
  */
 export class MemoryDisk implements DiskSource {
   readonly databases: Map<string, SortedBytes> = new Map();
   readonly files: Map<string, Uint8Array> = new Map();
-  /** Files of which only the size matters. */
+  /** The sizes of the preallocated files, whose content does not matter. */
   readonly allocated: Map<string, number> = new Map();
-  /** Of files with writes that were not synced: what a power cut leaves of them at least. */
+  /** The last synced content of each file that has unsynced writes. A power cut may revert the file to this. */
   readonly synced: Map<string, Uint8Array> = new Map();
   readonly locked: Set<string> = new Set();
   /** The last batches of each database; empty unless `keepBatches` is given. */
   readonly journals: Map<string, BatchJournal> = new Map();
   freeBytes: number;
-  /** What opening would take for a moment. */
+  /** The value that sessions report as `unflushedBytes`: the space that opening the databases would briefly need. */
   unflushedBytes = 0;
   private readonly options: MemoryDiskOptions;
   private faults: Fault[] = [];
@@ -71,9 +71,9 @@ export class MemoryDisk implements DiskSource {
   }
 
   /**
-   * The process ends at this moment. Of the writes not yet reported done, those that `lands` picks reach the
-   * disk whole and the others not at all; nobody hears of them either way. Writes to slots that were done without
-   * a sync are kept if it picks them, and else undone. Nothing else can be lost. Default: none lands.
+   * Simulates a power cut. Each pending write for which `lands` is true reaches the disk whole, and the others not at
+   * all; none is reported. Unsynced writes to slots are likewise kept or undone. Nothing else is lost. By default no
+   * write lands.
    */
   powerCut(lands: (action: DiskAction) => boolean = () => false): void {
     this.endSession(lands);
@@ -81,7 +81,7 @@ export class MemoryDisk implements DiskSource {
     this.synced.clear();
   }
 
-  /** The process dies at this moment, but the host runs on. No write in flight lands, and all else is kept. */
+  /** Simulates the death of the process while the host keeps running. No pending write lands, and all else is kept. */
   kill(): void {
     this.endSession(() => false);
   }
@@ -93,12 +93,12 @@ export class MemoryDisk implements DiskSource {
     session?.powerCut(lands);
   }
 
-  /** The next write of `action` fails, once. */
+  /** Makes the next write of `action` fail, once. */
   failNext(action: DiskAction, kind: 'write' | 'sync', error: Error = new Error('I/O error')): void {
     this.faults.push({ action, kind, error });
   }
 
-  /** Takes back the faults that no write has met; returns how many there were. */
+  /** Removes the injected faults that no write has met yet, and returns their number. */
   forgetFaults(): number {
     return this.faults.splice(0).length;
   }
@@ -112,14 +112,14 @@ export class MemoryDisk implements DiskSource {
     return this.options.schedule?.(action);
   }
 
-  /** For damage: changes a database behind everyone's back. */
+  /** Simulates damage by changing a database directly, outside any session. */
   tamper(database: string, operations: readonly KvOperation[]): void {
     must(this.databases.get(database), `no database ${database}`).apply(operations.map(copyOf));
   }
 
   /**
-   * For damage: `count` batches of a database never happened, the `kept` ones after them did. Unlike `powerCut` this
-   * takes what was synced; seen when a log file of LevelDB is damaged. Nobody may be attached.
+   * Simulates a damaged LevelDB log file by undoing `count` batches, but not the last `kept` batches after them. Unlike
+   * `powerCut`, this loses synced writes. No session may be attached.
    */
   loseBatches(database: string, count: number, kept: number = 0): void {
     assert(this.session === null, `batches of ${database} cannot be lost while a process uses it`);
@@ -128,7 +128,7 @@ export class MemoryDisk implements DiskSource {
     this.journals.delete(database);
   }
 
-  /** Applies a batch, which never changes from here on, and remembers it where `keepBatches` asks for that. */
+  /** Applies a batch, and records it if `keepBatches` is set. The caller must not change the batch afterwards. */
   applyBatch(database: string, contents: SortedBytes, operations: readonly KvOperation[]): void {
     const { keepBatches = 0 } = this.options;
     if (keepBatches > 0) {
@@ -166,13 +166,13 @@ class MemorySession implements Disk {
     this.inFlight.clear();
   }
 
-  /** Every call passes here: nothing works after a failure, and nothing answers after a power cut. */
+  /** Throws if a write has failed or the power was cut. Calls on the session check this first. */
   check(): void {
     this.latch.check();
     assert(!this.gone, 'a session was used after its power cut: this process should be gone');
   }
 
-  /** One durable change. Never settles when the power is cut meanwhile. */
+  /** Makes one durable change. The promise never settles if the power is cut meanwhile. */
   async change(action: DiskAction, effect: () => void): Promise<void> {
     this.check();
     this.inFlight.set(effect, action);

@@ -6,13 +6,13 @@ import type { KvOperation } from '../../../lib/consensus/storage/types.js';
 const ALL = 1 << 30;
 
 /**
- * The last batches written to one database in memory, and what it held before them: enough to show what LevelDB
- * was seen to do to synced batches when its files are damaged (lib/consensus/storage/FORMAT.md, "Damage").
+ * Keeps an in-memory database's last batches, and its contents before them. That is enough to reproduce what LevelDB
+ * does to synced batches when its files are damaged (lib/consensus/storage/FORMAT.md, "Damage").
  */
 export class BatchJournal {
   private readonly limit: number;
   private readonly oldest: SortedBytes;
-  /** Batches between `oldest` and `list`. Most databases are never damaged: these are applied when somebody asks. */
+  /** The batches between `oldest` and `list`. They are applied lazily, since most databases are never damaged. */
   private readonly older: (readonly KvOperation[])[] = [];
   private readonly list: (readonly KvOperation[])[] = [];
 
@@ -25,13 +25,13 @@ export class BatchJournal {
     return this.list;
   }
 
-  /** `operations` never change from here on. */
+  /** Records a batch. The caller must not change `operations` afterwards. */
   record(operations: readonly KvOperation[]): void {
     this.list.push(operations);
     if (this.list.length > this.limit) this.older.push(this.list.shift()!);
   }
 
-  /** The database as if `count` batches, followed by `kept` later ones, had never been written. */
+  /** Returns the database as if `count` batches, followed by `kept` later ones, had never been written. */
   without(count: number, kept: number): SortedBytes {
     const from = this.list.length - kept - count;
     assert(
@@ -45,7 +45,7 @@ export class BatchJournal {
     return contents;
   }
 
-  /** Values that `now` no longer holds: of keys overwritten since, and of keys deleted since. */
+  /** Returns the earlier values of the keys that have since been overwritten or deleted in `now`. */
   formerValues(now: SortedBytes): Extract<KvOperation, { readonly type: 'put' }>[] {
     const former: Extract<KvOperation, { readonly type: 'put' }>[] = [];
     const add = (key: Uint8Array, value: Uint8Array): void => {

@@ -20,7 +20,7 @@ export class SortedBytes {
     return this.holds(at, key) ? this.values[at] : undefined;
   }
 
-  /** Applies in order. Keys and values are kept as they are and must not change: see `copyOf`. */
+  /** Applies operations in order. Keys and values are not copied, and must not change afterwards: see `copyOf`. */
   apply(operations: readonly KvOperation[]): void {
     this.own();
     for (const operation of operations) {
@@ -58,7 +58,7 @@ export class SortedBytes {
     return found;
   }
 
-  /** The same contents; later changes on either side are not seen on the other. */
+  /** Returns a copy of the map. Later changes to either one do not affect the other. */
   copy(): SortedBytes {
     this.shared = true;
     const copy = new SortedBytes(this.keys, this.values);
@@ -78,7 +78,7 @@ export class SortedBytes {
     return found !== undefined && compareBytes(found, key) === 0;
   }
 
-  /** The first position whose key is at or above `key`; the common case, the end, is looked at first. */
+  /** Returns the first position whose key is at or above `key`. It tries the end first, which is the common case. */
   private lowerBound(key: Uint8Array): number {
     const last = this.keys.at(-1);
     if (last === undefined || compareBytes(last, key) < 0) return this.keys.length;
@@ -95,7 +95,7 @@ export class SortedBytes {
 
 const STORED = new Arena();
 
-/** An operation that nobody else can change. */
+/** Returns a deep copy of an operation, which the caller's later changes cannot affect. */
 export function copyOf(operation: KvOperation): KvOperation {
   const key = operation.key.slice();
   return operation.type === 'delete'

@@ -30,13 +30,13 @@ export class MemoryStream<Request, Response> {
     this.incoming = this.makeIncoming();
   }
 
-  /** The connection is gone: each end learns it by itself. */
+  /** Breaks the connection. Both ends are closed at once, without a message through `carry`. */
   sever(): void {
     this.closeClient(new TepuiError('OUTCOME_UNKNOWN', 'connection dropped', { fields: { grpcStatus: 14 } }));
     this.closeServer();
   }
 
-  /** The dialling end went away. The other end learns of it through `carry`. */
+  /** Closes the dialling end. The other end learns of it through `carry`. */
   abandon(): void {
     this.closeClient(new TepuiError('OUTCOME_UNKNOWN', 'closed here', { fields: { grpcStatus: 1 } }));
     this.toServer(() => {

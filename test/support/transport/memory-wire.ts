@@ -7,7 +7,7 @@ import type {
   ProbeResult,
 } from '../../../lib/consensus/transport/wire.js';
 
-/** One connection: what travels on it either way, and what to do when it breaks. */
+/** One simulated connection, with its streams and the effects that are held back on it. */
 interface Connection {
   readonly from: string;
   readonly to: string;
@@ -15,7 +15,7 @@ interface Connection {
   readonly held: (() => void)[];
   readonly streams: Set<{ sever(): void }>;
   open: boolean;
-  /** The host at one end lost its power, and with it the connection. The other end has not noticed. */
+  /** Whether the host at one end has lost its power, which the other end has not noticed yet. */
   dead: boolean;
 }
 
@@ -34,7 +34,7 @@ export class MemoryNetwork {
     this.timers = timers;
   }
 
-  /** The wire of the process at `address`. */
+  /** Returns the `PeerWire` for the process at `address`. */
   wire(address: string): PeerWire {
     return {
       listen: async (listener) => {
@@ -50,7 +50,7 @@ export class MemoryNetwork {
     };
   }
 
-  /** Nothing passes any more on connections that `from` dials to `to`, those that exist included. */
+  /** Blocks all traffic on the connections that `from` dials to `to`, including existing ones. */
   sever(from: string, to: string): void {
     this.severed.add(`${from}>${to}`);
   }
@@ -63,7 +63,7 @@ export class MemoryNetwork {
     }
   }
 
-  /** As kill -9 of the process at `address`: its connections are reset, nothing listens there any more. */
+  /** Simulates kill -9 of the process at `address`: its connections are reset, and nothing listens there any more. */
   crash(address: string): void {
     this.listeners.delete(address);
     this.breakAll(({ from, to }) => from === address || to === address);
@@ -177,7 +177,7 @@ export class MemoryNetwork {
     });
   }
 
-  /** The dialling side lets go. What it sent before still arrives, then the other side learns of the end. */
+  /** Closes a connection from the dialling side. What it has sent still arrives before the other side learns of the end. */
   private close(connection: Connection): void {
     for (const stream of connection.streams) (stream as MemoryStream<unknown, unknown>).abandon();
     this.carry(connection, () => {

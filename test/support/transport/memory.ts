@@ -6,7 +6,7 @@ import type { TransportHandlers } from '../../../lib/consensus/transport/types.j
 
 export interface MemoryTransportOptions {
   readonly network: MemoryNetwork;
-  /** `host:port`; nothing is opened there. */
+  /** The transport's address in the `MemoryNetwork`, as `host:port`. No real socket is opened. */
   readonly address: string;
   readonly handlers: TransportHandlers;
   readonly clock: Clock;
@@ -37,21 +37,21 @@ export class MemoryTransport extends PeerTransport {
     this.life = life;
   }
 
-  /** As kill -9 of the process: others notice, its own handlers hear nothing more. */
+  /** Simulates kill -9 of the process. Its peers notice, and its own handlers are no longer called. */
   crash(): void {
     this.life.alive = false;
     this.network.crash(this.address);
     void this.stop();
   }
 
-  /** As a loss of power: nobody notices yet, and its own handlers hear nothing more. */
+  /** Simulates a loss of power. Its peers do not notice yet, and its own handlers are no longer called. */
   losePower(): void {
     this.life.alive = false;
     this.network.losePower(this.address);
   }
 }
 
-/** What a process is told only while it lives. */
+/** Wraps the handlers so that they get no more events once the simulated process has died. */
 function whileAlive(handlers: TransportHandlers, life: { readonly alive: boolean }): TransportHandlers {
   return {
     hello: (to, node) => handlers.hello(to, node),
