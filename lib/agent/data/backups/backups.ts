@@ -25,7 +25,7 @@ interface Work {
   readonly directories: readonly string[];
   readonly abort: AbortController;
   readonly bytes: ReadonlyMap<string, { readonly done: number; readonly total: number }>;
-  /** Never rejects. */
+  /** The backup's outcome. It never rejects. */
   readonly result: Promise<Progress>;
   timer?: TimerHandle;
 }
@@ -48,7 +48,10 @@ export class AgentBackups {
     this.parts = { ...parts, writers: new Writers(parts), keptCopies: new KeptCopies(parts) };
   }
 
-  /** Undoes what the previous agent process has left. The users of volumes must be known. */
+  /**
+   * Thaws the tasks and deletes the workspaces that the previous agent process left. Call it once the volumes' users
+   * are known.
+   */
   recover(disks: readonly string[]): void {
     const { store, writers, logger } = this.parts;
     const cleanUp = async ({ volume: directory, tag }: { volume: string; tag: string }): Promise<void> => {
@@ -78,7 +81,10 @@ export class AgentBackups {
     return { done_bytes: sum('done'), total_bytes: sum('total'), ...result };
   }
 
-  /** Exports take turns with backups to pause tasks. */
+  /**
+   * Opens a point-in-time view of a volume for an export. It is here because exports and backups must take turns to
+   * pause tasks.
+   */
   openMoment(volume: VolumeDirectory): VolumeMoment {
     return openMoment(this.parts, volume);
   }
@@ -104,7 +110,7 @@ export class AgentBackups {
       progress: (part, done, total) => void bytes.set(part, { done, total }),
     };
     const directories = sources.map(({ volume }) => store.pathOf(volume!));
-    // A volume has one workspace.
+    // Wait for earlier backups of the same volumes, since a volume has only one workspace.
     const earlier = [...this.running].filter((one) => one.directories.some((it) => directories.includes(it)));
     const perform = async (): Promise<Progress> => {
       if (isProbe)

@@ -9,9 +9,9 @@ import type { KeptCopies } from './staging/kept-copies.js';
 import { reserveOf, spaceShortage, type Reserve, type SpaceSettings } from './staging/space.js';
 import { removeWorkspace, workspaceOf } from './staging/workspace.js';
 
-/** After a longer first pass, a second one catches up before the pause. */
+/** If the first copy pass takes longer than this, a second pass catches up before the tasks are paused. */
 const QUICK_PASS_MS = 2000;
-/** A task that restarts or a command of `tepui exec` can write during a pause. */
+/** How many pauses are tried. A restarting task or a command of `tepui exec` can spoil one by writing. */
 const MOST_PAUSES = 3;
 
 const NOT_LINUX = 'only an agent on Linux can pause the tasks that write to a volume. Set `backup.dump`';
@@ -27,13 +27,13 @@ export interface CaptureParts {
 }
 
 export interface Captured {
-  /** A tree that no task can change. Null if there is none. */
+  /** The path of a snapshot or staging copy that no task can change, or null if none could be made. */
   readonly copy: string | null;
-  /** The cause, and in a last sentence the remedy. Empty if the copy is of the common moment. */
+  /** Why the copy is not point-in-time, with the remedy in the last sentence. Empty if it is consistent. */
   readonly inconsistency: string;
 }
 
-/** Fixes one moment of volumes that may be written, in their workspaces. */
+/** Captures volumes that are being written at one common point in time, as btrfs snapshots or staging copies. */
 export class VolumeCapture {
   private readonly parts: CaptureParts;
   private readonly signal: AbortSignal;
@@ -42,7 +42,7 @@ export class VolumeCapture {
   private readonly results: Map<string, Captured> = new Map();
   /** The volumes that have a staging copy, with the duration of the last pass. */
   private readonly passMs: Map<string, number> = new Map();
-  /** The other volumes, by their subvolume. Its snapshot is in the workspace of the first. */
+  /** The volumes on btrfs, by their subvolume. A subvolume's snapshot is in the workspace of its first volume. */
   private readonly subvolumes: Map<string, string[]> = new Map();
 
   /** `tag` names the workspaces. */
@@ -53,7 +53,7 @@ export class VolumeCapture {
     this.copier = new Copier(signal);
   }
 
-  /** Returns a result for each directory. */
+  /** Captures the volumes at these directories, and returns a result for each. */
   async take(directories: readonly string[]): Promise<ReadonlyMap<string, Captured>> {
     const startMs = this.parts.clock.wallMs();
     try {
@@ -64,7 +64,7 @@ export class VolumeCapture {
       }
       for (const [subvolume, inside] of this.subvolumes) await this.trySnapshot(subvolume, inside);
       for (const directory of directories) if (!this.results.has(directory)) await this.stage(directory);
-      // A single snapshot is of one moment already.
+      // A single snapshot is atomic, so it needs no pause.
       if (this.passMs.size > 0 || this.subvolumes.size > 1) await this.synchronize();
       for (const directory of this.passMs.keys())
         await this.ask({ verb: 'build', directory, target: workspaceOf(directory, this.tag).files });
@@ -106,7 +106,7 @@ export class VolumeCapture {
     if (this.passMs.has(directory)) await this.ask({ verb: 'pass', directory });
   }
 
-  /** Returns why a whole copy does not fit, or null. */
+  /** Deletes kept copies if the disk is short of space. Returns why a full copy still does not fit, or null. */
   private async makeSpace(directory: string, reserve: Reserve): Promise<string | null> {
     const bytes = (await measureTrees([directory], this.signal)).get(directory);
     if (spaceShortage(directory, reserve, bytes) !== null) await this.parts.keptCopies.discardAll();
@@ -131,14 +131,17 @@ export class VolumeCapture {
     }
   }
 
-  /** Returns whether another pause may do better. */
+  /**
+   * Takes the snapshots and copies the last changes while tasks are paused. Returns true if a file changed, so another
+   * pause may do better.
+   */
   private async finalPass(pause: BackupPause): Promise<boolean> {
     for (const [subvolume, inside] of this.subvolumes) {
       await takeSnapshot(subvolume, workspaceOf(inside[0]!, this.tag).snapshot);
       for (const directory of inside) this.mark(directory, pauseFault(pause) ?? '');
     }
     let isDisturbed = false;
-    // A slow volume must not use up the time of the others.
+    // Copy the fastest volumes first, so that a slow one does not use up the pause.
     for (const [directory] of [...this.passMs].sort((a, b) => a[1] - b[1])) {
       const changed = await this.ask({ verb: 'pass', directory, quietSinceMs: pause.frozenAtWallMs });
       if (!this.passMs.has(directory)) continue;
@@ -163,7 +166,10 @@ export class VolumeCapture {
     this.results.set(directory, { ...this.results.get(directory)!, inconsistency });
   }
 
-  /** Returns what a pass has seen change. After a failure, the volume has no staging copy. */
+  /**
+   * Sends a request to the copier, and returns a path that the pass saw change, or null. A failure deletes the staging
+   * copy.
+   */
   private async ask(request: CopyRequest): Promise<string | null> {
     const { clock } = this.parts;
     const startMs = clock.monotonicMs();

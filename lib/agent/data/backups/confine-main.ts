@@ -1,4 +1,5 @@
-// Usage: DIRECTORY MOUNT_POINT COMMAND... Becomes the command, in a view of the directory in which no link can be followed.
+// Usage: DIRECTORY MOUNT_POINT COMMAND... Mounts the directory so that no symlink can be followed, and executes the
+// command there.
 import { enterOwnMountNamespace, mountWithoutLinks } from '../../common/confined/index.js';
 import { closeOnExec, libc } from '../../common/platform/libc.js';
 

@@ -1,15 +1,19 @@
-// restic walks by path. As root, it would save the host's files if a task swapped a directory for a link meanwhile.
+// Keeps restic from following symlinks. It walks by path, so as root it would save the host's files if a task swapped a
+// directory for a symlink meanwhile.
 import { fileURLToPath } from 'node:url';
 import { runTool } from '../../../base/tools/index.js';
 
 const MAIN = fileURLToPath(new URL('./confine-main.js', import.meta.url));
 
-/** What must precede a command that reads a volume itself. Empty for an agent that can read no more than its tasks. */
+/**
+ * Returns the wrapper for a command that reads a live volume. An agent without root needs none: it can read no more
+ * than its tasks.
+ */
 export function confinement(directory: string, mountPoint: string): string[] {
   return process.getuid?.() === 0 ? [process.execPath, MAIN, directory, mountPoint] : [];
 }
 
-/** Why `confinement` does not work on this host, or null. */
+/** Returns why `confinement` does not work on this host, or null if it works. */
 export async function confinementObstacle(directory: string): Promise<string | null> {
   const [program, ...args] = confinement(directory, directory);
   try {

@@ -31,7 +31,7 @@ async function* readOutput(command: NestedProcess, timers: Timers): AsyncGenerat
       for (const { type, data = new Uint8Array(0) } of chunks) {
         if (type === 'STDERR') stderr = (stderr + Buffer.from(data).toString()).slice(-QUOTED_CHARS);
         if (type !== 'STDOUT') continue;
-        // A wait for the repository is not the command's silence.
+        // Stop the timer meanwhile: a wait for the repository must not count as the command's silence.
         timer.cancel();
         bytes += data.length;
         yield data;

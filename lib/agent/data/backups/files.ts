@@ -30,7 +30,7 @@ export interface FilesParts extends CaptureParts {
   readonly timers: Timers;
 }
 
-/** One call's work. */
+/** The context of one backup call: its id, cancellation, repository and progress reports. */
 export interface BackupRun {
   readonly id: string;
   readonly signal: AbortSignal;
@@ -44,7 +44,10 @@ interface Subject {
   readonly source: api.BackupCallSource;
   readonly directory: string;
   readonly position: (() => BasePosition | undefined) | undefined;
-  /** `in-place`: nothing writes to it. An obstacle says why it is read in place all the same. */
+  /**
+   * How the volume is read. `in-place`: directly, since nothing writes to it. `capture`: from a snapshot or copy. With
+   * an obstacle: directly despite writers, for that reason.
+   */
   plan: 'in-place' | 'capture' | { readonly obstacle: string };
 }
 
@@ -79,7 +82,8 @@ export class FilesBackup {
         });
     }
     if (subjects.length === 0) return this.outcomes;
-    // Each interruption moves a plan one step on, so this ends.
+    // The loop ends, since each interruption moves a plan on: from `in-place` to `capture`, and from there to an
+    // obstacle.
     for (;;) {
       this.run.signal.throwIfAborted();
       const interruption = new AbortController();
@@ -128,7 +132,7 @@ export class FilesBackup {
         );
         signal.throwIfAborted();
         this.outcomes.set(one.source, outcome);
-        // A snapshot may hold further volumes.
+        // Release only a staging copy here. A btrfs snapshot may still be needed for other volumes.
         if (view.copy === workspaceOf(one.directory).files)
           await this.parts.keptCopies.offer(one.directory, outcome.bytes ?? 0);
         watches.get(one)?.();
@@ -138,7 +142,10 @@ export class FilesBackup {
     }
   }
 
-  /** A restore of this moment must empty them again. Volumes that are all empty get no backup, so they displace none. */
+  /**
+   * Saves a marker for each empty volume, so that a restore of this backup empties it again. If all volumes are empty,
+   * nothing is saved, so no older backup is displaced.
+   */
   private async saveEmptyCompanions(subjects: readonly Subject[]): Promise<void> {
     if ([...this.outcomes.values()].every(({ files_id: id }) => id === undefined)) return;
     for (const { source, directory } of subjects.filter((one) => this.outcomes.get(one.source)!.empty)) {
@@ -161,12 +168,15 @@ export class FilesBackup {
 
   private isIdle({ source, directory }: Subject): boolean {
     const { users, guard } = this.parts;
-    // A snapshot of a copy set costs nothing, and lets a writer start meanwhile.
+    // Always capture a member of a copy set: its snapshot costs nothing, and lets a writer start meanwhile.
     if (findMemberPlaces(directory) !== undefined) return false;
     return !users.isWritten(directory) && !guard.mayBeUsed(source.volume!);
   }
 
-  /** The writer waits until restic has exited, so nothing that it writes is saved as consistent. */
+  /**
+   * Interrupts the backup when a writer arrives. The writer waits until restic has exited, so none of its writes is
+   * saved as consistent.
+   */
   private watchWriters(subject: Subject, interruption: AbortController): () => void {
     return this.parts.users.holdAgainstWriters(subject.directory, () => {
       subject.plan = 'capture';
@@ -175,11 +185,11 @@ export class FilesBackup {
   }
 
   private watchSpace(subject: Subject, interruption: AbortController): () => void {
-    // A copy set grows at the cost of the host's disk.
+    // For a member of a copy set, watch the host's disk, from which the set's file system grows.
     const disk = findMemberPlaces(subject.directory)?.host ?? subject.directory;
     const reserve = reserveOf(disk, this.parts.settings);
     const timer = repeat(this.parts.timers, SPACE_LOOK_MS, () => {
-      // Without the first copy, there may be space for the others.
+      // Interrupt for one volume at a time: without its copy, there may be space for the others.
       if (interruption.signal.aborted || !fs.existsSync(subject.directory)) return;
       const obstacle = spaceShortage(disk, reserve);
       if (obstacle === null) return;

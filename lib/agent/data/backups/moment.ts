@@ -1,4 +1,4 @@
-// One moment of a volume, for an export.
+// Gives an export a point-in-time view of a volume.
 import fs from 'node:fs';
 import { TepuiError, repeat } from '../../../base/primitives/index.js';
 import type { VolumeDirectory } from '../../../protocol/wire/index.js';
@@ -26,7 +26,7 @@ export function openMoment(parts: FilesParts, volume: VolumeDirectory): VolumeMo
   return isIdle ? inPlace(parts, directory) : captured(parts, directory);
 }
 
-/** A task that arrives does not wait for the export, which fails instead. */
+/** Reads an idle volume directly. A task that starts meanwhile does not wait for the export, which fails instead. */
 function inPlace({ users }: FilesParts, directory: string): VolumeMoment {
   let hasWriter = false;
   const release = users.holdAgainstWriters(directory, () => {
@@ -36,7 +36,7 @@ function inPlace({ users }: FilesParts, directory: string): VolumeMoment {
   return {
     files: Promise.resolve(directory),
     check(reader) {
-      // A running executor gets the volume of its next task without waiting.
+      // Check the writers too, since a running executor gets the volume of its next task without waiting.
       if (hasWriter || users.writersOf(directory).length > 0)
         throw new TepuiError(
           'VOLUME_IN_USE',
@@ -48,7 +48,7 @@ function inPlace({ users }: FilesParts, directory: string): VolumeMoment {
   };
 }
 
-/** The snapshot or staging copy is deleted before the disk runs short. */
+/** Reads a volume from a snapshot or staging copy, which is deleted if the disk runs short. */
 function captured(parts: FilesParts, directory: string): VolumeMoment {
   const { settings, timers, logger } = parts;
   const [tag, ended] = [newExportTag(), new AbortController()];
@@ -88,7 +88,7 @@ function checkUnchanged({ changed, notes }: TreeReader): void {
   if (changed) throw refusal(notes.lines().join('; '));
 }
 
-/** The remedies for a backup do not fit an export. */
+/** Drops a message's last sentence, since the remedies for a backup do not fit an export. */
 function withoutRemedy(text: string): string {
   return text.slice(0, text.lastIndexOf('. '));
 }

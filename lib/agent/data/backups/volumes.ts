@@ -13,7 +13,7 @@ import { dumpOutput } from './dump.js';
 import { FilesBackup, type BackupRun, type FilesParts, type BackupFilesResult } from './files.js';
 
 const LONGEST_DUMP_MS = 7 * 24 * 3_600_000;
-/** Has a new value in each dump, by which its descendants are found. */
+/** An environment variable with a new value for each dump, by which the dump command's descendants are found. */
 const RUN_VARIABLE = 'TEPUI_DUMP_ID';
 
 export interface VolumeBackupParts extends FilesParts {
@@ -28,7 +28,7 @@ export async function backUpVolumes(
 ): Promise<BackupFilesResult[]> {
   const { store, users } = parts;
   const withFiles = sources.filter(({ files }) => files);
-  // A volume that is held is not deleted.
+  // Hold the volumes, so that they are not deleted during the backup.
   const releases = withFiles.map(({ volume }) => users.hold(store.pathOf(volume!), 'read'));
   const saved = await new FilesBackup(parts, run).save(withFiles).finally(() => {
     for (const release of releases) release();
@@ -58,7 +58,7 @@ async function saveDump(
     launch_revision: 0,
     terminal: false,
   });
-  // For a pod's task that has ended, the locator finds the executor, which has the agent's user.
+  // Refuse an executor: the locator returns it for a pod's task that has exited, and it runs as the agent's user.
   if (container === undefined || container.pid === null || container.executor !== undefined)
     return {
       failure:
@@ -75,7 +75,7 @@ async function saveDump(
     openPipes(fs.statSync(container.sandbox)),
     true,
   );
-  // restic may fail before it reads.
+  // Ignore unhandled errors of the stream, since restic may fail before it reads.
   const from = dumpOutput(command, timers).on('error', () => {});
   const timeoutMs = dump_timeout_ms || LONGEST_DUMP_MS;
   const late = new AbortController();

@@ -7,7 +7,7 @@ import type { CopySets } from './copy-sets.js';
 
 const RESULT_MS = 30_000;
 const LOOK_MS = 50;
-/** For each set and verb, so that flushes which hang never keep a fence out. */
+/** The most unfinished steps per set and verb. Counting by verb keeps hanging flushes from blocking a fence. */
 const UNFINISHED_STEPS = 16;
 
 interface Step {
@@ -21,7 +21,7 @@ interface Step {
 export class CopyCalls {
   private readonly sets: CopySets;
   private readonly clock: Clock;
-  /** The last of each set. */
+  /** The latest step of each set, by set id. */
   private readonly steps: Map<string, Step> = new Map();
   private readonly unfinished: Set<Step> = new Set();
 
@@ -75,7 +75,10 @@ export class CopyCalls {
     }
   }
 
-  /** A flush is void once a writer has started after it. */
+  /**
+   * Returns the key by which a repeated call finds its step. A flush's key changes when a writer starts, which voids
+   * that flush.
+   */
   private stepKey({ verb, to_agent_id }: api.CopyCall, plan: api.CopySetPlan): string {
     return JSON.stringify([verb, to_agent_id, plan, verb === 'FLUSH' && this.sets.get(plan.id)?.writers]);
   }

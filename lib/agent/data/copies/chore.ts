@@ -1,8 +1,8 @@
 import type { CopyPorts } from './types.js';
 
-/** Background work that runs once at a time, and waits after a failure. */
+/** A background job whose runs never overlap, and that backs off after a failure. */
 export class Chore {
-  /** Empty unless its last run failed. */
+  /** The error message of the last run, or '' if it succeeded. */
   fault: string = '';
   private readonly ports: Pick<CopyPorts, 'clock' | 'logger'>;
   private readonly retryMs: number;
@@ -16,7 +16,7 @@ export class Chore {
     this.work = work;
   }
 
-  /** Never rejects. */
+  /** Runs the job or joins its current run. Does nothing during the back-off. Never rejects. */
   async run(): Promise<void> {
     if (this.ports.clock.monotonicMs() < this.dueMs) return;
     await (this.running ??= this.attempt().finally(() => (this.running = undefined)));

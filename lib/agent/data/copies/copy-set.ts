@@ -29,12 +29,15 @@ import type { CopyPorts, SetParts } from './types.js';
 const DEFAULT_INTERVAL_MS = 3000;
 const UNPLANNED_COPY_MS = 3_600_000;
 
-/** One set on this agent, as its primary or as a copy. The steps that return false are waiting for tasks: repeat them. */
+/**
+ * One copy set on this agent, which is its primary or holds a copy. A step that returns false is waiting for tasks, and
+ * must be repeated.
+ */
 export class LocalCopySet {
   readonly members: Members;
   readonly receiver: CopyReceiver;
   readonly shutdown: SetShutdown;
-  /** Rises whenever something may begin to write to a member. */
+  /** A counter that rises whenever something may begin to write to a member. */
   writers: number = 0;
   isDeleted: boolean = false;
   private readonly parts: SetParts;
@@ -49,7 +52,7 @@ export class LocalCopySet {
   private plannedAtMs: number;
   private roundAtMs: number = -Infinity;
 
-  /** With a plan, the set is new. */
+  /** Creates a new set from `plan`. Without a plan, it reads the set's state from `directory`. */
   constructor(ports: CopyPorts, identity: CopyIdentity, directory: string, plan?: api.CopySetPlan) {
     const disk = new SetDisk(directory, ports.settings);
     this.parts = {
@@ -105,12 +108,12 @@ export class LocalCopySet {
     return !mayStartUser(this.terms, this.shutdown);
   }
 
-  /** Mounts what an earlier process has left. `tick` repeats and reports a failure. */
+  /** Mounts the file system that an earlier agent process left. If that fails, `tick` retries and reports the failure. */
   async recover(): Promise<void> {
     await this.parts.serial.run(() => this.open()).catch(() => {});
   }
 
-  /** Undefined: the agent's plan does not have the set. */
+  /** Takes in the masters' plan for this set. Undefined means that the agent's plan no longer has the set. */
   learn(plan: api.CopySetPlan | undefined): void {
     const { state, agentId } = this.parts;
     const peers = [plan?.primary, ...(plan?.copies ?? [])];
@@ -158,7 +161,8 @@ export class LocalCopySet {
   }
 
   hearShutdown(epoch: number, notice: ShutdownNotice): void {
-    // A fenced copy listens too, since the notice may yet stop a lossy promotion.
+    // Compare with the plan's epoch, so that a fenced copy still takes the notice, which may yet stop a lossy
+    // promotion.
     if (this.state.live === null && epoch === this.state.plan.epoch) this.shutdown.hear(epoch, notice);
   }
 
@@ -183,7 +187,7 @@ export class LocalCopySet {
     });
   }
 
-  /** For a volume that joins another set. */
+  /** Moves a member out of this set, so that its volume can join another. */
   release(member: LocalSetMember): Promise<boolean> {
     return this.change(this.state.epoch, async () => {
       this.checkPrimary();
@@ -191,7 +195,10 @@ export class LocalCopySet {
     });
   }
 
-  /** Its volume is destroyed. */
+  /**
+   * Removes a member whose volume was destroyed. Returns false while the plan still has it, or this agent is not the
+   * primary.
+   */
   remove(member: LocalSetMember): Promise<boolean> {
     const { members } = this;
     return this.change(this.state.epoch, () => {
@@ -247,7 +254,10 @@ export class LocalCopySet {
     });
   }
 
-  /** If the call names this agent as the primary, its members first get the copy's files, as plain directories. */
+  /**
+   * Deletes the set from this agent. If the call names this agent as the primary, the copy's files are first unpacked
+   * into plain volume directories.
+   */
   drop({ epoch, primary, members }: api.CopySetPlan): Promise<boolean> {
     return this.parts.serial.run(async () => {
       this.checkEpoch(epoch);
@@ -257,7 +267,7 @@ export class LocalCopySet {
       if (this.state.live !== null) await this.maintain();
       if (this.state.live !== null) return false;
       if (primary?.agent_id === this.parts.agentId() && members.length > 0 && this.parts.disk.exists) {
-        // A copy that waits for disk space must not expire.
+        // Restart the expiry timer, since a copy that waits for disk space to unpack must not expire.
         this.plannedAtMs = this.parts.clock.monotonicMs();
         await this.open();
         await unpack(this.parts, this.members, members, this.receiver.last);
@@ -291,7 +301,7 @@ export class LocalCopySet {
     await this.settled();
   }
 
-  /** After `close`. */
+  /** Unmounts the set's file system. Call it after `close`. */
   unmount(): Promise<void> {
     return this.parts.disk.unmount();
   }
@@ -398,7 +408,10 @@ export class LocalCopySet {
     return true;
   }
 
-  /** A copy must have space for its last snapshot, for those that other copies have, and for a whole new one. */
+  /**
+   * Returns how much disk space the set needs. A copy must fit its last snapshot, those that other copies have, and a
+   * whole new one.
+   */
   private spaceNeed(): SpaceNeed {
     const { plan, live, outgoing } = this.state;
     const reservedBytes = plan.members.reduce((sum, member) => sum + member.size_mb, 0) * MEGABYTE;

@@ -20,7 +20,7 @@ const TICK_MS = 250;
 const LOOK_MS = 20;
 const ANNOUNCE_MS = 1000;
 const ASK_AGAIN_MS = 1000;
-/** Tools may be installed while the agent runs. */
+/** How often a host that cannot hold copies is checked again, since tools may be installed while the agent runs. */
 const INSPECT_AGAIN_MS = 15_000;
 
 export interface CopySetsOptions extends CopyPorts {
@@ -31,7 +31,7 @@ export interface CopySetsOptions extends CopyPorts {
   readonly onTick?: () => void;
 }
 
-/** The copy sets of an agent. It follows the masters' plan, and has a timer and a listener only while there is a set. */
+/** Manages an agent's copy sets by the masters' plan. It has a timer and a listener only while there is a set. */
 export class CopySets {
   private readonly options: CopySetsOptions;
   private readonly directory: string;
@@ -40,7 +40,7 @@ export class CopySets {
   private readonly sets: Map<string, LocalCopySet> = new Map();
   private readonly inspections: Serial = new Serial();
   private report: Promise<api.CopyHost> | undefined;
-  /** Undefined until this process has heard from a master. */
+  /** The masters' plan. Undefined until this process has heard from a master. */
   private plan: api.CopyPlan | undefined;
   private stream: AbortController | undefined;
   private ticker: TimerHandle | undefined;
@@ -48,7 +48,7 @@ export class CopySets {
   private isRunning: boolean = false;
   private isShuttingDown: boolean = false;
 
-  /** Throws DAMAGED. */
+  /** Loads the sets in the data directory. Throws DAMAGED if a set's state cannot be read. */
   constructor(options: CopySetsOptions) {
     this.options = options;
     this.directory = path.join(options.dataDir, COPIES);
@@ -91,12 +91,12 @@ export class CopySets {
     return undefined;
   }
 
-  /** Before any task is looked at. */
+  /** Mounts all sets. Call it before any task is recovered. */
   async mount(): Promise<void> {
     await Promise.all(this.all().map((set) => set.recover()));
   }
 
-  /** Once the users of all volumes are known. */
+  /** Starts to maintain the sets. Call it once the users of all volumes are known. */
   start(): void {
     this.isRunning = true;
     this.tick();
@@ -113,7 +113,10 @@ export class CopySets {
     this.stream?.abort();
   }
 
-  /** Tells the copies that this host shuts down. This and the next two steps never reject, and end at the abort. */
+  /**
+   * Tells the copies that this host is shutting down. This, `seal` and `stayForOthers` never reject, and end when
+   * `signal` aborts.
+   */
   announceShutdown(signal: AbortSignal): Promise<void> {
     const { clock } = this.options;
     const untilMs = clock.monotonicMs() + ANNOUNCE_MS;
@@ -142,7 +145,7 @@ export class CopySets {
     ]);
   }
 
-  /** For an agent that has ended its tasks, so that its data directory can be deleted. */
+  /** Closes and unmounts all sets once the agent has stopped its tasks, so that its data directory can be deleted. */
   async unmount(): Promise<void> {
     await Promise.allSettled(this.all().map((set) => set.close().then(() => set.unmount())));
   }
@@ -155,7 +158,10 @@ export class CopySets {
     return this.findPlan(id)?.copies.some((peer) => peer.agent_id === this.options.agentId()) === true;
   }
 
-  /** Within an epoch the agent's plan counts, since the masters would not send it again after a late call. */
+  /**
+   * Adopts a call's plan only if its epoch is newer. Within an epoch the agent's own plan wins, since the masters would
+   * not resend it after a late call.
+   */
   learnFromCall(set: LocalCopySet, plan: api.CopySetPlan): void {
     this.checkIsForPrimary(plan);
     if (plan.epoch > (this.findPlan(plan.id)?.epoch ?? -1)) set.learn(plan);
@@ -168,7 +174,7 @@ export class CopySets {
       throw new Error(`the agent cannot hold copies: ${fault}`);
     const set = this.get(plan.id) ?? this.add(plan);
     this.learnFromCall(set, plan);
-    // A set that never had space for its file system must not need any to be given up.
+    // Drop an empty set directly: one that never had space for its file system must not need any to be deleted.
     if (plan.members.length === 0 && set.state.liveEpoch === 0 && set.receiver.last === undefined)
       return set.drop(plan);
     for (const wanted of plan.members) {
@@ -178,7 +184,7 @@ export class CopySets {
     return set.convert(plan);
   }
 
-  /** A fence must hold even if the plan arrives after it. */
+  /** Creates a set that a fence names before the plan does, so that the fence holds when the plan arrives. */
   addUnplanned({ id }: api.CopySetPlan): LocalCopySet {
     const set = this.add({ id, epoch: 0, copies: [], members: [], interval_ms: 0 });
     set.learn(this.findPlan(id));
@@ -212,7 +218,7 @@ export class CopySets {
   private async follow(signal: AbortSignal): Promise<void> {
     while (!signal.aborted) {
       try {
-        // No plan has this digest, so the masters answer even if theirs is empty.
+        // No plan has the digest `unknown`, so the masters answer at once even if their plan is empty.
         const digest = this.plan?.digest ?? (this.sets.size > 0 ? 'unknown' : '');
         const answer = await this.options.questions.ask({ kind: 'copies', digest }, signal);
         signal.throwIfAborted();
@@ -244,7 +250,7 @@ export class CopySets {
     void this.inspect();
   }
 
-  /** Starts or stops the listener, and reports the result. Never rejects. */
+  /** Checks whether the host can hold copies, starts or stops the listener, and reports the result. Never rejects. */
   private inspect(): Promise<api.CopyHost> {
     const { dataDir, timers, onReport } = this.options;
     return (this.report = this.inspections.run(async () => {

@@ -41,7 +41,7 @@ export class Members {
     return this.parts.state.value.members;
   }
 
-  /** Only for a primary. */
+  /** The path of the writable subvolume. Only a primary has one. */
   get live(): string {
     return path.join(this.parts.disk.mount, this.parts.state.value.live!);
   }
@@ -62,7 +62,7 @@ export class Members {
       );
   }
 
-  /** False while the volume is in use. */
+  /** Copies a volume's files into the set, and makes it a member. Returns false while the volume is in use. */
   join(member: LocalSetMember, wasUsed: boolean): Promise<boolean> {
     const { store, state, disk, need } = this.parts;
     return this.whileUnused(member, member.plain, async () => {
@@ -75,7 +75,10 @@ export class Members {
     });
   }
 
-  /** Makes it a plain directory again. False while the volume is in use. */
+  /**
+   * Copies a member's files back to its plain directory, and takes it out of the set. Returns false while the volume is
+   * in use.
+   */
   leave(member: LocalSetMember): Promise<boolean> {
     const directory = this.directoryOf(member);
     return this.whileUnused(member, directory, async () => {
@@ -87,7 +90,7 @@ export class Members {
     });
   }
 
-  /** For a volume outside the set. It gets all of `files` or nothing. */
+  /** Copies `files` into a volume outside the set, if the volume is empty. It gets all of them or none. */
   async fillIfEmpty({ volume, plain }: LocalSetMember, files: string): Promise<void> {
     if (this.parts.store.open(volume) !== plain || hasEntries(plain)) return;
     const shortage = await this.findShortage(files, plain);
@@ -103,7 +106,7 @@ export class Members {
     }
   }
 
-  /** Its files reach the trash later. */
+  /** Deletes a member from the set. Its files reach the trash later. */
   remove(member: LocalSetMember): void {
     const directory = this.directoryOf(member);
     if (fs.existsSync(directory)) this.discard(member, directory, 'removal');
@@ -115,7 +118,7 @@ export class Members {
     return { files: path.relative(disk.mount, files), plain, cause, resource: store.descriptions.get(plain) };
   }
 
-  /** Takes away `files`, which lie in the subvolume. They reach the trash later. */
+  /** Sets aside `files`, a directory in the writable subvolume, to be moved to the trash later. */
   discard(member: LocalSetMember, files: string, cause: TrashCause | undefined): void {
     const { state } = this.parts;
     const kept = path.join(this.live, uniqueName('outgoing'), 'data');
@@ -124,7 +127,10 @@ export class Members {
     fs.renameSync(files, kept);
   }
 
-  /** The writes of a former primary wait for space. Other files are deleted if there is none, as in the trash. */
+  /**
+   * Copies outgoing files to the trash. If the disk is full, a former primary's files wait for space, and all others
+   * are dropped.
+   */
   async moveToTrash(entry: OutgoingFiles): Promise<void> {
     const { disk, store, state, logger } = this.parts;
     const { plain, resource, cause } = entry;
@@ -151,7 +157,7 @@ export class Members {
     state.save({ outgoing: state.value.outgoing.filter((one) => one !== entry) });
   }
 
-  /** Deletes what the state does not name. False if an export or a backup still reads some of it. */
+  /** Deletes the files that the state does not name. Returns false if an export or a backup still reads some of them. */
   async sweep(): Promise<boolean> {
     const { disk, state, users } = this.parts;
     const isOutgoing = (directory: string): boolean =>
@@ -211,7 +217,7 @@ export class Members {
     return (await measureTrees([directory], this.parts.closed)).get(directory) ?? 0;
   }
 
-  /** Why the disk of `plain` cannot take a copy of `files`. Null if it can. */
+  /** Returns why the disk of `plain` cannot take a copy of `files`, or null if it can. */
   private async findShortage(files: string, plain: string): Promise<string | null> {
     const root = path.resolve(withoutGate(plain), '../../..');
     const reserve = reserveOf(root, { ...this.parts.settings, volumes: { trashMinFreeMb: 0 } });

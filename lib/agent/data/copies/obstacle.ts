@@ -8,7 +8,7 @@ const PACKAGES = {
   'util-linux': ['mount', 'losetup', 'findmnt', 'fallocate'],
 };
 const CAP_SYS_ADMIN = 1n << 21n;
-/** The time of the kernel's index of modules in which btrfs was not found. */
+/** The ctime of the kernel's module index when btrfs was last found missing from it. */
 let lackingIndexMs: number | undefined;
 
 /** Why this agent cannot hold copy sets, with the remedy. Empty if it can. */
@@ -29,7 +29,7 @@ export async function findObstacle(dataDir: string): Promise<string> {
 
 export async function kernelHasBtrfs(): Promise<boolean> {
   if (/\bbtrfs$/m.test(fs.readFileSync('/proc/filesystems', 'utf8'))) return true;
-  // An agent without btrfs asks again and again.
+  // Run modprobe only if the module index has changed, since an agent without btrfs checks repeatedly.
   const indexMs =
     fs.statSync(`/lib/modules/${os.release()}/modules.dep`, { throwIfNoEntry: false })?.ctimeMs ?? 0;
   if (indexMs === lackingIndexMs || findTool('modprobe') === undefined) return false;

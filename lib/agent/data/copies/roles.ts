@@ -69,7 +69,10 @@ export async function promote(
   logger.info({ set: id, epoch, snapshot: last.snapshot }, 'promoted a copy');
 }
 
-/** A volume that was removed or replaced since the snapshot. Its original may be lost. The agent knows only its name. */
+/**
+ * Returns the trash entry for a volume that was removed or replaced since the snapshot, whose original may be lost. The
+ * agent knows only its name.
+ */
 function leftFiles({ disk, store }: SetParts, live: string, name: string): OutgoingFiles {
   const top = path.join(live, memberFileName(name));
   const files = fs.existsSync(path.join(disk.mount, top)) ? top : behindGate(top);
@@ -94,19 +97,22 @@ export async function unpack(
   }
 }
 
-/** Returns whether they are all gone. */
+/** Kills the tasks that use the set's volumes. Returns whether they are all gone. */
 export function stopTasks({ users, kill, mayBeUsed }: SetParts, members: Members): boolean {
   const containers = users.containersWithin(members.live);
   for (const container of containers) if (container.pid !== null) kill(container, SUPERSEDED);
   return containers.length === 0 && !members.all.some(({ volume }) => mayBeUsed(volume));
 }
 
-/** Its tasks and its sender must have stopped. */
+/**
+ * Turns the primary into a copy. Files that the next primary may lack go to the trash. Its tasks and its sender must
+ * have stopped.
+ */
 export async function demote(parts: SetParts, members: Members, receiver: CopyReceiver): Promise<void> {
   const { state, logger } = parts;
   const { plan } = state.value;
   const handedOver = (await isHandedOver(parts, members.live)) ? plan.members.map(({ name }) => name) : [];
-  // A full disk must not keep it from stepping down.
+  // Ignore a failure: a full disk must not keep the primary from stepping down.
   await receiver
     .keepOwn(members.live)
     .catch((error: unknown) =>
@@ -136,7 +142,10 @@ async function isHandedOver({ state, directory, snapshots }: SetParts, live: str
   return snapshots.list().includes(name) && !(await hasChanged(live, snapshots.subvolumeOf(name)));
 }
 
-/** The agent trusts the paths of volumes and of what lies beside them, but another host has made these. */
+/**
+ * Throws if a received snapshot has a symlink or unsafe permissions at its top. The agent trusts those paths, but
+ * another host made them.
+ */
 function checkLayout(directory: string): void {
   const { uid, mode } = fs.lstatSync(directory);
   const entries = fs.readdirSync(directory, { withFileTypes: true });

@@ -1,6 +1,6 @@
 /** Runs asynchronous steps one after another. */
 export class Serial {
-  /** The steps that run or wait. */
+  /** The number of steps that are running or waiting. */
   size = 0;
   private last: Promise<unknown> = Promise.resolve();
 

@@ -13,9 +13,12 @@ import { TransferError, formatNoticePath } from './stream/protocol.js';
 import type { SetParts } from './types.js';
 
 const NOTICE_MS = 1000;
-/** A peer that is silent for this long is off or cut off, so nobody waits for it. */
+/** A peer that is silent for this long counts as down or partitioned, and the shutdown stops waiting for it. */
 const TIMEOUT_MS = 5000;
-/** Hosts that are shut down together do not begin at the same moment. */
+/**
+ * How long a stopping copy waits for a first notice, since hosts that are shut down together do not begin at the same
+ * moment.
+ */
 const SKEW_MS = 2000;
 const FLUSH_ATTEMPTS = 3;
 const RETRY_MS = 300;
@@ -36,7 +39,7 @@ interface Link {
   wasTried: boolean;
 }
 
-/** One set's part in a shutdown of this host, or of its primary's. See lib/workloads/leases/DESIGN.md. */
+/** Handles one set during a shutdown of this host, or of its primary's host. See lib/workloads/leases/DESIGN.md. */
 export class SetShutdown implements WriterShutdown {
   private readonly parts: SetParts;
   private readonly set: Primary;
@@ -60,7 +63,10 @@ export class SetShutdown implements WriterShutdown {
     return this.parts.state.value.shutdown;
   }
 
-  /** Repeat it during the whole shutdown. True once each copy has answered or failed. */
+  /**
+   * Sends shutdown notices to the copies. Call it repeatedly during the shutdown. Returns true once each copy has
+   * answered or failed.
+   */
   announce(): boolean {
     if (!this.isUnderWay && this.set.isPrimary) this.save(stageAtAnnouncement(this.stage));
     this.startedMs ??= this.nowMs;
@@ -70,7 +76,10 @@ export class SetShutdown implements WriterShutdown {
     return links.every(({ wasTried }) => wasTried);
   }
 
-  /** Repeat it until it returns true: each copy then has the last snapshot and the seal, or cannot get them. */
+  /**
+   * Seals the set once its writers have stopped, and sends the last snapshot. Repeat it until it returns true: each
+   * copy then has the snapshot and the seal, or cannot get them.
+   */
   seal(): boolean {
     this.announce();
     if (this.copies().length === 0) return true;
@@ -83,7 +92,7 @@ export class SetShutdown implements WriterShutdown {
       .every(({ phase, answeredMs }) => phase === 'done' || this.nowMs - answeredMs >= TIMEOUT_MS);
   }
 
-  /** On a copy. Throws if the notice cannot be saved. */
+  /** Records the primary's shutdown notice on a copy. Throws if the notice cannot be saved. */
   hear(epoch: number, notice: ShutdownNotice): void {
     const { state } = this.parts;
     this.awaited = notice.isSealed ? undefined : { epoch, atMs: this.nowMs };
@@ -139,11 +148,12 @@ export class SetShutdown implements WriterShutdown {
     }
   }
 
-  /** Never rejects. */
+  /** Sends the current notice to one copy. Never rejects. */
   private async tell(link: Link): Promise<void> {
     const { plan, epoch, lease } = this.parts.state.value;
     const isSealed = link.phase === 'flushed';
-    // The next process would not void what was not saved. Such a notice gets a version that never counts.
+    // A notice that was not saved gets a version that never counts, since the next agent process would not know to void
+    // it.
     const isSaved = isSealed ? this.hasSealed : this.stage !== undefined;
     const { version } = isSaved && lease ? lease : NO_TERMS;
     link.isTelling = true;
@@ -160,7 +170,7 @@ export class SetShutdown implements WriterShutdown {
     if (isAnswered && isSealed) link.phase = 'done';
   }
 
-  /** Never rejects. */
+  /** Flushes the set to one copy, in at most `FLUSH_ATTEMPTS` attempts. Never rejects. */
   private async sendLastSnapshot(peer: api.CopyPeer): Promise<void> {
     const link = this.linkTo(peer);
     const fields = { set: this.parts.state.value.plan.id, to: peer.agent_id };

@@ -17,7 +17,7 @@ export interface CopyPorts {
   readonly bootId: string;
   readonly store: VolumeStore;
   readonly users: VolumeDirectoryUsers;
-  /** See `VolumeGuard`. */
+  /** Returns whether the volume may have a user that the agent does not know of. See `VolumeGuard`. */
   readonly mayBeUsed: (volume: VolumeDirectory) => boolean;
   readonly kill: (container: Container, limitation: Limitation) => void;
   readonly settings: SpaceSettings;
@@ -37,6 +37,6 @@ export interface SetParts extends CopyPorts {
   /** Orders the changes of the role, of the members, and of a copy's last snapshot. */
   readonly serial: Serial;
   readonly need: () => SpaceNeed;
-  /** The agent exits, or the set is deleted. */
+  /** Aborts when the agent exits, or the set is deleted. */
   readonly closed: AbortSignal;
 }

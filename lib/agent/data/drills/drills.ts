@@ -19,7 +19,7 @@ const GAVE_WAY: Limitation = { reason: 'CONTAINER_PREEMPTED', message: 'its agen
 
 export interface DrillParts {
   readonly directory: AgentDirectory;
-  /** Further directories with volumes. */
+  /** The directories besides the data directory that hold volumes. */
   readonly disks: readonly string[];
   readonly settings: SpaceSettings;
   readonly secretsOf: (container: Container) => string | undefined;
@@ -37,11 +37,14 @@ interface Drill {
   idleTimer?: TimerHandle;
 }
 
-/** Restores backups for the task of a drill before its start, and removes them after its end. See `DrillCall` in volumes.proto. */
+/**
+ * Runs restore drills: restores a backup before the drill's task starts, and deletes it afterwards. See `DrillCall` in
+ * volumes.proto.
+ */
 export class AgentDrills implements Isolator {
   private readonly parts: DrillParts;
   private readonly directory: string;
-  /** By task id. */
+  /** The drills, by task id. */
   private readonly drills: Map<string, Drill> = new Map();
   private recovered: Promise<unknown> = Promise.resolve();
 
@@ -111,7 +114,7 @@ export class AgentDrills implements Isolator {
     if (inImage) return mounted;
     return enclosedOrder(mounted, {
       hidden: [...disks, path.join(directory.root, 'volumes'), directory.root],
-      // A team's user must find its own name, and cannot write to those records.
+      // The user records stay visible, so that a team's user can look up its name. It cannot write to them.
       kept: [
         container.sandbox,
         secretsOf(container) ?? [],
@@ -120,7 +123,10 @@ export class AgentDrills implements Isolator {
     });
   }
 
-  /** Throws unless the host can run the drill. From then on, the drill is killed if the host runs short. */
+  /**
+   * Throws unless the host can run the drill. From then on, the drill is killed if the host runs short of disk or
+   * memory.
+   */
   private async admit(container: Container, drill: Drill, call: api.DrillCall): Promise<void> {
     const findShortage = shortageFinder(this.directory, this.parts.settings);
     drill.report.obstacle =

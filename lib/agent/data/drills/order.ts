@@ -1,4 +1,4 @@
-// What a drill's command is started with.
+// Builds the spawn order of a drill's command.
 import path from 'node:path';
 import { findTool } from '../../../base/tools/index.js';
 import type { api } from '../../../protocol/wire/index.js';
@@ -9,7 +9,10 @@ import { SANDBOX } from '../../common/names.js';
 
 const NAMESPACES = ['--pid', '--fork', '--kill-child', '--mount', '--net', '--ipc', '--uts'];
 
-/** `directories` has one for each of the call's sources. */
+/**
+ * Adds the restored volumes, their variables and the time limit to the order. `directories` has one for each of the
+ * call's sources.
+ */
 export function withScratchVolumes(
   order: SpawnOrder,
   { sources, path_variables: variables, timeout_ms: maxRunMs }: api.DrillCall,
@@ -31,7 +34,10 @@ export function canEnclose(): boolean {
   return process.platform === 'linux' && process.getuid?.() === 0 && findTool('unshare') !== undefined;
 }
 
-/** For a command without an image. A shell stays the first process, which reaps orphans and ends them all when it exits. */
+/**
+ * Runs a command without an image in its own namespaces. A shell is process 1, which reaps orphans and kills them when
+ * it exits.
+ */
 export function enclosedOrder(order: SpawnOrder, enclosure: Enclosure): SpawnOrder {
   const argv = ['sh', '-c', '"$@"; exit', 'sh', order.file, ...order.argv.slice(1)];
   const helped = withOwnHelper({ ...order, file: '/bin/sh', argv, noNewPrivs: true }, enclosure);

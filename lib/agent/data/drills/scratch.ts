@@ -10,7 +10,7 @@ import { unlessAborted } from '../../common/abort.js';
 const SANDBOX_LINK = 'sandbox';
 const OUTPUT_BYTES = 2_000;
 
-/** Resolves with the directory of each source. */
+/** Restores each source's backup into the scratch directory, and resolves with their directories. */
 export async function fillScratch(
   scratch: string,
   sources: readonly api.DrillCallSource[],
@@ -26,7 +26,7 @@ export async function fillScratch(
       directories.push(directory);
       continue;
     }
-    // The agent's usual cache would hide damage to the repository's trees and index.
+    // Use an empty restic cache, since the agent's usual one would hide damage to the repository's trees and index.
     const resticDir = path.join(scratch, 'restic');
     const download = new RestoreDownload(directory, {
       files,
@@ -43,7 +43,10 @@ export async function fillScratch(
   return directories;
 }
 
-/** The command may copy data into its sandbox, so that is removed too, also after a reboot. */
+/**
+ * Links to the sandbox, so that `removeScratch` deletes it too, even after a reboot. The command may have copied data
+ * there.
+ */
 export function noteSandbox(scratch: string, sandbox: string): void {
   fs.symlinkSync(sandbox, path.join(scratch, SANDBOX_LINK));
 }
@@ -54,7 +57,7 @@ export async function removeScratch(scratch: string): Promise<void> {
   await removeTree(scratch);
 }
 
-/** The end of the standard output, and then that of the standard error. */
+/** Returns the last bytes of the command's standard output, followed by those of its standard error. */
 export function readLastOutput(sandbox: string): string {
   const ends = ['stdout', 'stderr'].map((name) => {
     const file = openConfined({ directory: sandbox, volumes: [] }, name);

@@ -1,11 +1,11 @@
-// A drill gives way well before the agent would evict a task, refuse a launch or empty the trash.
+// Finds shortages that stop a drill, well before the agent would evict a task, refuse a launch or empty the trash.
 import { formatSize } from '../../../base/primitives/index.js';
 import { reserveOf, spaceShortage, type SpaceSettings } from '../backups/staging/space.js';
 import { memoryGauges } from '../../tasks/eviction/memory.js';
 
 const MEMORY_MARGIN = 1.5;
 
-/** Resolves with why the host cannot spare so much more, or with null. */
+/** Resolves with why the host cannot spare this much more disk and memory, or with null if it can. */
 export type ShortageFinder = (diskBytes?: number, memoryBytes?: number) => Promise<string | null>;
 
 export function shortageFinder(directory: string, settings: SpaceSettings): ShortageFinder {

@@ -12,9 +12,9 @@ import type { Platform } from '../../common/platform/index.js';
 import { hostClockMs, type LeaseFiles } from '../../tasks/supervisor/lease-files.js';
 
 const MAIN = fileURLToPath(new URL('./guard-main.js', import.meta.url));
-/** They keep the process small. */
+/** Node's flags that keep the guard's memory small. */
 const NODE_FLAGS = ['--max-semi-space-size=1', '--v8-pool-size=1'];
-/** Its successor still has time to renew. */
+/** A guard that is silent for this long is replaced. That leaves its successor time to renew the leases. */
 const HUNG_MS = 3 * RENEW_MS;
 const START_MS = 60_000;
 
@@ -26,7 +26,7 @@ export interface GuardHost {
   readonly logger: Logger;
 }
 
-/** Keeps a guard running, whether this agent process or an earlier one started it. A guard without leases exits by itself. */
+/** Keeps a lease guard process running, whichever agent process started it. A guard without leases exits by itself. */
 export class GuardProcess {
   private readonly files: LeaseFiles;
   private readonly host: GuardHost;

@@ -9,12 +9,15 @@ import {
   type LeaseFiles,
 } from '../../tasks/supervisor/lease-files.js';
 
-/** After a partition, a new connection is quicker than the retransmissions of the old one. */
+/**
+ * How long a renewal may take before its connection is replaced. After a partition, reconnecting beats TCP's
+ * retransmissions.
+ */
 const ANSWER_MS = 2.5 * RENEW_MS;
 
 interface Link {
   readonly connection: CopyConnection;
-  /** Of the request under way. */
+  /** When the pending request was sent, if there is one. */
   sentMs?: number | undefined;
 }
 
@@ -33,7 +36,7 @@ export class LeaseGuard {
     this.copiesUntilMs = files.readGuard()?.copiesUntilMs ?? {};
   }
 
-  /** To be called every `RENEW_MS`. */
+  /** Sends a renewal to each copy that has none pending, and publishes the results. Call it every `RENEW_MS`. */
   renewAll(leases: readonly HeldLease[]): void {
     const wanted = new Map(
       leases.flatMap((lease) =>
@@ -63,7 +66,7 @@ export class LeaseGuard {
         [id]: { ...this.copiesUntilMs[id], [agentId]: grantEndMs(sentMs) },
       });
     } catch {
-      // The transfers take the same path, and report its faults.
+      // The error is not logged: snapshot transfers take the same network path, and report its faults.
     }
     link.sentMs = undefined;
   }

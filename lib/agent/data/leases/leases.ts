@@ -29,13 +29,16 @@ export interface LeasesOptions extends GuardHost {
 
 type Renewed = Pick<HeldLease, 'leaderUntilMs' | 'copiedMs'>;
 
-/** The leases of the sets whose primary this agent is. It renews them with the leader, and starts no user without one. */
+/**
+ * Renews with the leader the leases of the sets whose primary this agent is. A task that uses such a set waits for its
+ * lease.
+ */
 export class AgentLeases implements Isolator {
   private readonly options: LeasesOptions;
   private readonly files: LeaseFiles;
   private readonly enforcer: LeaseEnforcer;
   private readonly guard: GuardProcess;
-  /** By set id. */
+  /** The leader's latest grant and the copies' progress, by set id. */
   private renewed: Map<string, Renewed>;
   private published: string;
   private readonly waiting: Set<Container> = new Set();
@@ -65,17 +68,21 @@ export class AgentLeases implements Isolator {
     this.stream = undefined;
   }
 
-  /** Only when no task runs. */
+  /** Kills the lease guard. Call it only when no task runs. */
   stopGuard(): void {
     this.guard.stop();
   }
 
-  /** To be called at least every `ENFORCE_MS` while the agent has a set, once the users of all volumes are known. */
+  /**
+   * Enforces and renews the leases. Call it at least every `ENFORCE_MS` while the agent has a set, once all volumes'
+   * users are known.
+   */
   tick(): void {
     try {
       const leases = this.held();
       this.enforcer.enforce(leases);
-      // A request says that its terms are in force, so the other processes must have them first.
+      // Publish before renewing: a request claims that its terms are in force, so the other processes must have them
+      // first.
       this.publish(leases);
       if (!this.isAsking && hostClockMs() - this.askedMs >= RENEW_MS) void this.renew();
       if (leases.length > 0) this.guard.ensure();
@@ -154,7 +161,10 @@ export class AgentLeases implements Isolator {
     this.published = text;
   }
 
-  /** One request at a time, so that older terms never replace newer ones. Never rejects. */
+  /**
+   * Asks the leader to renew all leases. Requests must not overlap, or older terms could replace newer ones. Never
+   * rejects.
+   */
   private async renew(): Promise<void> {
     const sets = this.options.sets().filter(({ isPrimary }) => isPrimary);
     const sentMs = (this.askedMs = hostClockMs());
@@ -198,7 +208,10 @@ export class AgentLeases implements Isolator {
     }
   }
 
-  /** A new agent process keeps what the last one knew of a copy, until that copy acknowledges a snapshot. */
+  /**
+   * Returns the set's renewal state with each copy's latest progress. What an earlier agent process knew stays until
+   * that copy acknowledges a snapshot.
+   */
   private withProgress(set: LocalCopySet, nowMs: number): Renewed {
     const { leaderUntilMs, copiedMs } = this.leaseOf(set);
     const acknowledged = set

@@ -35,7 +35,7 @@ export class PodIsolator implements Isolator {
     this.awaitingExecutor.delete(container);
     signal.throwIfAborted();
     const executor = this.executorOf(pod);
-    // Its owner gets the directories that lead to a nested volume.
+    // Create the sandbox first, since its owner also gets the parent directories of a nested volume.
     makeRoot(container.sandbox, order);
     const mounts = pod.volumes.flatMap((volume) =>
       share(container, this.sourceOf(executor, volume, order), volume),
@@ -44,7 +44,7 @@ export class PodIsolator implements Isolator {
     return mounts.length === 0 ? joined : { ...joined, mounts: [...(order.mounts ?? []), ...mounts] };
   }
 
-  /** Undefined for a container that is no task of a pod. */
+  /** Returns the container of the pod's executor, or undefined if the container is not a pod's task. */
   executorOfTask(container: Container): Container | undefined {
     const pod = this.options.podOf(container);
     return pod && this.options.executorOf(pod);
@@ -59,7 +59,10 @@ export class PodIsolator implements Isolator {
     return pod === undefined ? order : withNetworkOf(this.executorOf(pod), order);
   }
 
-  /** What a task of a pod must be able to enter for its shared volumes. A mount needs no way to its source. */
+  /**
+   * Returns the directories that a pod's task must be allowed to enter for its shared volumes. A mount's source needs
+   * no such access.
+   */
   directoriesOf(container: Container): string[] {
     const pod = this.options.podOf(container);
     const executor = pod && this.options.executorOf(pod);
@@ -83,7 +86,7 @@ export class PodIsolator implements Isolator {
     });
   }
 
-  /** The real paths of the directories that a task of a pod was given links to. No link in a sandbox has a say in them. */
+  /** Returns the real paths of the directories that a pod's task has symlinks to. It trusts no symlink in a sandbox. */
   linkedDirectoriesOf(container: Container): string[] {
     const pod = this.options.podOf(container);
     const executor = pod && this.options.executorOf(pod);
@@ -97,7 +100,10 @@ export class PodIsolator implements Isolator {
       });
   }
 
-  /** The executor's sandbox belongs to the agent's user, and no shared directory lies in another. So no task can replace one. */
+  /**
+   * Returns a shared volume's directory on the host, creating it if needed. No task can replace it: the executor's
+   * sandbox belongs to the agent's user, and shared directories are not nested.
+   */
   private sourceOf(executor: Container, volume: SharedVolume, order: SpawnOrder): string {
     const directory =
       this.options.volumeAt(executor, volume.path) ?? makeShared(executor.sandbox, volume.path);
@@ -113,7 +119,10 @@ export class PodIsolator implements Isolator {
   }
 }
 
-/** The first task that uses a directory becomes its owner. A volume that other services share goes only to a writer, while it is empty. */
+/**
+ * Returns whether the task becomes the directory's owner, as its first user does. A volume that other services share
+ * goes only to a writer, and only while it is empty.
+ */
 function takesOwnership(directory: string, { readOnly }: SharedVolume): boolean {
   if (fs.statSync(directory).uid !== 0) return false;
   if (findGate(directory) === undefined) return true;
@@ -126,7 +135,10 @@ function withNetworkOf({ executor, pid }: Container, order: SpawnOrder): SpawnOr
   return { ...order, namespaces: [...(order.namespaces ?? []), `/proc/${pid}/ns/net`] };
 }
 
-/** As a link, or as a mount where a link would not do. */
+/**
+ * Adds a shared directory to the task's sandbox: as a symlink, or as a mount if it is read-only or the task has an
+ * image.
+ */
 function share({ sandbox }: Container, source: string, volume: SharedVolume): BindMount[] {
   const { containerPath, readOnly, inImage } = volume;
   if (inImage && path.isAbsolute(containerPath)) return [{ source, target: containerPath, readOnly }];

@@ -11,7 +11,10 @@ import { checkListing } from './listing.js';
 import { stageReplay } from './replay.js';
 import { confinementTo, sanitizeTree, setRoot } from './untrusted-tree.js';
 
-/** A measurement is followed by a pause of `restFactor` times its length. */
+/**
+ * The limits of downloads. After measuring a download's size, the agent rests for `restFactor` times as long as that
+ * took.
+ */
 const LIMITS = { atOnce: 2, waiting: 256, measureMs: 500, restFactor: 10 } as const;
 const MEGABYTE = 2 ** 20;
 
@@ -22,9 +25,12 @@ export interface RestoreDownloadOptions {
   readonly privileged: boolean;
 }
 
-/** The files of one backup, on their way into a directory beside their volume. */
+/** Downloads one backup's files into a staging directory beside their volume. */
 export class RestoreDownload {
-  /** It gets the backup's owner and mode, so it lies inside a directory that only the agent can enter. */
+  /**
+   * The staging directory. It gets the backup's owner and mode, so it lies inside a directory that only the agent can
+   * enter.
+   */
   readonly staging: string;
   state: 'receiving' | 'staged' | 'committed' = 'receiving';
   offset = 0;
@@ -34,7 +40,7 @@ export class RestoreDownload {
   private work: Promise<void> | undefined;
   private failure: TepuiError | null = null;
   private totalBytes = 0;
-  /** Only in a recovery, once the backup itself is downloaded. */
+  /** The size of the backup without its log. Set only in a point-in-time recovery, once the backup is downloaded. */
   private baseBytes: number | undefined;
   private warnings: string[] = [];
 
@@ -44,10 +50,10 @@ export class RestoreDownload {
     this.options = options;
   }
 
-  /** Never rejects. */
+  /** Runs the download. It never rejects: `progress` throws a failure. */
   run(): Promise<void> {
     this.work = this.stage().catch(async (error: unknown) => {
-      // At once, since it may have filled the disk.
+      // Delete the files at once, since they may have filled the disk.
       await removeTree(this.enclosure).catch(() => {});
       this.failure = copyFailure(error);
     });
@@ -106,11 +112,14 @@ export class RestoreDownload {
       this.stopped.signal,
     );
     const stage = (): Promise<void> => stageReplay({ replay, repository, volume: this.staging, wrapper });
-    // The leader may just have been removing a superseded snapshot.
+    // Retry once, since the leader may just have been removing a superseded snapshot.
     await stage().catch(stage);
   }
 
-  /** The sizes in a listing may be false, and restic 0.14 reports no progress. */
+  /**
+   * Measures the download periodically, and aborts it if it is too large. A listing's sizes may be false, and restic
+   * 0.14 reports no progress.
+   */
   private async watchSize(signal: AbortSignal): Promise<void> {
     try {
       for (let tookMs = 0; ;) {
@@ -132,7 +141,7 @@ export class RestoreDownload {
     const { maxBytes } = this.options;
     const bytes = await this.measure(signal);
     this.offset = Math.min(bytes, this.totalBytes);
-    // An estimate: the replay adds as much data as the log has.
+    // Estimate the final size, assuming that the replay adds as much data as the log has.
     const neededBytes = 2 * bytes - (this.baseBytes ?? bytes);
     if ((withHeadroom ? neededBytes : bytes) <= maxBytes) return;
     const size = `the volume's size of ${maxBytes / MEGABYTE} MB`;
@@ -144,12 +153,15 @@ export class RestoreDownload {
   }
 }
 
-/** Each restic process needs 100 MB or more. */
+/** Limits how many downloads run at once, since each restic process needs 100 MB or more. */
 export class DownloadQueue {
   private readonly waiting: Set<RestoreDownload> = new Set();
   private workers = 0;
 
-  /** Throws OVERLOADED without calling `create`. The leader then asks again. */
+  /**
+   * Creates and queues a download. If the queue is full, it throws OVERLOADED without calling `create`, and the leader
+   * asks again.
+   */
   add(create: () => RestoreDownload): RestoreDownload {
     if (this.waiting.size >= LIMITS.waiting)
       throw new TepuiError(

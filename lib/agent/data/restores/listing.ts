@@ -1,5 +1,5 @@
-// Every host that has had a volume of a role can write to the role's repository. A snapshot that has a link and a file under
-// one name could make restic follow the link.
+// Checks a snapshot's listing before a restore. Every host that has had a role's volume can write to the role's
+// repository, and a snapshot with a symlink and a file of one name could make restic follow the symlink.
 import { createInterface } from 'node:readline';
 import type { Readable } from 'node:stream';
 
@@ -7,7 +7,7 @@ import type { Readable } from 'node:stream';
 const REPLACEMENT = '\uFFFD';
 const MOST_NAMES = 5_000_000;
 
-/** A line of `restic ls --json`. The snapshot's own has no path. */
+/** A line of `restic ls --json`. The line for the snapshot itself has no path. */
 interface Entry {
   readonly name?: string;
   readonly path?: string;

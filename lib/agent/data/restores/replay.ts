@@ -1,4 +1,4 @@
-// Puts the archived files that a recovery replays into a downloaded base. No task can enter the tree yet.
+// Adds the archived log files that a recovery replays to a downloaded backup. No task can enter the tree yet.
 import fs from 'node:fs';
 import path from 'node:path';
 import { Chains, fileKey, type ArchiveBatch, type Repository } from '../../../workloads/restic/index.js';
@@ -40,7 +40,10 @@ export async function stageReplay(options: ReplayOptions): Promise<void> {
   for (const file of [...targets, path.join(spool, 'recovery.json')]) giveRoot(file, owner);
 }
 
-/** Empties `missing`, which maps the keys of files to their paths. If a batch is damaged, another member's takes its place. */
+/**
+ * Downloads the files in `missing`, which maps their keys to their target paths. If a batch is damaged, another that
+ * has the file is tried.
+ */
 async function fetchFiles(
   options: ReplayOptions,
   batches: readonly ArchiveBatch[],

@@ -1,4 +1,5 @@
-// What restic writes comes from a repository that other hosts can change. No task can enter the tree, so paths in it are stable.
+// Makes a restored tree safe, since other hosts can change the repository. No task can enter the tree yet, so its paths
+// are stable.
 import fs from 'node:fs';
 import { runTool } from '../../../base/tools/index.js';
 import type { api } from '../../../protocol/wire/index.js';
@@ -8,8 +9,8 @@ const SET_ID = 0o6000;
 const MOUNT = 'mount --bind "$0" "$0" && mount -o remount,bind,nodev,nosuid,nosymfollow "$0" && exec "$@"';
 
 /**
- * A wrapper for a command, in which the kernel follows no link and opens no device below `directory`. Empty for an agent that
- * cannot mount. `nosymfollow` needs Linux 5.10.
+ * Returns a command wrapper under which the kernel follows no symlink and opens no device below `directory`. It is
+ * empty for an agent that cannot mount. `nosymfollow` needs Linux 5.10.
  */
 export async function confinementTo(directory: string): Promise<string[]> {
   const args = ['--mount', 'sh', '-c', MOUNT, directory];
@@ -49,10 +50,10 @@ export async function sanitizeTree(
   return [...warnings];
 }
 
-/** restic does not save the top directory itself. */
+/** Sets the owner and mode of the volume's top directory, which restic does not save. */
 export function setRoot(directory: string, root: api.BackupFilesRoot | undefined): void {
   giveRoot(directory, root ?? {});
-  // An agent without root can give a directory another parent only if its owner may write to it.
+  // Without root, keep the directory writable by its owner, or the agent could not move it to another parent.
   const needed = process.geteuid?.() === 0 ? 0 : 0o200;
   fs.chmodSync(directory, ((root?.mode ?? 0o755) & 0o7777) | needed);
 }

@@ -6,8 +6,8 @@ import { directoriesIn } from '../../common/names.js';
 import { withoutGate } from './gates.js';
 
 /**
- * The resource of each volume, by the volume's directory. The masters forget it when the volume is destroyed, and the trash
- * needs its role, path and size. The files are not synced, since the masters send them again at each registration.
+ * Stores each volume's Mesos resource in a file, since the trash needs its role, path and size after the masters have
+ * forgotten the volume. The files are not synced, since the masters send them again at each registration.
  */
 export class VolumeDescriptions {
   private readonly root: string;
@@ -23,7 +23,10 @@ export class VolumeDescriptions {
     fs.writeFileSync(file, text);
   }
 
-  /** Undefined if only masters of 0.2.0 have known the volume. */
+  /**
+   * Returns the resource of the volume at this directory. Undefined if only masters of release 0.2.0 have known the
+   * volume.
+   */
   get(volume: string): mesos.Resource | undefined {
     return orElse(
       undefined,

@@ -9,10 +9,10 @@ import { unlessAborted } from '../../common/abort.js';
 
 type TarFormat = Pick<api.VolumeCall, 'sparse' | 'large_parts'>;
 
-/** One reading of a volume as a tar file. It holds the last chunk, which may be asked for again, and the next. */
+/** Streams a volume as a tar file. It buffers the last chunk, which the client may ask for again, and the next. */
 export class VolumeExport {
   readonly moment: VolumeMoment | undefined;
-  /** Set before the first chunk. */
+  /** The reader of the volume's files. It is set before the first chunk. */
   private reader!: TreeReader;
   private readonly chunks: AsyncGenerator<Buffer>;
   private readonly exact: boolean;
@@ -30,7 +30,7 @@ export class VolumeExport {
 
   async read(offset: number, signal: AbortSignal): Promise<Partial<api.TransferReply>> {
     const next = offset === this.offset ? await unlessAborted(this.next, signal) : undefined;
-    // Checked after the wait, in which a repeat of this call may have been answered.
+    // Check the offset after the wait, during which a repeat of this call may have been answered.
     if (offset !== this.offset) {
       if (offset === this.offset - this.last.length) return { data: this.last, offset: this.offset };
       throw new TepuiError('COPY_LOST', `the export is at byte ${this.offset}, not ${offset}`);
@@ -74,7 +74,7 @@ export class VolumeExport {
         return result;
       })
       .catch((error: unknown) => Promise.reject(copyFailure(error)));
-    // The next call reports it.
+    // Avoid an unhandled rejection. The next `read` reports the error.
     next.catch(() => {});
     return next;
   }

@@ -21,7 +21,7 @@ export interface FillerOptions {
 /** Fills a fresh volume from the directory of the image that it is mounted over, as Docker does. */
 export class VolumeFiller implements Isolator {
   private readonly options: FillerOptions;
-  /** By volume. The tasks of a pod start together. */
+  /** The latest queued work on each volume. Work is serialized, since the tasks of a pod start together. */
   private readonly turns: Map<string, Promise<void>> = new Map();
   private readonly filling: WeakSet<Container> = new WeakSet();
 
@@ -31,7 +31,8 @@ export class VolumeFiller implements Isolator {
 
   async prepare(container: Container, order: SpawnOrder, signal: AbortSignal): Promise<SpawnOrder> {
     const { volumesOf, podExecutorOf, imageDirectory } = this.options;
-    // A pod's executor does this for its tasks, so what a quick sidecar writes does not count.
+    // A volume with files is no longer fresh. A pod's executor checks that before its tasks start, so a quick sidecar's
+    // writes do not count.
     for (const { directory } of volumesOf(container).filter((one) => isFresh(one.directory)))
       await this.inTurn(directory, () => {
         if (hasEntries(directory)) endFreshness(directory);
@@ -56,7 +57,8 @@ export class VolumeFiller implements Isolator {
       } finally {
         this.filling.delete(container);
       }
-      // Each launch gives a volume to its task's user. An image that starts as root expects the owner that it has set.
+      // The launch gave the volume to root, but an image that starts as root expects the owner that its own directory
+      // has.
       if ((order.uid ?? 0) === 0 && fs.statSync(directory).uid === 0)
         giveRoot(directory, fs.statSync(source));
     }

@@ -1,4 +1,4 @@
-// A new volume gets its first content from an image, once. All that records this lies beside the volume, out of its tasks' reach.
+// Fills a new volume from an image, once. The files that track this lie beside the volume, out of its tasks' reach.
 import { randomBytes } from 'node:crypto';
 import fs from 'node:fs';
 import path from 'node:path';
@@ -13,11 +13,16 @@ import {
   type TreeEntry,
 } from '../../common/confined/index.js';
 
-/** An empty file: the volume has never been seen with content. */
+/** The suffix of an empty file that marks a volume as fresh: it has never been seen with content. */
 const FRESH = '.fresh';
-/** A whole copy on the disk, whose entries are being moved into the volume. That can be repeated. */
+/**
+ * The suffix of a complete, synced copy whose entries are being moved into the volume. The move can resume after a
+ * crash.
+ */
 export const COPIED = '.copied';
-/** The copy's top has the image's owner and mode, so it lies in a directory that only the agent can enter. */
+/**
+ * The copy's top directory. It has the image's owner and mode, so it lies in a directory that only the agent can enter.
+ */
 const TOP = 'top';
 
 export interface FillOptions {
@@ -26,12 +31,12 @@ export interface FillOptions {
   readonly signal: AbortSignal;
 }
 
-/** A name beside the volume for a directory that the next agent process deletes. */
+/** Returns a new path for a temporary directory beside the volume. The next agent process deletes any that is left. */
 export function stagingOf(volume: string): string {
   return `${volume}.import-${randomBytes(4).toString('hex')}`;
 }
 
-/** To be called before the volume's directory is made. */
+/** Marks a volume as fresh, so that an image may fill it. Call it before the volume's directory is created. */
 export function markFresh(volume: string): void {
   fs.mkdirSync(path.dirname(volume), { recursive: true });
   fs.writeFileSync(volume + FRESH, '');
@@ -47,7 +52,7 @@ export function endFreshness(volume: string): void {
   syncDirectorySync(path.dirname(volume));
 }
 
-/** Copies `source`, which no task can change, into a fresh volume. Tasks of a pod may be using that already. */
+/** Copies `source`, which no task can change, into a fresh volume. Tasks of a pod may be using the volume already. */
 export async function fill(volume: string, source: string, options: FillOptions): Promise<void> {
   const { maxBytes, isPrivate, signal } = options;
   const staging = stagingOf(volume);
@@ -67,14 +72,14 @@ export async function fill(volume: string, source: string, options: FillOptions)
   await finishFill(volume);
 }
 
-/** Completes a fill whose copy is whole. The volume is complete before the first `await`. */
+/** Moves a complete copy into its volume, if there is one. The volume has all its files before the first `await`. */
 export async function finishFill(volume: string): Promise<void> {
   const top = path.join(volume + COPIED, TOP);
   if (!fs.existsSync(volume + COPIED)) return;
   if (isFresh(volume) && fs.existsSync(top) && fs.existsSync(volume)) {
     moveEntries(top, volume);
     syncDirectorySync(volume);
-    // As under Docker, an empty directory of one image leaves the volume to the next that has files there.
+    // As in Docker, the volume stays fresh after an empty directory, so that the next image with files there fills it.
     if (hasEntries(volume)) endFreshness(volume);
   }
   const rest = stagingOf(volume);

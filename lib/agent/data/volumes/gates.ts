@@ -1,5 +1,5 @@
-// A volume's own mode keeps the host's users out. That of a shared volume is its containers' to choose, as under Docker, so it
-// lies inside a closed directory: its gate.
+// A gate is a closed directory around a shared volume, which keeps the host's users out. Other volumes do that with
+// their own mode, but a shared volume's containers choose its mode, as in Docker.
 import path from 'node:path';
 
 const GATE = '.gate';
@@ -14,7 +14,7 @@ export function isGate(directory: string): boolean {
   return /@\d+$/.test(directory.slice(0, -GATE.length)) && directory.endsWith(GATE);
 }
 
-/** Undefined for a volume that has none. */
+/** Returns the volume's gate, or undefined if it has none. */
 export function findGate(volume: string): string | undefined {
   const parent = path.dirname(volume);
   return isGate(parent) && path.basename(volume) === CONTENT ? parent : undefined;

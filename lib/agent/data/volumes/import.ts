@@ -39,7 +39,7 @@ export class Import {
     this.work = this.stage().catch(async (error: unknown) => {
       this.failure = copyFailure(error);
       this.closed.abort();
-      // At once, since it may have filled the disk.
+      // Delete the files at once, since they may have filled the disk.
       await removeTree(staging).catch(() => {});
     });
   }
@@ -51,7 +51,8 @@ export class Import {
         () => {},
       );
     if (this.state === 'receiving' && call.offset === this.offset && !this.input.writableNeedDrain) {
-      // Whoever knows the transfer's id can add to the archive.
+      // The import stays privileged only if every chunk's caller is, since anyone with the transfer's id can add to the
+      // archive.
       this.privileged &&= call.privileged;
       this.offset += call.data.length;
       this.input.write(Buffer.from(call.data));

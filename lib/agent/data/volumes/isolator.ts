@@ -13,7 +13,10 @@ import type { VolumeStore } from './store.js';
 /** The directory of each volume, by `container_path`. */
 type Attached = Map<string, string>;
 
-/** Shows persistent volumes in sandboxes: as links, or as mounts where a link would not do. */
+/**
+ * Attaches persistent volumes to sandboxes: as symlinks, or as mounts if they are read-only or the container has an
+ * image.
+ */
 export class VolumeIsolator implements Isolator {
   private readonly store: VolumeStore;
   private readonly usesOf: (container: Container) => readonly AttachedVolume[];
@@ -55,7 +58,7 @@ export class VolumeIsolator implements Isolator {
     return mounts.length === 0 ? order : { ...order, mounts: [...(order.mounts ?? []), ...mounts] };
   }
 
-  /** The tasks of a running executor come and go with their volumes. */
+  /** Attaches and detaches volumes in a running executor's sandbox, as its tasks start and finish. */
   update(container: Container): void {
     if (container.executor === undefined) return;
     const uses = this.usesOf(container);
@@ -84,7 +87,10 @@ export class VolumeIsolator implements Isolator {
     );
   }
 
-  /** Those that its user must be let into. An image gets a shared volume by a mount, and so does not pass the gate. */
+  /**
+   * Returns the directories that the container's user must be allowed to enter. An image mounts a shared volume, and so
+   * needs no access to its gate.
+   */
   directoriesOf(container: Container): string[] {
     const inImage = hasImage((container.task ?? container.executor)?.container);
     return [...(this.attached.get(container)?.values() ?? [])].flatMap((directory) => {
@@ -93,7 +99,9 @@ export class VolumeIsolator implements Isolator {
     });
   }
 
-  /** The directory of the volume that an executor passes on to its pod from this path: a writable or a shared one. */
+  /**
+   * Returns the directory of the executor's volume at this path, if its pod may use it: it must be writable or shared.
+   */
   podVolumeAt(container: Container, containerPath: string): string | undefined {
     const use = this.usesOf(container).find(
       (one) => (!one.readOnly || one.keepsOwner === true) && isSamePath(one.containerPath, containerPath),
@@ -101,7 +109,10 @@ export class VolumeIsolator implements Isolator {
     return use && this.store.pathOf(use.volume);
   }
 
-  /** Returns the volume's directory, or null if it is attached already. */
+  /**
+   * Adds a volume's symlink or mount point to the sandbox. Returns the volume's directory, or null if it was attached
+   * already.
+   */
   private attach(
     container: Container,
     use: AttachedVolume,
@@ -115,19 +126,19 @@ export class VolumeIsolator implements Isolator {
         `volume ${containerPath} has held data, but ${this.store.pathOf(volume)} is missing; if \`tepui volumes orphans\` lists it, run \`tepui volumes adopt\`; otherwise put it back with \`tepui backups restore\` or \`tepui volumes import\`, or start empty with \`tepui services replace\``,
       );
     const mounts = container.launch.filled_mounts;
-    // The first user of a shared volume may be one that fills nothing.
+    // A new shared volume is always marked as fresh, since its first user may be one that fills nothing.
     const isShared = use.keepsOwner === true;
     const directory = this.store.open(volume, isShared || mounts.length > 0);
     checkNotOfOtherTeam(container, directory, (owner ?? fs.statSync(container.sandbox)).uid);
-    // As in Mesos: only the directory itself changes hands, and not while another container shares it.
-    // A shared volume keeps the owner that a task has set, and that of its files.
+    // As in Mesos, only the top directory changes its owner, and not while another container uses it. A shared volume
+    // changes only while it is empty and belongs to root.
     const isFree = isShared
       ? fs.statSync(directory).uid === 0 && this.store.isEmpty(volume)
       : !this.inUse(directory);
-    // A pod's executor leaves a team's volume alone, so that each of its tasks can be checked.
+    // A pod's executor does not take over a team's volume, so that each of its tasks can be checked against that owner.
     const isKept = container.executor?.type === 'DEFAULT' && isOfTeam(container, directory);
     if (!use.readOnly && isFree && !isKept) giveRoot(directory, owner ?? fs.statSync(container.sandbox));
-    // The task that a link was made for may have finished while the agent was down.
+    // Remove a stale symlink, whose task may have finished while the agent was down.
     if (!this.of(container).has(containerPath)) removeLink(container.sandbox, containerPath);
     if (!addEntry(container.sandbox, containerPath, mounted ? 'directory' : { linkTo: directory }))
       throw new Error(
@@ -137,7 +148,7 @@ export class VolumeIsolator implements Isolator {
     return directory;
   }
 
-  /** A mount ends with its container. */
+  /** Removes a volume's symlink from the sandbox. A mount needs no removal, since it ends with its container. */
   private detach(container: Container, containerPath: string): void {
     this.of(container).delete(containerPath);
     removeLink(container.sandbox, containerPath);

@@ -2,7 +2,9 @@ import type { TimerHandle, Timers } from '../../../base/primitives/index.js';
 import { measureTrees } from '../../common/confined/index.js';
 
 const MEGABYTE = 2 ** 20;
-/** A measurement is kept for `KEPT_MS` for each `SLOW_MS` that it took, so that an open page does not keep a disk busy. */
+/**
+ * A measurement is cached for `KEPT_MS` per `SLOW_MS` that it took, so that an open web page does not keep a disk busy.
+ */
 const SLOW_MS = 1_000;
 const KEPT_MS = 300_000;
 
@@ -18,7 +20,7 @@ export class VolumeMeter {
     this.timers = timers;
   }
 
-  /** Undefined if it cannot be measured. */
+  /** Returns the volume's size in MB, or undefined if it cannot be measured. */
   usedMb(directory: string): Promise<number | undefined> {
     const known = this.results.get(directory);
     if (known !== undefined) return known;
@@ -28,7 +30,7 @@ export class VolumeMeter {
     return result;
   }
 
-  /** After the volume's content was replaced. */
+  /** Drops the cached size, as is needed after the volume's content was replaced. */
   forget(directory: string): void {
     this.results.delete(directory);
   }

@@ -1,4 +1,4 @@
-// A volume outlives the user of its tasks, as when a service moves from the shared `nobody` to its team's own user.
+// Changes the owner of a volume's files when its tasks' user changes, as from the shared `nobody` to a team's own user.
 import fs from 'node:fs';
 import path from 'node:path';
 import { NOBODY } from '../../../protocol/auth/index.js';
@@ -22,10 +22,13 @@ export interface OwnershipOptions {
   readonly containers: () => readonly Container[];
 }
 
-/** How many entries of a volume's top directory show who owns its files. */
+/** How many entries of a volume's top directory are sampled to find who owns its files. */
 const SAMPLED_ENTRIES = 100;
 
-/** Gives the files of a volume's former user to a task that has the uid of a team or installation, or that is `nobody` again. */
+/**
+ * Gives the files of a volume's former user to the task's user, if that is a team's or installation's user, or
+ * `nobody`.
+ */
 export class VolumeOwnership implements Isolator {
   private readonly options: OwnershipOptions;
   private readonly changing: WeakSet<Container> = new WeakSet();
@@ -65,7 +68,8 @@ export class VolumeOwnership implements Isolator {
     const isShared = findGate(directory) !== undefined;
     // A shared volume that all may write is meant for several users.
     if ((!isOwner && uid !== nobody) || (isShared && (top.mode & 0o002) !== 0)) return [];
-    // Whoever may apply a spec may have its volumes. A framework is also offered the volumes of other teams in its role.
+    // Only a spec's task takes over another team's files: the right to apply a spec covers its volumes. A framework is
+    // also offered the volumes of other teams in its role.
     const isOfSpec = container.frameworkId === ORCHESTRATOR_ID;
     const ofEntries = ownersOfEntries(directory);
     return [...new Set([...ofEntries, top.uid])].filter((former) => {
@@ -86,7 +90,7 @@ export class VolumeOwnership implements Isolator {
         `the files of a shared volume belong to uid ${former}, and cannot go to this task's user while tasks of that uid write to them; ` +
           'apply all services of that volume as one team, stop them with `tepui services stop`, and start them again',
       );
-    // Otherwise a task could have linked any file of the former user into the volume.
+    // Without the sysctl, a task could have hard-linked any file of the former user into the volume.
     if (!protectsHardLinks())
       throw new Error(
         `giving the files of uid ${former} in a volume to this task's user needs the sysctl fs.protected_hardlinks; set it to 1 on the agent's host`,
@@ -94,7 +98,10 @@ export class VolumeOwnership implements Isolator {
   }
 }
 
-/** Returns whether the volume belongs to a team that a framework's container must leave it to. */
+/**
+ * Returns whether the container is a framework's and the volume is a team's, so that the container must not take it
+ * over.
+ */
 export function isOfTeam({ frameworkId }: Container, directory: string): boolean {
   return frameworkId !== ORCHESTRATOR_ID && isOwnerUid(fs.statSync(directory).uid);
 }
@@ -107,7 +114,10 @@ export function checkNotOfOtherTeam(container: Container, directory: string, uid
   );
 }
 
-/** The top directory alone does not tell, since a pod's executor takes it over at each launch. */
+/**
+ * Returns the owners of some of the directory's entries. Its own owner says little, since a pod's executor takes it
+ * over at each launch.
+ */
 function ownersOfEntries(directory: string): number[] {
   const listing = fs.opendirSync(directory);
   const uids: number[] = [];

@@ -1,7 +1,10 @@
 import type { VolumeDirectory } from '../../../protocol/wire/index.js';
 import type { TrashCause } from './trash.js';
 
-/** The volumes whose files lie in copy sets, by the directories that they would otherwise have. */
+/**
+ * Finds the volumes whose files lie in copy sets, by their plain paths: the directories that they would have outside a
+ * set.
+ */
 export interface SetMembers {
   plainPaths(): string[];
   find(plain: string): SetMemberFiles | undefined;
@@ -12,9 +15,9 @@ export interface SetMemberFiles {
   /** Throws unless the set is mounted, and this agent is its primary. */
   check(): void;
   beforeWrite(): void;
-  /** Takes away files that lie beside the member. They reach the trash later. */
+  /** Sets aside files that lie beside the member, to be moved to the trash later. */
   discard(files: string, cause: TrashCause | undefined): void;
-  /** Like `discard`, for the member itself. False while the masters' plan still has it. */
+  /** Deletes the member, whose files reach the trash later. Returns false while the masters' plan still has it. */
   remove(): Promise<boolean>;
   reassign(volume: VolumeDirectory, plain: string): void;
 }

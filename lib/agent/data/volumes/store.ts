@@ -18,11 +18,11 @@ import type { SetMemberFiles, SetMembers } from './set-members.js';
 import type { VolumeSettings } from './settings.js';
 import { AgentTrash, type TrashCause, type TrashPorts } from './trash.js';
 
-/** Beside a volume: its former content while an import is swapped in, and what an import has unpacked. */
+/** The suffixes of a volume's former content during a swap, and of a staging directory. Both lie beside the volume. */
 const REPLACED = '.replaced';
 const STAGING = /\.import-[0-9a-f]+$/;
 
-/** The directories of persistent volumes. One is made at its first use, and removed only when the masters ask for that. */
+/** Manages the directories of persistent volumes. Each is created at first use, and removed only when the masters ask. */
 export class VolumeStore {
   readonly trash: AgentTrash;
   readonly descriptions: VolumeDescriptions;
@@ -68,12 +68,15 @@ export class VolumeStore {
     return this.members?.find(plain)?.directory ?? plain;
   }
 
-  /** Undefined unless the volume is in a copy set. */
+  /** Returns the volume's files in its copy set, or undefined if it is in none. */
   findMember(volume: VolumeDirectory): SetMemberFiles | undefined {
     return this.members?.find(this.plainPathOf(volume));
   }
 
-  /** Its directory outside a copy set. Agents may share a disk, and an instance is unique only under one agent id. */
+  /**
+   * Returns the volume's directory outside a copy set. It includes the agent id, since agents may share a disk and
+   * `instance` is unique only per agent.
+   */
   plainPathOf({ id, instance, root }: VolumeDirectory): string {
     const agentId = must(this.agentId(), 'only a registered agent has volumes');
     const plain = path.join(
@@ -85,12 +88,15 @@ export class VolumeStore {
     return isSharedVolumeId(id) ? behindGate(plain) : plain;
   }
 
-  /** Those that must be private: all in the data directory, and this agent's on `disks`, which other agents may use too. */
+  /**
+   * Returns the volume directories to keep private: all in the data directory, but only this agent's on `disks`, which
+   * agents may share.
+   */
   privateDirectories(disks: readonly string[]): string[] {
     return this.settings.private ? this.tops(disks) : [];
   }
 
-  /** Volumes, and what lies beside them. */
+  /** Returns the directories of all volumes, and those beside them, such as workspaces and staging directories. */
   directories(disks: readonly string[]): string[] {
     return this.tops(disks).flatMap(passGate);
   }
@@ -141,7 +147,7 @@ export class VolumeStore {
     return !this.exists(volume) || !hasEntries(this.pathOf(volume));
   }
 
-  /** Makes a directory beside the volume that only the agent can enter, and returns its path. */
+  /** Creates a staging directory beside the volume, and the volume itself if it is missing. Returns the staging path. */
   stage(volume: VolumeDirectory): string {
     const staging = stagingOf(this.open(volume));
     makeRoot(staging);
@@ -159,7 +165,10 @@ export class VolumeStore {
     return staging;
   }
 
-  /** Makes `staging` the volume's directory, and puts the former one in the trash. After a crash the volume has all of the one or all of the other. */
+  /**
+   * Makes `staging` the volume's directory, and puts the former one in the trash. After a crash the volume has either
+   * all old or all new files.
+   */
   swap(volume: VolumeDirectory, staging: string, cause: TrashCause = 'import'): void {
     const member = this.findMember(volume);
     member?.check();
@@ -179,7 +188,7 @@ export class VolumeStore {
     this.endSwap(directory, cause);
   }
 
-  /** If the trash fails, the former files stay beside the volume until the next try. */
+  /** Moves the files that a swap replaced to the trash. If that fails, they stay beside the volume until the next try. */
   private endSwap(directory: string, cause?: TrashCause): void {
     const warn = (error: unknown): void =>
       this.logger.warn({ directory, error: String(error) }, 'cannot remove the former files of a volume');
@@ -207,15 +216,15 @@ export class VolumeStore {
     return members?.find((one) => one?.directory === directory);
   }
 
-  /** As for any volume, a directory that all may write is its owner's choice. */
+  /** Applies the setting `private` to a directory. A world-writable one stays open, since its owner chose that. */
   private setPrivacy(directory: string): void {
     if (!this.settings.private) openToAll(directory);
     else if ((fs.statSync(directory).mode & 0o002) === 0) closeToOthers(directory);
   }
 
   /**
-   * The volumes under this host's agent ids, newest first. Of those under the present id, only the masters can tell which
-   * are orphans. `removedIds` are the ids that an emptied data directory has forgotten.
+   * Lists the volumes under this host's present and former agent ids, newest first. Only the masters can tell which
+   * under the present id are orphans. `removedIds` are the ids that an emptied data directory has forgotten.
    */
   possibleOrphans(
     disks: readonly string[] = [],
@@ -237,7 +246,7 @@ export class VolumeStore {
       .map((one) => (one.former_agent_id === own ? one : { ...one, instance: 0 }));
   }
 
-  /** Makes an orphan's directory that of the volume. Repeating it changes nothing. */
+  /** Gives an orphan's files to the volume. Repeating it changes nothing. */
   adopt(volume: VolumeDirectory, directory: string): void {
     if (this.exists(volume) && !this.isEmpty(volume)) return;
     const orphan = this.possibleOrphans().find((one) => one.directory === directory);
@@ -262,7 +271,10 @@ export class VolumeStore {
     this.logger.info({ directory: orphan.directory }, 'adopted an orphaned volume');
   }
 
-  /** Returns its path. `mayBeFilled`: if it is new, an image may give it its first content. */
+  /**
+   * Returns the volume's directory, and creates it if it is missing. With `mayBeFilled`, an image may fill a new
+   * volume.
+   */
   open(volume: VolumeDirectory, mayBeFilled = false): string {
     const directory = this.pathOf(volume);
     if (this.exists(volume)) return directory;
@@ -276,16 +288,20 @@ export class VolumeStore {
     if (top !== directory) makeRoot(top);
     if (mayBeFilled) markFresh(directory);
     makeRoot(directory);
-    // Whatever the umask, tasks of other users must be able to reach it. `ParentDirectories` lets them through its parent.
+    // Whatever the umask, tasks of other users must be able to reach the volume. `ParentDirectories` lets them through
+    // its parent.
     openToAll(path.join(top, '../..'));
     if (top !== directory) openToAll(directory);
     if (!this.settings.private) openToAll(top);
-    // What a task syncs inside the volume must not vanish with the volume's own entry.
+    // Sync the parents too, or a power failure could lose the volume along with files that a task has synced.
     for (const parent of ['.', '..', '../..', '../../..']) syncDirectorySync(path.join(top, parent));
     return directory;
   }
 
-  /** Never rejects. It answers only if the directory is gone, and the masters ask again until they hear that. */
+  /**
+   * Deletes a destroyed volume, and tells the masters once its directory is gone. They ask again until then. Never
+   * rejects.
+   */
   async delete(volume: VolumeDirectory): Promise<void> {
     const directory = this.plainPathOf(volume);
     if (this.deleting.has(directory)) return;
@@ -315,7 +331,7 @@ export class VolumeStore {
   }
 }
 
-/** A task can close its volume to an agent without root. */
+/** Returns whether the directory has entries, or cannot be read: a task can close its volume to an agent without root. */
 function mayHaveEntries(directory: string): boolean {
   try {
     return hasEntries(directory);

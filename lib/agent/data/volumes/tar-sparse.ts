@@ -28,14 +28,17 @@ export function sparseRecords(path: string, size: number): [key: string, value: 
   ];
 }
 
-/** It precedes the file's data. GNU tar takes the file's size from a last, empty extent. */
+/** Encodes the map that precedes a sparse file's data. GNU tar takes the file's size from a last, empty extent. */
 export function encodeMap({ size, extents }: SparseFile): Buffer {
   const lines = extents.map(({ offset, length }) => `${offset}\n${length}\n`);
   const text = `${extents.length + 1}\n${lines.join('')}${size}\n0\n`;
   return Buffer.concat([Buffer.from(text), padding(text.length)]);
 }
 
-/** `storedBytes` is the size in the entry's header, which includes the map. */
+/**
+ * Reads the map of a sparse file in a POSIX archive. `storedBytes` is the size in the entry's header, which includes
+ * the map.
+ */
 export async function readPosixMap(
   input: TarInput,
   records: ReadonlyMap<string, string>,
@@ -57,7 +60,10 @@ export async function readPosixMap(
   return checkedMap(numbers.slice(1), Number(records.get('GNU.sparse.realsize')), end - input.offset, fault);
 }
 
-/** The header has four extents, and each further block 21. The byte after them says whether a block follows. */
+/**
+ * Reads the map of a sparse file in a GNU archive. The header has four extents, and each further block 21. The byte
+ * after them says whether a block follows.
+ */
 export async function readGnuMap(
   input: TarInput,
   header: Buffer,
@@ -73,7 +79,7 @@ export async function readGnuMap(
   }
 }
 
-/** Octal, or from 8 GiB on in base 256. */
+/** Reads a number field, which is octal, or in base 256 from 8 GiB on. */
 function numberAt(bytes: Buffer, at: number): number {
   const field = bytes.subarray(at, at + NUMBER_BYTES);
   return field[0] === 0x80
@@ -81,7 +87,7 @@ function numberAt(bytes: Buffer, at: number): number {
     : Number.parseInt(field.toString('latin1'), 8);
 }
 
-/** `numbers` has an offset and a length for each extent. */
+/** Validates a map and returns its extents. `numbers` has an offset and a length for each extent. */
 function checkedMap(numbers: readonly number[], size: number, dataBytes: number, fault: Fault): SparseFile {
   const extents: Extent[] = [];
   let end = 0;

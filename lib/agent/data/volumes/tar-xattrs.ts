@@ -26,7 +26,7 @@ const ACL_WORDS: readonly { word: string; tag: number; hasId: boolean }[] = [
 ];
 const MAX_ACL_BYTES = 65_536;
 const LETTERS = ['r', 'w', 'x'];
-/** star and bsdtar add the id of a name as a fourth field. */
+/** Matches one entry of an ACL in text form. star and bsdtar add the id of a name as a fourth field. */
 const ACL_LINE = /^(\w+):([^:]*):([rwx-]{1,3})(?::(\d+))?$/;
 
 export function isXattrRecord(key: string): boolean {
@@ -48,13 +48,14 @@ export function parseXattrs(records: ReadonlyMap<string, string>, warn: (text: s
     const name = key.slice(XATTR.length).replaceAll('%3D', '=').replaceAll('%25', '%');
     xattrs.set(name, Buffer.from(value, 'latin1'));
   }
-  // GNU tar writes an ACL twice: as an attribute with ids, and as text with the names that its host has for them.
+  // Use the text form only if the attribute is missing. GNU tar writes an ACL twice: as an attribute with ids, and as
+  // text with names.
   for (const [name, key] of ACL_KEYS) {
     const entries = xattrs.has(name) ? [] : parseAcl(records.get(key) ?? '', warn);
     if (entries.length > 0) xattrs.set(name, encodeAcl(entries));
   }
   for (const name of ACL_KEYS.keys()) {
-    // The ACLs of all open directories stay in memory.
+    // Limit an ACL's size, since the ACLs of all open directories stay in memory.
     if ((xattrs.get(name)?.length ?? 0) <= MAX_ACL_BYTES) continue;
     xattrs.delete(name);
     warn('left out an ACL that is larger than Linux allows');
@@ -82,7 +83,7 @@ function parseAcl(text: string, warn: (text: string) => void): PosixAclEntry[] {
     if (kind === undefined || Number(id) >= NO_ID) warn('left out an invalid entry of an ACL');
     else if (!kind.hasId) entries.push({ tag: kind.tag, permissions, id: NO_ID });
     else if (/^\d+$/.test(id)) entries.push({ tag: kind.tag, permissions, id: Number(id) });
-    // The agent's host, or the task's image, may know another user by that name.
+    // A name is not looked up, since the agent's host or the task's image may know another user by that name.
     else
       warn('left out an entry of an ACL that has a name but no id (make the archive with --xattrs --acls)');
   }

@@ -1,5 +1,5 @@
-// Trees as tar files. The library codes the fixed header. Names and extended headers are coded here, because it takes names
-// for UTF-8, drops those with a line break, and rounds times.
+// Packs and unpacks tar files. The library encodes only the fixed header. Names and extended headers are encoded here,
+// because the library assumes UTF-8, drops names with a line break, and rounds times.
 import { Header } from 'tar/header';
 import type { TreeEntry } from '../../common/confined/index.js';
 import { BLOCK, TarInput, PART_BYTES, isZero, padding } from './tar-input.js';
@@ -13,15 +13,15 @@ import {
 } from './tar-sparse.js';
 import { isXattrRecord, parseXattrs, xattrRecords } from './tar-xattrs.js';
 
-/** Enough for the name of an extended attribute with every byte escaped. */
+/** The longest key of a pax record: enough for the name of an extended attribute with every byte escaped. */
 const MAX_KEY_BYTES = 1024;
 const LARGEST_ID = 2 ** 32 - 2;
 const NANOS = 1_000_000_000n;
 const TYPES = { file: 'File', directory: 'Directory', symlink: 'SymbolicLink', hardlink: 'Link' } as const;
 
 /**
- * A POSIX (pax) archive in chunks of at most `maxBytes`. GNU tar does not complain about a file that ends between two entries,
- * so every chunk but the last ends where a header has promised more.
+ * Yields a POSIX (pax) archive in chunks of at most `maxBytes`. Every chunk but the last ends inside an entry, so that
+ * a truncated export is noticed: GNU tar accepts a file that ends between two entries.
  */
 export async function* packTar(entries: AsyncIterable<TreeEntry>, maxBytes: number): AsyncGenerator<Buffer> {
   let parts: Buffer[] = [];
@@ -64,7 +64,8 @@ async function* piecesOf(entries: AsyncIterable<TreeEntry>): AsyncGenerator<Piec
     const mtime = new Date(Math.max(0, Number(mtimeNs / NANOS)) * 1000);
     const extended = block({ path: 'PaxHeader', type: 'ExtendedHeader', mode: 0o644, size: records.length });
     yield* promisedParts(Buffer.concat([extended, records]));
-    // A reader that knows no sparse files must not take the map and the extents for the file.
+    // A sparse file gets a dummy name here, so that a reader without sparse support does not take the map and extents
+    // for the file.
     const names = {
       path: plain(sparse === null ? path : `./GNUSparseFile.0/${entry.path}`),
       linkpath: plain(target),
@@ -95,7 +96,7 @@ function block(fields: ConstructorParameters<typeof Header>[0]): Buffer {
   return bytes;
 }
 
-/** For readers that ignore the extended header. */
+/** Returns a short ASCII form of a name for the fixed header, for readers that ignore the extended header. */
 function plain(name: string): string {
   return name
     .slice(0, 99)
@@ -103,7 +104,7 @@ function plain(name: string): string {
     .replace(/(?<=^.{98})\/$/, '_');
 }
 
-/** Its length counts its own digits. */
+/** Formats a pax record. Its leading length includes the digits of that length. */
 function record(key: string, value: string): string {
   const rest = ` ${key}=${value}\n`;
   return `${rest.length + String(rest.length + String(rest.length).length).length}${rest}`;
@@ -161,7 +162,7 @@ function headerIn(bytes: Buffer, offset: number): Header {
     const header = new Header(bytes);
     if (header.cksumValid) return header;
   } catch {
-    // A number in it is out of range.
+    // A number in the header is out of range.
   }
   throw new Error(
     offset === 0
@@ -170,7 +171,7 @@ function headerIn(bytes: Buffer, offset: number): Header {
   );
 }
 
-/** Null for the label of an archive. */
+/** Builds an entry from its header and the extended records in `more`. Returns null for an archive's label. */
 async function entryOf(
   header: Header,
   bytes: Buffer,
@@ -222,7 +223,7 @@ async function entryOf(
   );
 }
 
-/** Returns the records of extended attributes, which do not go `into` the others. */
+/** Parses pax records into `into`, except those of extended attributes, which it returns. */
 function readRecords(text: string, into: Map<string, string>): Map<string, string> {
   const xattrs = new Map<string, string>();
   for (let at = 0; at < text.length;) {
@@ -230,7 +231,7 @@ function readRecords(text: string, into: Map<string, string>): Map<string, strin
     const end = at + Number(length);
     if (head === undefined || key === undefined || end <= at + head.length || text[end - 1] !== '\n')
       throw new Error('the archive has a damaged extended header');
-    // Only these are kept, so that many headers cannot fill the memory.
+    // Keep only known keys, so that many headers cannot fill the memory.
     if (/^(?:path|linkpath|size|uid|gid|mtime|GNU\.sparse\.(?:major|name|realsize|size))$/.test(key))
       into.set(key, text.slice(at + head.length, end - 1));
     else if (isXattrRecord(key)) xattrs.set(key, text.slice(at + head.length, end - 1));

@@ -18,7 +18,7 @@ const MEGABYTE = 2 ** 20;
 
 interface Transfer {
   readonly work: VolumeExport | Import | TrashSource | RestoreDownload;
-  /** Lets tasks have the volume again. */
+  /** Releases the transfer's hold on the volume, so that tasks can use it again. */
   release: () => void;
   readonly isRestore?: true;
   timer?: TimerHandle;
@@ -72,7 +72,7 @@ export class VolumeTransfers {
       if (verb === 'INSPECT')
         return { empty: store.isEmpty(volume) && (call.exact || !users.isUsed(store.pathOf(volume))) };
       if (verb !== 'ADOPT') return { transfer: await this.transfer(call, volume, signal) };
-      // A task that a restore made the masters forget may still be running.
+      // A task may still use the directory, although a restore of the masters' state made them forget it.
       if (users.isUsed(call.directory)) throw inUse(volume);
       store.adopt(volume, call.directory);
       return {};
@@ -146,7 +146,8 @@ export class VolumeTransfers {
     )
       throw new TepuiError('OVERLOADED', `the agent is copying ${LIMITS.transfers} volumes`);
     if (call.verb === 'START_RESTORE') {
-      // A copy set is another file system than the trash. The master copies the files of a restore that is not done at once.
+      // A trash entry cannot be renamed into a copy set, which is another file system. The master then streams the
+      // files as an import.
       const work =
         call.trash_entry === '' || store.findMember(volume) !== undefined
           ? this.startImport(call, volume)
@@ -201,7 +202,7 @@ export class VolumeTransfers {
     const { store, users, logger } = this.parts;
     if (work.state !== 'staged')
       throw new TepuiError('INVALID_ARGUMENT', `the import into volume ${volume.id} is not complete`);
-    // A running executor gets the volume of its next task without waiting.
+    // Check again for tasks, since a running executor gets the volume of its next task without waiting.
     if (users.hasTask(store.pathOf(volume))) throw inUse(volume);
     store.swap(volume, work.staging, cause);
     work.state = 'committed';

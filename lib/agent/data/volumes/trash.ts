@@ -17,7 +17,7 @@ import { directoriesIn } from '../../common/names.js';
 import { withoutGate } from './gates.js';
 import { TRASH_MIN_FREE, type VolumeSettings } from './settings.js';
 
-/** Beside the volumes, and so on their file system. No volume has a hidden name. */
+/** The trash's directory. It lies beside the volumes, and so on their file system. No volume's name starts with a dot. */
 const TRASH = '.trash';
 const RECORD = 'entry.json';
 const FILES = 'data';
@@ -29,11 +29,11 @@ export interface TrashPorts {
   readonly logger: Logger;
 }
 
-/** `failover`: the volume of a former primary. Only a purge or a restore deletes it. */
+/** Why files are in the trash. `failover` marks a former primary's volume, which only a purge or a restore deletes. */
 export type TrashCause = 'removal' | 'import' | 'restore' | 'failover';
 
 interface EntryRecord {
-  /** Absent if the agent crashed in the middle of a swap. */
+  /** Why the files are in the trash. Absent if the agent crashed in the middle of a swap. */
   readonly cause?: TrashCause | undefined;
   readonly volumeId: string;
   readonly trashedMs: number;
@@ -44,7 +44,7 @@ interface Entry extends EntryRecord {
   readonly id: string;
   readonly directory: string;
   bytes?: number | undefined;
-  /** The restores that are reading it. */
+  /** The number of restores that are reading the entry. */
   readers: number;
 }
 
@@ -55,9 +55,9 @@ interface Entry extends EntryRecord {
 export class AgentTrash {
   private readonly settings: VolumeSettings;
   private readonly ports: TrashPorts;
-  /** Oldest first. */
+  /** The entries, oldest first. */
   private entries: Entry[] = [];
-  /** For a client that repeats a restore because it missed the reply. */
+  /** The entries that were restored lately, for a client that repeats a restore because it missed the reply. */
   private restored: Entry[] = [];
   private readonly deletions: Set<Promise<void>> = new Set();
   private readonly closed: AbortController = new AbortController();
@@ -73,7 +73,10 @@ export class AgentTrash {
     return this.settings.trashMs;
   }
 
-  /** Finds what earlier processes left in these directories of volumes. */
+  /**
+   * Loads the trash that earlier agent processes left in these parent directories of volumes, and deletes incomplete
+   * entries.
+   */
   load(parents: Iterable<string>): void {
     for (const directory of [...parents].flatMap((parent) => directoriesIn(path.join(parent, TRASH)))) {
       if ([RECORD, FILES].every((name) => fs.existsSync(path.join(directory, name))))
@@ -83,7 +86,10 @@ export class AgentTrash {
     this.entries.sort((a, b) => a.trashedMs - b.trashedMs);
   }
 
-  /** Moves `files`, the content of the directory `volume`, into the trash. They stay if it is turned off or the disk is full. */
+  /**
+   * Moves `files`, the content of the directory `volume`, into the trash. If the trash is off or the disk is full, they
+   * stay in place.
+   */
   put(volume: string, files: string, resource: mesos.Resource | undefined, cause?: TrashCause): void {
     if (this.keepMs === 0 && cause !== 'failover') return;
     const { dir: parent, base } = path.parse(withoutGate(volume));
@@ -111,7 +117,10 @@ export class AgentTrash {
     this.ports.logger.info({ volume, directory }, 'moved the files of a volume to the trash');
   }
 
-  /** A page of the entries before the `skipped` newest, or the entry with this id, even if it was just restored. */
+  /**
+   * Returns a page of entries, without the `skipped` newest. With an id, returns that entry, even if it was just
+   * restored.
+   */
   list(id = '', skipped = 0): api.VolumeAnswerTrashed[] {
     const found =
       id === ''
@@ -128,7 +137,7 @@ export class AgentTrash {
     }));
   }
 
-  /** Keeps the entry until `release`, which must be called once. */
+  /** Returns an entry's files, and protects them from deletion until `release`, which must be called exactly once. */
   borrow(id: string): { readonly files: string; readonly release: () => void } {
     const entry = this.entries.find((one) => one.id === id);
     if (entry === undefined) throw new TepuiError('NOT_IN_TRASH', `the trash no longer has the entry ${id}`);
@@ -136,7 +145,7 @@ export class AgentTrash {
     return { files: path.join(entry.directory, FILES), release: () => void entry.readers-- };
   }
 
-  /** Its files are in a volume again. */
+  /** Deletes an entry whose files are in a volume again, and remembers that it was restored. */
   markRestored(id: string): void {
     const entry = this.entries.find((one) => one.id === id);
     if (entry === undefined) return;
@@ -183,7 +192,10 @@ export class AgentTrash {
       .catch(() => {});
   }
 
-  /** One entry at a time, since each may free enough. */
+  /**
+   * Deletes expired entries, and the oldest ones on a disk that is short of space: one at a time, since each may free
+   * enough.
+   */
   private async trim(): Promise<void> {
     while (this.deletions.size === 0 && !this.closed.signal.aborted) {
       const unused = this.entries.filter(isDisposable);
@@ -225,7 +237,7 @@ export class AgentTrash {
   }
 }
 
-/** With a damaged record the files are kept all the same, without a role. */
+/** Reads an entry's record. If it is damaged, returns one without a role, so that the files are still kept. */
 function readRecord(directory: string): EntryRecord {
   try {
     return JSON.parse(fs.readFileSync(path.join(directory, RECORD), 'utf8')) as EntryRecord;

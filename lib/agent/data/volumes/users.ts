@@ -6,13 +6,19 @@ import type { Container, Isolator } from '../../tasks/isolation/types.js';
 
 interface Use {
   readonly directory: string;
-  /** `replace`: no other user at all. `write`: no other writer. */
+  /**
+   * What the user does. A hold with `replace` keeps out all containers, and one with `write` keeps out those that
+   * write.
+   */
   readonly mode: 'read' | 'write' | 'replace';
-  /** Writers wait for this reader, and each of them calls this first. */
+  /** If set, containers that write wait for this reader, and call this function before they wait. */
   readonly onWriter?: () => void;
 }
 
-/** Who uses each volume's directory: containers, exports and imports. A container waits for the copies that exclude it. */
+/**
+ * Tracks who uses each volume's directory: containers, backups, exports and imports. A container waits for the holds
+ * that exclude it.
+ */
 export class VolumeDirectoryUsers implements Isolator {
   private readonly usesOf: (container: Container) => Use[];
   private readonly containers: Map<Container, readonly Use[]> = new Map();
@@ -48,12 +54,18 @@ export class VolumeDirectoryUsers implements Isolator {
     this.containers.delete(container);
   }
 
-  /** For an export or import. Returns its release, which may be repeated. */
+  /**
+   * Holds a directory for an export, import or backup. Returns a function that releases the hold, and may be called
+   * twice.
+   */
   hold(directory: string, mode: Use['mode']): () => void {
     return this.add({ directory, mode });
   }
 
-  /** For a backup, which keeps out only the containers that write. */
+  /**
+   * Holds a directory so that containers that write must wait. Each calls `onWriter` first. Returns the release
+   * function.
+   */
   holdAgainstWriters(directory: string, onWriter: () => void): () => void {
     return this.add({ directory, mode: 'read', onWriter });
   }

@@ -13,7 +13,10 @@ import type { VolumeStore } from '../../volumes/store.js';
 import { SpoolBatch } from './batch.js';
 import { Spool, type SpooledFile } from './spool.js';
 
-/** A file may wait for `failingMs` after an error, and otherwise for `slowMs`, before that is reported. */
+/**
+ * The archiver's timeouts. A waiting file is reported as a failure after `failingMs` if there was an error, else after
+ * `slowMs`.
+ */
 const LIMITS = {
   lockedRetryMs: 2_000,
   finishMs: 2_500,
@@ -31,7 +34,7 @@ export interface ArchiverParts {
   readonly batchesDir: string;
 }
 
-/** Saves the spool of one volume. */
+/** Uploads one volume's spool, the directory in which a task leaves its database log, to the backup repository. */
 export class Archiver {
   private readonly parts: ArchiverParts;
   private readonly source: api.ArchiveCallSource;
@@ -50,12 +53,12 @@ export class Archiver {
     this.source = source;
   }
 
-  /** A volume changes its directory when it joins a copy set. */
+  /** The volume's spool. Its path is looked up each time, since a volume moves when it joins a copy set. */
   get spool(): Spool {
     return new Spool(this.parts.store.pathOf(this.source.volume!), this.source.directory);
   }
 
-  /** Saves what is in the spool, unless it is at work or paused. `inTurn` limits how many uploads run at once. */
+  /** Starts to upload the spool's files, unless an upload is running or paused. `inTurn` limits how many run at once. */
   look(inTurn: (upload: () => Promise<void>) => Promise<void>): void {
     if (this.work !== undefined || this.parts.clock.monotonicMs() < this.notBeforeMs) return;
     this.work = this.saveSpool(inTurn)
@@ -85,7 +88,10 @@ export class Archiver {
     };
   }
 
-  /** Never rejects. A short upload may finish, since restic leaves its lock if it is interrupted while taking it. */
+  /**
+   * Stops the archiver. An upload gets a moment to finish, since restic leaves its lock if interrupted while taking it.
+   * Never rejects.
+   */
   async stop(): Promise<void> {
     this.stopped.abort();
     const timer = setTimeout(() => this.interrupted.abort(), LIMITS.finishMs);
@@ -123,7 +129,7 @@ export class Archiver {
     for (const file of taken) spool.remove(file);
   }
 
-  /** The database was replaced, so no later file will cover the time for which it had been idle. */
+  /** Records until when a replaced database had been idle, since no later log file will cover that time. */
   private async saveIdleMark(mark: IdleMark): Promise<void> {
     await this.repository().save({
       name: archiveName(this.source.name),
@@ -144,7 +150,8 @@ export class Archiver {
   private async noteFailure(error: Error): Promise<void> {
     if (this.stopped.signal.aborted) return;
     const isLocked = resticCause(error) === 'locked';
-    // The leader records each new message, and restic's messages differ in every attempt.
+    // Keep the first error of each cause: restic's messages differ in every attempt, and the leader records each new
+    // one.
     if (this.failure === undefined || resticCause(this.failure) !== resticCause(error)) {
       this.failure = error;
       if (!isLocked)
@@ -152,7 +159,7 @@ export class Archiver {
     }
     this.waitingSinceMs ??= this.parts.clock.wallMs();
     this.pause(isLocked ? LIMITS.lockedRetryMs : LIMITS.retryMs);
-    // The fault is on this host, so the batch's copies may be damaged.
+    // An error without a code is a fault of this host, so discard the batch, whose copies may be damaged.
     if (!(error instanceof TepuiError)) await this.endBatch();
   }
 

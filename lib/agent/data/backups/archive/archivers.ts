@@ -5,10 +5,13 @@ import type { Given, api } from '../../../../protocol/wire/index.js';
 import { removeTree } from '../../../common/confined/index.js';
 import { Archiver, type ArchiverParts } from './archiver.js';
 
-/** Each restic process needs about 100 MB. */
+/** How often spools are polled, and how many uploads run at once. Each restic process needs about 100 MB. */
 const LIMITS = { lookMs: 1_000, uploads: 4 } as const;
 
-/** Serves `ArchiveCall` of backups.proto. The work goes on without the masters, until the agent restarts. */
+/**
+ * Runs an `Archiver` for each volume of an `ArchiveCall` (backups.proto). They continue without the masters, until the
+ * agent restarts.
+ */
 export class Archivers {
   private readonly parts: ArchiverParts & { readonly timers: Timers };
   private readonly archivers: Map<string, Archiver> = new Map();
@@ -64,7 +67,7 @@ export class Archivers {
     for (const one of this.archivers.values()) one.look((upload) => this.uploads.run(upload));
   }
 
-  /** One volume's fault must not stop the others. */
+  /** Runs an action on a spool and only logs its failure, so that one volume's fault does not stop the others. */
   private tolerating<T>(action: () => T): T | undefined {
     try {
       return action();

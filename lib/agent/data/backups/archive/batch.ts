@@ -8,8 +8,9 @@ import type { Spool, SpooledFile } from './spool.js';
 export const BATCH_LIMITS = { files: 120, bytes: 128 * 2 ** 20, ageMs: 3_600_000 } as const;
 
 /**
- * Copies of the last spooled files, outside the task's reach. Each snapshot has them all, and restic reads only the new ones.
- * So the earlier snapshots can be removed, and a recovery starts restic for each batch instead of for each file.
+ * A directory with copies of the latest spooled files, out of the task's reach. Each restic snapshot has the whole
+ * batch, though restic reads only the new files. So earlier snapshots can be removed, and a recovery runs restic once
+ * per batch, not per file.
  */
 export class SpoolBatch {
   private readonly id: string = randomUUID();
@@ -24,12 +25,15 @@ export class SpoolBatch {
     this.begunMs = nowMs;
   }
 
-  /** A full batch that is not saved yet stays, so that an outage does not make the agent copy its files again and again. */
+  /**
+   * Returns whether the batch is too old, or full and saved. A full batch stays until it is saved, so that an outage
+   * does not make the agent copy its files repeatedly.
+   */
   isOver(nowMs: number): boolean {
     return (this.isFull() && this.lastSnapshot !== undefined) || nowMs - this.begunMs > BATCH_LIMITS.ageMs;
   }
 
-  /** Resolves with whether the batch has the file. */
+  /** Copies a spooled file into the batch unless that is full. Resolves with whether the batch now has the file. */
   async add(spool: Spool, file: SpooledFile, nowMs: number): Promise<boolean> {
     const key = fileKey(file);
     if (this.files.has(key)) return true;
@@ -43,7 +47,7 @@ export class SpoolBatch {
   async save(repository: Repository, archive: string): Promise<void> {
     const parent = this.lastSnapshot;
     this.lastSnapshot = undefined;
-    // The snapshot will supersede the earlier ones, so it must lack nothing.
+    // Check that no file is missing, since this snapshot will supersede the batch's earlier ones.
     for (const key of this.files.keys()) fs.accessSync(path.join(this.directory, key));
     const { id, unread } = await repository.save({
       name: archive,

@@ -1,4 +1,4 @@
-// The directory through which a task hands its log to the agent. The task can change all of it at any moment.
+// The spool is the directory in which a task hands its database log to the agent. The task can change it at any moment.
 import fs from 'node:fs';
 import { pipeline } from 'node:stream/promises';
 import {
@@ -33,7 +33,10 @@ export class Spool {
     this.name = name;
   }
 
-  /** Tells the task whether its files are saved. The task itself creates the spool. */
+  /**
+   * Creates or deletes the file `on`, which tells the task whether its spool is archived. The task itself creates the
+   * spool.
+   */
   announce(isOn: boolean): void {
     if (this.isOn() === isOn) return;
     if (!isOn) removeFile(this.volume, `${this.name}/${ON_FILE}`);
@@ -41,7 +44,7 @@ export class Spool {
       addEntry(this.volume, `${this.name}/${ON_FILE}`, 'file');
   }
 
-  /** Undefined if state.json is missing or invalid, or has expired by the given time. */
+  /** Reads the task's state.json. Returns undefined if it is missing or invalid, or has expired by `validAtMs`. */
   readState(validAtMs: number = 0): api.ArchiveState | undefined {
     const file = this.open('state.json');
     if (file === null) return undefined;
@@ -73,7 +76,10 @@ export class Spool {
     }
   }
 
-  /** Call it before the volume is captured, and its result afterwards: the task may replace its database meanwhile. */
+  /**
+   * Notes the log's position before the volume is captured. Call the result after the capture: it returns that
+   * position, or undefined if the task has replaced its database meanwhile.
+   */
   watchPosition(nowMs: number): () => BasePosition | undefined {
     const before = this.isOn() ? this.readState(nowMs) : undefined;
     if (before === undefined) return () => undefined;
@@ -84,7 +90,7 @@ export class Spool {
     };
   }
 
-  /** Oldest first. */
+  /** Returns the spooled files, oldest first. */
   async list(): Promise<SpooledFile[]> {
     const directory = this.open('');
     if (directory === null) return [];
@@ -106,7 +112,7 @@ export class Spool {
     return statEntry(this.volume, `${this.name}/${entry}`)?.mtimeMs;
   }
 
-  /** Resolves with the size. */
+  /** Copies a spooled file to `target`, and resolves with its size. */
   async copy({ entry }: SpooledFile, target: string): Promise<number> {
     const file = this.open(entry);
     if (file === null) throw new Error(`${this.name}/${entry} cannot be read. Check the task that writes it`);

@@ -1,4 +1,5 @@
-// Freezes the containers in its arguments until its input ends, or the time is up. It prints one `PauseReport`.
+// This program freezes the containers in its arguments until its input ends or the time is up. It prints one
+// `PauseReport`.
 import { setTimeout as delay } from 'node:timers/promises';
 import { freezerOf, type Freezable } from '../../../tasks/isolation/cgroups/freezer.js';
 import { protectFromOomKiller } from '../../../common/platform/oom-score.js';

@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { fileURLToPath } from 'node:url';
 import { freezerOf, type Freezable } from '../../../tasks/isolation/cgroups/freezer.js';
 
-/** This leaves time to thaw within the 5 s that the manual promises. */
+/** The longest pause. It leaves time to thaw within the 5 s that the manual promises. */
 export const PAUSE_MS = 4700;
 
 const MAIN = fileURLToPath(new URL('./main.js', import.meta.url));
@@ -15,14 +15,14 @@ export interface BackupPause {
   /** Why the processes were not frozen, or null. */
   readonly failure: string | null;
   readonly frozenAtWallMs: number;
-  /** Whether they have been frozen ever since. */
+  /** Returns whether the processes have stayed frozen since `frozenAtWallMs`. */
   holds(): boolean;
-  /** Resolves when they run again. */
+  /** Resolves when the processes run again. */
   readonly ended: Promise<void>;
   end(): Promise<void>;
 }
 
-/** Unlike `performance.now`, it is the same in all processes. */
+/** Returns the host's monotonic time. Unlike `performance.now`, it is the same in all processes. */
 export function hostMonotonicMs(): number {
   return Number(process.hrtime.bigint()) / 1e6;
 }
@@ -51,7 +51,7 @@ export async function pauseContainers(targets: readonly Freezable[]): Promise<Ba
     await end();
     return { failure: report.failure, frozenAtWallMs: Date.now(), holds: () => false, ended, end };
   }
-  // Node destroys the input when the child exits.
+  // Node destroys `stdin` when the child exits, so this also notices the child's death.
   const holds = (): boolean => !child.stdin.destroyed && hostMonotonicMs() < report.untilMs;
   return { failure: null, frozenAtWallMs: report.frozenAtWallMs, holds, ended, end };
 }

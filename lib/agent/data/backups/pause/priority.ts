@@ -1,6 +1,9 @@
 import os from 'node:os';
 
-/** For work that frozen tasks wait for. Returns what undoes it. Without the right to do so, nothing changes. */
+/**
+ * Raises this process's priority, if permitted, for work that frozen tasks wait for. Returns a function that restores
+ * it.
+ */
 export function raisePriority(): () => void {
   const before = os.getPriority();
   try {

@@ -16,17 +16,20 @@ export interface WriterParts {
   readonly podExecutorOf: (container: Container) => Container | undefined;
 }
 
-/** The running containers that can write to volumes. */
+/** Finds and pauses the running containers that can write to given volumes. */
 export class Writers {
   private readonly parts: WriterParts;
-  /** Two backups may have a writer in common, and the end of one pause would end the other. */
+  /** Allows one pause at a time. Two backups may share a writer, which the end of either pause would thaw. */
   private readonly turns: Semaphore = new Semaphore(1);
 
   constructor(parts: WriterParts) {
     this.parts = parts;
   }
 
-  /** `work` may outlast the pause. Until the pause ends, checks are suspended and new writers wait. */
+  /**
+   * Freezes the volumes' writers and runs `work`, which may outlast the pause. During the pause, checks are suspended
+   * and new writers wait.
+   */
   whilePaused(directories: readonly string[], work: (pause: BackupPause) => Promise<void>): Promise<void> {
     const { containers, users, checks } = this.parts;
     return this.turns.run(async () => {
@@ -52,7 +55,7 @@ export class Writers {
     });
   }
 
-  /** For a pause whose own process was killed together with the agent. */
+  /** Thaws the volumes' writers, in case the pausing process was killed together with the agent. */
   thaw(directories: readonly string[]): void {
     for (const target of this.processesOf(this.of(directories))) freezerOf(target).thaw();
   }
@@ -67,7 +70,7 @@ export class Writers {
     });
   }
 
-  /** The volumes of a pod belong to its executor. */
+  /** Returns the running containers that write to the volumes, including the tasks of a pod whose executor has one. */
   private of(directories: readonly string[]): Container[] {
     const { containers, users, podExecutorOf } = this.parts;
     const direct = new Set(directories.flatMap((directory) => users.writersOf(directory)));

@@ -4,10 +4,13 @@ import { DISK_WORK, runTool } from '../../../../base/tools/index.js';
 
 const BTRFS = 0x9123683e;
 const SETTLED_MS = 5000;
-/** In a snapshot, an empty directory with the second number stands for each nested subvolume. */
+/** The inode numbers of a subvolume's root, and of the empty directory that replaces a nested subvolume in a snapshot. */
 const INODE = { subvolume: 256, placeholder: 2 } as const;
 
-/** The subvolume that a directory is or lies in. Undefined on other file systems, and if its top is not mounted. */
+/**
+ * Returns the subvolume that contains the directory, or is it. Undefined outside btrfs, or if the subvolume's root is
+ * not mounted.
+ */
 export function subvolumeOf(directory: string): string | undefined {
   if (fs.statfsSync(directory).type !== BTRFS) return undefined;
   const { dev } = fs.statSync(directory);
@@ -18,12 +21,12 @@ export function subvolumeOf(directory: string): string | undefined {
   return undefined;
 }
 
-/** It is writable, so that `removeTree` can delete it where `deleteSnapshot` is not permitted. */
+/** Takes a writable snapshot, so that `removeTree` can delete it where `deleteSnapshot` is not permitted. */
 export async function takeSnapshot(subvolume: string, snapshot: string): Promise<void> {
   await run('btrfs', 'subvolume', 'snapshot', subvolume, snapshot);
 }
 
-/** Where a snapshot has a directory of its subvolume. Throws unless it has all of it. */
+/** Returns the path of `directory` inside a snapshot of its subvolume. Throws if the snapshot lacks any of its files. */
 export async function findInSnapshot(
   subvolume: string,
   snapshot: string,
@@ -32,7 +35,8 @@ export async function findInSnapshot(
   const found = path.join(snapshot, path.relative(subvolume, fs.realpathSync(directory)));
   if (fs.statSync(found).ino !== fs.statSync(directory).ino)
     throw new Error('the volume is behind a bind mount');
-  // -inum may go by the number in the parent's listing, which differs. -size makes find look at the inode.
+  // Look for placeholders with -size, which reads the inode. -inum may use the number in the parent's listing, which
+  // differs.
   const inodes = await run('find', found, '-type', 'd', '-size', '0', '-printf', '%i %s\\n');
   if (inodes.split('\n').includes(`${INODE.placeholder} 0`))
     throw new Error('the volume has a nested subvolume');
@@ -40,8 +44,9 @@ export async function findInSnapshot(
 }
 
 /**
- * A write sets ctime before it ends, and a second write in the same tick of the clock leaves ctime as it is. So in a
- * snapshot taken after `sinceMs`, recently written files get another ctime, and restic reads them again in the next backup.
+ * Touches the recently written files of a snapshot taken after `sinceMs`, so that restic reads them again in the next
+ * backup. Their ctime could hide a change: a write sets it before it ends, and a second write in the same clock tick
+ * keeps it.
  */
 export async function markUnsettled(directory: string, sinceMs: number): Promise<void> {
   const since = `@${Math.floor((sinceMs - SETTLED_MS) / 1000)}`;

@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { demoteIfLong, hasRaisedSession } from '../../../../base/tools/index.js';
 import type { Reserve } from './space.js';
 
-/** See `TreeMirror`. */
+/** A request to the copier process. The verbs correspond to the constructor and methods of `TreeMirror`. */
 export type CopyRequest = { readonly directory: string } & (
   | { readonly verb: 'open'; readonly pool: string; readonly reserve: Reserve }
   | { readonly verb: 'pass'; readonly quietSinceMs?: number }
@@ -15,7 +15,7 @@ export type CopyReply = { readonly changed: string | null } | { readonly obstacl
 const DIED =
   'the process that makes the staging copy has died, perhaps for lack of memory. Keep the volume on btrfs, or set `backup.dump`';
 
-/** The process of `main.ts`, which starts with the first request and serves one at a time. */
+/** Sends requests, one at a time, to the process that makes staging copies (`main.ts`). The first request starts it. */
 export class Copier {
   private readonly signal: AbortSignal;
   private child: ChildProcess | undefined;

@@ -10,7 +10,7 @@ import { findMemberPlaces } from '../../copies/store/layout.js';
 import { hasSpareSpace, type SpaceSettings } from './space.js';
 import { removeWorkspace } from './workspace.js';
 
-/** Copying a smaller volume takes less time than starting restic. */
+/** The smallest volume whose copy is kept. Copying a smaller one takes less time than starting restic. */
 const SMALLEST_BYTES = 16 << 20;
 const LOOK_MS = 2000;
 const UNUSED_MS = 8 * 24 * 3_600_000;
@@ -23,7 +23,7 @@ export interface KeptCopiesParts {
 }
 
 interface Kept {
-  /** Of the volume's directory, which a restore or an import replaces. */
+  /** The inode of the volume's directory. It changes when a restore or an import replaces the directory. */
   readonly inode: number | undefined;
   readonly untilMs: number;
 }
@@ -31,7 +31,7 @@ interface Kept {
 /** Keeps staging copies between backups while their disks have space to spare, so that a backup copies only the changes. */
 export class KeptCopies {
   private readonly parts: KeptCopiesParts;
-  /** By the volume's directory. */
+  /** The kept copies, by the volume's directory. */
   private readonly kept: Map<string, Kept> = new Map();
   private removals: Promise<void> = Promise.resolve();
   private timer: TimerHandle | undefined;
@@ -40,14 +40,15 @@ export class KeptCopies {
     this.parts = parts;
   }
 
-  /** Keeps or deletes the volume's workspace, which has a complete staging copy. */
+  /** Keeps the volume's complete staging copy for the next backup if that is useful, and otherwise deletes it. */
   async offer(volume: string, bytes: number): Promise<void> {
     const { clock, timers } = this.parts;
     const copy = {
       inode: fs.statSync(volume, { throwIfNoEntry: false })?.ino,
       untilMs: clock.monotonicMs() + UNUSED_MS,
     };
-    // Only root can update a copy whatever its modes are. In a copy set, it would take the volume's own space.
+    // Only root can update a copy regardless of its files' modes. In a copy set, a copy would take the volume's own
+    // space.
     const isUseful =
       bytes >= SMALLEST_BYTES && process.getuid?.() === 0 && findMemberPlaces(volume) === undefined;
     if (!isUseful || !this.mayStay(volume, copy)) return removeWorkspace(volume);
@@ -55,7 +56,7 @@ export class KeptCopies {
     this.timer ??= repeat(timers, LOOK_MS, () => this.sweep());
   }
 
-  /** Hands the workspace to a backup. It has a complete staging copy, or does not exist. */
+  /** Hands the volume's workspace to a backup. Afterwards it either has a complete staging copy, or does not exist. */
   async take(volume: string): Promise<void> {
     if (!this.kept.delete(volume)) await this.discardUnlessKept(volume);
   }
@@ -66,7 +67,7 @@ export class KeptCopies {
     await removeWorkspace(volume);
   }
 
-  /** For a backup that needs their space. */
+  /** Deletes all kept copies, to make space for a backup. */
   async discardAll(): Promise<void> {
     for (const volume of this.kept.keys()) this.discard(volume);
     await this.removals;

@@ -1,4 +1,5 @@
-// Makes the staging copies of one backup. Its calls block, and its memory grows with the number of files.
+// This program makes one backup's staging copies. It is separate because its calls block, and its memory grows with the
+// file count.
 import { constants } from 'node:os';
 import { TreeMirror, makeRoot } from '../../../common/confined/index.js';
 import { libc } from '../../../common/platform/libc.js';

@@ -9,7 +9,7 @@ import type { DiskPressureSettings } from '../../../common/host-settings.js';
 import { TRASH_MIN_FREE, type VolumeSettings } from '../../volumes/settings.js';
 
 const MEGABYTE = 2 ** 20;
-/** For what tasks write between two looks at the disk. */
+/** Extra free space and inodes, for what tasks write between two checks of the disk. */
 const MARGIN = { mb: 512, inodes: 5000, largestShare: 0.05 } as const;
 
 export interface SpaceSettings {
@@ -23,7 +23,10 @@ export interface Reserve {
   readonly inodes: number;
 }
 
-/** Above the levels at which the agent evicts tasks, refuses launches, or empties the trash. */
+/**
+ * Returns what must stay free on the disk: a margin above the levels at which the agent evicts tasks, refuses launches,
+ * or empties the trash.
+ */
 export function reserveOf(directory: string, { eviction, diskPressure, volumes }: SpaceSettings): Reserve {
   const { blocks, bsize, files } = fs.statfsSync(directory);
   const totalMb = (blocks * bsize) / MEGABYTE;
@@ -43,7 +46,7 @@ export function reserveOf(directory: string, { eviction, diskPressure, volumes }
   };
 }
 
-/** Why the disk cannot take so many more bytes, with the remedy. Null if it can. */
+/** Returns why the disk cannot take `bytes` more, with the remedy, or null if it can. */
 export function spaceShortage(directory: string, reserve: Reserve, bytes: number = 0): string | null {
   const { bavail, bsize, ffree } = fs.statfsSync(directory);
   const inMb = (count: number): string => `${Math.ceil(count / MEGABYTE)} MB`;

@@ -1,4 +1,4 @@
-// What a backup or an export keeps beside a volume, in a directory that only the agent can enter.
+// A workspace is the directory beside a volume that holds a backup's or export's copy. Only the agent can enter it.
 import { randomBytes } from 'node:crypto';
 import fs from 'node:fs';
 import path from 'node:path';
@@ -9,7 +9,10 @@ import { deleteSnapshot } from './btrfs.js';
 const SUFFIX = '.backup';
 const WORKSPACE = /^(.+?)(\.export-[0-9a-f]+)?\.backup$/;
 
-/** Backups of a volume take turns in one workspace. Each export has another, which this tag names. */
+/**
+ * Returns a tag that gives an export its own workspace. A volume's backups have no tag, and take turns in one
+ * workspace.
+ */
 export function newExportTag(): string {
   return `.export-${randomBytes(6).toString('hex')}`;
 }

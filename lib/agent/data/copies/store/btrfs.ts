@@ -16,7 +16,7 @@ const INFO = {
   otransid: 44,
   rtransid: 46,
 } as const;
-/** BTRFS_IOC_GET_SUBVOL_ROOTREF */
+/** BTRFS_IOC_GET_SUBVOL_ROOTREF, which lists nested subvolumes: its result's size, and the offset of their count. */
 const CHILDREN = { request: 0xd000943d, bytes: 4096, countAt: 4088 } as const;
 const READ_ONLY = 1n;
 
@@ -36,12 +36,12 @@ export async function hasChanged(subvolume: string, snapshot: string): Promise<b
     return info[INFO.ctransid]! > taken || info[INFO.generation]! > taken;
   };
   if (isNewer()) return true;
-  // A write counts only once it has left the page cache.
+  // Flush and check again, since btrfs counts a write only once it has left the page cache.
   await flushIdleFileSystem(subvolume);
   return isNewer();
 }
 
-/** A snapshot leaves those out. */
+/** Returns whether the subvolume contains another subvolume, which a snapshot would leave out. */
 export function hasNestedSubvolume(subvolume: string): boolean {
   const children = Buffer.alloc(CHILDREN.bytes);
   try {
@@ -60,7 +60,7 @@ export function isReceivedSnapshot(directory: string): boolean {
 
 /** Deletes a subvolume or any other tree, if it exists. */
 export async function removeSubvolume(directory: string): Promise<void> {
-  // btrfs refuses if a task has made a subvolume inside.
+  // The deletion fails if a task has made a subvolume inside. `removeTree` then does the work.
   if (isSubvolume(directory)) await btrfs('subvolume', 'delete', directory).catch(() => {});
   await removeTree(directory);
 }

@@ -11,13 +11,16 @@ import { COPIES, MOUNT } from './layout.js';
 import { CopySetSnapshots, removeWithSubvolumes } from './snapshots.js';
 
 export const MEGABYTE: number = 2 ** 20;
-/** A discard would punch holes into the image. The space of deleted snapshots comes back at the next periodic commit. */
+/**
+ * The image's mount options. A discard would punch holes into the image. Frequent commits free the space of deleted
+ * snapshots sooner.
+ */
 const LOOP_OPTIONS = 'loop,nodev,noatime,nodiscard,commit=5';
 
 export interface SpaceNeed {
-  /** What the files may take at any moment, also while the agent is down. */
+  /** The space that the volumes' files may take at any moment, also while the agent is down. */
   readonly reservedBytes: number;
-  /** The least free space beyond that. */
+  /** The least free space on top of `reservedBytes`. */
   readonly headroomBytes: number;
   readonly mostBytes: number;
 }
@@ -36,7 +39,7 @@ export class SetDisk {
     this.mount = path.join(directory, MOUNT);
     this.image = path.join(directory, 'image');
     this.subvolume = path.join(directory, 'host', 'subvolume');
-    // The trash gives way to a volume.
+    // Reserve no space for the trash, which is emptied if a volume needs the space.
     this.settings = { ...settings, volumes: { trashMinFreeMb: 0 } };
   }
 
@@ -78,11 +81,14 @@ export class SetDisk {
       await runTool('mount', [...source, this.mount], DISK_WORK);
     }
     if ((fs.statSync(this.mount).mode & 0o001) === 0) openToAll(this.mount);
-    // Where the host's file system has no direct I/O, data is cached twice.
+    // Ignore a failure: if the host's file system has no direct I/O, data is only cached twice.
     if (isImage) await runTool('losetup', ['--direct-io=on', await this.loopDevice()]).catch(() => {});
   }
 
-  /** Grows ahead of use, as far as the host allows. Rejects if little would be left after `comingBytes` more. */
+  /**
+   * Grows the file system ahead of use, as far as the host allows. Rejects if little would be left after `comingBytes`
+   * more.
+   */
   makeSpace(need: SpaceNeed, comingBytes: number = 0): Promise<void> {
     return this.serial.run(async () => {
       if (!this.isMounted) return;
@@ -103,12 +109,12 @@ export class SetDisk {
     });
   }
 
-  /** The file system goes away with its last user. */
+  /** Unmounts lazily, so the file system stays until its last user has closed it. */
   async unmount(): Promise<void> {
     if (this.isMounted) await runTool('umount', ['--lazy', this.mount], DISK_WORK);
   }
 
-  /** Rejects while a process uses it. */
+  /** Deletes the file system. Rejects while a process uses it. */
   destroy(): Promise<void> {
     return this.serial.run(async () => {
       if (this.isMounted) await runTool('umount', [this.mount], DISK_WORK);
@@ -119,12 +125,12 @@ export class SetDisk {
     });
   }
 
-  /** Returns the size that the file system has afterwards. */
+  /** Grows the image towards `wanted` bytes, and returns the file system's size afterwards. */
   private async grow(wanted: number, present: number): Promise<number> {
     const { size, blocks } = fs.statSync(this.image);
     const affordable = wanted > size ? Math.min(wanted, blocks * 512 + this.spareBytes()) : size;
     const target = Math.max(size, Math.floor(affordable / STEP_BYTES) * STEP_BYTES);
-    // fstrim makes the image sparse, and btrfs turns read-only if a write to a hole fails.
+    // Refill holes too: fstrim makes the image sparse, and btrfs turns read-only if a write to a hole fails.
     if (target > size || blocks * 512 < size) await allocate(this.image, target);
     if (target - present < STEP_BYTES) return present;
     await runTool('losetup', ['--set-capacity', await this.loopDevice()]);
@@ -138,7 +144,7 @@ export class SetDisk {
     ).trim();
   }
 
-  /** What the host can give before it evicts tasks. */
+  /** Returns how much space the host can give before it would evict tasks. */
   private spareBytes(): number {
     const { bavail, bsize } = fs.statfsSync(this.directory);
     return bavail * bsize - reserveOf(this.directory, this.settings).bytes;
@@ -149,7 +155,7 @@ export class SetDisk {
   }
 }
 
-/** For an agent that is not running. */
+/** Unmounts the sets in the data directory of an agent that is not running. */
 export async function unmountCopySetsOf(dataDir: string): Promise<void> {
   for (const directory of directoriesIn(path.join(dataDir, COPIES)))
     await new SetDisk(directory, {}).unmount();
@@ -165,7 +171,7 @@ function wantedBytes({ reservedBytes, headroomBytes }: SpaceNeed, usedBytes: num
   return copySpaceBytes(Math.max(reservedBytes, usedBytes), headroomBytes);
 }
 
-/** fallocate also syncs the file. */
+/** Preallocates the file up to `bytes`. `fallocate` also syncs it. */
 async function allocate(file: string, bytes: number): Promise<void> {
   await runTool('fallocate', ['--length', String(bytes), file], DISK_WORK);
 }

@@ -4,11 +4,14 @@ import { libcInThread } from '../../../common/platform/libc.js';
 import { Serial } from '../serial.js';
 
 const TIMEOUT_MS = 1000;
-/** Node has four threads for all files, so slow disks get only one of them. */
+/** Runs one flush at a time, so that slow disks occupy only one of Node's four file threads. */
 const thread = new Serial();
 let overdue = 0;
 
-/** As `syncFileSystem`, but it starts a process, which has limits, only if the flush turns out to be slow. */
+/**
+ * Syncs a file system in a thread. Only if that is slow does it use `syncFileSystem`, which starts a process with time
+ * limits.
+ */
 export async function flushIdleFileSystem(directory: string): Promise<void> {
   if (overdue > 0 || !(await flushesInTime(directory))) await syncFileSystem(directory);
 }

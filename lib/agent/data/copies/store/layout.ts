@@ -12,18 +12,27 @@ export function uniqueName(prefix: string): string {
   return `${prefix}-${randomBytes(6).toString('hex')}`;
 }
 
-/** It has the form of a volume's name. The names of what lies beside the member begin with it. */
+/**
+ * Returns a member's directory name, which has the form of a volume's. The names of the files beside the member begin
+ * with it.
+ */
 export function memberFileName(member: string): string {
   return `${createHash('sha256').update(member).digest('hex').slice(0, 16)}@0`;
 }
 
-/** `plain` is the directory that the volume would have outside a set. */
+/**
+ * Returns a member's directory in the subvolume `live`. `plain` is the directory that the volume would have outside a
+ * set.
+ */
 export function memberDirectory(live: string, member: string, plain: string): string {
   const top = path.join(live, memberFileName(member));
   return findGate(plain) === undefined ? top : behindGate(top);
 }
 
-/** For the directory of a member: a path for files that are not copied, and a directory on the host's own disk. */
+/**
+ * Returns a member's `work` path, whose files are not replicated, and a directory on the host's own disk. Undefined for
+ * a non-member.
+ */
 export function findMemberPlaces(
   directory: string,
 ): { readonly work: string; readonly host: string } | undefined {

@@ -31,7 +31,7 @@ export class CopySetSnapshots {
     this.root = path.join(mount, 'snapshots');
   }
 
-  /** The complete ones, newest first. */
+  /** Returns the names of the complete snapshots, newest first. */
   list(): string[] {
     return directoriesIn(this.root)
       .map((directory) => path.basename(directory))
@@ -47,7 +47,7 @@ export class CopySetSnapshots {
     return path.join(this.root, name, SUBVOLUME);
   }
 
-  /** Returns the name of a new, empty directory. */
+  /** Creates an empty directory for a snapshot, and returns its name. */
   makeDirectory(prefix: string): string {
     const name = uniqueName(prefix);
     for (const directory of [this.root, this.directoryOf(name)]) makeRoot(directory);
@@ -60,7 +60,7 @@ export class CopySetSnapshots {
     return name;
   }
 
-  /** Deletes all others, complete or not. */
+  /** Deletes all snapshots but these, including incomplete ones. */
   async keepOnly(names: readonly (string | undefined)[]): Promise<void> {
     for (const directory of directoriesIn(this.root))
       if (!names.includes(path.basename(directory))) await removeWithSubvolumes(directory);

@@ -20,7 +20,7 @@ export interface LocalSetMember {
 
 /** Files on their way to the trash. */
 export interface OutgoingFiles {
-  /** Relative to the set's file system. */
+  /** The files' path, relative to the set's mount point. */
   readonly files: string;
   readonly plain: string;
   readonly cause: TrashCause | undefined;
@@ -28,10 +28,10 @@ export interface OutgoingFiles {
 }
 
 export interface SetState {
-  /** The highest that the agent knows. After a fence it is above the plan's. */
+  /** The highest epoch that the agent knows. After a fence it is above the plan's. */
   readonly epoch: number;
   readonly plan: api.CopySetPlan;
-  /** The masters want the set on this agent. */
+  /** Whether the masters want the set on this agent. */
   readonly isPlanned: boolean;
   /** The name of the writable subvolume. Null on a copy. */
   readonly live: string | null;
@@ -39,21 +39,21 @@ export interface SetState {
   readonly liveEpoch: number;
   readonly members: readonly LocalSetMember[];
   readonly outgoing: readonly OutgoingFiles[];
-  /** Present while the primary needs a lease. */
+  /** The lease's terms. Present while the primary needs a lease. */
   readonly lease?: api.LeaseGrant | undefined;
-  /** On a primary, from its host's shutdown until the masters have unsealed the set. */
+  /** The stage of the primary's shutdown. Set from its host's shutdown until the masters have unsealed the set. */
   readonly shutdown?: ShutdownStage | undefined;
-  /** On a copy. */
+  /** On a copy: the primary's latest shutdown notice. */
   readonly notice?: ShutdownNotice | undefined;
 }
 
-/** What an agent knows of a set. Each change of a role or of a member takes effect by one write of this file. */
+/** A set's `state.json`. Each change of a role or of a member takes effect by one write of this file. */
 export class StateFile {
   value: SetState;
   private saved: string = '';
   private readonly directory: string;
 
-  /** Without a plan, it reads the file. Throws DAMAGED. */
+  /** Starts a new state from `plan`. Without a plan, it reads the file, and throws DAMAGED if it cannot. */
   constructor(directory: string, plan?: api.CopySetPlan) {
     this.directory = directory;
     if (plan !== undefined) {
@@ -80,18 +80,21 @@ export class StateFile {
     this.saved = JSON.stringify(found);
   }
 
-  /** Keeps the file beside the set's directory, so that restored masters cannot revive an old epoch. */
+  /**
+   * Moves a deleted set's state file beside its directory, so that masters restored from a backup cannot revive an old
+   * epoch.
+   */
   retire(): void {
     this.save();
     fs.renameSync(path.join(this.directory, STATE_FILE), this.directory + DELETED);
   }
 
-  /** Takes effect at once, even on a full disk. The next `save` writes it. */
+  /** Changes the state in memory only, which works even on a full disk. The next `save` writes it. */
   assume(change: Partial<SetState>): void {
     this.value = { ...this.value, ...change };
   }
 
-  /** Takes effect only once it is durable. */
+  /** Writes the state with `change`, which takes effect only once it is durable. */
   save(change: Partial<SetState> = {}): void {
     const value = { ...this.value, ...change };
     const text = JSON.stringify(value);
@@ -107,12 +110,12 @@ export class StateFile {
   }
 }
 
-/** Undefined if the file is missing or torn. */
+/** Parses a JSON file. Returns undefined if it is missing or torn. */
 export function readJson(file: string): unknown {
   return orElse(undefined, () => JSON.parse(fs.readFileSync(file, 'utf8')));
 }
 
-/** For what is safe to lose. It is not synced, and a failure is ignored. */
+/** Writes a JSON file that is safe to lose. It is not synced, and a failure is ignored. */
 export async function writeHint(file: string, value: unknown): Promise<void> {
   await swapFile(file, JSON.stringify(value), { mode: 0o600 }).catch(() => {});
 }

@@ -28,7 +28,7 @@ export class CopyConnection {
     Object.assign(this.agent, { createConnection: () => this.socket });
   }
 
-  /** Resolves with the reply's body. `write` ends the request, or destroys it. */
+  /** Sends a request, and resolves with the reply's body. `write` must end the request or destroy it. */
   async request(
     options: Pick<http.RequestOptions, 'method' | 'path' | 'headers'>,
     write: (request: http.ClientRequest) => void = (request) => request.end(),

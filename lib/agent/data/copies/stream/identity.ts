@@ -16,7 +16,7 @@ export class CopyIdentity {
     return hashKey(createPublicKey(this.read()));
   }
 
-  /** The certificate is made at its first use, since that loads a large library. */
+  /** Returns the TLS key and certificate. The certificate is created at first use, since that loads a large library. */
   async credentials(nowMs: number): Promise<{ readonly cert: string; readonly key: string }> {
     const key = this.read();
     if (key.includes('BEGIN CERTIFICATE')) return { cert: key, key };

@@ -26,11 +26,11 @@ import type { CopyReceiver } from './receiver.js';
 const MOST_CONNECTIONS = 1024;
 
 export interface CopyListenerOptions {
-  /** host:port. Undefined: the default port on every address. */
+  /** The address to listen on, as `host:port`. Undefined means the default port on every address. */
   readonly listen: string | undefined;
   readonly directory: string;
   readonly identity: CopyIdentity;
-  /** Undefined unless the plan of that set names this key as its primary's. */
+  /** Returns the set's receiver, but only if the set's plan names this key as its primary's. */
   readonly findReceiver: (id: string, key: string) => CopyReceiver | undefined;
   readonly renewLease: (id: string, key: string, request: CopyRenewal) => 'granted' | 'refused';
   readonly onShutdown: (id: string, epoch: number, notice: ShutdownNotice) => void;
@@ -38,9 +38,12 @@ export interface CopyListenerOptions {
   readonly timers: Timers;
 }
 
-/** Where an agent takes snapshots from primaries: see protocol.ts. */
+/**
+ * The HTTPS server at which an agent receives snapshots, lease renewals and shutdown notices from primaries. See
+ * protocol.ts.
+ */
 export class CopyListener {
-  /** 0 until `choosePort`, if any free port will do. */
+  /** The port to listen on. If any free port will do, it is 0 until `choosePort`. */
   port: number;
   private readonly host: string | undefined;
   private readonly isPortFixed: boolean;
@@ -129,7 +132,7 @@ export class CopyListener {
       await receiver.accept(epoch, parseOffer(String(request.headers[OFFER_HEADER])), request);
       response.end();
     } catch (error) {
-      // Closing with unread data would reset the connection before the primary has the reason.
+      // Drain the request: closing with unread data would reset the connection before the primary has the reason.
       request.unpipe().resume();
       response
         .writeHead(error instanceof TransferError ? error.status : STATUS.failed)

@@ -1,15 +1,18 @@
 import type { Readable, Writable } from 'node:stream';
 import { ToolError, startTool } from '../../../../base/tools/index.js';
 
-/** Each end also waits for the other, and for the network. */
+/**
+ * The limits for `btrfs send` and `receive`. They are generous, since each also waits for the other, and for the
+ * network.
+ */
 const LIMITS = { stallMs: 600_000, timeoutMs: Infinity } as const;
 
 export interface StreamProcess {
   readonly input: Writable;
   readonly output: Readable;
-  /** Resolves when it has exited: with null after a success, or else with its complaint. */
+  /** Resolves when the process has exited: with null after a success, or else with its error message. */
   readonly failure: Promise<string | null>;
-  /** Kills it, and waits for its exit. */
+  /** Kills the process, and waits for its exit. */
   stop(): Promise<void>;
 }
 

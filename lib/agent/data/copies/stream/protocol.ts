@@ -14,9 +14,9 @@ export const STATUS = { malformed: 400, refused: 403, unusableStream: 422, faile
 const PATH = /^\/sets\/([\w-]+)\/(\d+)(?:\/(announced|sealed)\/(\d{1,16}))?$/;
 
 export interface SnapshotInventory {
-  /** Possible parents of an increment. */
+  /** The snapshots that the copy has. Each is a possible parent of an incremental stream. */
   readonly snapshots: readonly string[];
-  /** The copy's clock. */
+  /** With `uptimeMs`, a reading of the copy's clock. */
   readonly bootId: string;
   readonly uptimeMs: number;
 }
@@ -24,9 +24,9 @@ export interface SnapshotInventory {
 export interface SnapshotOffer {
   readonly snapshot: string;
   readonly members: readonly string[];
-  /** What the other copies have. After a failover, these are the parents of the first increments. */
+  /** The snapshots that the other copies have. Keeping them lets the first transfers after a failover be incremental. */
   readonly keep: readonly string[];
-  /** By the copy's clock: the snapshot has all that was written until then. */
+  /** With `uptimeMs`, the snapshot's time on the copy's clock. The snapshot has all that was written until then. */
   readonly bootId: string;
   readonly uptimeMs: number;
 }
@@ -69,7 +69,7 @@ export function formatNoticePath(id: string, epoch: number, { version, isSealed 
   return `/sets/${id}/${epoch}/${isSealed ? 'sealed' : 'announced'}/${version}`;
 }
 
-/** The id is empty if the path is malformed. */
+/** Parses a request's path. The id is empty if the path is malformed. */
 export function parsePath(path: string): { id: string; epoch: number; notice?: ShutdownNotice } {
   const [, id = '', epoch, stage, version] = PATH.exec(path) ?? [];
   const notice = { version: Number(version), isSealed: stage === 'sealed' };

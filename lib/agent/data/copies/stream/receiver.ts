@@ -15,20 +15,20 @@ import { startBtrfs } from './process.js';
 import { STATUS, TransferError, type SnapshotInventory, type SnapshotOffer } from './protocol.js';
 
 const RECEIPT = 'receipt.json';
-/** A stream waits for space after so many bytes, and so cannot outrun the growth of the image. */
+/** A stream pauses for a space check after this many bytes, so that it cannot outrun the growth of the image. */
 const SPACE_CHECK_BYTES = 16 * MEGABYTE;
 const UPTIME_STEP_MS = 10;
-/** A request that the primary has given up stays queued while the disk hangs. */
+/** The most queued requests. A request that the primary has given up stays queued while the disk hangs. */
 const QUEUE_LIMIT = 16;
 
 interface Receipt extends SnapshotOffer {
-  /** The same moment as `uptimeMs`. */
+  /** The snapshot's time on the wall clock, for use after a reboot. */
   readonly wallMs: number;
 }
 
-/** A copy's side of the transfers. */
+/** Receives and stores the primary's snapshots on a copy. */
 export class CopyReceiver {
-  /** Of the last snapshot that is complete and synced. */
+  /** The receipt of the last snapshot that is complete and synced. */
   last: Receipt | undefined;
   private readonly parts: SetParts;
   private readonly open: () => Promise<void>;
@@ -46,7 +46,7 @@ export class CopyReceiver {
     return this.current !== undefined;
   }
 
-  /** What a former primary had received before its promotion no longer counts. */
+  /** Sets `last` from the snapshots on disk. Those that this agent received before its last promotion do not count. */
   load(): void {
     const { snapshots, state } = this.parts;
     const { live, liveEpoch } = state.value;
@@ -59,14 +59,17 @@ export class CopyReceiver {
     this.last = hint?.snapshot === stored?.snapshot ? hint : stored;
   }
 
-  /** For a primary that is being demoted: its files can be promoted again until a newer snapshot has arrived. */
+  /**
+   * Snapshots a demoted primary's files as if it had received them, so that it can be promoted again until a newer
+   * snapshot arrives.
+   */
   async keepOwn(live: string): Promise<void> {
     const { snapshots, state, clock, bootId, disk } = this.parts;
     const { liveEpoch: epoch, members } = state.value;
     const [newest] = snapshots.list();
-    // A crash has interrupted the demotion after this step.
+    // The snapshot exists already if a crash interrupted the demotion after this step.
     if (newest !== undefined && parsePosition(newest).epoch === epoch && this.receiptOf(newest)) return;
-    // It cannot know when the next primary began to write, but that was after its own last snapshot.
+    // Date the snapshot as the previous one: the next primary began to write at some unknown time after that.
     const wallMs = Math.min(
       clock.wallMs(),
       fs.statSync(newest === undefined ? live : snapshots.directoryOf(newest)).mtimeMs,
@@ -101,7 +104,7 @@ export class CopyReceiver {
     };
   }
 
-  /** The primary has given up any earlier transfer. */
+  /** Returns the copy's snapshots and clock. Aborts any earlier transfer, which the primary has evidently given up. */
   inventory(epoch: number): Promise<SnapshotInventory> {
     this.check(epoch);
     this.abort();
@@ -112,7 +115,10 @@ export class CopyReceiver {
     });
   }
 
-  /** Resolves once the snapshot is durable. */
+  /**
+   * Receives the offered snapshot, and resolves once it is durable. If the copy has it already, only its time is
+   * updated.
+   */
   async accept(epoch: number, offer: SnapshotOffer, stream: Readable): Promise<void> {
     const { bootId, clock } = this.parts;
     this.check(epoch);
@@ -190,7 +196,10 @@ export class CopyReceiver {
     });
   }
 
-  /** `btrfs receive` takes a stream that ends between two commands for a whole one, so the request must be complete too. */
+  /**
+   * Pipes the stream into `btrfs receive`. That accepts a stream truncated between two commands, so the request must be
+   * complete too.
+   */
   private async unpack(stream: Readable, directory: string, transfer: AbortController): Promise<void> {
     const { disk, need } = this.parts;
     const { signal } = transfer;
@@ -218,7 +227,8 @@ export class CopyReceiver {
       signal.throwIfAborted();
       if (failure === null) return;
       if (!failure.includes('No space left')) throw new TransferError(STATUS.unusableStream, failure);
-      // The file system has filled up between two checks. One more check grows it, or says what is short.
+      // The file system filled up between two checks. One more check grows it, or throws an error that names the
+      // shortage.
       await syncFileSystem(disk.mount);
       await disk.makeSpace(need());
       throw new TransferError(STATUS.failed, failure);
@@ -251,7 +261,10 @@ export class CopyReceiver {
   }
 }
 
-/** Unlike the agent's monotonic clock, it goes on across restarts of the process, and while the host is suspended. */
+/**
+ * Returns the host's uptime. Unlike the agent's monotonic clock, it continues across agent restarts and while the host
+ * is suspended.
+ */
 function uptimeMs(): number {
   return os.uptime() * 1000;
 }

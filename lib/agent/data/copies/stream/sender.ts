@@ -19,7 +19,7 @@ import {
   type SnapshotOffer,
 } from './protocol.js';
 
-/** A failed transfer is repeated at this average rate at most, but within `LONGEST_WAIT_MS`. */
+/** The average rate that retries of a failed transfer may use. It sets their delay, up to `LONGEST_WAIT_MS`. */
 const RETRY_BYTES_PER_MS = (20 * MEGABYTE) / 1000;
 const LONGEST_WAIT_MS = 300_000;
 const BULK_BYTES = 16 * MEGABYTE;
@@ -27,7 +27,7 @@ const BULK_BYTES = 16 * MEGABYTE;
 interface Moment {
   readonly snapshot: string;
   readonly members: readonly string[];
-  /** Monotonic. The snapshot has all that was written until then. */
+  /** The monotonic time until which the snapshot has all writes. */
   readonly atMs: number;
 }
 
@@ -36,17 +36,17 @@ interface Target {
   readonly connection: CopyConnection;
   readonly serial: Serial;
   pending: number;
-  /** The snapshots of the transfer under way. */
+  /** The snapshot being sent and its parent, which must not be deleted meanwhile. */
   pinned: readonly (string | undefined)[];
   acknowledged?: Moment;
-  /** In a row. After two, the copy gets a whole snapshot. */
+  /** How many streams in a row the copy could not apply. After two, it gets a whole snapshot. */
   unusableStreams: number;
   retryAtMs: number;
   sentBytes: number;
   fault: string;
 }
 
-/** By agent id: the last snapshot that each copy has acknowledged. */
+/** Reads the last snapshot that each copy has acknowledged, by agent id. */
 export function readAcknowledged(directory: string): Map<string, string> {
   return new Map(readJson(acknowledgedFile(directory)) as [string, string][] | undefined);
 }
@@ -55,7 +55,9 @@ function acknowledgedFile(directory: string): string {
   return path.join(directory, 'acknowledged.json');
 }
 
-/** A primary's side of the transfers, for one epoch. A slow copy does not hold up the others. */
+/**
+ * Takes snapshots on the primary and sends them to the copies, for one epoch. A slow copy does not hold up the others.
+ */
 export class CopySender {
   readonly epoch: number;
   private readonly parts: SetParts;
@@ -222,7 +224,8 @@ export class CopySender {
             if ((target.sentBytes += part.length) >= BULK_BYTES) announceBulkWork();
           })
           .pipe(request, { end: false });
-        // Only the end of the request says that the stream is whole.
+        // End the request only if `btrfs send` succeeded, since the copy takes the end as proof that the stream is
+        // whole.
         void send.failure.then((failure) =>
           failure === null ? request.end() : request.destroy(new Error(failure)),
         );
@@ -255,7 +258,7 @@ export class CopySender {
     }
     this.sequence = Math.max(this.sequence, highest) + 1;
     const snapshot = await snapshots.take(live, { epoch, sequence: this.sequence });
-    // Of a member that has joined or left meanwhile, the snapshot may have only a part.
+    // List only the members that neither joined nor left meanwhile. The snapshot may have only part of the others.
     const members = before.filter((member) => state.value.members.includes(member)).map(({ name }) => name);
     return (this.newest = { snapshot, members, atMs });
   }
