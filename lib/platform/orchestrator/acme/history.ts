@@ -1,4 +1,5 @@
-// The record of a host name, and how orders change it. It outlives the route, so that applying a service again resets nothing.
+// The ACME record of a host name, and how orders of certificates change it. It outlives the
+// route, so that applying a service again resets nothing.
 
 export const HOUR_MS = 3_600_000;
 export const WEEK_MS: number = 7 * 24 * HOUR_MS;
@@ -13,7 +14,7 @@ export interface HostRecord {
   readonly orders?: OrderHistory;
   /** The service that last had the name. Release 0.3.0 does not record it. */
   readonly holder?: CertificateHolder;
-  /** By `tepui acme renew`. */
+  /** Whether `tepui acme renew` has asked for a new certificate. */
   readonly requested?: boolean;
 }
 
@@ -28,10 +29,10 @@ export interface Certificate {
   readonly expiresMs: number;
 }
 
-/** At one CA. */
+/** A host's orders at one CA. */
 export interface OrderHistory {
   readonly directory: string;
-  /** Those that still count against a limit, oldest first. */
+  /** The attempts that still count against a rate limit, oldest first. */
   readonly attempts: readonly OrderAttempt[];
   /** The number of attempts since the last certificate. */
   readonly tries: number;
@@ -40,19 +41,19 @@ export interface OrderHistory {
 
 export interface OrderAttempt {
   readonly atMs: number;
-  /** The top-level role that it counts against. */
+  /** The top-level role that the attempt counts against. */
   readonly team: string;
-  /** The host had no certificate from this CA. */
+  /** Whether the host had no certificate from this CA. */
   readonly isFirst: boolean;
-  /** It stays `unknown` if the leader dies during the order. */
+  /** How the attempt ended. It stays `unknown` if the leader dies during the order. */
   readonly outcome: 'unknown' | 'issued' | 'failed';
-  /** It failed before the CA had accepted an order, so the CA has counted no failed validation. */
+  /** Whether the attempt failed before the CA had accepted an order, so that the CA has counted no failed validation. */
   readonly isUnplaced?: true;
 }
 
 export interface OrderFailure {
   readonly message: string;
-  /** From the CA's Retry-After; 0 without one. */
+  /** The earliest time of the next attempt, from the CA's Retry-After. 0 without one. */
   readonly notBeforeMs: number;
 }
 
@@ -70,14 +71,17 @@ export function withAttempt(record: HostRecord, directory: string, team: string,
   return { ...record, requested: false, orders: { ...orders, attempts, tries: orders.tries + 1 } };
 }
 
-/** `atMs` identifies the attempt. */
+/** Returns the record with a new certificate, which the attempt that began at `atMs` has obtained. */
 export function withCertificate(record: HostRecord, atMs: number, certificate: Certificate): HostRecord {
   const { directory } = certificate;
   const attempts = withOutcome(ordersAt(record, directory), atMs, { outcome: 'issued' });
   return { ...record, certificate, requested: false, orders: { directory, attempts, tries: 0 } };
 }
 
-/** A former leader's failure is ignored once a later attempt has begun. */
+/**
+ * Returns the record with the failure of the attempt at `atMs`. A former leader's failure is
+ * ignored once a later attempt has begun.
+ */
 export function withFailure(
   record: HostRecord,
   atMs: number,
@@ -90,13 +94,16 @@ export function withFailure(
   return { ...record, orders: { ...orders, attempts, failure } };
 }
 
-/** The same record if it has that holder. */
+/** Returns the record with this holder, or the same object if it already has that holder. */
 export function withHolder(record: HostRecord, { role, name }: CertificateHolder): HostRecord {
   const isSame = record.holder?.role === role && record.holder.name === name;
   return isSame ? record : { ...record, holder: { role, name } };
 }
 
-/** The orders stay, since the CA has counted them. The load balancers get time to learn the new route. */
+/**
+ * Returns the record without its certificate. The orders stay, since the CA has counted
+ * them. A new `announcedMs` gives load balancers time to learn the route.
+ */
 export function withoutCertificate({ orders }: HostRecord, nowMs: number): HostRecord {
   return { announcedMs: nowMs, ...(orders && { orders }) };
 }

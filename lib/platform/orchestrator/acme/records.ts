@@ -14,7 +14,7 @@ const TXT_RECORDS = 'txt/';
 export interface AcmeSettings {
   readonly email: string;
   readonly directory: string;
-  /** Empty for the public CAs. */
+  /** The certificate to trust for the ACME directory. Empty for the public CAs. */
   readonly directoryCa: string;
   readonly hostsPerWeek: number;
 }
@@ -29,7 +29,7 @@ export function readAccount(stateMachine: StateMachine): Account | undefined {
   return read(stateMachine, ACCOUNT) as Account | undefined;
 }
 
-/** Empty without an account. */
+/** Returns the thumbprint of the account's key, or an empty string without an account. */
 export function accountThumbprint(stateMachine: StateMachine): string {
   return readAccount(stateMachine)?.thumbprint ?? '';
 }

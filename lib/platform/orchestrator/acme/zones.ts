@@ -1,14 +1,14 @@
 // The DNS zones whose names are validated by DNS-01, and which role may have which name.
 import { isSubrole } from '../../../base/resources/index.js';
 
-/** Its command is in its secret, where a forged record cannot set it. */
+/** A DNS zone. The command that edits it is in the zone's secret, where a forged record cannot set it. */
 export interface Zone {
   readonly name: string;
-  /** Each includes the roles below it. */
+  /** The roles that may have names in the zone. Each includes the roles below it. */
   readonly roles: readonly string[];
-  /** They find the zone's name servers. Empty for those of the master's host. */
+  /** The resolvers that find the zone's name servers. Empty for those of the master's host. */
   readonly resolvers: readonly string[];
-  /** They must have a record before the CA is asked. Empty for those of the NS records. */
+  /** The name servers that must have a TXT record before the CA is asked. Empty for those of the zone's NS records. */
   readonly nameServers: readonly string[];
   readonly commandTimeoutMs: number;
   readonly propagationTimeoutMs: number;
@@ -22,7 +22,7 @@ export interface TxtRecord {
   readonly name: string;
   readonly value: string;
   readonly createdMs: number;
-  /** Of the last attempt to remove it. */
+  /** Why the last attempt to remove the record failed. */
   readonly failure?: { readonly atMs: number; readonly message: string };
 }
 
@@ -33,7 +33,7 @@ export function findZone(zones: readonly Zone[], host: string): Zone | undefined
     .sort((a, b) => b.name.length - a.name.length)[0];
 }
 
-/** Why the role may not use the host in this way, or null. A wildcard without a certificate is only a default route. */
+/** Returns why the role may not use the host in this way, or null. A wildcard without a certificate is only a default route. */
 export function zoneFault(
   zones: readonly Zone[],
   host: string,

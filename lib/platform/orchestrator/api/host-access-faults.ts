@@ -17,7 +17,7 @@ import { liveRecord } from './references.js';
 
 const MOST_SHOWN = 10;
 
-/** The last line has the command that allows it all. A spec may keep what it needed before. */
+/** Returns a fault for each such spec, and last the command that allows it all. A spec may keep the access that it needed before. */
 export function hostAccessFaults(
   world: World,
   agents: readonly EngineAgent[],
@@ -30,7 +30,7 @@ export function hostAccessFaults(
     const had = before && neededHostAccess(before.spec, grant);
     return had && covers(had, needed) ? [] : { spec, needed };
   });
-  // The record of an agent that has not come back since an early release does not say what it allows.
+  // Refuse nothing if an agent's record does not say what it allows, because it has not registered since an early release.
   if (needs.length === 0 || agents.length === 0 || agents.some(({ hostAccess }) => hostAccess === undefined))
     return [];
   const settings = [
@@ -38,7 +38,7 @@ export function hostAccessFaults(
   ];
   const refused = needs
     .filter(({ needed }) => !settings.some((allowed) => covers(allowed, needed)))
-    // What any agent lacks, so that the command works on each.
+    // Collect what any agent lacks, so that the suggested command works on each of them.
     .map(({ spec, needed }) => ({
       spec,
       missing: mergeAccess(settings.map((allowed) => missingAccess(needed, allowed))),

@@ -15,7 +15,10 @@ import { prepareJobEffects } from './job-changes.js';
 import { prepareReferences } from './references.js';
 import { prepareLabels } from './service-ports.js';
 
-/** Throws if the request is too large, names a role that the caller lacks, or has an invalid spec. */
+/**
+ * Validates an apply's request, and returns its parsed specs. Throws if it is too large,
+ * names a role that the caller lacks, or has an invalid spec.
+ */
 export async function readApplication(
   view: OrchestratorView,
   { access, isGone }: Caller,
@@ -60,7 +63,7 @@ export async function readApplication(
   return application;
 }
 
-/** Planning checks all rights again, on the valid spec. This check only keeps a caller without them from causing work. */
+/** Refuses a caller without the spec's role early, so that it causes no work. Planning checks all rights again, on the valid spec. */
 function checkRole(access: Access, text: string): void {
   const identity = identityOf(text);
   if (identity === null) return;
@@ -69,7 +72,10 @@ function checkRole(access: Access, text: string): void {
     access.check(`${kind}.write`, { role, name, requested: true });
 }
 
-/** Only a launch limits the number of a spec's secrets and resources, and planning takes time for each. */
+/**
+ * Refuses changed specs that cannot be launched, before planning. Nothing else limits a
+ * spec's secrets and resources, each of which costs time there.
+ */
 function refuseUnlaunchable(view: OrchestratorView, digests: readonly DigestedSpec[]): void {
   const faults = digests.flatMap(({ spec, json, launchFaults }) => {
     const { kind, name } = spec;
@@ -81,7 +87,7 @@ function refuseUnlaunchable(view: OrchestratorView, digests: readonly DigestedSp
   if (faults.length > 0) throw new TepuiError('INVALID_ARGUMENT', faults.slice(0, FAULTS_SHOWN).join('\n'));
 }
 
-/** Works out what planning asks about the stored specs that the application replaces or removes. */
+/** Computes ahead, in slices, what planning asks about the stored specs that the apply replaces or removes. */
 async function prepareStored(
   view: OrchestratorView,
   access: Access,

@@ -14,7 +14,7 @@ import { workHash } from '../jobs/triggers.js';
 
 export interface JobEffects {
   readonly paused: boolean;
-  /** The update starts a run. */
+  /** Whether the update starts a run. */
   readonly runs: boolean;
   readonly warnings: readonly Problem[];
 }
@@ -25,7 +25,7 @@ export function prepareJobEffects(spec: Spec, before: Desired<Spec>): void {
   for (const one of [spec, before.spec]) workHash(one, before.createdMs);
 }
 
-/** `DesiredJob.leftToService` for the record that stores this spec. */
+/** Returns `DesiredJob.leftToService` for the record that stores this spec. */
 export function leftToService(
   world: World,
   spec: JobSpec,
@@ -37,7 +37,10 @@ export function leftToService(
   return isRunForService || desiredOf(world, spec.name)?.leftToService === hash ? hash : undefined;
 }
 
-/** `replaced` is null unless the apply updates a job. */
+/**
+ * Returns whether an apply leaves the job paused or starts a run. `replaced` is the stored
+ * job, or null unless the apply updates one.
+ */
 export function jobEffects(
   world: World,
   spec: JobSpec,
@@ -49,7 +52,7 @@ export function jobEffects(
   if (replaced?.spec.kind !== 'job' || !isOneOff(spec) || isRunForService)
     return { paused, runs: false, warnings: [] };
   const { spec: before, createdMs } = replaced;
-  // The leader may not have started the run of the stored spec yet.
+  // Compare with the stored spec's work, since the leader may not have started that spec's run yet.
   const started =
     isOneOff(before) && !(state.paused ?? before.paused) ? workHash(before, createdMs) : state.onceHash;
   const isDue = workHash(spec, createdMs) !== started;
@@ -57,7 +60,10 @@ export function jobEffects(
   return { paused, runs: isDue && !paused, warnings };
 }
 
-/** Whoever comments out a schedule wants the job to stop running. A schedule without repetitions is Chronos's form of a one-off job. */
+/**
+ * Refuses to drop a job's schedule or parents, which would make it run at once when the user
+ * probably wants it to stop. Chronos's `R0/` is already one-off.
+ */
 export function lostTriggerFaults(world: World, spec: JobSpec, before: Desired<Spec> | null): string[] {
   if (before?.spec.kind !== 'job' || !isOneOff(spec)) return [];
   const { schedule, parents } = before.spec;

@@ -23,7 +23,10 @@ function jobAfter({ world, given, removed }: Proposal, name: string): Spec | nul
   return given.get(owner) ?? (removed.includes(owner) ? null : (liveRecord(world, owner)?.spec ?? null));
 }
 
-/** Jobs that given services lack, and jobs that stored ones would lose. A dependant that the caller cannot change stops no removal. */
+/**
+ * Returns a fault for each job that a given service lacks, or a stored one would lose. A
+ * dependant that the caller cannot change blocks no removal.
+ */
 export function jobDependencyFaults(proposal: Proposal): string[] {
   const { world, access, given, removed } = proposal;
   const gone = new Set(removed);
@@ -42,7 +45,7 @@ export function jobDependencyFaults(proposal: Proposal): string[] {
   );
 }
 
-/** Throws PERMISSION_DENIED unless the caller could start the service's jobs by hand. Returns which jobs those are. */
+/** Throws PERMISSION_DENIED unless the caller could start the service's jobs by hand. Returns those jobs' identities. */
 export function authorizeJobs(proposal: Proposal, spec: ServiceSpec, nowMs: number): DesiredService['jobs'] {
   const jobs = requiredJobs(spec).flatMap((name) => {
     const job = jobAfter(proposal, name);
@@ -77,7 +80,7 @@ export function jobsRunFor(world: World, spec: ServiceSpec): string[] {
   return jobs.filter((name) => !begun.some(({ job }) => job === name));
 }
 
-/** The write that gives a deployment another try if a dependency has failed it. */
+/** Returns the write that gives a deployment another try if a dependency has failed it. */
 export function retryWrites(records: ServiceRecords, nowMs: number): Write[] {
   const status = records.status();
   if (status?.deployment.unmet !== true || status.deployment.version !== records.desired()?.version)

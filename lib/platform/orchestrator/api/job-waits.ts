@@ -1,4 +1,4 @@
-// The `dependsOn` of jobs.
+// Checks the `dependsOn` of jobs.
 import { TepuiError, remembered } from '../../../base/primitives/index.js';
 import { findWaitCycle, type Spec } from '../../../workloads/spec/index.js';
 import { ownerOf, splitOwner, type Owner } from '../engine/records.js';

@@ -7,7 +7,7 @@ import { newKeysInUse, type Spec } from '../../../workloads/spec/index.js';
 export type MastersBelow = (level: number) => readonly string[] | null;
 
 export function checkKeysKnown(spec: Spec, mastersBelow: MastersBelow): void {
-  // Finding the keys in use would take 0.3 s of one turn for 1,000 specs.
+  // Skip the search if all masters are current, since it would block the event loop for 0.3 s with 1,000 specs.
   if (mastersBelow(COMMAND_LEVEL) === null) return;
   for (const { key, level } of newKeysInUse(spec))
     checkLevel(`${spec.kind} ${spec.name}: ${key}`, level, mastersBelow, 'remove the key');
@@ -17,7 +17,7 @@ export function checkLevel(subject: string, level: number, mastersBelow: Masters
   const behind = mastersBelow(level);
   if (behind === null) return;
   const fault = `${subject}: needs command level ${level} on every master`;
-  // The founders report their levels just after the first election. Clients wait for that as for a leader.
+  // A new cluster's masters report their levels just after the first election. NO_LEADER makes clients wait for that.
   if (behind.length === 0) throw new TepuiError('NO_LEADER', `${fault}, and not all have reported theirs`);
   throw new TepuiError('UNSUPPORTED', `${fault}; upgrade ${behind.toSorted().join(', ')}, or ${remedy}`);
 }

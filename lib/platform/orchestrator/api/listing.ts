@@ -37,7 +37,7 @@ export async function listServices(
     named?.map((name) => ownerOf('service', name)),
   );
   const silent = await askSilentAgents(replica);
-  // What changes during the listing may be in it already, and is in the next one.
+  // Take the index first. A change during the listing may then be in this list already, and is certainly in the next.
   const index = replica.stateMachine.revision;
   const readsAll = access.allowsAll('service.read');
   const visible: { readonly name: string; readonly hasChanged: boolean }[] = [];
@@ -62,7 +62,10 @@ export async function listServices(
   return { services, index, unchanged, change_token: token };
 }
 
-/** Covers what changes a list although no index counts it: the request, silent agents, and the names that the caller may get. */
+/**
+ * Returns a digest of what changes a list without raising the index: the request, the silent
+ * agents, and the names that the caller may get.
+ */
 function changeToken(
   { prefix, details, without_volumes: withoutVolumes = false }: api.ListServicesRequest,
   silent: ReadonlySet<string>,
@@ -73,7 +76,7 @@ function changeToken(
     .digest('base64url');
 }
 
-/** Resolves once one of the owners, or any owner, has changed after the request's index or its wait is over. */
+/** Resolves once one of `owners`, or by default any owner, has changed after the request's index, or once the wait is over. */
 export async function awaitChange(
   { replica, view, timers }: ApiParts,
   { after_index: afterIndex, wait_ms: waitMs }: Pick<api.GetServiceRequest, 'after_index' | 'wait_ms'>,

@@ -1,4 +1,4 @@
-// Whoever writes a spec must be allowed to read the services that it looks up.
+// Checks lookups. The author of a spec must be allowed to read the services that it looks up.
 import { TepuiError, remembered } from '../../../base/primitives/index.js';
 import type { ServiceSpec, Spec } from '../../../workloads/spec/index.js';
 import type { Readable } from '../engine/core.js';
@@ -38,7 +38,7 @@ function targetFaults({ world, access, given }: Proposal, spec: Spec, specOf: Sp
   return Object.entries(spec.lookups ?? {}).flatMap(([key, { service, port }]) => {
     const at = `lookups.${key}`;
     const target = specOf(service);
-    // The removal of a target must not keep the others from being changed.
+    // Accept a stored lookup whose target was removed, so that the spec can still be changed.
     if (target === undefined && storedReadable(world, spec).some(({ name }) => name === service)) return [];
     if (target === undefined)
       return `${at}: there is no service ${service}; write its full name, and apply it first or together with this one`;
@@ -54,8 +54,9 @@ function targetFaults({ world, access, given }: Proposal, spec: Spec, specOf: Sp
 }
 
 /**
- * What a spec that has passed `lookupFaults` may look up. The role is kept, so that another team's later service of the same
- * name is neither shown to the instances nor given their traffic. Earlier versions keep their entries.
+ * Returns the services that a spec may look up, once it has passed `lookupFaults`. Each has
+ * its role, so that another team's later service of the same name is neither shown to the
+ * instances nor given their traffic. The entries of earlier versions are kept.
  */
 export function readableAfter(proposal: Proposal, spec: Spec): Readable[] | undefined {
   const { world } = proposal;

@@ -2,12 +2,15 @@ import type { Write } from '../engine/core.js';
 import type { World } from '../engine/world.js';
 import type { DesiredService } from '../services/records.js';
 
-/** The main record of a job has no instances, and is never stopped. */
+/** The fields of a main record that `addsWork` reads. A job's record has no instances, and is never stopped. */
 type MainRecord = Pick<DesiredService, 'version' | 'deleted' | 'stopped'> & {
   readonly spec: { readonly instances?: unknown };
 };
 
-/** False for what stops, scales down, removes or replaces, which masters accept even when they are low on disk or memory. */
+/**
+ * Whether a write adds work. Stopping, scaling down, removing and replacing do not, so
+ * masters accept them even when low on disk or memory.
+ */
 export function addsWork(world: World, { key, value }: Write): boolean {
   if (value === null || key.includes('#release/')) return false;
   const stored = world.record<object>(key);

@@ -13,7 +13,7 @@ export function downgradeWarnings(spec: Spec, stored: Spec | undefined): Problem
   return [{ path: [], text }];
 }
 
-/** Whoever applies a service can write any text there. */
+/** Returns the package and version in the spec's annotation, if valid. Anyone who applies a service can write any text there. */
 function readRecord(spec: Spec | undefined): z.infer<typeof recordSchema> | undefined {
   const text = spec?.annotations['tepui.package'];
   if (text === undefined) return undefined;

@@ -9,8 +9,8 @@ export interface ApiParts {
   readonly view: OrchestratorView;
   readonly clock: Clock;
   readonly timers: Timers;
-  /** Without it, the agents' trash is not checked against quota, nor an image's volumes against a spec. */
+  /** The relay to agents. Without it, the agents' trash is not checked against quota, nor an image's volumes against a spec. */
   readonly relay?: AgentService['relay'];
-  /** Without it, the lists of passwords that routes name are not checked. */
+  /** The store of secrets. Without it, the lists of passwords that routes name are not checked. */
   readonly secrets?: SecretStore;
 }

@@ -1,4 +1,4 @@
-// Rules of placement that name something which the cluster lacks.
+// Warns of placement rules that name something which the cluster lacks.
 import type { Access } from '../../../protocol/auth/index.js';
 import { editDistance } from '../../../base/primitives/index.js';
 import {
@@ -11,10 +11,16 @@ import { ownerOf } from '../engine/records.js';
 import type { EngineAgent } from '../engine/world.js';
 import { liveRecord, type Proposal } from './references.js';
 
-/** A request may name 136,000 fields, and each hint compares one with the agents' fields. */
+/**
+ * Bounds the search for similar field names. A request may name 136,000 fields, and each
+ * hint compares one with the agents' fields.
+ */
 const HINT_LIMITS = { perRequest: 100, candidates: 100, characters: 64 } as const;
 
-/** Returns a function for one request. A cluster without agents takes any field. */
+/**
+ * Returns a function that finds the fields in a spec's rules that no agent has. Use it for
+ * one request only. A cluster without agents takes any field.
+ */
 export function fieldWarningFinder(
   agents: readonly EngineAgent[],
   access: Access,
@@ -51,7 +57,10 @@ function isSimilar(a: string, b: string): boolean {
   return editDistance(a.toLowerCase(), b.toLowerCase()) <= (a.length > 4 ? 2 : 1);
 }
 
-/** The caller does not learn whether a service exists that it may not read. */
+/**
+ * Returns advice on affinities to unknown services. A service that the caller may not read
+ * counts as unknown, so its existence stays hidden.
+ */
 export function affinityAdvice({ world, access, given }: Proposal, spec: Spec): Problem[] {
   return spec.affinity.flatMap(({ service: name }, i) => {
     if (name === undefined || given.has(ownerOf('service', name))) return [];

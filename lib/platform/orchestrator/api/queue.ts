@@ -6,13 +6,13 @@ import { WAITING_PART, type Desired, type QueueEntry, type WaitingRecord } from 
 import { partKey, type Owner } from '../engine/records.js';
 import type { World } from '../engine/world.js';
 
-/** `name`: only that job's gangs, unless it is empty. */
+/** Lists the queued gangs that the caller may read: all of them, or those of the job `name` if that is not empty. */
 export function listQueue(world: World, access: Access, name: string): api.ListQueueReply {
   const all = world
     .owners()
     .flatMap((owner) => (waitingRecord(world, owner)?.gangs ?? []).map((entry) => ({ owner, entry })))
     .sort((a, b) => a.entry.position - b.entry.position || a.entry.queuedMs - b.entry.queuedMs);
-  // Each job's record is written on its own, so the stored positions may have gaps for a moment.
+  // Number the gangs anew: each job's record is written on its own, so the stored positions may have gaps for a moment.
   const gangs = all.flatMap(({ owner, entry }, i) => {
     const spec = readableJob(world, access, owner);
     return spec === null || ![spec.name, ''].includes(name) ? [] : queuedGang(spec, entry, i + 1);
@@ -27,7 +27,7 @@ export function keptFor(world: World, access: Access, owner: Owner): string[] {
   );
 }
 
-/** `keptFor` in words; empty if it names none. */
+/** Returns the result of `keptFor` as a note, or no note if it names no job. */
 export function keptNotes(world: World, access: Access, owner: Owner): string[] {
   const names = keptFor(world, access, owner);
   if (names.length === 0) return [];

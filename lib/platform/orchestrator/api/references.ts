@@ -35,7 +35,7 @@ export function referenceFaults(proposal: Proposal): string[] {
     if (touched.length === 0) return [];
     const all = new Map(specs.filter((spec) => spec.kind === kind).map((spec) => [spec.name, spec]));
     const given = [...proposal.given.values()].filter((spec) => spec.kind === kind);
-    // The caller wrote what is applied together with it.
+    // References among the specs of one apply need no check, since the caller wrote them all.
     const others = new Map([...all].filter(([name]) => !proposal.given.has(ownerOf(kind, name))));
     for (const spec of given) checkPrerequisites(proposal, spec, others);
     for (const { name } of kind === 'service' ? given : [])
@@ -44,7 +44,7 @@ export function referenceFaults(proposal: Proposal): string[] {
   });
 }
 
-/** The parents of a job that has passed `referenceFaults`, as they are once the proposal is stored. */
+/** Returns the identities that a job's parents have once the proposal is stored. The job must have passed `referenceFaults`. */
 export function parentIdentities({ world, given }: Proposal, spec: Spec, nowMs: number): JobIdentity[] {
   return prerequisitesOf(spec).map((name) => {
     const stored = liveRecord(world, ownerOf('job', name));
@@ -53,17 +53,20 @@ export function parentIdentities({ world, given }: Proposal, spec: Spec, nowMs: 
   });
 }
 
-/** Whether the stored spec has this reference already, to what now has that name. */
+/** Whether the stored spec already refers to the service or job that now has this name. */
 export function hasReference(world: World, stored: Desired<Spec> | null, name: string): boolean {
   if (stored === null || !prerequisitesOf(stored.spec).includes(name)) return false;
   const { spec } = stored;
   return spec.kind === 'service' || followedParent(world, { ...stored, spec }, name) !== null;
 }
 
-/** By the list that `prerequisitesOf` returns. */
+/** The owners of each list of names that `prerequisitesOf` returns. */
 const preparedOwners = new WeakMap<readonly string[], readonly Owner[]>();
 
-/** One apply can have 200,000 prerequisites. Planning is fast only if equal owners are one string, which is made ahead. */
+/**
+ * Makes the owners of the specs' prerequisites ahead, in slices. One apply can have 200,000,
+ * and planning is fast only if equal owners share a string.
+ */
 export async function prepareReferences(specs: readonly Spec[]): Promise<void> {
   const known = { service: new Map<string, Owner>(), job: new Map<string, Owner>() };
   await mapInSlices(specs, (spec) => {
@@ -90,7 +93,7 @@ function targetsOf(spec: Spec): Owner[] {
   ];
 }
 
-/** For each service or job, those of `specs` that need it. */
+/** Maps each service or job to those of `specs` that need it. */
 export function dependentsAmong(specs: readonly Spec[]): Map<Owner, Owner[]> {
   const dependents = new Map<Owner, Owner[]>();
   for (const spec of specs) {
@@ -101,8 +104,8 @@ export function dependentsAmong(specs: readonly Spec[]): Map<Owner, Owner[]> {
 }
 
 /**
- * Adds an unchanged copy of each record that the writes newly refer to. A commit compares only what it writes, so this is
- * what makes a new reference and the removal of its target conflict. The loser is planned again, and refused.
+ * Returns the writes, plus an unchanged copy of each record that they newly refer to. A commit compares only what it writes,
+ * so the copy makes a new reference conflict with the removal of its target. The loser is planned again, and refused.
  */
 export function withTargets(world: World, writes: readonly Write[]): Write[] {
   const targets = new Set<Owner>();
@@ -117,15 +120,15 @@ export function withTargets(world: World, writes: readonly Write[]): Write[] {
   return [...writes, ...copies.filter(({ value }) => value !== null)];
 }
 
-/** The main record, unless it is being deleted. */
+/** Returns the owner's main record, or null if it does not exist or is being deleted. */
 export function liveRecord(world: World, owner: Owner): Desired<Spec> | null {
   const desired = owner.includes('#') ? undefined : world.record<Desired<Spec>>(owner)?.value;
   return desired === undefined || desired.deleted === true ? null : desired;
 }
 
 /**
- * The specs, as they are once the proposal is stored, among which it can cause a fault: the given ones and all that they need,
- * directly or not. Only a removal can break any other spec.
+ * Returns the specs in which the proposal can cause a fault, as they are once it is stored. Those are the given specs
+ * and all that they need, directly or not. Only a removal can break any other spec, so with one they are all specs.
  */
 export const specsConcerned = remembered(({ world, given, removed }: Proposal): ReadonlyMap<Owner, Spec> => {
   const specs = new Map<Owner, Spec>();
@@ -140,7 +143,7 @@ export const specsConcerned = remembered(({ world, given, removed }: Proposal): 
   return specs;
 });
 
-/** The owner of kept volumes could not apply its service again while another team uses the name. */
+/** Refuses a new service whose name has another team's kept volumes, since that team could then not apply its service again. */
 function checkKeptVolumes({ world, access }: Proposal, name: string): void {
   const slots = new ServiceRecords(world, name).slots();
   if (slots.every(({ role }) => access.allows('service.write', { role, name }))) return;
@@ -169,7 +172,10 @@ function checkPrerequisites(
   }
 }
 
-/** Only what `touched` names, or depends on, is at fault. A dependant that the caller cannot change stops no removal. */
+/**
+ * Returns the missing prerequisites and the cycle that involve a name in `touched`. A
+ * dependant that the caller cannot change blocks no removal.
+ */
 function graphFaults(
   { world, access, given }: Proposal,
   all: ReadonlyMap<string, Spec>,

@@ -1,4 +1,5 @@
-// A client repeats an apply whose answer is late. The repetition finds nothing to do, but must still say what was done.
+// A client repeats an apply whose answer is late. The repetition finds nothing to do, but
+// must still report what the first attempt did.
 import type { api } from '../../../protocol/wire/index.js';
 import { ownerOf, type OwnerKind } from '../engine/records.js';
 import type { OrchestratorView } from '../host/view.js';
@@ -7,13 +8,13 @@ import { jsonOf } from './digest.js';
 import { liveRecord } from './references.js';
 
 const KEPT = 16;
-/** The changes of one apply have at most 8 MiB. */
+/** The most characters of specs that are remembered. The changes of one apply have at most 8 MiB. */
 const KEPT_CHARACTERS = 16 << 20;
 const MOST_ID_CHARACTERS = 64;
 
 const keyOf = ({ kind, name }: api.SpecChange): string => `${kind} ${name}`;
 
-/** What the latest applies that this master has committed have changed. */
+/** Remembers what the latest applies at this master have changed. */
 export class RecentApplies {
   private readonly done: Map<string, readonly api.SpecChange[]> = new Map();
 
@@ -45,7 +46,10 @@ export function repeatableId({ dry_run: isDry, request_id: id = '' }: api.ApplyR
   return isDry || id === '' || id.length > MOST_ID_CHARACTERS ? undefined : id;
 }
 
-/** The change that another master made for this request, as far as the records show it. A job's earlier spec is not kept. */
+/**
+ * Returns the change that an earlier attempt of this request made at another master, as far
+ * as the records show it. A job's earlier spec is not kept.
+ */
 export function asFirstMade(
   view: OrchestratorView,
   id: string | undefined,

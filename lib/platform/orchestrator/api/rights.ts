@@ -34,7 +34,10 @@ export function mayWrite(access: Access, { kind, role, name }: Spec): boolean {
   return access.allows(`${kind}.write`, { role, name });
 }
 
-/** Whoever writes a spec runs its code. Returns what its tasks are held to. */
+/**
+ * Throws unless the caller may write the spec and launch its containers, since its author
+ * runs its code. Returns the grant that its tasks are held to.
+ */
 export function checkRun(access: Access, spec: Spec): SpecGrant {
   checkWrite(access, spec);
   const key = adminOnlyKey(spec);
@@ -75,28 +78,34 @@ function checkContainer(access: Access, spec: Spec, container: ContainerSpec): L
   }
 }
 
-/** A volume starts no process, so it needs no right to launch. Its grant only records whether its author is restricted. */
+/**
+ * Returns a shared volume's grant, which only records whether its author is restricted. A
+ * volume starts no process, so it needs no right to launch.
+ */
 function checkVolume(access: Access, role: string, secrets: readonly string[]): LaunchGrant {
-  // Its released form may name secrets, which then count as used.
+  // A volume's stored form is a service's, which may name secrets. Those then count as used.
   for (const secret of secrets) access.check('secret.use', { secret });
   const allows = (privileged: boolean): boolean =>
     access.allows('task.launch', { role, user: 'root', privileged });
   return { root: allows(false), privileged: allows(true) };
 }
 
-/** For an apply that leaves the code as it is. An admin who scales a team's service does not lift the team's limits. */
+/**
+ * Returns the grant after an apply that leaves the code as it is. An admin who scales a
+ * team's service does not lift the team's limits.
+ */
 export function renewedGrant(access: Access, before: SpecGrant, own: SpecGrant): SpecGrant {
   return before === UNRESTRICTED || before.principal === access.principal.name ? own : before;
 }
 
-/** For an earlier version that comes back. Its code is still its writer's, so it keeps that writer's uid. */
+/** Returns the grant of an earlier version that an undo brings back. Its code is still its author's, so it keeps that author's uid. */
 export function undoneGrant(before: SpecGrant, own: SpecGrant): SpecGrant {
   const grant = narrowedGrant(before, own);
   if (grant === UNRESTRICTED || before === UNRESTRICTED || before.uidOwner === undefined) return grant;
   return { ...grant, uidOwner: before.uidOwner };
 }
 
-/** What both the writer of a spec and the caller may launch. */
+/** Returns the grant for what both the author of a spec and the caller may launch. */
 export function narrowedGrant(before: SpecGrant, own: SpecGrant): SpecGrant {
   if (before === UNRESTRICTED) return own;
   if (own === UNRESTRICTED) return before;
@@ -104,7 +113,10 @@ export function narrowedGrant(before: SpecGrant, own: SpecGrant): SpecGrant {
   return { ...before, ...intersectGrants(before, own), ...(barred.length > 0 && { noRollbackTo: barred }) };
 }
 
-/** See `ApplyRequest.restricted_like`. A principal trusts what it is said to have written, so not everyone may name it. */
+/**
+ * Returns the grant for `ApplyRequest.restricted_like`. A principal trusts what it is said
+ * to have written, so only an impersonator gets the author's name.
+ */
 export function inheritedGrant(world: World, access: Access, service: string): SpecGrant {
   const { grant, manager } = findService(world, access, 'service.write', service).desired;
   if (grant === UNRESTRICTED)
@@ -112,7 +124,7 @@ export function inheritedGrant(world: World, access: Access, service: string): S
       'BAD_VERSION',
       `service ${service} has no restricted author; read it again, and repeat the change`,
     );
-  // Each grant has only the image users of its own spec.
+  // Combine all of the author's grants under this manager, since each has only the image users of its own spec.
   const ofAuthor = world.owners().flatMap((owner) => {
     const other = world.record<Desired<Spec>>(owner)?.value;
     return other?.manager === manager &&
@@ -125,7 +137,10 @@ export function inheritedGrant(world: World, access: Access, service: string): S
   return { ...combinedGrant(ofAuthor), principal };
 }
 
-/** Throws UNKNOWN_SERVICE, or PERMISSION_DENIED. One that is being deleted can only be read. */
+/**
+ * Returns a service after checking access, or throws UNKNOWN_SERVICE or PERMISSION_DENIED. A
+ * service that is being deleted can only be read.
+ */
 export function findService(
   world: World,
   access: Access,

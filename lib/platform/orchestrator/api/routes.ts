@@ -12,7 +12,10 @@ import { commitWrites } from './commit.js';
 import type { ApiParts } from './parts.js';
 import { findService } from './rights.js';
 
-/** The mark is beside the spec, so it starts no deployment, and no apply or rollback changes it. */
+/**
+ * Turns a service's maintenance page on or off. The mark is beside the spec, so it starts no
+ * deployment, and no apply or rollback changes it.
+ */
 export async function setMaintenance(
   parts: ApiParts,
   caller: Caller,
@@ -33,7 +36,10 @@ export async function setMaintenance(
   return { changed, index };
 }
 
-/** Whoever may read the output of the service's tasks may, also while it has none. */
+/**
+ * Throws unless the caller may read the output of the service's tasks, which the access log
+ * needs too. That also holds while it has no tasks.
+ */
 export function checkAccessLogRights(
   stateMachine: StateMachine,
   access: Access,
@@ -43,7 +49,7 @@ export function checkAccessLogRights(
     access.check('sandbox.read', { ...target, id: records.name });
 }
 
-/** Those of the tasks that the service would start now, and of those that it has. */
+/** Returns the targets for access checks of the tasks that the service has, and of those that it would start now. */
 export function accessLogTargets(stateMachine: StateMachine, records: ServiceRecords): Target[] {
   const desired = records.desired()!;
   const targets = [

@@ -29,7 +29,7 @@ export function checkSecretIsUnused(world: World, access: Access, secret: string
   throw new TepuiError('SECRET_IN_USE', describeSecretUsers(secret, visible, users.length - visible.length));
 }
 
-/** Throws INVALID_ARGUMENT for a value that would close a route. */
+/** Throws INVALID_ARGUMENT if a route takes its passwords from the secret, and the new value is not a valid list. */
 export function checkRoutePasswords(world: World, access: Access, secret: string, value: Uint8Array): void {
   for (const owner of world.owners()) {
     const desired = world.record<Desired<Spec>>(owner)?.value;
@@ -74,7 +74,7 @@ export async function checkNewPasswordLists(
   }
 }
 
-/** A deployment that is under way may return to it. */
+/** Returns the spec of the service's last deployed version, to which a deployment that is under way may return. */
 function stableSpec(world: World, { kind, name }: Spec): Spec[] {
   if (kind === 'job') return [];
   const records = new ServiceRecords(world, name);

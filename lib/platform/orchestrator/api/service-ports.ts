@@ -21,9 +21,12 @@ import { ServiceRecords, type DesiredService } from '../services/records.js';
 import { labelRoutesOf } from './digest.js';
 import type { Proposal } from './references.js';
 
-/** It ends where the agents' default ports begin. */
+/** The range of assigned service ports. It ends where the agents' default ports begin. */
 const RANGE = { first: 10_000, last: 30_999 } as const;
-/** Each commit that takes a port of the range rewrites this record, so two of them conflict, and one is planned again. */
+/**
+ * The guard record. Each commit that takes a port of the range rewrites it, so two such
+ * commits conflict, and one is planned again.
+ */
 const GUARD = { namespace: 'service-ports', key: 'last' } as const;
 
 function isInRange(port: number): boolean {
@@ -85,7 +88,10 @@ export function lacksServicePorts(world: World, spec: Spec): boolean {
   return unnumbered(spec).some((name) => assignedTo(assigned, name) === undefined);
 }
 
-/** See `withoutAssignedPorts`. A port that the stored spec names stays named. */
+/**
+ * Removes the assigned ports that a client has sent back; see `withoutAssignedPorts`. A port
+ * that the stored spec names stays named.
+ */
 export function withoutEchoedPorts(world: World, spec: Spec): Spec {
   const stored = spec.kind === 'service' ? storedService(world, spec.name) : undefined;
   if (spec.kind !== 'service' || stored?.servicePorts === undefined || stored.deleted === true) return spec;
@@ -94,7 +100,7 @@ export function withoutEchoedPorts(world: World, spec: Spec): Spec {
   return withoutAssignedPorts(spec, Object.fromEntries(assigned));
 }
 
-/** A spec must not begin to name a port that another service was assigned. */
+/** Returns a fault for each port that a spec newly names, and that is assigned to another service. */
 export function servicePortFaults({ world, access, given, removed }: Proposal): string[] {
   const claims = [...given.values()].flatMap((spec) =>
     spec.kind === 'service' ? newlyNamedPorts(world, spec).map((port) => ({ spec, port })) : [],
@@ -114,7 +120,7 @@ export function servicePortFaults({ world, access, given, removed }: Proposal): 
   });
 }
 
-/** `writes` with the ports in each main record that needs any, and the write that must be committed with them. */
+/** Returns `writes` with service ports in each main record that needs any, and the guard that must be committed with them. */
 export function withServicePorts(
   stateMachine: StateMachine,
   world: World,
@@ -140,7 +146,8 @@ function heldPorts({ spec, servicePorts = {} }: DesiredService): number[] {
 }
 
 /**
- * A port keeps its number. Otherwise it gets one that the service has just given up, as in Marathon, or else the lowest free one.
+ * Returns `writes` with their service ports assigned. A port keeps its number. A new port
+ * gets one that the service has just given up, as in Marathon, or else the lowest free one.
  * The numbers of earlier versions' ports stay with the service, for a rollback.
  */
 export function assignServicePorts(
@@ -187,16 +194,16 @@ function portsFor(world: World, desired: DesiredService, ledger: () => Ledger): 
   return ports.size === 0 ? undefined : Object.fromEntries(ports);
 }
 
-/** In the order of its ports. */
+/** Returns the numbers in the range that the stored service has, in the order of its ports. */
 function sparePorts({ spec, servicePorts }: DesiredService): number[] {
   return spec.ports
     .flatMap(({ name, lb }) => lb?.port ?? assignedTo(servicePorts, name) ?? [])
     .filter(isInRange);
 }
 
-/** Who has which port of the range, before or after a commit. */
+/** Tracks which service has each port of the range, before or after a commit. */
 class Ledger {
-  /** Null for a port that several services name, or on which Tepui listens. */
+  /** The service that has each port. Null for a port that several services name, or on which Tepui listens. */
   private readonly holders: Map<number, string | null> = new Map();
   private next: number = RANGE.first;
 
@@ -206,7 +213,7 @@ class Ledger {
       const { name, ports } = desired.spec;
       const earlier = desired.version === 1 ? [] : claimingVersions(new ServiceRecords(world, name));
       const claimed = [...heldPorts(desired), ...earlier.flatMap(({ spec }) => namedPorts(spec))];
-      // A load balancer may run on the agents.
+      // Host ports count too, since a load balancer may run on the agents.
       for (const port of [...claimed, ...ports.flatMap(({ hostPort }) => hostPort ?? [])])
         this.holders.set(port, this.holders.has(port) && !this.isOnlyOf(port, name) ? null : name);
     }

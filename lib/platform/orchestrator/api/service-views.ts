@@ -3,7 +3,7 @@ import { inSlice, mapInSlices } from '../../../base/offload/index.js';
 import type { OrchestratorView } from '../host/view.js';
 import { serviceNames, serviceView, type ServiceView } from '../services/view.js';
 
-/** The services that the caller may read, in order. They are read over several turns of the event loop. */
+/** Returns the views of the services that the caller may read, ordered by name. They are read over several turns of the event loop. */
 export async function readServices(
   view: OrchestratorView,
   access: Access,

@@ -11,7 +11,10 @@ import { CONSENT } from './volume-faults.js';
 import { sharedVolume, volumeOwner } from '../compat/stored-volumes.js';
 import { instanceVolumeName } from '../volumes/volume.js';
 
-/** Throws PERMISSION_DENIED unless the caller could reach the files in another way. */
+/**
+ * Returns an apply's faults that concern shared volumes. Throws PERMISSION_DENIED for a
+ * mount of files that the caller could not otherwise reach.
+ */
 export function sharingFaults(
   proposal: Proposal,
   { abandonVolumes, manager }: { readonly abandonVolumes?: boolean; readonly manager: string },
@@ -74,7 +77,10 @@ function takeoverFaults(world: World, spec: Spec, mounted: ReadonlySet<string>):
     : [];
 }
 
-/** Adds missing volumes to `reported`, so that one with many users does not crowd out the others. */
+/**
+ * Returns the faults of a spec's `sharedVolumes`. Missing volumes go into `reported`, so
+ * that one with many users does not crowd out other faults.
+ */
 function useFaults({ world, access, given }: Proposal, spec: Spec, reported: Set<string>): string[] {
   const { sharedVolumes, role } = spec;
   if (sharedVolumes.length === 0) return [];
@@ -102,7 +108,7 @@ function useFaults({ world, access, given }: Proposal, spec: Spec, reported: Set
     : [`sharedVolumes: ${describeSplit(placed[0]!.from, apart.from, placed[0]!.agentId)}, and apply again`];
 }
 
-/** Where the containers find each volume, by that path. */
+/** Maps each path at which the containers find a shared volume to that volume's name. */
 function volumesByTarget(spec: Spec): Map<string, string> {
   const sidecars = spec.kind === 'service' ? spec.sidecars : [];
   return new Map(
@@ -120,7 +126,10 @@ function volumesByTarget(spec: Spec): Map<string, string> {
   );
 }
 
-/** Each volume that a service writes to, with its path and the role. An idle one is meant to run beside its original. */
+/**
+ * Returns a key for each volume that a service writes to, with its path and role. None for
+ * an idle service, which is meant to run beside its original.
+ */
 const writtenPlaces = remembered((spec: Spec): string[] =>
   (spec.kind === 'service' && spec.idle !== true ? [...volumesByTarget(spec)] : [])
     .filter(([, name]) => spec.sharedVolumes.some(({ from, readOnly }) => from === name && !readOnly))
@@ -132,13 +141,14 @@ const programOf = remembered((spec: Spec): string => {
   return JSON.stringify([image && { ...image, tag: null, digest: null }, spec.command, spec.args]);
 });
 
-/** Gives the stored service that a new one seems to be under another name. */
+/** Returns a function that finds the stored service of which a new one seems to be a renamed copy. */
 function twinFinder(
   world: World,
   untouched: readonly Spec[],
   manager: string,
 ): (spec: Spec) => Spec | undefined {
-  // Both are by written place. An image that is built is named after its service, so the manager counts too.
+  // Both maps are by written place. A built image is named after its service, so a service
+  // of the same manager is a twin whatever its program.
   const leftOut = new Map<string, Spec>();
   const byProgram = new Map<string, Map<string, Spec>>();
   for (const one of untouched) {
@@ -153,7 +163,10 @@ function twinFinder(
   };
 }
 
-/** The old name of a renamed service stays unless it is deleted, and a database would then run twice on its directory. */
+/**
+ * Refuses a service that seems to be a renamed one. The old service stays unless it is
+ * deleted, so a database would run twice on its directory.
+ */
 function renameFaults(twin: Spec | undefined): string[] {
   if (twin === undefined) return [];
   return [
@@ -161,7 +174,10 @@ function renameFaults(twin: Spec | undefined): string[] {
   ];
 }
 
-/** A service may leave a volume to its other users, and may mount it elsewhere. */
+/**
+ * Returns a fault for each shared volume whose data the update would abandon. A service may
+ * leave a volume to its other users, or mount it elsewhere.
+ */
 function abandonments(spec: Spec, before: Spec, mounted: ReadonlySet<string>): string[] {
   const now = volumesByTarget(spec);
   return [...volumesByTarget(before)].flatMap(([target, name]) => {

@@ -5,7 +5,10 @@ import { mayWrite } from './rights.js';
 
 const hidden = remembered(withHiddenValues);
 
-/** The spec as a caller who may read it gets it. A writer sees all, since an edit sends the spec back. */
+/**
+ * Returns the spec as the caller may see it, with values hidden unless it has `env.read`. A
+ * writer sees all, since an edit sends the spec back.
+ */
 export function shownSpec(access: Access, spec: Spec): Spec {
   const { role, name } = spec;
   return access.allows('env.read', { role, name }) || mayWrite(access, spec) ? spec : hidden(spec);

@@ -71,7 +71,7 @@ function findAll({ world, access }: ApplyContext, names: readonly string[]): Des
   return [...new Map(found.map((one) => [one.spec.name, one])).values()];
 }
 
-/** `change` gives null for a service that is as it should be. */
+/** Returns the writes and the reply for a stop or a start. `change` returns null for a service that needs no change. */
 function switched(
   all: readonly DesiredService[],
   warnings: readonly string[],

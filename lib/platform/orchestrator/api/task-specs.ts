@@ -1,4 +1,4 @@
-// What a completed task ran. The masters drop its TaskInfo, but may still have the spec that it was made from.
+// Finds what a completed task ran. The masters drop its TaskInfo, but may still have the spec that it was made from.
 import { ORCHESTRATOR_ID, shellLine } from '../../../base/primitives/index.js';
 import type { TaskView } from '../../../consensus/state/index.js';
 import type { Access } from '../../../protocol/auth/index.js';
@@ -14,7 +14,10 @@ const JOB_TASK_SUFFIX = /^\.\d+\.\d+\.[0-9a-f]+$/;
 
 type Task = Pick<TaskView, 'frameworkId' | 'taskId' | 'name' | 'group' | 'launchedMs'>;
 
-/** Empty if the task is another framework's, if its spec is gone, or if the caller may not read that spec. */
+/**
+ * Returns a task's command, image and version. Empty if the task is another framework's, its
+ * spec is gone, or the caller may not read that spec.
+ */
 export function detailsFromSpec(world: World, access: Access, task: Task): Partial<api.TaskDetails> {
   if (task.frameworkId !== ORCHESTRATOR_ID) return {};
   // A sidecar is named `SERVICE.CONTAINER`.
@@ -45,6 +48,6 @@ function versionAtLaunch(
   const versions = new ServiceRecords(world, name).versions();
   const index = versions.findIndex(({ versionMs }) => versionMs <= launchedMs);
   const [found, next] = [versions[index], versions[index - 1]];
-  // If the versions after it have expired, one of those may have been the current one.
+  // Give no answer if the versions right after `found` have expired, since one of those may have been current at the launch.
   return found !== undefined && (next === undefined || next.version === found.version + 1) ? found : null;
 }

@@ -15,13 +15,19 @@ import { listImageVolumes } from '../volumes/image-volumes.js';
 import type { ApplyInput } from './apply.js';
 import { liveRecord } from './references.js';
 
-/** A client gives its second attempt 6 s, and an agent goes on with its lookup between the attempts. */
+/**
+ * Bounds the inspection of images. A client gives its second attempt 6 s, and an agent goes
+ * on with its lookup between the attempts.
+ */
 const LIMITS = { waitMs: 5_000, atOnce: 8 } as const;
 
 /** Resolves with the paths that the spec's image declares, or with undefined if no agent can read the image in time. */
 type ReadImage = (spec: Spec) => Promise<readonly string[] | undefined>;
 
-/** A gap that the stored service has too is no fault. With an unread image, the service gets the problem `unkept-data` once it runs. */
+/**
+ * Returns a fault for each such VOLUME, unless the stored service has the same gap. If an
+ * image cannot be read, the service gets the problem `unkept-data` later.
+ */
 export async function unkeptVolumeFaults(
   parts: VolumeParts,
   access: Access,
@@ -48,7 +54,10 @@ export async function unkeptVolumeFaults(
   return faults;
 }
 
-/** Marathon starts each task with an empty VOLUME. Compose's mapping and a package's author choose what is kept. */
+/**
+ * Whether the manager is exempt from the check. Marathon starts each task with an empty
+ * VOLUME, and Compose's mapping and packages choose what is kept.
+ */
 function decidesVolumes(manager: string): boolean {
   return manager === 'marathon' || manager.startsWith('compose:') || isPackageManager(manager);
 }
@@ -66,7 +75,7 @@ function imageReader(parts: VolumeParts, access: Access, late: AbortSignal): Rea
     return 'paths' in found ? found.paths : undefined;
   };
   return (spec) => {
-    // Roles may have different logins.
+    // Cache by role too, since roles may have different logins for the registry.
     const key = `${spec.image} ${spec.role}`;
     if (!lookups.has(key)) lookups.set(key, Promise.race([lookUp(spec), timeout]));
     return lookups.get(key)!;
@@ -99,7 +108,7 @@ function layoutOf(spec: Spec): string {
   return JSON.stringify(mountsOf(spec));
 }
 
-/** Undefined if an image cannot be read. */
+/** Returns the paths that the spec's images declare and nothing keeps, or undefined if an image cannot be read. */
 async function findUnkept(read: ReadImage, spec: Spec): Promise<string[] | undefined> {
   const unkept: string[] = [];
   for (const { image, targets } of mountsOf(spec)) {

@@ -3,7 +3,7 @@ import type { Desired } from '../engine/core.js';
 import type { World } from '../engine/world.js';
 import { softwareNamedBy } from '../launch/software.js';
 
-/** They include the versions to which a service can go back, and those that the runs of jobs use. */
+/** Returns all stored specs, including the versions to which a service can go back, and those that the runs of jobs use. */
 export function storedSpecs(world: World): Spec[] {
   return world.owners().flatMap((owner): Spec[] => {
     const current = world.record<Desired<Spec>>(owner)?.value;

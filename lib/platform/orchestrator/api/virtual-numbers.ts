@@ -8,12 +8,15 @@ import type { Write } from '../engine/core.js';
 import type { World } from '../engine/world.js';
 import type { DesiredService } from '../services/records.js';
 
-/** Holds the number that was given out last, in decimal. Two calls that give out numbers conflict on it. */
+/** The record with the number that was given out last, in decimal. Two calls that give out numbers conflict on it. */
 const LAST = { namespace: 'network', key: 'virtual/last' } as const;
-/** Of the default range, for a service that is stored before the network is on. */
+/** The size of the default virtual range, used for a service that is stored before the network is on. */
 const DEFAULT_SIZE = 2 ** 16;
 
-/** `writes` with a number in each main record that lacks one, and the write that must be committed with them. */
+/**
+ * Returns `writes` with a virtual number in each main record that lacks one, and the write
+ * of `LAST` that must be committed with them.
+ */
 export function withVirtualNumbers(
   stateMachine: StateMachine,
   world: World,
@@ -30,7 +33,10 @@ export function withVirtualNumbers(
   return { writes: numbered.writes, cursor: [{ ...LAST, expectedVersion: stored?.version ?? 0, value }] };
 }
 
-/** Numbers go round from 1 to `highest`, so a client that has kept a removed service's address does not reach the next one. */
+/**
+ * Assigns numbers in rotation from 1 to `highest`, so that a client that has kept a removed
+ * service's address does not reach the next service.
+ */
 export function assignNumbers(
   world: Pick<World, 'owners' | 'record'>,
   writes: readonly Write[],
@@ -66,7 +72,7 @@ export function assignNumbers(
   return { writes: numbered, last };
 }
 
-/** Null unless the service is in the cluster network, and that is on. */
+/** Returns a service's names and virtual addresses, or null unless the service is in the cluster network and that is on. */
 export function serviceNetwork(
   stateMachine: StateMachine,
   { spec, virtualNumber, subsetNumbers = [] }: DesiredService,

@@ -15,7 +15,10 @@ import { liveRecord, type Proposal } from './references.js';
 export const CONSENT =
   "If that is meant, use the command line with `--abandon-volumes` (API: abandon_volumes; Marathon's: ?abandonVolumes=true)";
 
-/** `removed` are the specs that the same request deletes, and `undoTo` the version that it goes back to. Each fault reads `KEY: cause`. */
+/**
+ * Returns such faults of a spec, each as `KEY: cause`. `removed` has the specs that the same
+ * request deletes, and `undoTo` the version that it goes back to.
+ */
 export function volumeFaults(
   world: World,
   spec: Spec,
@@ -33,7 +36,10 @@ export function volumeFaults(
   return faults.map((fault) => `${fault}. ${consent}`);
 }
 
-/** A volume can grow, and cannot shrink. An earlier version may return with its smaller size, which its volumes then exceed. */
+/**
+ * Returns the faults of changed volume sizes. A volume can grow but not shrink. An undo may
+ * bring back a smaller size, which the volumes then exceed.
+ */
 export function resizeFaults(world: World, spec: Spec, before: Spec | null, isUndo: boolean): string[] {
   if (spec.kind === 'job') return [];
   const current = before?.kind === 'service' ? before.volumes : [];
@@ -62,7 +68,10 @@ export function resizeFaults(world: World, spec: Spec, before: Spec | null, isUn
   });
 }
 
-/** Why the slot's volumes would lose a copy by growing. Agents that are away, and the disk that tasks use, count as available. */
+/**
+ * Returns why the slot's volumes would lose a copy by growing, or null. Agents that are
+ * away, and the disk that tasks use, count as available.
+ */
 function copyFault(world: World, spec: ServiceSpec, before: Spec | null, slot: Slot): string | null {
   const [set, holder] = [copySetOf(world, slot), { name: spec.name, ordinal: slot.ordinal }];
   const growthMb = set === null ? 0 : diskMbOf(world, holder, spec) - diskMbOf(world, holder, undefined);
@@ -80,7 +89,10 @@ function copyFault(world: World, spec: ServiceSpec, before: Spec | null, slot: S
   return `each copy would need ${neededMb} MB, and the other agents have the disk for copies of ${Math.floor(mostMb)} MB; use a smaller size, add an agent with more disk, or lower \`copies\``;
 }
 
-/** Of the jobs with `volumesFrom`. Throws PERMISSION_DENIED unless the caller could read those volumes in another way. */
+/**
+ * Returns the faults of the jobs' `volumesFrom`. Throws PERMISSION_DENIED unless the caller
+ * could read those volumes in another way.
+ */
 export function borrowFaults({ world, access, given }: Proposal): string[] {
   return [...given.values()].flatMap((spec) => {
     if (spec.kind !== 'job' || spec.volumesFrom === undefined) return [];
@@ -115,7 +127,10 @@ function updateFaults(world: World, spec: ServiceSpec, before: ServiceSpec): str
   return faults.length > 0 ? faults : mountFaults(spec, before);
 }
 
-/** A deleted service keeps its volumes, under its name. For those of another role an instance waits, and says why. */
+/**
+ * Returns the faults of a new service, whose name may still have a deleted service's
+ * volumes. With those of another role, an instance waits and says why.
+ */
 function creationFaults(world: World, spec: ServiceSpec, removed: readonly Spec[]): string[] {
   const slots = slotsOf(world, spec);
   if (slots.length > 0)
@@ -130,7 +145,7 @@ function creationFaults(world: World, spec: ServiceSpec, removed: readonly Spec[
   ];
 }
 
-/** A volume is known by its path. */
+/** Returns a fault if the spec drops one of the `held` paths, since a volume is identified by its path. */
 function pathFaults(world: World, spec: ServiceSpec, held: readonly string[]): string[] {
   const paths = pathsOf(spec);
   const left = held.filter((path) => !paths.includes(path)).join(', ');
@@ -151,7 +166,7 @@ function describeStart(world: World, spec: ServiceSpec, path: string): string {
   return `return to the earlier data in the volume ${path}${others}`;
 }
 
-/** A container that stays must find each volume where it found it. */
+/** Returns a fault for each mount that moves or goes, since a container that stays must find each volume where it found it before. */
 function mountFaults(spec: ServiceSpec, before: ServiceSpec): string[] {
   if (before.volumes.length === 0) return [];
   const plain = (path: string): string => posix.join(path, '.');

@@ -22,7 +22,7 @@ const STRICT_SHOWN = 20;
 
 type Cluster = Pick<ApplyContext, 'world' | 'agents' | 'access' | 'hasSecret'>;
 
-/** Returns a function for one request, since it remembers the agents' ports. */
+/** Returns a function that gives a spec's warnings. Use it for one request only, since it caches the agents' ports. */
 export function warningFinder(cluster: Cluster): (spec: Spec, byAdmin: boolean) => api.SpecWarning[] {
   const { world, agents } = cluster;
   let byRole: Map<string | null, Range[]> | undefined;
@@ -45,7 +45,7 @@ export function warningFinder(cluster: Cluster): (spec: Spec, byAdmin: boolean) 
       .map((problem) => toWarning(spec, problem));
 }
 
-/** What `strict` does not count. Returns a function for one request. */
+/** Returns a function that gives a spec's advice, which `strict` does not count. Use it for one request only. */
 export function adviceFinder({ agents, access }: Cluster): (spec: Spec) => api.SpecWarning[] {
   const fieldWarnings = fieldWarningFinder(agents, access);
   return (spec) =>
@@ -62,7 +62,7 @@ export function toWarning(
   return { kind, name, key: path.join('.'), message: text };
 }
 
-/** Its lines have the form of an apply's other faults. */
+/** Throws INVALID_ARGUMENT if there are warnings, for an apply with `strict`. Its lines have the form of an apply's other faults. */
 export function refuseWarnings(warnings: readonly api.SpecWarning[]): void {
   if (warnings.length === 0) return;
   const lines = warnings
@@ -71,7 +71,10 @@ export function refuseWarnings(warnings: readonly api.SpecWarning[]): void {
   throw new TepuiError('INVALID_ARGUMENT', [...lines, 'strict makes these warnings errors'].join('\n'));
 }
 
-/** Of the services and jobs that the caller may read. Nobody wrote the spec of a drill's job, or can correct it. */
+/**
+ * Returns the warnings on the stored specs that the caller may read. Drills' jobs are left
+ * out, since nobody wrote their specs or can correct them.
+ */
 export async function storedWarnings(
   view: OrchestratorView,
   stateMachine: StateMachine,
@@ -95,7 +98,7 @@ export async function storedWarnings(
   return each.flat();
 }
 
-/** Only a caller who may use or list a secret learns whether it exists. */
+/** Warns of secrets that do not exist. Only a caller who may use or list a secret learns whether it exists. */
 export function secretWarnings(spec: Spec, cluster: Cluster): Problem[] {
   const { access } = cluster;
   return secretReferences(spec)

@@ -26,21 +26,24 @@ interface Path {
   readonly prefixes: readonly string[];
 }
 
-/** A `port` of 0 is the shared one, and an empty `host` is any. */
+/** One claim of a spec. A `port` of 0 is the load balancer's shared port, and an empty `host` is any host. */
 export type SpecClaim = { readonly id: string; readonly at: Problem['path'] } & (
   | { readonly kind: 'port'; readonly port: number; readonly use: PortUse }
   | { readonly kind: 'route'; readonly port: number; readonly host: string; readonly path: Path }
   | { readonly kind: 'certificate'; readonly host: string; readonly secret: string }
-  /** The rest of a host whose certificate comes with a path. Whoever serves it answers under that certificate. */
+  /** The other paths of a host whose certificate comes with a path. A service that serves them answers under that certificate. */
   | { readonly kind: 'other-paths'; readonly host: string }
   | { readonly kind: NameKind; readonly name: string }
 );
 
-/** `ordinals` and `instances` stand for all numbers, with `#` in their place. */
+/** The kinds of claimed names. Names of the kinds `ordinals` and `instances` stand for all numbers, with `#` in their place. */
 type NameKind =
   'name' | 'marathon-name' | 'port-name' | 'ordinals' | 'virtual' | 'instances' | 'alias' | 'package';
 
-/** An id may come more than once. The routes of labels count in every group: masters do not know which groups are served. */
+/**
+ * Yields a spec's claims, some ids more than once. Routes in labels count whatever their
+ * group, since masters do not know which groups are served.
+ */
 export function* claimsOf(spec: ServiceSpec, assigned: AssignedPorts | undefined): Generator<SpecClaim> {
   yield* nameClaims(spec);
   const labelled = labelRoutes(spec, assigned);

@@ -1,4 +1,4 @@
-// The ports that belong to the cluster. A load balancer would take one as soon as its real owner is down.
+// Finds the ports that belong to the cluster. A load balancer that published one would take it as soon as its real owner is down.
 import { usualOwnerOf } from '../../../base/primitives/index.js';
 import { copyHostOf } from '../../../cluster/master/health/index.js';
 import { masterPorts } from '../../../cluster/master/index.js';
@@ -14,11 +14,14 @@ const FIRST_UNPRIVILEGED = 1024;
 
 export interface ClusterPort {
   readonly text: string;
-  /** Something is likely to listen there, so an administrator is warned too. */
+  /** Whether something is likely to listen on the port, so that even an administrator is warned. */
   readonly isInUse: boolean;
 }
 
-/** Returns a function for one request, since it remembers the ports of the masters and agents. */
+/**
+ * Returns a function that says why a claimed port belongs to the cluster. Use it for one
+ * request only, since it caches the masters' and agents' ports.
+ */
 export function clusterPortFinder(replica: Replica): (entry: ClaimEntry) => ClusterPort | undefined {
   let ports: ReturnType<typeof readPorts> | undefined;
   return ({ claim, claimant }) => {
@@ -50,7 +53,7 @@ export function listenerPorts(stateMachine: StateMachine): Set<number> {
   return new Set([...masterPorts(stateMachine), ...ofAgents]);
 }
 
-/** `offered` has a 1 for each port among the agents' resources. */
+/** Returns the ports that Tepui listens on, and in `offered` a 1 for each port among the agents' resources. */
 function readPorts({ stateMachine }: Replica): { listeners: Set<number>; offered: Uint8Array } {
   const offered = new Uint8Array(2 ** 16);
   for (const agent of presentAgents(stateMachine))

@@ -1,4 +1,4 @@
-// Claims that are stored, and not in force or not safe. `apply` warns of them, and the doctor reports them.
+// Finds the stored claims that are not in force or not safe. `apply` warns of them, and the doctor reports them.
 import { toLaunchGrant, type Access } from '../../../protocol/auth/index.js';
 import { eachInSlices } from '../../../base/offload/index.js';
 import type { Replica } from '../../../consensus/replica/index.js';
@@ -13,13 +13,13 @@ import { describeClaim, describeClaimant, remedyFor } from './words.js';
 const MOST_PER_SPEC = 5;
 
 interface Summary {
-  /** Of the current entries. */
+  /** The entry of a current version that takes precedence. */
   readonly first: ClaimEntry | undefined;
   /** An entry of an earlier version for each role that has one. */
   readonly earlier: ReadonlyMap<string, ClaimEntry>;
 }
 
-/** Of the services and jobs that the caller may read, or of `only` one. */
+/** Returns the conflicts of the services and jobs that the caller may read, or of `only` one. */
 export async function storedConflicts(
   replica: Replica,
   table: ClaimTable,
@@ -38,7 +38,7 @@ export async function storedConflicts(
   return found;
 }
 
-/** It serves one request, since it reads the entries under each key only once. */
+/** Finds the conflicts of claims. Use it for one request only, since it caches the entries under each key. */
 export class ConflictFinder {
   private readonly access: Access;
   private readonly entriesAt: (key: string) => Iterable<ClaimEntry>;
@@ -51,7 +51,7 @@ export class ConflictFinder {
     this.clusterPort = clusterPortFinder(replica);
   }
 
-  /** For the entries of one service or job: at most one for each key of its spec. */
+  /** Returns the warnings for the entries of one service or job, at most one for each key of its spec. */
   async warnings(entries: readonly ClaimEntry[]): Promise<api.SpecWarning[]> {
     const byKey = new Map<string, api.SpecWarning>();
     await eachInSlices(entries, (entry) => {
@@ -66,7 +66,7 @@ export class ConflictFinder {
 
   private ofClusterPort(entry: ClaimEntry): string | undefined {
     const found = this.clusterPort(entry);
-    // A port that an administrator has granted has a place in line.
+    // A port that an administrator has granted has a place in `claimOrder`.
     const isGranted = orderOf(entry) > 0 || toLaunchGrant(entry.claimant.grant).root;
     if (found === undefined || (isGranted && !found.isInUse)) return undefined;
     return `${found.text}. A load balancer that opens it first keeps it from its owner on that host; publish another port`;
@@ -128,7 +128,7 @@ function orderOf({ claim, claimant }: ClaimEntry): number {
   return claimant.claimOrder?.[claim.id] ?? 0;
 }
 
-/** As the load balancer and the resolvers decide. Age settles only the conflicts that release 0.2.0 stored. */
+/** Orders claims as the load balancer and the resolvers do. Age settles only the conflicts that release 0.2.0 stored. */
 function byPrecedence(a: ClaimEntry, b: ClaimEntry): number {
   return (
     Number(a.claim.kind === 'alias') - Number(b.claim.kind === 'alias') ||

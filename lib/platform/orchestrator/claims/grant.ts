@@ -23,26 +23,29 @@ import {
 } from './table.js';
 import { describeRefusal } from './words.js';
 
-/** The last place in line that was given out, in decimal. Two commits that add claims conflict on it, so one is checked again. */
+/**
+ * The guard record, with the last `claimOrder` that was given out, in decimal. Two commits
+ * that add claims conflict on it, so one is checked again.
+ */
 const GUARD = { namespace: 'claims', key: 'last' } as const;
 
 /** A main record of the commit whose claims may differ from those of the stored one. */
 export interface ClaimChange {
   readonly claimant: SpecClaimant;
   readonly entries: readonly ClaimEntry[];
-  /** The stored record's own spec lacks one of them. */
+  /** Whether one of the entries is a claim that the stored record's spec lacks. */
   readonly adds: boolean;
 }
 
 export interface GrantedClaims {
-  /** The main records, with their places in line. */
+  /** The main records to write, with their `claimOrder`. */
   readonly claimants: ReadonlyMap<string, SpecClaimant>;
-  /** It must be committed with them. */
+  /** The write of the guard record, which must be committed with the main records. */
   readonly guard: readonly RecordWrite[];
   readonly warnings: readonly api.SpecWarning[];
 }
 
-/** It reads `world` before its first pause. */
+/** Returns the main records among the writes whose claims may change. It reads `world` before its first `await`. */
 export async function readClaimChanges(world: World, writes: readonly Write[]): Promise<ClaimChange[]> {
   const pairs = writes.flatMap(({ key, value }) =>
     value === null || key.includes('#')
@@ -60,7 +63,10 @@ export async function readClaimChanges(world: World, writes: readonly Write[]): 
   return changes;
 }
 
-/** Throws PERMISSION_DENIED. It works in slices; the guard finds out whether another commit has added a claim meanwhile. */
+/**
+ * Checks the new claims and gives them their order, or throws PERMISSION_DENIED. It works in
+ * slices; the guard detects a claim that was added meanwhile.
+ */
 export async function grantClaims(
   replica: Replica,
   table: ClaimTable,
@@ -98,8 +104,9 @@ function idsOf(entries: readonly ClaimEntry[]): Set<string> {
 }
 
 /**
- * Only a load balancer knows which port is its shared one, and only a resolver knows who asks. So these claims always get a
- * place in line. Host names get one only if they are contested, since a spec can have 25,600.
+ * Whether the claim may have rivals that the masters cannot see, and so always gets a `claimOrder`.
+ * Only a load balancer knows which port is its shared one, and only a resolver knows who asks. Host
+ * names get an order only if they are contested, since a spec can have 25,600.
  */
 function hasUnseenRivals(claim: SpecClaim): boolean {
   if (claim.kind === 'route') return claim.host === '';
@@ -129,14 +136,14 @@ async function warningsAfter(
   return warnings;
 }
 
-/** Who has claims under one key. */
+/** The services and jobs that have claims under one key. */
 interface Holders {
   readonly owners: ReadonlySet<Owner>;
-  /** By role: an entry of a service or job that the caller may not change. */
+  /** For each role, an entry of a service or job that the caller may not change. */
   readonly foreign: ReadonlyMap<string, ClaimEntry>;
 }
 
-/** It serves one request, since it reads the entries under each key only once. */
+/** Checks whether a caller may make claims. Use it for one request only, since it caches the entries under each key. */
 class Checker {
   private readonly table: ClaimTable;
   private readonly access: Access;
@@ -163,7 +170,7 @@ class Checker {
       if (isCovered && overlap.covered !== undefined) continue;
       const found = this.holdersOf(overlap.key);
       if (found === undefined) continue;
-      // Whoever may run a package's jobs need not be allowed to change its services.
+      // Specs of one role may share a package's name, since a caller who may run its jobs need not be allowed to change its services.
       for (const [otherRole, other] of found.foreign)
         if (claim.kind !== 'package' || otherRole !== role)
           throw refusal(describeRefusal(this.access, claim, overlap, other));

@@ -1,18 +1,21 @@
-// Which claims meet. Each claim is filed under a few keys, and finds the others by looking up a few keys.
+// Finds the claims that overlap. Each claim is filed under a few keys, and finds the others by looking up a few keys.
 import { marathonLabel } from '../../../workloads/dns/index.js';
 import type { SpecClaim, PortUse } from './claim.js';
 
-/** Masters do not know a load balancer's shared ports, and assume those of the package. On others, the first claim wins. */
+/**
+ * The load balancer's shared ports. Masters do not know them, and assume those of the
+ * package. On other ports, the first claim wins.
+ */
 export const SHARED_PORTS = { http: 80, https: 443 };
 const USES: readonly PortUse[] = ['http', 'tcp', 'https'];
-/** A longer wildcard counts as one for its last labels. This and the next bound the keys of one claim. */
+/** A wildcard counts only by this many of its last labels. This limit and the next bound the keys of one claim. */
 const DOMAIN_LABELS = 8;
 const NUMBERS_IN_NAME = 4;
 
 export interface Overlap {
   readonly key: string;
   readonly reason: 'port' | 'route' | 'certificate' | 'name' | 'instance' | 'package';
-  /** A route under this key has the requests already, so the shorter paths that follow lose none. */
+  /** A key under which a route would already get these requests. If one exists, the shorter paths that follow lose no requests. */
   readonly covered?: string;
 }
 
@@ -47,11 +50,11 @@ export function keysOf(claim: SpecClaim): string[] {
   }
 }
 
-/** Where the claims are from which this one could take requests. Making it needs the right to change their services. */
+/** Returns the keys of the claims from which this one could take requests. Making it needs the right to change their services. */
 export function overlapsOf(claim: SpecClaim): Overlap[] {
   switch (claim.kind) {
     case 'port': {
-      // A route for the shared port waits behind whoever has that number, since the port may have another.
+      // A route for the shared port takes nothing: it yields to any claim of that number, since the real shared port may have another.
       const uses = claim.port === 0 ? [] : USES.filter((use) => use === 'tcp' || use !== claim.use);
       return uses.map((use) => ({ key: `port ${claim.port} ${use}`, reason: 'port' }));
     }
@@ -76,7 +79,7 @@ export function overlapsOf(claim: SpecClaim): Overlap[] {
       return because('name', [`alias ${claim.name}`]);
     case 'package':
       return because('package', keysOf(claim));
-    // The names of other services go before these, so they take nothing.
+    // These names yield to the names of other services, so they take nothing.
     case 'marathon-name':
     case 'port-name':
     case 'ordinals':
@@ -84,7 +87,7 @@ export function overlapsOf(claim: SpecClaim): Overlap[] {
   }
 }
 
-/** Where the claims are that cannot be in force together with this one. */
+/** Returns the keys of the claims that cannot be in force together with this one. */
 export function rivalKeysOf(claim: SpecClaim): string[] {
   switch (claim.kind) {
     case 'port':
@@ -103,7 +106,7 @@ export function rivalKeysOf(claim: SpecClaim): string[] {
 }
 
 function routeOverlaps({ port, host, path: { prefixes } }: Extract<SpecClaim, { kind: 'route' }>): Overlap[] {
-  // On a shared port, a route for any host is a default that others may refine. On another, it has the port.
+  // On a shared port, a route for any host is a default that others may refine. On any other port, it owns the whole port.
   const ofAnyHost = isSharedPort(port) ? prefixes.slice(0, host === '' ? 1 : 0) : prefixes;
   const onPort = ofAnyHost.map((prefix) => routeKey(port, '', prefix));
   const taken = because(isSharedPort(port) ? 'route' : 'port', onPort);
@@ -132,18 +135,18 @@ function hostKeys(set: string, host: string): string[] {
   return [`${set} host ${host}`, ...wildcard, ...domains.map((domain) => `${set} below ${domain}`)];
 }
 
-/** Finds the same host, and for a wildcard the hosts that it matches. */
+/** Returns the keys that find the same host, and for a wildcard the hosts that it matches. */
 function matchedHostKeys(set: string, host: string): string[] {
   const below = host.startsWith('*') ? [`${set} below ${domainsAbove(host).at(-1)}`] : [];
   return [`${set} host ${host}`, ...below];
 }
 
-/** Finds the wildcards that match the host. */
+/** Returns the keys that find the wildcards which match the host. */
 function wildcardKeys(set: string, host: string): string[] {
   return domainsAbove(host).map((domain) => `${set} wildcard ${domain}`);
 }
 
-/** `com` and `example.com` for `www.example.com`. */
+/** Returns a host's parent domains, such as `com` and `example.com` for `www.example.com`. */
 function domainsAbove(host: string): string[] {
   const domains: string[] = [];
   let dot = host.lastIndexOf('.');
@@ -156,7 +159,7 @@ function numberedKeys(kind: SpecClaim['kind'], name: string): string[] {
   return patternsOf(name).map((pattern) => `${kind} ${pattern}`);
 }
 
-/** `db-#.shop` for `db-0.shop`, and `#.db` for `0.db`. */
+/** Returns a name with each of its numbers in turn replaced by `#`, such as `db-#.shop` for `db-0.shop`, and `#.db` for `0.db`. */
 function patternsOf(name: string): string[] {
   return [...name.matchAll(/(?<=^|-)\d+(?=\.|$)/g)]
     .slice(0, NUMBERS_IN_NAME)

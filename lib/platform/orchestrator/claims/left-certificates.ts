@@ -8,7 +8,10 @@ import type { SpecClaim } from './claim.js';
 import { rivalKeysOf } from './keys.js';
 import type { ClaimTable, ClaimEntry } from './table.js';
 
-/** Deletes the certificates that other teams have left for these claims. It goes in the claims' commit, so no load balancer sees both. */
+/**
+ * Returns the deletions of the certificates that other teams have left for these claims.
+ * They go in the claims' commit, so no load balancer sees both.
+ */
 export async function leftCertificateDeletions(
   stateMachine: StateMachine,
   table: ClaimTable,
@@ -33,7 +36,10 @@ function usesAcme(claim: SpecClaim): boolean {
   return claim.kind === 'certificate' && claim.secret === ACME_CERTIFICATES;
 }
 
-/** The claim was granted, so its author may change the service that has the name now, and hand its certificate over. */
+/**
+ * Whether a service still uses ACME for the host. The claim was granted, so its author may
+ * change that service, and may take over its certificate.
+ */
 function isServed(table: ClaimTable, claim: SpecClaim): boolean {
   return rivalKeysOf(claim).some((key) =>
     [...table.index.at(key)].some((other) => usesAcme(other.claim) && other.claimant.deleted !== true),

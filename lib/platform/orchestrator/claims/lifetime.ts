@@ -41,7 +41,10 @@ export function rollbackTarget(
   );
 }
 
-/** The next status, such that released claims stay released when a proven version loses its verdict. */
+/**
+ * Returns the next status, with `releasedBelow` set if needed so that released claims stay
+ * released when a proven version loses its verdict.
+ */
 export function keepingReleases(records: ServiceRecords, next: ServiceStatusRecord): ServiceStatusRecord {
   const before = records.status();
   if (before === null || (before.verdicts === next.verdicts && before.stable === next.stable)) return next;
@@ -49,7 +52,7 @@ export function keepingReleases(records: ServiceRecords, next: ServiceStatusReco
   return releasedBelow(records, next) < floor ? { ...next, releasedBelow: floor } : next;
 }
 
-/** A proven version ends the claims of the versions before it. */
+/** Returns the version below which claims are released. A proven version ends the claims of the versions before it. */
 function releasedBelow(records: ServiceRecords, status: ServiceStatusRecord | null): number {
   const verdicts = verdictsOf(records, status);
   const proven = goodVersions(records, status).find(({ hash }) => verdicts[hash] === 'proven');

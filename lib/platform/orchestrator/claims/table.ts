@@ -23,7 +23,7 @@ export function ownerOfClaimant({ spec }: SpecClaimant): Owner {
   return ownerOf(spec.kind, spec.name);
 }
 
-/** The claims of the current spec, and those that only `versions` make. */
+/** Returns the claims of the current spec, and those that only the earlier `versions` make. */
 export async function readEntries(
   claimant: SpecClaimant,
   versions: readonly VersionRecord[] = [],
@@ -46,7 +46,10 @@ export async function readEntries(
 
 /** Entries by the keys of their claims. */
 export class ClaimIndex {
-  /** Most keys have one entry, and a set for each would double the memory. */
+  /**
+   * The entries under each key. A single entry is stored without a set: most keys have one,
+   * and a set for each would double the memory.
+   */
   private readonly byKey: Map<string, ClaimEntry | Set<ClaimEntry>> = new Map();
 
   at(key: string): Iterable<ClaimEntry> {
@@ -77,17 +80,17 @@ interface Sources {
   readonly versions: readonly VersionRecord[];
 }
 
-/** It reads only the owners that have changed, and only when it is asked to catch up. */
+/** The claims of all services and jobs. It reads only the owners that have changed, and only when `catchUp` is called. */
 export class ClaimTable {
   readonly index: ClaimIndex = new ClaimIndex();
   private readonly world: () => World;
   private readonly byOwner: Map<Owner, Sources & { entries: readonly ClaimEntry[] }> = new Map();
   private readonly stale: Set<Owner> = new Set();
   private reading: Promise<void> = Promise.resolve();
-  /** Callers share the read that has not begun. */
+  /** The next read, which callers share until it begins. */
   private nextRead: Promise<void> | undefined;
 
-  /** `world` reports all changes up to its result through `changed`. */
+  /** Calling `world` must report, through `changed`, all changes up to the state that it returns. */
   constructor(world: () => World) {
     this.world = world;
   }
@@ -116,7 +119,7 @@ export class ClaimTable {
     return [...this.byOwner.keys()];
   }
 
-  /** New entries go in before the old ones go out, since checks read the table meanwhile. */
+  /** Updates one owner's entries. New entries go in before the old ones go out, since checks read the table meanwhile. */
   private async read(owner: Owner): Promise<void> {
     const before = this.byOwner.get(owner);
     const after = await inSlice(() => {

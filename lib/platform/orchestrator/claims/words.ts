@@ -1,4 +1,4 @@
-// Claims in errors and warnings. They name a service only to a caller who may read it.
+// Describes claims in errors and warnings. A service is named only to a caller who may read it.
 import type { Access } from '../../../protocol/auth/index.js';
 import { marathonLabel } from '../../../workloads/dns/index.js';
 import type { SpecClaim } from './claim.js';

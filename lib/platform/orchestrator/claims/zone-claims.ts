@@ -9,7 +9,10 @@ import type { SpecClaim } from './claim.js';
 import type { ClaimChange } from './grant.js';
 import { ownerOfClaimant, type ClaimTable, type ClaimEntry } from './table.js';
 
-/** Throws PERMISSION_DENIED. A service keeps the names that it has, so a role that has lost a zone can still deploy. */
+/**
+ * Throws PERMISSION_DENIED for a new name in another role's zone. A service keeps the names
+ * that it has, so a role that has lost a zone can still deploy.
+ */
 export async function checkZoneClaims(
   stateMachine: StateMachine,
   table: ClaimTable,

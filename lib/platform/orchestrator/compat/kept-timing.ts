@@ -10,8 +10,9 @@ import { withoutAutoReplacement } from '../api/digest.js';
 import { liveRecord } from '../api/references.js';
 
 /**
- * Quick replacement is the default only for a new service. Earlier releases stored their
- * default `replaceAfter` as if it had been written, and that value holds, so an unchanged file changes nothing.
+ * Returns the spec without `replaceWhenGone: auto` if the stored service predates that default,
+ * which is only for new services. Earlier releases stored their default `replaceAfter` as if it
+ * had been written, and that value holds, so an unchanged file changes nothing.
  */
 export function withKeptTiming(world: World, spec: Spec): Spec {
   if (spec.kind !== 'service' || spec.unreachable.replaceWhenGone !== 'auto') return spec;

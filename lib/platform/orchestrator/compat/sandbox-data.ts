@@ -6,7 +6,10 @@ import { ServiceRecords } from '../services/records.js';
 
 const INSTANCES_SHOWN = 5;
 
-/** Goes by the versions that the instances run, since `spec` may be the edit that replaces them. */
+/**
+ * Warns of instances whose data may be in such a sandbox. It checks the versions that they
+ * run, since `spec` may be the edit that replaces them.
+ */
 export function sandboxDataWarnings(world: World, spec: Spec): Problem[] {
   if (spec.kind === 'job' || !spec.stateful) return [];
   const records = new ServiceRecords(world, spec.name);

@@ -18,7 +18,7 @@ function isLacking(world: World, owner: Owner): boolean {
   return desired !== null && lacksServicePorts(world, desired.spec);
 }
 
-/** Returns its stop. It has no timer while no app lacks a port. */
+/** Starts giving service ports to stored apps, and returns the function that stops it. It has no timer while no app lacks a port. */
 export function numberStoredApps({ replica, view, timers }: ApiParts, logger: Logger): () => void {
   const lacking = new Set<Owner>();
   let timer: TimerHandle | null = null;

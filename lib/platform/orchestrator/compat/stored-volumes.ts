@@ -18,12 +18,12 @@ export interface Declaration extends WorkloadVolumeSpec {
   readonly needs: ReservationNeeds;
 }
 
-/** What a step watches to learn of changes to a holder's volumes. */
+/** Returns the owner that a step must watch to learn of changes to a holder's volumes. */
 export function volumeOwner(name: string): Owner {
   return ownerOf('service', name);
 }
 
-/** Null unless a shared volume of this name is applied. */
+/** Returns what the spec of a shared volume asks for, or null unless a shared volume of this name is applied. */
 export function declarationOf(world: World, name: string): Declaration | null {
   const desired = liveService(world, name);
   const volume = desired && volumeSpecOf(desired.spec);
@@ -36,7 +36,7 @@ export function declarationOf(world: World, name: string): Declaration | null {
   return { ...volume, path: spec.volumes[0]!.path, needs };
 }
 
-/** Also one that is only kept. */
+/** Returns the shared volume of this name, even one that is only kept, or null if there is none. */
 export function sharedVolume(world: World, name: string): WorkloadVolume | null {
   const declared = declarationOf(world, name);
   if (declared === null && liveService(world, name) !== null) return null;
@@ -53,12 +53,15 @@ export function sharedVolume(world: World, name: string): WorkloadVolume | null 
   return { ...unplacedVolume(holder, role, path, size), ...common, limitMb: unlimited ? undefined : size };
 }
 
-/** The key has no effect on a volume that was used, so applying it again stops nothing. */
+/**
+ * Whether the volume waits for its first import. `awaitImport` has no effect on a volume
+ * that was used, so applying it again stops nothing.
+ */
 export function awaitsImport(world: World, name: string): boolean {
   return declarationOf(world, name)?.awaitImport === true && !sharedVolume(world, name)!.wasUsed;
 }
 
-/** For an ordinal that has no place yet, they are those that its spec would give it. */
+/** Returns a holder's volumes. For an ordinal that has no place yet, they are those that its spec would give it. */
 export function volumesOf(world: World, holder: HolderRef): WorkloadVolume[] {
   const shared = holder.ordinal === 0 ? sharedVolume(world, holder.name) : null;
   if (shared !== null) return [shared];
@@ -87,7 +90,7 @@ export function volumesUnder(world: World, name: string): WorkloadVolume[] {
   return [...ordinals].flatMap((ordinal) => volumesOf(world, { name, ordinal }));
 }
 
-/** The names under which volumes may be stored, in order. */
+/** Returns the names of all services and shared volumes, under which volumes may be stored, sorted. */
 export function holderNames(world: World): string[] {
   return world
     .owners()
@@ -159,18 +162,18 @@ export function lastMoveOf(world: World, holder: HolderRef): VolumeMove | undefi
   return stored && readMove(stored);
 }
 
-/** Oldest first. */
+/** Returns the last move of each ordinal, the oldest first. */
 export function movesOf(world: World, records: ServiceRecords): VolumeMove[] {
   const moves = world.parts<StoredMove>(records.key, 'move/').map(({ value }) => readMove(value));
   return moves.sort((a, b) => a.startedMs - b.startedMs || a.ordinal - b.ordinal);
 }
 
-/** Those that clients follow, which leaves out conversions. */
+/** Returns the moves that clients follow. A conversion is replaced by the move before it. */
 export function shownMoves(world: World, records: ServiceRecords): VolumeMove[] {
   return movesOf(world, records).flatMap((one) => (one.kind === 'conversion' ? (one.previous ?? []) : one));
 }
 
-/** The move was last written before a restore or recovery of the state, which may have erased its end. */
+/** Whether the move was last written before a restore or recovery of the state, which may have erased its end. */
 export function isStaleMove(world: World, name: string, { ordinal }: VolumeMove): boolean {
   return world.record(moveKey({ name, ordinal }))!.version < world.historyStart;
 }

@@ -26,7 +26,7 @@ import type { ForecastWorkload } from './workloads.js';
 const LOST = 'the host is lost';
 const NO_IMAGE = 'the agent does not have the image';
 const OVER_QUOTA = "the role's quota is used up";
-/** Each costs a look at every agent. */
+/** The most agents on which the forecast tries to make space, since each attempt looks at every agent. */
 const MOST_FULL_SITES = 16;
 
 export function fitsIn(unused: Resources, { sourceRole }: CapacityDemand, lacking: Resources): boolean {
@@ -42,17 +42,17 @@ export class Forecast {
   private readonly pools: ReadonlyMap<string, Pool>;
   private readonly hosts: ReturnType<typeof hostsFromCapacity>;
   private readonly placer: Placer;
-  /** What the replacements so far have taken, less what the lost instances give back, in thousandths. */
+  /** The quota that the replacements so far have taken, less what the lost instances give back, in thousandths. */
   private readonly quotaUsed: Map<QuotaSpace, number>;
   private readonly residents: Set<Resident>;
-  /** By owner: the agent of its newest instance, whose network a task with `networkOf` joins. */
+  /** The agent of each owner's newest instance, whose network a task with `networkOf` joins. */
   private readonly newest: Map<string, string>;
 
-  /** With `before`, it goes on from that forecast, which stays as it is. */
+  /** Starts a forecast, or with `before` continues from a copy of that forecast. */
   constructor(loss: LossScenario, before?: Forecast) {
     const { agents, workloads, lostAgentIds } = loss;
     this.loss = loss;
-    // The lost agents stay, as they do in the engine: GROUP_BY counts their attributes.
+    // Keep the lost agents, as the engine does, since GROUP_BY counts their attributes.
     this.pools = new Map(
       agents.map(({ facts, unused, withheld }) => [
         facts.id,
@@ -68,7 +68,7 @@ export class Forecast {
     this.newest = new Map(
       before?.newest ?? [...this.residents].map(({ workload, agentId }) => [groupOf(workload), agentId]),
     );
-    // For constraints and spreads. They have no size, since the pools have only what is unused.
+    // The tasks that constraints and spreads count. They have no size, since the pools have only what is unused.
     const running = [...this.residents].map(({ workload, agentId }): PlacedTask => {
       const { agent } = this.pools.get(agentId)!;
       return { id: '', group: groupOf(workload), agent, cpus: 0, memMb: 0, preemptible: false };
@@ -110,7 +110,10 @@ export class Forecast {
     return null;
   }
 
-  /** The lowest priority goes first, and then the largest. Null if the users do not fit even so. */
+  /**
+   * Frees space on an agent for a set's users, and returns the instances that must make way, or
+   * null if the users do not fit even so. The lowest priority goes first, and then the largest.
+   */
   private makeSpace(demand: CapacityDemand, pool: Pool, lacking: Resources): Resident[] | null {
     const draw = (): ReturnType<typeof take> => take(pool.free(demand.sourceRole), lacking);
     const rank = ({ workload }: Resident): number => (workload.request.priority ?? 0) - demand.priority;
@@ -151,7 +154,7 @@ export class Forecast {
     return choice;
   }
 
-  /** A stateful instance runs in its reservation, which goes on counting unless it fails over. */
+  /** Gives back the quota of a workload's lost instances. A stateful instance's reservation goes on counting, unless it fails over. */
   private releaseQuota(workload: ForecastWorkload): void {
     const lost = workload.instances.filter(({ agentId }) => this.loss.lostAgentIds.has(agentId));
     const failsOver = this.loss.failovers?.some(({ users }) => users.includes(workload.name)) === true;
@@ -182,7 +185,7 @@ export class Forecast {
     const lacksImage = this.loss.withoutRegistry.has(workload) && !imageHolders.includes(pool.facts.id);
     if (quotas.length === 0 && !lacksImage) return null;
     const [free, wanted] = [pool.free(request.role), scalarsOf(request)];
-    // The placer then says what the agent lacks.
+    // The agent lacks resources anyway, so let the placer report those.
     if (wanted.some(({ name }) => quantityOf(free, name) < quantityOf(wanted, name))) return null;
     if (this.exceedsQuota(request.role, taker(free)(wanted))) return OVER_QUOTA;
     return lacksImage ? NO_IMAGE : null;
@@ -205,7 +208,10 @@ export class Forecast {
     return this.loss.quotas.filter((quota) => roles.includes(quota.role));
   }
 
-  /** Reservations count against quota whether they are used or not. */
+  /**
+   * Returns the quota used once `drawn` is taken. Only unreserved resources add to it, since
+   * reservations count whether they are used or not.
+   */
   private usedWith(quota: QuotaSpace, drawn: Resources): number {
     return (this.quotaUsed.get(quota) ?? 0) + quantityOf(drawn.filter(isUnreservedScalar), quota.name);
   }

@@ -11,7 +11,10 @@ import type {
   CapacityDemand,
 } from './types.js';
 
-/** One outcome for each workload that has an instance on a lost agent. As in the engine, priorities and then services go first. */
+/**
+ * Returns one outcome for each workload that has an instance on a lost agent. As in the
+ * engine, higher priorities and then services go first.
+ */
 export function forecastReplacements(loss: LossScenario): ForecastOutcome[] {
   let forecast = new Forecast(loss);
   const hit = loss.workloads
@@ -46,7 +49,7 @@ export function forecastReplacements(loss: LossScenario): ForecastOutcome[] {
   );
 }
 
-/** The first of the sites on which the users fit, if need be after replicas have made way. */
+/** Returns the first of the demand's agents on which the users fit, if need be after replicas have made way. */
 export function findCapacity(
   cluster: Pick<LossScenario, 'agents' | 'workloads'>,
   demand: CapacityDemand,

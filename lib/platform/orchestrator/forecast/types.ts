@@ -16,13 +16,13 @@ export interface QuotaSpace {
 /** What the users of a copy set lack on each agent that they could go to, in the order of choice. */
 export interface CapacityDemand {
   readonly role: string;
-  /** Whose reservations they may use. */
+  /** The role whose reservations the users may use. */
   readonly sourceRole: string;
   readonly priority: number;
   readonly preempt: boolean;
-  /** The names of the services. */
+  /** The names of the services that use the set. */
   readonly users: readonly string[];
-  /** Of the set's members. The instances of a stateful service may have a set each. */
+  /** The ordinals of the set's members. The instances of a stateful service may have a set each. */
   readonly ordinals?: readonly number[];
   readonly primary: string;
   readonly sites: readonly {
@@ -32,7 +32,7 @@ export interface CapacityDemand {
   }[];
 }
 
-/** An instance that the forecast has placed has no id. */
+/** An instance on an agent. One that the forecast has placed has no id. */
 export interface Resident {
   readonly workload: ForecastWorkload;
   readonly agentId: string;
@@ -41,7 +41,7 @@ export interface Resident {
 
 export interface ForecastPlacement {
   readonly agentId: string;
-  /** They must make way first. */
+  /** The instances that must make way first. */
   readonly leaving: readonly Resident[];
 }
 
@@ -51,15 +51,15 @@ export interface LossScenario {
   readonly quotas: readonly QuotaSpace[];
   readonly workloads: readonly ForecastWorkload[];
   readonly lostAgentIds: ReadonlySet<string>;
-  /** Those whose registry is lost too. */
+  /** The workloads whose registry is lost too. */
   readonly withoutRegistry: ReadonlySet<ForecastWorkload>;
 }
 
 export interface FailoverOutcome {
   readonly ordinals: readonly number[];
-  /** The set's users would fit on no agent. */
+  /** Whether the set's users would fit on no agent. */
   readonly lacksCapacity: boolean;
-  /** The id of the agent on which they would run. */
+  /** The id of the agent on which the set's users would run. */
   readonly capacityOn: string | undefined;
 }
 
@@ -67,7 +67,7 @@ export interface ForecastOutcome {
   readonly workload: ForecastWorkload;
   readonly lost: number;
   readonly replaced: number;
-  /** One for each of its copy sets that would fail over. */
+  /** One outcome for each of the workload's copy sets that would fail over. */
   readonly failovers?: readonly FailoverOutcome[];
   /** The replacements that no agent would take. */
   readonly unplaced: {

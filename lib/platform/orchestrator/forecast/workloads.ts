@@ -20,19 +20,19 @@ export interface ForecastWorkload {
   readonly kind: Spec['kind'];
   readonly name: string;
   readonly manager: string;
-  /** Of one instance, or of one task of a job. */
+  /** The request of one instance, or of one task of a job. */
   readonly request: Want['request'];
   readonly desired: number;
-  /** Without those that are unreachable or stopping. */
+  /** The instances, without those that are unreachable or stopping. */
   readonly instances: readonly {
     readonly id?: string;
     readonly agentId: string;
     readonly ready: boolean;
     readonly ordinal?: number;
   }[];
-  /** Its instances make way for the users of a volume that has failed over. */
+  /** Whether the instances make way for the users of a volume that has failed over. */
   readonly yields?: boolean;
-  /** Its lost instances are replaced before a lease runs out. */
+  /** Whether lost instances are replaced before a volume's lease runs out. */
   readonly isReplacedEarly?: boolean;
   /** Why a lost instance does not start on another agent; null if it does. */
   readonly tie:
@@ -49,17 +49,17 @@ export interface ForecastWorkload {
     | null;
   /** For a service with volumes: its own name, and those of its shared volumes. */
   readonly volumeHolders?: readonly string[];
-  /** The service beside whose instance it must run. */
+  /** The service beside whose instance the workload must run. */
   readonly networkOf?: string;
   readonly images: readonly string[];
-  /** The ids of the agents that can start it without a registry. */
+  /** The ids of the agents that can start the workload without a registry. */
   readonly imageHolders: readonly string[];
 }
 
 type Running = Pick<ForecastWorkload, 'desired' | 'instances' | 'tie' | 'yields' | 'isReplacedEarly'> &
   Pick<Desired<Spec>, 'spec' | 'grant'>;
 
-/** Null if nothing of it runs, or should run. */
+/** Returns a service or job as plain data, or null if it has no running instance or should have none. */
 export function runningWorkload(world: World, owner: Owner): ForecastWorkload | null {
   const { kind, name } = splitOwner(owner);
   const main = world.record<Desired<Spec>>(owner)?.value;

@@ -56,7 +56,10 @@ export function taskFacts(stateMachine: StateMachine, id: string): TaskFacts | n
   return details.replaced_variables ? withReplacedVariables(facts, details.replaced_variables.names) : facts;
 }
 
-/** A program that listens on $HOST and $PORT fails, or fails its checks, with no word of where the values came from. */
+/**
+ * Adds a note on replaced variables to a task's failures. A program that listens on $HOST
+ * and $PORT would fail with no hint of where the values came from.
+ */
 function withReplacedVariables(facts: TaskFacts, replacedVariables: readonly string[]): TaskFacts {
   const { state, healthy, message, restarts } = facts;
   const noted = (failure: string): string => `${failure}; ${replacedVariablesNote(replacedVariables)}`;

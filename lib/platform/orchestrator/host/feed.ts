@@ -18,7 +18,7 @@ import { NAMESPACE } from '../engine/records.js';
 import type { Changes } from '../engine/world.js';
 import { agentFacts, taskFacts } from './facts.js';
 
-/** Read in one turn of the master's event loop. */
+/** The most changes that are read in one turn of the master's event loop. */
 export const SLICE = 500;
 
 /** Turns the state machine's events into `Changes`. The first changes are all that exists. */
@@ -40,7 +40,7 @@ export class ChangeFeed {
     this.agents = new Set(this.allAgents());
   }
 
-  /** While it is not, what has been taken is not a consistent state. */
+  /** Whether all changes have been taken. Until then, those taken so far do not form a consistent state. */
   get isEmpty(): boolean {
     return this.records.size + this.tasks.size + this.agents.size + this.secrets.size === 0;
   }
@@ -78,7 +78,10 @@ export class ChangeFeed {
     }
   }
 
-  /** Records come before tasks, so that no task is taken before the record that claims it. */
+  /**
+   * Removes and returns up to `limit` changes. Records come before tasks, so that no task is
+   * taken before the record that claims it.
+   */
   take(stateMachine: StateMachine, limit: number): Changes {
     let left = limit;
     const drain = (ids: Set<string>): string[] => {
@@ -108,8 +111,8 @@ export class ChangeFeed {
 function restoredMs(stateMachine: StateMachine): number | undefined {
   const [online, gap] = [stateMachine.restores.last, lastGap(stateMachine)];
   const isOffline = gap !== null && gap.before > Math.max(online?.revision ?? 0, online?.formerRevision ?? 0);
-  // The old masters may have run jobs until the new ones started, so no known time ends the gap. Its revision counts
-  // microseconds: as a time it is far ahead, and it differs for each restore.
+  // After an offline restore, the old masters may have run jobs until the new ones started, so no known time ends the
+  // gap. Use the gap's revision, which counts microseconds: as a time it is far ahead, and it differs for each restore.
   return isOffline ? gap.before : online?.restoredAtMs;
 }
 

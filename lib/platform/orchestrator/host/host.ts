@@ -5,7 +5,7 @@ import type { api } from '../../../protocol/wire/index.js';
 import { concernsOrchestrator, isInUse } from './feed.js';
 import { Thread, type HostParts } from './thread.js';
 
-/** Long enough for the calls of a thread that failed to have been committed or refused. */
+/** The delay before a failed thread is restarted. By then its calls have been committed or refused. */
 const RESTART_MS = 2_000;
 
 /** Runs the orchestrator's thread while this master leads, from the moment that a service or job exists. */
@@ -18,7 +18,7 @@ export class OrchestratorHost {
     this.parts = parts;
   }
 
-  /** Returns its stop. */
+  /** Starts following the leadership, and returns the function that stops it. */
   start(): () => void {
     this.parts.replica.handleCalls(CALL_METHODS.confirmRoutes, (_from, body, reply) => {
       this.thread?.confirmed(JSON.parse(utf8Decode(body)) as api.ConfirmRoutesRequest);

@@ -16,7 +16,7 @@ interface Entry {
   readonly images: readonly string[];
   readonly role: string;
   readonly priority: number;
-  /** Of running and of ended instances. */
+  /** The kept files of running and of ended instances. */
   readonly files: readonly (readonly [agentId: string, filesId: string])[];
 }
 
@@ -50,7 +50,7 @@ export class StandbyImageFeed {
     this.view = view;
   }
 
-  /** Resolves with the agent's `StandbyImages` once they have another digest. Each agent can wait with one call. */
+  /** Resolves with the agent's `StandbyImages` once their digest differs from `known`. Only one call can wait for each agent. */
   async listAfter(agentId: string, known: string): Promise<Uint8Array> {
     if (!this.isFollowing) this.follow();
     for (;;) {
@@ -111,7 +111,7 @@ function readEntry(world: World, owner: Owner): Entry | undefined {
   const records = new ServiceRecords(world, name);
   const status = records.status();
   if (status === null) return undefined;
-  // The version that the standbys were chosen for. A newer one may have other constraints.
+  // Use the version that the standbys were chosen for, since a newer one may have other constraints.
   const version = records.version(status.deployment.version);
   const instances = records.desired()?.spec.restart.keepFiles === true ? records.instances() : [];
   const files = [...instances, ...(status.keptFiles ?? [])].flatMap(({ agentId, filesId }) =>

@@ -28,7 +28,10 @@ import type {
 } from '../worker/messages.js';
 import { ChangeFeed, SLICE } from './feed.js';
 
-/** Marks the orchestrator's sessions. One client in 4 billion draws it too, and then sees its session expire early. */
+/**
+ * The prefix that marks the orchestrator's session ids. One client in 4 billion draws it
+ * too, and then sees its session expire early.
+ */
 const SESSION_PREFIX = '0c4e57a7';
 
 /** The thread as its master holds it. */
@@ -63,7 +66,7 @@ export class Thread {
   private readonly feed: ChangeFeed;
   private readonly streams: Map<number, SchedulerConnection> = new Map();
   private readonly requester: Requester;
-  /** A function is called when the message is sent, so that it is as of the changes that go before it. */
+  /** The messages to send. A function is called when its message is sent, so that the message is as of the changes that precede it. */
   private readonly outbox: (ToWorker | (() => ToWorker))[] = [];
   private scheduled = false;
   private stopped = false;
@@ -95,7 +98,10 @@ export class Thread {
     this.worker.terminate();
   }
 
-  /** Each leader restarts the sessions' deadlines, so they would pile up while leaders change often. */
+  /**
+   * Closes the sessions of earlier threads. Each leader restarts sessions' deadlines, so
+   * they would pile up while leaders change often.
+   */
   private closeEarlierSessions(): void {
     const { replica, sessions } = this.parts;
     for (const { session } of replica.stateMachine.sessions.list()) {

@@ -14,7 +14,10 @@ export class OrchestratorView {
   private readonly listeners: Set<(owners: ReadonlySet<Owner>) => void> = new Set();
   private mirror: Mirror = new Mirror();
   private feed: ChangeFeed | null = null;
-  /** What the mirror was read from. A starting master replaces it with the stored state, and reports no reset for that. */
+  /**
+   * The state machine that the mirror was read from. A starting master replaces it with the
+   * stored state, and reports no reset for that.
+   */
   private stateMachine: StateMachine | null = null;
   /** The revision at which each owner, and any owner, was last seen to change. */
   private readonly revisions: Map<Owner, number> = new Map();
@@ -27,7 +30,7 @@ export class OrchestratorView {
     this.timers = timers;
   }
 
-  /** Returns its stop. */
+  /** Starts following the state, and returns the function that stops it. */
   start(): () => void {
     this.reset();
     return this.replica.listen({
@@ -36,7 +39,7 @@ export class OrchestratorView {
     });
   }
 
-  /** As of `replica.stateMachine.revision`. Read it within the same turn. */
+  /** Returns the world as of `replica.stateMachine.revision`. Read it within the same turn of the event loop. */
   world(): World {
     this.catchUp(Infinity);
     return this.mirror;
@@ -47,7 +50,7 @@ export class OrchestratorView {
     return this.mirror.size;
   }
 
-  /** A revision at or after the last change of the owner, or of any owner. */
+  /** Returns a revision at or after the last change of `owner`, or by default of any owner. */
   changedAt(owner?: Owner): number {
     this.catchUp(Infinity);
     return owner === undefined ? this.latest : (this.revisions.get(owner) ?? this.latest);
@@ -59,7 +62,10 @@ export class OrchestratorView {
     return this.unreported;
   }
 
-  /** Calls back, in a turn of its own, with the owners whose records, tasks or agents have changed. Returns its removal. */
+  /**
+   * Calls `listener`, in a turn of its own, with the owners whose records, tasks or agents
+   * have changed. Returns the function that removes it.
+   */
   listen(listener: (owners: ReadonlySet<Owner>) => void): () => void {
     this.listeners.add(listener);
     return () => this.listeners.delete(listener);

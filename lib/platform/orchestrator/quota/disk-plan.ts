@@ -18,7 +18,7 @@ const MEGABYTE = 2 ** 20;
 export interface DiskPlan {
   /** Every volume at its full size, and for those with copies the whole file system on each agent. */
   readonly volumesMb: number;
-  /** The part of that which the allocator counts already. */
+  /** The part of `volumesMb` that the allocator counts already. */
   readonly reservedMb: number;
   /** The sizes of the volumes, without their copies. */
   readonly sizesMb: number;
@@ -36,7 +36,7 @@ interface Space {
 
 const NO_SPACE: Space = { sizeMb: 0, reservedMb: 0, copies: 1, isUnlimited: false };
 
-/** Of the role and the roles below it. It looks at every service and job. */
+/** Returns the disk promised to the role and the roles below it. It scans every service and job. */
 export function planDisk(world: World, role: string): DiskPlan {
   const isCounted = (one: { readonly role: string }): boolean => roleAndAncestors(one.role).includes(role);
   const groups = new Groups();
@@ -74,7 +74,7 @@ export function planDisk(world: World, role: string): DiskPlan {
   };
 }
 
-/** A stopped service counts, so that it can always start again. */
+/** Returns the most tasks that a spec may have. A stopped service counts too, so that it can always start again. */
 function mostTasks(world: World, spec: Spec): number {
   if (spec.kind === 'job' || kindOf(spec) === 'volume') return 1;
   return spec.instances === 'per-agent'
@@ -108,9 +108,12 @@ function onAllAgentsMb({ sizeMb, copies, isUnlimited }: Space): number {
   return (copies * copySpaceBytes(sizeMb * MEGABYTE, copyHeadroomBytes(isUnlimited))) / MEGABYTE;
 }
 
-/** Union-find. Volumes that are mounted together, or are in one copy set already, share a file system and a number of copies. */
+/**
+ * Groups, by union-find, the volumes that are mounted together or are in one copy set. Each
+ * group shares a file system and a number of copies.
+ */
 class Groups {
-  /** By the key of each group's root. */
+  /** The space of each group, by the key of its root. */
   readonly spaces: Map<string, Space> = new Map();
   private readonly parents: Map<string, string> = new Map();
 

@@ -17,7 +17,7 @@ import type { OrchestratorView } from '../host/view.js';
 import { liveSpec } from '../volumes/core/users.js';
 import { planDisk } from './disk-plan.js';
 
-/** Every gain under a limit rewrites this record, so two calls cannot both take what is left. */
+/** The guard record. Every gain under a limit rewrites it, so two calls cannot both take what is left. */
 const GUARD = { namespace: 'quota-changes', key: 'disk' } as const;
 
 export interface Limit {
@@ -25,7 +25,7 @@ export interface Limit {
   readonly mb: number;
 }
 
-/** Throws QUOTA_EXCEEDED. Returns the guard that must be committed with the writes. */
+/** Throws QUOTA_EXCEEDED if the writes take a role beyond its disk limit. Returns the guard that must be committed with them. */
 export function checkDiskOfWrites(
   stateMachine: StateMachine,
   world: World,
@@ -39,14 +39,17 @@ export function checkDiskOfWrites(
     const [before, after] = [planDisk(world, limit.role), planDisk(withWrites(world, writes), limit.role)];
     const gainMb = after.volumesMb - before.volumesMb + (after.sandboxesMb - before.sandboxesMb);
     gains ||= gainMb > 0;
-    // Without copies the allocator counts all of it, and lets what does not fit wait.
+    // Without copies no check is needed: the allocator counts all of the disk, and lets what does not fit wait.
     if (after.hasCopies) checkGain(stateMachine, limit, before.volumesMb - before.reservedMb, gainMb, true);
   }
   const expectedVersion = stateMachine.store.get(GUARD.namespace, GUARD.key)?.version ?? 0;
   return gains ? [{ ...GUARD, expectedVersion, value: Uint8Array.of(1) }] : [];
 }
 
-/** For a reservation that is made without the allocator. Throws QUOTA_EXCEEDED, unless `mayPass` the limit of that role. */
+/**
+ * Throws QUOTA_EXCEEDED if a reservation made without the allocator exceeds a disk limit,
+ * except the limits of roles for which `mayPass` is true.
+ */
 export function checkDiskOfReservation(
   stateMachine: StateMachine,
   world: World,
@@ -68,7 +71,7 @@ export function checkDiskOfReservation(
   }
 }
 
-/** What the limits of the role and its ancestors leave. Infinity without one. */
+/** Returns the disk that the limits of the role and its ancestors leave, or Infinity if there is no limit. */
 export function diskLeftMb(stateMachine: StateMachine, world: World, role: string): number {
   const left = limitsOver(stateMachine, [role]).map(
     (limit) => limit.mb - consumedMb(stateMachine, limit.role) - unreservedDiskMb(world, limit.role),
@@ -76,7 +79,7 @@ export function diskLeftMb(stateMachine: StateMachine, world: World, role: strin
   return Math.max(0, Math.min(...left));
 }
 
-/** What counts against the limit of a role with copies, besides what the allocator counts. */
+/** Returns the disk that counts against the limit of a role with copies, besides what the allocator counts. */
 export function unreservedDiskMb(world: World, role: string): number {
   const { hasCopies, volumesMb, reservedMb } = planDisk(world, role);
   return hasCopies ? Math.max(0, volumesMb - reservedMb) : 0;
@@ -87,7 +90,7 @@ const countsOf = remembered<OrchestratorView, { revision: number; byRole: Map<st
   byRole: new Map(),
 }));
 
-/** For the allocator, which asks before each offer. */
+/** Returns `unreservedDiskMb` from a cache, for the allocator, which asks before each offer. */
 export function cachedUnreservedDiskMb(view: OrchestratorView, role: string): number {
   const counts = countsOf(view);
   if (counts.revision !== view.changedAt()) counts.byRole.clear();

@@ -15,7 +15,8 @@ export function findStranded(world: World): Stranded[] {
       if (lost.has(slot.agentId)) places.set(slot.reservation, slot);
     for (const { value: move } of world.parts<VolumeMove>(owner, 'move/')) {
       if (!isUnderWay(move) || !lost.has(move.from.agentId)) continue;
-      // A restore reserves its new place first. After a failover, the users ask for theirs only when the move has ended.
+      // A restore reserves its new place first, so it needs the quota now. After a failover,
+      // the users ask for theirs only when the move has ended.
       if ('restore' in move) places.delete(move.from.reservation);
       else places.set(move.from.reservation, move.from);
     }

@@ -13,15 +13,18 @@ import { readTrash, type TrashedFiles } from '../volumes/trash/entries.js';
 import { planDisk } from './disk-plan.js';
 import { limitsOver, rolesOfWrite, type Limit } from './disk-quota.js';
 
-/** The trash of an agent that takes longer does not count. */
+/** How long to wait for an agent's trash. That of a slower agent does not count. */
 const ANSWER_MS = 3_000;
 
-/** A caller who could raise a limit may pass it. */
+/** Returns the disk limits that bound the trash of these roles for this caller. A caller who could raise a limit may pass it. */
 export function trashLimits(stateMachine: StateMachine, access: Access, roles: readonly string[]): Limit[] {
   return limitsOver(stateMachine, roles).filter(({ role }) => !access.allows('role.update', { role }));
 }
 
-/** The limits under which the writes add, grow, replace, move or restore a volume. Removals and recoveries from a lost agent have none. */
+/**
+ * Returns the limits under which the writes add, grow, replace, move or restore a volume.
+ * Removals and recoveries from a lost agent have none.
+ */
 export function trashLimitsOfWrites(
   stateMachine: StateMachine,
   world: World,
@@ -39,7 +42,7 @@ export function trashLimitsOfWrites(
   });
 }
 
-/** Throws QUOTA_EXCEEDED. The files that a failover left do not count. */
+/** Throws QUOTA_EXCEEDED if a role's trash is larger than its limit. The files that a failover left do not count. */
 export async function checkTrash(parts: VolumeParts, limits: readonly Limit[]): Promise<void> {
   if (limits.length === 0) return;
   const entries = (await readAllTrash(parts)).filter(

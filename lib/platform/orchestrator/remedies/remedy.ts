@@ -1,12 +1,12 @@
-// What an operator can do about a volume or a service. The text that people read is made from it.
+// Describes, as data, what an operator can do about a volume or a service. The text that people read is made from that data.
 
-/** Alternatives, of which one suffices. Those that keep newer data come first. */
+/** A list of alternatives, of which one suffices. Those that keep newer data come first. */
 export type Remedy = readonly RemedyOption[];
 
 export interface RemedyOption {
   /** What the operator must make true first, since Tepui can neither check nor do it. */
   readonly given: readonly Precondition[];
-  /** Each begins when the one before it has finished. */
+  /** The steps to take. Each begins when the one before it has finished. */
   readonly steps: readonly RemedyStep[];
 }
 
@@ -22,10 +22,13 @@ export type Precondition =
   | { readonly kind: 'newer-copy-given-up'; readonly on: NamedAgent }
   /** Another active agent has the resources for the volume and its users. */
   | { readonly kind: 'spare-agent' }
-  /** The cause is in the finding's evidence. */
+  /** The operator has removed the cause that the finding's evidence shows. */
   | { readonly kind: 'cause-removed'; readonly advice: string };
 
-/** A `volume` is a name that commands take: that of a shared volume, `SERVICE:ORDINAL` or `SERVICE:ORDINAL/PATH`. */
+/**
+ * One step of a remedy. A `volume` is a name that commands take: that of a shared volume,
+ * `SERVICE:ORDINAL` or `SERVICE:ORDINAL/PATH`.
+ */
 export type RemedyStep =
   | {
       readonly kind: 'start-agent' | 'repair-agent' | 'reactivate-agent' | 'remove-agent';
@@ -49,7 +52,7 @@ export type RemedyStep =
   | { readonly kind: 'restart-service'; readonly service: string }
   /** Tepui goes on by itself. */
   | { readonly kind: 'wait'; readonly until: string }
-  /** It takes a person's judgement, as the correction of a program does. `advice` has whole sentences. */
+  /** The step takes a person's judgement, as the correction of a program does. `advice` has whole sentences. */
   | { readonly kind: 'manual'; readonly advice: string };
 
 export function option(...steps: RemedyStep[]): RemedyOption {

@@ -1,7 +1,7 @@
 import { formatAge, shellWord } from '../../../base/primitives/index.js';
 import type { Precondition, Remedy, RemedyOption, RemedyStep } from './remedy.js';
 
-/** One sentence or more for each option. */
+/** Returns the remedy as text, with one sentence or more for each option. */
 export function describeRemedy(remedy: Remedy): string {
   return remedy
     .map(describeOption)

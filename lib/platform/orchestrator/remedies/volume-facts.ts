@@ -32,46 +32,49 @@ import {
 import type { NamedAgent } from './remedy.js';
 
 export interface VolumeAgentState extends NamedAgent {
-  /** A `silent` agent may only be restarting. `inactive` is draining or deactivated. `stopping`: its host shuts down. */
+  /**
+   * The agent's state. `silent`: it may only be restarting. `inactive`: it is draining or
+   * deactivated. `stopping`: its host shuts down.
+   */
   readonly state: 'working' | 'faulty' | 'inactive' | 'stopping' | 'silent' | 'lost' | 'removed';
 }
 
-/** Of the volumes of one holder. */
+/** The state of one holder's volumes. */
 export interface VolumeFacts {
-  /** What commands call them together. */
+  /** What commands call the holder's volumes together. */
   readonly name: string;
   readonly holder: HolderRef;
   readonly volumes: readonly string[];
-  /** Null if a restore has not given them one. */
+  /** The volumes' agent, or null if a restore has not given them one. */
   readonly agent: VolumeAgentState | null;
-  /** Their agent was removed, or lacks the files. */
+  /** Whether the volumes' agent was removed, or lacks the files. */
   readonly isMissing: boolean;
   readonly operation: 'move' | 'restore' | 'failover' | null;
-  /** The agent that has returned with their files under a new id. */
+  /** The agent that has returned with the volumes' files under a new id. */
   readonly orphanedOn: NamedAgent | null;
   readonly set: SetFacts | null;
-  /** Instances that share an archive hold one database, and another of them is on a working agent. */
+  /** Whether another instance of the same database is on a working agent. Instances that share an archive hold one database. */
   readonly hasReplica?: boolean;
-  /** `isPartial`: a volume that must be restored with `volume` has no backup. */
+  /** The newest backup to restore. `isPartial` means that a volume which must be restored with `volume` has no backup. */
   readonly backup: { readonly volume: string; readonly ageMs: number; readonly isPartial: boolean } | null;
 }
 
 interface SetFacts {
-  /** The age is null for a copy that is incomplete, or does not answer. */
+  /** Each copy's agent and age. The age is null for a copy that is incomplete, or does not answer. */
   readonly copies: readonly { readonly agent: VolumeAgentState; readonly ageMs: number | null }[];
   /** The id of the agent that a failover would choose. Null if the failover would be refused. */
   readonly failoverTo: string | null;
   readonly failsOverByItself: boolean;
-  /** The masters have lost the primary, but a copy still renews its lease. No automatic failover begins while that lasts. */
+  /** Whether the masters have lost the primary, but a copy still renews its lease. No automatic failover begins while that lasts. */
   readonly isRenewedByCopies?: boolean;
   readonly isConfirmed: boolean;
-  /** The age of a copy that could take over, but for a restore that has found no agent. */
+  /** The age of a copy that could take over, if only a restore that has found no agent is in its way. */
   readonly blockedCopyAgeMs?: number | undefined;
   /** After a failover to a full agent: the agent to which the volumes move once its copy is filled. */
   readonly movesOnTo?: NamedAgent | undefined;
 }
 
-/** For the placed volumes under these names of services and shared volumes. */
+/** Returns the facts of the placed volumes under these names of services and shared volumes. */
 export async function readVolumeFacts(parts: VolumeParts, names: readonly string[]): Promise<VolumeFacts[]> {
   const world = parts.view.world();
   const placed = (await mapInSlices([...new Set(names)], (name) => volumesUnder(world, name)))
@@ -176,7 +179,7 @@ function setFacts(
   };
 }
 
-/** It allows for two lost requests. */
+/** Whether a copy still renews the primary's lease. The test allows for two lost requests. */
 function isRenewing(grant: api.CopySetStatus['grant']): boolean {
   return grant !== undefined && grant.silence_ms < 3 * RENEW_MS;
 }
@@ -191,7 +194,10 @@ function failoverTarget(world: World, name: string, set: CopySet, reports: Repor
   }
 }
 
-/** A restore on another agent takes along the volumes that are mounted with this one. */
+/**
+ * Returns the backup that a restore would use. If the agent is lost, that includes the
+ * volumes mounted with this one, which must move along.
+ */
 function newestBackup({ view, replica, clock }: VolumeParts, volume: WorkloadVolume): VolumeFacts['backup'] {
   const world = view.world();
   const { holder, role, place } = volume;

@@ -1,4 +1,4 @@
-// The key `api` gives tasks a token, so whoever decides what those tasks run needs all rights of that token.
+// The key `api` gives tasks a token, so a caller who decides what those tasks run needs all rights of that token.
 import { type Access } from '../../../protocol/auth/index.js';
 import { TepuiError } from '../../../base/primitives/index.js';
 import type { Spec } from '../../../workloads/spec/index.js';
@@ -20,12 +20,15 @@ export function checkApiRights(access: Access, spec: Spec, isNew = false): void 
   }
 }
 
-/** Without `auth`, anybody could name any principal, whose token the tasks would get once `auth` is turned on. */
+/**
+ * Returns the spec without its `api` principal if `auth` is off. Anybody could name any
+ * principal then, whose token the tasks would get once it is on.
+ */
 export function withVerifiedApi(access: Access, spec: Spec): Spec {
   return access.isUnchecked && spec.api?.principal !== undefined ? { ...spec, api: {} } : spec;
 }
 
-/** The tasks would silently gain the rights of a later policy with the same name. */
+/** Throws if a spec names the policy in `api`. Its tasks would silently gain the rights of a later policy with the same name. */
 export function checkPolicyIsUnused(world: World, policy: string): void {
   const users = world.owners().flatMap((owner) => {
     const { spec, deleted } = world.record<Desired<Spec>>(owner)?.value ?? {};

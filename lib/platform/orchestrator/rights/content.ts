@@ -59,7 +59,10 @@ export function checkImage(context: ContentContext, image: string, rights: Launc
   if (!mayWriteSome(context, (spec) => runsImage(world, spec, image))) throw imageRefusal(access, image);
 }
 
-/** A dry run comes before the archives are sent, and stores nothing. */
+/**
+ * Throws unless the caller may use the spec's images and files. A dry run checks only
+ * images: it comes before the archives are sent, and stores nothing.
+ */
 export function checkContent(context: ContentContext, spec: Spec, isDryRun: boolean): void {
   for (const one of containersOf(spec))
     if (one.image !== undefined) checkImage(context, one.image, containerRights(spec.role, one, SELF));
@@ -67,7 +70,10 @@ export function checkContent(context: ContentContext, spec: Spec, isDryRun: bool
   if (!isDryRun) checkUploadIsComplete(context, spec);
 }
 
-/** Otherwise no task could start, or the upload's sender could later choose what the tasks run. */
+/**
+ * Throws if the spec newly names an incomplete upload. No task could start, or the upload's
+ * sender could later choose what the tasks run.
+ */
 function checkUploadIsComplete({ stateMachine, world }: ContentContext, { kind, name, upload }: Spec): void {
   if (upload === undefined || isUploadComplete(stateMachine, upload)) return;
   if (liveRecord(world, ownerOf(kind, name))?.spec.upload === upload) return;

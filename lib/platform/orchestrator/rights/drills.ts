@@ -16,7 +16,10 @@ import { ServiceRecords } from '../services/records.js';
 import { authorPermissions } from './dumps.js';
 import { reachFinder } from './reach.js';
 
-/** What the authors of both the command and the service may launch. Asked before each drill, since the service may have changed. */
+/**
+ * Returns a drill's grant: what the authors of both the command and the service may launch.
+ * Ask before each drill, since the service may have changed.
+ */
 export function drillGrant(world: World, holder: string, service: string, job: JobSpec): SpecGrant {
   const ofCommand = new ServiceRecords(world, holder).desired()!.grant;
   const desired = new ServiceRecords(world, service).desired()!;

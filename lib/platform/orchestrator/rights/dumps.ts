@@ -30,10 +30,10 @@ import { isOfPackage } from './packages.js';
 import { checkReach, instanceRights, launchedVersion, reachFinder, type Reached } from './reach.js';
 import { plannedRights, serviceTaskTarget, type TaskRights } from './task-targets.js';
 
-/** With `without-root`, the agent refuses a user that is root by another name, as it does for an exec. */
+/** Whether a dump may run. With `without-root`, the agent refuses a user that is root by another name, as it does for an exec. */
 export type DumpVerdict = 'allowed' | 'without-root' | 'refused';
 
-/** Whoever sets a dump must be allowed to write and to launch the services in which it may run, and to run commands there. */
+/** Throws unless a caller who sets a dump may write and launch the services in which it may run, and may run commands there. */
 export function checkDumpRights(proposal: Proposal): void {
   const { world, access, given } = proposal;
   let find: ReturnType<typeof reachFinder> | undefined;
@@ -50,12 +50,15 @@ export function checkDumpRights(proposal: Proposal): void {
     checkReach(access, hosts, `the ${commandsName(spec)} of ${spec.name}`);
     for (const host of new Set(hosts.map((one) => one.owner)))
       access.check('service.write', { role: spec.role, name: splitOwner(host).name });
-    // A drill is a job of its own, which has the limits of its author.
+    // Only dumps need the right to exec. A drill is a job of its own, which has the limits of its author.
     for (const host of hostsOf(dumps.filter(({ key }) => key === 'dump'))) checkMayExec(proposal, spec, host);
   }
 }
 
-/** Leaves out what this apply replaces, and what only a rollback would start. `checkDump` has the last word. */
+/**
+ * Throws unless the caller may run the dump in a service's tasks. It skips what this apply
+ * replaces or only a rollback would start; `checkDump` decides later.
+ */
 function checkMayExec({ access, given, removed }: Proposal, volume: Spec, host: Reached): void {
   const { owner, source, version, uses } = host;
   if (version === undefined || source === 'rollback' || removed.includes(owner)) return;
@@ -92,7 +95,10 @@ function isWithin(
   return own.root || (!grant.root && (own.privileged || !grant.privileged));
 }
 
-/** An authorizer module has no rules to store, so its verdicts on the volume's present users stand in for them. */
+/**
+ * Returns the caller's rights, to store with a dump. An authorizer module has no rules to
+ * store, so its verdicts on the volume's users stand in for them.
+ */
 export function dumpAuthorOf(
   world: World,
   access: Access,
@@ -134,7 +140,10 @@ function hasApiUsers(world: World): boolean {
   return world.owners().some((owner) => liveRecord(world, owner)?.spec.api !== undefined);
 }
 
-/** The stored rules say nothing of tokens, so a task with one needs an entry in `apis`. */
+/**
+ * Returns the permissions of a dump's author. The stored rules say nothing of tokens, so a
+ * task with a token needs an entry in `apis`.
+ */
 export function authorPermissions(author: DumpAuthor): Pick<Access, 'allows' | 'uidOwnerIn'> {
   const permissions = storedPermissions(author);
   const holds = ({ api }: Target = {}): boolean =>
@@ -145,7 +154,10 @@ export function authorPermissions(author: DumpAuthor): Pick<Access, 'allows' | '
   };
 }
 
-/** In the rules that release 0.5.0 or an earlier one stored, a missing `users` stands for every user but root. */
+/**
+ * Returns the permissions that the stored rules give. In rules from release 0.5.0 or
+ * earlier, a missing `users` stands for every user but root.
+ */
 function storedPermissions({ principal, rules, uidOwner }: DumpAuthor): Permissions {
   if (uidOwner !== undefined)
     return new Permissions(rules, principal, [{ team: /^team:(.*)/.exec(uidOwner)?.[1], rules }]);
@@ -157,8 +169,9 @@ function storedPermissions({ principal, rules, uidOwner }: DumpAuthor): Permissi
 }
 
 /**
- * Asked before each dump, since the instance may be of a spec that was applied after the dump's. A dump is an exec. Its author
- * needs no `task.exec` only if it could write the command into the service's spec, and the command would have the same rights.
+ * Returns whether a dump may run in an instance. Ask before each dump, since the instance's spec may
+ * have been applied after the dump's. A dump is an exec, so its author needs `task.exec`, unless it
+ * could write the command into the service's spec and the command would have the same rights there.
  */
 export function checkDump(
   world: World,
@@ -197,7 +210,7 @@ export function checkDump(
   return mayExecAsRoot(author, target) ? 'allowed' : 'without-root';
 }
 
-/** Release 0.3.0 stored no rules, so only the two grants can be compared. */
+/** Whether a dump of release 0.3.0 may run in the version. That release stored no rules, so only the two grants can be compared. */
 function releasedGrantCovers(author: RestrictedGrant, launched: VersionRecord | undefined): boolean {
   if (launched === undefined || launched.grant === UNRESTRICTED) return false;
   const { principal, root, privileged } = launched.grant;
@@ -208,7 +221,7 @@ function releasedGrantCovers(author: RestrictedGrant, launched: VersionRecord | 
   return (author.root || !root) && (author.privileged || !privileged);
 }
 
-/** Also the commands of drills. */
+/** Returns the commands of the spec's dumps, and those of its drills. */
 export function dumpsOf(
   spec: Spec | undefined,
 ): { key: 'dump' | 'verify'; dump: string | readonly string[]; service: string | undefined }[] {

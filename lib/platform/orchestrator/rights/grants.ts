@@ -39,7 +39,10 @@ export function callerGrant(
   };
 }
 
-/** For `restricted_like`. A restricted caller answers for the dump itself, and any other leaves it with its former author. */
+/**
+ * Returns the grant of an apply with `restricted_like`. A restricted caller becomes the
+ * dump's author, and any other leaves the dump with its former author.
+ */
 export function withInheritedLimits(inherited: SpecGrant, own: SpecGrant, before: Granted | null): SpecGrant {
   const grant = narrowedGrant(inherited, own);
   const author = own === UNRESTRICTED ? before?.grant : own;
@@ -47,7 +50,7 @@ export function withInheritedLimits(inherited: SpecGrant, own: SpecGrant, before
   return { ...grant, dumpAuthor: author.dumpAuthor };
 }
 
-/** Whether only the keys differ that `volumes resize` and `volumes import` set. */
+/** Whether the specs differ only in the keys that `volumes resize` and `volumes import` set. */
 export function isVolumeEdit(before: Spec, after: Spec): boolean {
   if (before.kind === 'job' || after.kind === 'job' || after.volumes.length === 0) return false;
   const unset = { size: 0, unlimited: false, awaitImport: undefined, importDigest: undefined };
@@ -57,8 +60,9 @@ export function isVolumeEdit(before: Spec, after: Spec): boolean {
 }
 
 /**
- * For a spec that was derived from the stored one, most of which is still its author's. It keeps that author's limits, unless the
- * edit itself asks for more. The masters decide this, so it also holds for clients that read, modify and write.
+ * Returns the grant of a spec that was derived from the stored one, most of which is still
+ * its author's. It keeps that author's limits, unless the edit itself asks for more. The
+ * masters decide this, so it also holds for clients that read, modify and write.
  */
 export function editedGrant(world: World, before: Granted, spec: Spec, own: SpecGrant): SpecGrant {
   if (isVolumeEdit(before.spec, spec)) return before.grant;
@@ -67,13 +71,14 @@ export function editedGrant(world: World, before: Granted, spec: Spec, own: Spec
   if (grant === UNRESTRICTED || asksForMore(world, base.spec, grant, spec)) return own;
   if (own === UNRESTRICTED) return grant;
   if (own.principal === grant.principal) return own;
-  // A principal trusts the code that it is said to have written, and a volume has none but its dump.
+  // Name the editor as the author, since a principal trusts the code that it is said to have
+  // written. A volume has no code but its dump.
   return kindOf(spec) === 'volume'
     ? grant
     : { ...(narrowedGrant(grant, own) as RestrictedGrant), principal: own.principal };
 }
 
-/** Marathon's clients roll back by sending an earlier version. */
+/** Returns the restricted earlier version that equals the spec, if any. Marathon's clients roll back by sending an earlier version. */
 function restoredVersion(world: World, spec: Spec): Granted | undefined {
   if (spec.kind === 'job') return undefined;
   const found = new ServiceRecords(world, spec.name)
@@ -100,7 +105,7 @@ function hasNewDump(before: Spec, after: Spec): boolean {
   );
 }
 
-/** What to tell the caller of a change that lifts limits of the former author. */
+/** Returns the warning for a change that lifts limits of the former author, if this change does. */
 export function grantWarning(before: Granted | null, after: Granted | undefined): { grant_warning?: string } {
   if (before === null || after === undefined || before.grant === UNRESTRICTED) return {};
   if (!isWider(before.grant, after.grant)) return {};

@@ -9,7 +9,7 @@ import { mountedHolders, writtenHolders } from '../volumes/holders.js';
 import { isVolumeEdit } from './grants.js';
 import { checkReach, reachFinder, type VolumeHolder } from './reach.js';
 
-/** Whoever changes a spec that writes to a volume must be able to launch the volume's other users. */
+/** Throws unless a caller who changes a spec that writes to a volume could launch the volume's other users. */
 export function checkWritableMounts({ world, access, given, removed }: Proposal): void {
   let find: ReturnType<typeof reachFinder> | undefined;
   const replaced = new Set([...given.keys(), ...removed]);
@@ -21,7 +21,7 @@ export function checkWritableMounts({ world, access, given, removed }: Proposal)
       if (checked.has(`${role} ${name}`)) continue;
       checked.add(`${role} ${name}`);
       const others = (find ??= reachFinder(world))({ name, role }).filter((one) =>
-        // An ordinal's old instance ends before its new one starts.
+        // Skip the service's own tasks, since an ordinal's old instance ends before its new one starts.
         one.source === 'task'
           ? !(kind === 'service' && name === spec.name && one.owner === owner)
           : !replaced.has(one.owner),
@@ -38,14 +38,14 @@ export function newlyWritten(
 ): VolumeHolder[] {
   const { kind, role } = spec;
   const written = writtenHolders(spec);
-  // Root on the hosts reaches every task anyway.
+  // A caller who may be root on the hosts reaches every task anyway.
   if (written.length === 0 || access.allows('task.launch', { role, user: 'root', privileged: true }))
     return [];
   const before = liveRecord(world, ownerOf(kind, spec.name))?.spec;
   return before !== undefined && hasSameCode(before, spec) ? [] : written.map((name) => ({ name, role }));
 }
 
-/** For a new mount after which the check above refuses a writer's author. */
+/** Returns a warning if a new mount would make `checkWritableMounts` refuse the author of another spec that writes to the volume. */
 export function lockoutWarning(
   { world, access, given }: Proposal,
   spec: Spec,

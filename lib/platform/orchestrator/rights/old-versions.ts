@@ -11,10 +11,13 @@ import { ServiceRecords, type VersionRecord } from '../services/records.js';
 import { mountedHolders } from '../volumes/holders.js';
 import type { VolumeHolder } from './reach.js';
 
-/** How many principals a version names. Two are enough to refuse every caller. */
+/** How many principals a version's `exposedTo` keeps. Two are enough to refuse every caller. */
 const KEPT = 2;
 
-/** For a call that lets the caller write to these volumes. A result replaces the write of `planned` that has its key. */
+/**
+ * Returns the writes that mark earlier versions as exposed, for a call that lets the caller
+ * write to these volumes. Each replaces the write in `planned` with its key.
+ */
 export function volumeExposureWrites(
   world: World,
   access: Access,
@@ -54,7 +57,10 @@ function exposureWrites(
   });
 }
 
-/** A caller who may launch the version by now trusts its own changes. */
+/**
+ * Throws if another principal may have tampered with the version. A caller who may launch
+ * the version by now trusts its own changes.
+ */
 export function checkNotExposed(access: Access, records: ServiceRecords, target: VersionRecord): void {
   const others = exposedTo(records.versions(), target).filter((one) => one !== access.principal.name);
   if (others.length === 0) return;

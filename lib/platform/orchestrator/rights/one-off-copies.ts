@@ -5,12 +5,12 @@ import { grantedRights } from '../launch/index.js';
 import { ServiceRecords } from '../services/records.js';
 
 /**
- * The service as a target, if it is a copy that the caller applied. Its author could have written any command into its spec, and so
- * needs no `task.exec` to run one there.
+ * Returns the service as a target for access checks if it is such a copy that the caller applied, or else null.
+ * Its author could have written any command into its spec, and so needs no `task.exec` to run one there.
  */
 export function findOwnCopy(world: World, access: Access, name: string): Target | null {
   const desired = new ServiceRecords(world, name).desired();
-  // With a second version, a task may be of another spec.
+  // Require the first version, since with a second one a task may be of another author's spec.
   if (desired?.manager !== 'run' || desired.version !== 1) return null;
   const { spec, grant } = desired;
   const target = { role: spec.role, name };

@@ -14,7 +14,10 @@ export interface OwnFiles extends VolumeHolder {
   readonly savedMs: number;
 }
 
-/** A user that the caller could not launch kept the caller's imports and mounts away, if it had the volume at that time. */
+/**
+ * Throws unless the caller could launch the volume's users, or the files were safe from it:
+ * when they were saved, a user that it could not launch kept its imports and mounts away.
+ */
 export function checkMayRestoreOwnFiles(world: World, access: Access, files: readonly OwnFiles[]): void {
   const find = reachFinder(world);
   for (const { name, role, savedMs } of files) {
@@ -32,7 +35,7 @@ export function checkMayRestoreOwnFiles(world: World, access: Access, files: rea
   }
 }
 
-/** The oldest version that is kept stands for those before it. */
+/** Returns the version that the owner had at that time. The oldest version that is kept stands for those before it. */
 function versionAt(world: World, owner: Owner, atMs: number): GrantedSpec | undefined {
   const desired = world.record<Desired<Spec>>(owner)!.value;
   const { spec, createdMs } = desired;

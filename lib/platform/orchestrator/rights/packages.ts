@@ -22,7 +22,10 @@ export function isOfPackage(world: World, owner: Owner): boolean {
   return kind === 'service' && Boolean(world.record(new ServiceRecords(world, name).packageKey));
 }
 
-/** For the commit that deletes a service's main record. A package keeps the names of its volumes until another spec has had them. */
+/**
+ * Returns the writes of the package's mark, for the commit that deletes a service. A package
+ * keeps its volumes' names until another spec has had them.
+ */
 export function packageMarkWrites(world: World, records: ServiceRecords): Write[] {
   const key = records.packageKey;
   if (!isOfPackage(world, records.key)) return world.record(key) ? [{ key, value: null }] : [];
@@ -31,7 +34,7 @@ export function packageMarkWrites(world: World, records: ServiceRecords): Write[
   return hadVolumes ? [{ key, value: {} }] : [];
 }
 
-/** The same caller, with `Target.ofPackage` in each question about writing a service or job. */
+/** Returns the same caller's access, with `Target.ofPackage` added to each question about writing a package's service or job. */
 export function withPackageTargets(world: World, access: Access): Access {
   const complete = (action: Action, target: Target | undefined): Target | undefined => {
     if (target?.name === undefined || (action !== 'service.write' && action !== 'job.write')) return target;

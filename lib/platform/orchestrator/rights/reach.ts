@@ -22,7 +22,7 @@ export interface Reached {
   readonly owner: Owner;
   readonly source: 'spec' | 'task' | 'rollback';
   readonly uses: readonly LaunchRights[];
-  /** For a service's current spec or task, unless that version is no longer kept. */
+  /** The service's version, for its current spec or a task. Absent if that version is no longer kept. */
   readonly version?: VersionRecord | undefined;
 }
 
@@ -38,7 +38,7 @@ const SOURCES = {
   rollback: 'the version that a rollback would give the',
 };
 
-/** Reads every service and job once, and returns a look-up. */
+/** Reads every service and job once, and returns a function that gives the tasks which a holder's volumes reach. */
 export function reachFinder(world: World): (holder: VolumeHolder) => Reached[] {
   const byHolder = new Map<string, Set<Reached>>();
   const byReservation = new Map<string, Set<Reached>>();
@@ -120,7 +120,10 @@ export function launchedVersion(
   return records.version(version) ?? records.versions().findLast((one) => one.hash === hash);
 }
 
-/** An instance whose version is no longer kept may use anything. */
+/**
+ * Returns the rights that an instance uses. One whose version is no longer kept counts as
+ * privileged root, since it may use anything.
+ */
 export function instanceRights(records: ServiceRecords, instance: Instance): LaunchRights[] {
   const launched = launchedVersion(records, instance);
   if (launched !== undefined) return grantedRights(launched);
@@ -152,7 +155,10 @@ export function checkReach(
   }
 }
 
-/** For files that the volumes have not had before, besides the right to the call itself. */
+/**
+ * Throws unless the caller could launch all users of the volumes that are to get new files.
+ * The call itself needs its own right besides.
+ */
 export function checkMayReplaceFiles(world: World, access: Access, holders: readonly VolumeHolder[]): void {
   const find = reachFinder(world);
   for (const holder of holders) checkReach(access, find(holder), `new files in the volume of ${holder.name}`);

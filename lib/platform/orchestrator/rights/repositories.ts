@@ -16,7 +16,7 @@ export interface ContentContext {
   readonly access: Access;
 }
 
-/** A build's repository ends with `PROJECT/SERVICE`, which is the name of its service or job. */
+/** Returns the name of a repository's service or job. A build's repository ends with that name, `PROJECT/SERVICE`. */
 function workloadOf(repository: string): string {
   return repository.split('/').slice(-2).join('/');
 }
@@ -37,7 +37,10 @@ function followers({ stateMachine, world }: ContentContext, repository: string):
     .filter(({ spec }) => containersOf(spec).some(({ image = '' }) => follows(spec, image)));
 }
 
-/** A repository that nobody has claimed belongs to the roles that deploy from it, with its own project first. */
+/**
+ * Returns the roles that own a repository. One that nobody has claimed belongs to the roles
+ * that deploy from it, preferring those of its own project.
+ */
 export function repositoryRoles(context: ContentContext, repository: string): string[] {
   const recorded = recordedRole(context.stateMachine, repository);
   if (recorded !== undefined) return [recorded];
@@ -46,7 +49,10 @@ export function repositoryRoles(context: ContentContext, repository: string): st
   return [...new Set((own.length > 0 ? own : specs).map(({ role }) => role))];
 }
 
-/** Without roles, the caller needs every role. A policy may allow `registry.push` everywhere, and confine only the writes. */
+/**
+ * Whether the caller may push for these roles, or for every role if there are none. It needs
+ * a right to write too, since `registry.push` may be allowed everywhere.
+ */
 export function mayPushIn(access: Access, roles: readonly string[], repository: string): boolean {
   const target = { role: roles, name: workloadOf(repository) };
   return (
@@ -60,7 +66,7 @@ export function isDeployedByOwner(context: ContentContext, repository: string): 
   return followers(context, repository).some(({ spec }) => spec.name === workloadOf(repository));
 }
 
-/** A push puts code into the repository's followers, so the caller must be able to deploy each of them. */
+/** Throws unless the caller could deploy each service and job that follows the repository, since a push puts code into them. */
 export function checkMayReplaceImages(context: ContentContext, repository: string): void {
   const access = withPackageTargets(context.world, context.access);
   const barred = followers(context, repository).find(

@@ -13,17 +13,17 @@ import { launchedRights } from './task-targets.js';
 export interface SharedUser {
   readonly kind: Spec['kind'];
   readonly name: string;
-  /** Empty for the agent's user. */
+  /** The Unix user, or an empty string for the agent's user. */
   readonly user: string;
   /**
-   * `package` and `team`: an earlier release stored the spec of the installation or principal `author`. `admin`: an admin's
-   * spec names `nobody`. `restart`: the spec has a uid of its own, but a task is older.
+   * Why the user is shared. `package` and `team`: an earlier release stored the spec of the installation or principal
+   * `author`. `admin`: an admin's spec names `nobody`. `restart`: the spec has a uid of its own, but a task is older.
    */
   readonly cause: 'package' | 'team' | 'admin' | 'restart';
   readonly author: string;
 }
 
-/** Leaves out what the caller may not read. Without enforced policies there are no teams, so `nobody` is no risk. */
+/** Returns such services and jobs that the caller may read. Without enforced policies there are no teams, so `nobody` is no risk. */
 export async function findSharedUsers(
   world: World,
   stateMachine: StateMachine,

@@ -41,7 +41,10 @@ export function plannedRights(
   };
 }
 
-/** A task keeps the rights of its launch, whatever grant its service has got since. Null for an unknown task. */
+/**
+ * Returns the rights that a task was launched with, which it keeps whatever grant its
+ * service has got since. Null for an unknown task.
+ */
 export function launchedRights(stateMachine: StateMachine, taskId: string): TaskRights | null {
   const task = stateMachine.tasks.get(ORCHESTRATOR_ID, taskId as TaskId);
   if (task === null) return null;

@@ -21,7 +21,7 @@ export async function answerShutdown(
   if (writes.length > 0) await updateRecords(replica, () => essentialWrite(writes));
   const world = view.world();
   const awaited = isStopping ? awaitedMoves(world, setIndexOf(view).sets(), agentId, clock.wallMs()) : [];
-  // Without a quorum nothing moves, so the agent must not hear that it should wait.
+  // Confirm a quorum before the agent is told to wait, since nothing moves without one.
   if (awaited.length > 0) await currentState(replica);
   return SHUTDOWN_PLAN.encode({ awaited, ranks: stopRanks(view.world(), agentId) });
 }

@@ -9,7 +9,7 @@ import type { CopySet } from '../volumes/core/copies/records.js';
 import { holdsDrain } from '../volumes/core/copies/drains.js';
 import { servicesOn, type LocalService } from './local-services.js';
 
-/** The names of services and volumes. */
+/** Returns the names of the services and volumes that are about to leave the agent. */
 export function awaitedMoves(
   world: World,
   sets: readonly CopySet[],

@@ -7,7 +7,7 @@ import { ServiceRecords, type DesiredService, type Instance } from '../services/
 export interface LocalService {
   readonly records: ServiceRecords;
   readonly spec: ServiceSpec;
-  /** Those on the agent. */
+  /** The service's instances on the agent. */
   readonly instances: readonly Instance[];
 }
 

@@ -7,7 +7,10 @@ import { servicesOn } from './local-services.js';
 
 const PER_AGENT_RANK = 1_000;
 
-/** A service ranks above all that depend on it, also through services on other hosts. */
+/**
+ * Returns the rank of each service on the agent; lower ranks stop first. A service ranks
+ * above all that depend on it, also through services on other hosts.
+ */
 export function stopRanks(world: World, agentId: string): api.StopRank[] {
   const services = servicesOn(world, agentId);
   const specs = dependentsFirst(
@@ -24,7 +27,10 @@ export function stopRanks(world: World, agentId: string): api.StopRank[] {
   }));
 }
 
-/** Applications often use a database without naming it in `dependsOn`, and a per-agent service serves the rest of its host. */
+/**
+ * Returns a service's rank without `dependsOn`. Databases stop late, since applications
+ * often use one without naming it, and per-agent services last.
+ */
 function ownRank(spec: ServiceSpec): number {
   const { instances, stateful, sharedVolumes } = spec;
   return instances === 'per-agent'
@@ -32,7 +38,7 @@ function ownRank(spec: ServiceSpec): number {
     : Number(stateful || sharedVolumes.length > 0 || writtenShares(spec).length > 0);
 }
 
-/** These specs, and all that they depend on. */
+/** Returns these specs and all that they depend on, each before its dependencies. */
 function dependentsFirst(world: World, specs: readonly ServiceSpec[]): ServiceSpec[] {
   const seen = new Set<string>();
   const ordered: ServiceSpec[] = [];

@@ -7,7 +7,10 @@ import { FAULTS_SHOWN, checkApplyLimits } from '../api/apply-limits.js';
 import { launchFaults } from '../api/faults.js';
 import { cycleFaultFinder, portFaults } from '../api/lookup-faults.js';
 
-/** Throws what every cluster would answer. A service or volume that the specs only name may exist there. */
+/**
+ * Throws the errors that every cluster would answer with. A service or volume that the specs
+ * only name is no fault, since it may exist there.
+ */
 export function validateApply(specs: readonly Spec[], manager: string): void {
   checkApplyLimits({ specs, remove: [], manager });
   const bytes = specsToApply(specs, []).reduce((sum, { json = '' }) => sum + Buffer.byteLength(json), 0);

@@ -17,7 +17,7 @@ export class WorkerMasterLink {
     this.port = port;
   }
 
-  /** `changed` is called with consistent states only. */
+  /** Starts receiving from the master. `changed` is called only with changes that form a consistent state. */
   listen(
     changed: (changes: Changes) => void,
     stirred: () => void,
@@ -55,14 +55,14 @@ export class WorkerMasterLink {
     >;
   }
 
-  /** Lines go into the master's log. */
+  /** Returns a logger whose lines go into the master's log. */
   logger(): EnginePorts['logger'] {
     const at = (level: 'info' | 'warn' | 'error') => (fields: object, message: string) =>
       this.post({ kind: 'log', level, fields, message });
     return { info: at('info'), warn: at('warn'), error: at('error') };
   }
 
-  /** The master as the SDK's `Framework` reaches it, which takes only sessions and the scheduler stream. */
+  /** Returns the master as a connection for the SDK's `Framework`. It supports only sessions and the scheduler stream. */
   connection(address: string): MasterConnection {
     const open = (_method: 'scheduler', handlers: StreamHandlers<SchedulerReply>): object => {
       const stream = ++this.lastId;

@@ -36,7 +36,7 @@ export type ToMaster =
       readonly method: keyof WorkerCalls;
       readonly argument: unknown;
     }
-  /** The first request opens the scheduler stream. */
+  /** A request on a scheduler stream. The first request opens the stream. */
   | { readonly kind: 'request'; readonly stream: number; readonly request: SchedulerRequest }
   | { readonly kind: 'cancel'; readonly stream: number }
   | {
@@ -55,7 +55,7 @@ export type ToWorker =
 
 export interface WorkerBatch {
   readonly changes: Changes;
-  /** Null while more changes follow. Each message comes after the changes that its cause made. */
+  /** The messages, or null while more changes follow. Each message comes after the changes that its cause made. */
   readonly messages: readonly ToWorker[] | null;
 }
 

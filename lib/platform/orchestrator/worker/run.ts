@@ -12,7 +12,7 @@ import type { WorkerBatch, WorkerPort, ToMaster } from './messages.js';
 
 const RETRY_MS = 1_000;
 
-/** All that the orchestrator's thread does. It rejects if the framework ends, and the master then starts another thread. */
+/** Runs the orchestrator's thread. It rejects if the framework ends, and the master then starts another thread. */
 export async function runOrchestrator(
   port: WorkerPort<WorkerBatch, ToMaster>,
   system: SystemPorts,
@@ -48,7 +48,7 @@ export async function runOrchestrator(
       principal: PRINCIPAL,
       gpus: true,
       capabilities: ['RESERVATION_REFINEMENT'],
-      // Tasks run on however long the cluster has no leader.
+      // Tasks keep running, however long the cluster has no leader.
       failoverTimeoutMs: NO_FAILOVER_TIMEOUT_MS,
       acknowledge: 'manual',
       handlers: {
@@ -62,7 +62,10 @@ export async function runOrchestrator(
 
   let subscribedRoles: readonly string[] = [];
 
-  /** Apply takes a launch only in a role of its framework. */
+  /**
+   * Asks the allocator for resources, after subscribing to their roles. The state machine
+   * accepts a launch only in a role of its framework.
+   */
   async function obtain(
     waiting: readonly string[],
     requests: readonly ResourceRequest[],
