@@ -42,7 +42,7 @@ export function readZnode(
   if (denial !== null) throw denial;
   const znode = request.without_data ? tree.peek(path) : tree.get(path);
   if (znode === null) return null;
-  // As in ZooKeeper's getACL, whoever may change an ACL may also read it.
+  // As in ZooKeeper's getACL, a client that may change an ACL may also read it.
   const onlyAcl = request.acl && request.without_data && !request.children;
   if (!allows(znode.acl, PERMISSION.read | (onlyAcl ? PERMISSION.admin : 0), caller.identities))
     throw new TepuiError('NO_AUTH', `no permission to read ${path}`);

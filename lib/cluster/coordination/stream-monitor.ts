@@ -2,9 +2,11 @@ import { TepuiError, type Clock, type TimerHandle, type Timers } from '../../bas
 import type { Replica } from '../../consensus/replica/index.js';
 
 const TICK_MS = 500;
-/** A stream gets a heartbeat at this many ticks after its last reply, so after at most 2 s. */
+/** A stream gets a heartbeat this many ticks after its last reply, which is at most 2 s. */
 const SILENT_TICKS = 4;
-/** Streams outlast an ordinary election, which takes a fraction of this. */
+/**
+ * How long a master may be without a leader before it ends its streams. An ordinary election takes a fraction of this.
+ */
 const LEADERLESS_MS = 2_000;
 const HEARTBEATS_PER_TURN = 200;
 
@@ -40,7 +42,7 @@ export class StreamMonitor {
   private readonly streams = new Map<MonitoredStream, { silentTicks: number }>();
   private timer: TimerHandle | null = null;
   private unlisten: (() => void) | null = null;
-  /** Set for good when the master halts or stops. */
+  /** The error with which all streams end. It is set permanently when the master halts or stops. */
   private finalError: TepuiError | null = null;
 
   constructor(options: StreamMonitorOptions) {

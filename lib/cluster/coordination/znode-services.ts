@@ -27,7 +27,7 @@ export interface ZnodeServicesOptions {
   readonly report: (sessions: readonly SessionId[]) => number;
   /** The namespaces of the records that give callers their rights: policies and tokens. */
   readonly accessNamespaces: readonly string[];
-  /** Default: `WATCH_LIMITS`. */
+  /** The limits of watches. The default is `WATCH_LIMITS`. */
   readonly watchLimits?: WatchLimits;
 }
 
@@ -35,7 +35,7 @@ export interface ZnodeServicesOptions {
 export class ZnodeServices {
   readonly replica: Replica;
   readonly budget: TurnBudget;
-  /** The steps in which streams take their requests, with one source for each caller. */
+  /** The queue in which streams decode their requests, in steps. Callers take turns. */
   readonly requestWork: SliceQueue;
   readonly monitor: StreamMonitor;
   readonly locks: LockService;

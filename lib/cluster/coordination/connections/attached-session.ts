@@ -151,8 +151,8 @@ export class AttachedSession {
   }
 
   /**
-   * Makes the znode persistent before the next request, if a lock has created it. A client that makes sure that a path
-   * exists would have created a persistent znode itself, and does not look again.
+   * Makes the znode persistent before the next request, if it is provisional (created by a lock). A client such as
+   * kazoo checks only once that a path exists, so the znode must not vanish afterwards.
    */
   keepIfProvisional(path: string, done: (outcome: ProposalOutcome) => void): void {
     const { tree, cluster } = this.parts.stateMachine();

@@ -8,7 +8,7 @@ import { isVisible } from './visibility.js';
 /** The approximate size of a change in a reply, besides its path and data. */
 const CHANGE_BYTES = 64;
 
-/** The records of one group's path in a range of the history. They fit into one reply. */
+/** The history's records for one watched scope, from position `from` up to `next`. They fit into one reply. */
 export class ChangeBatch {
   readonly group: WatchedScope;
   readonly from: number;
@@ -20,10 +20,10 @@ export class ChangeBatch {
   complete = true;
   bytes = 0;
   private readonly records: HistoryRecord[] = [];
-  /** The changes that callers see, by the numbers of the records that they do not see. */
+  /** The visible changes, keyed by the list of hidden records, so that callers with the same rights share one array. */
   private readonly views = new Map<string, readonly RecordedChange[]>();
 
-  /** Reads from a position that is in the history, and below the group's `end`. */
+  /** Reads the batch that starts at `from`, which must still be in the history and below the group's `end`. */
   constructor(history: ChangeHistory, group: WatchedScope, from: number, limits: WatchLimits) {
     this.group = group;
     this.from = this.next = from;
@@ -43,7 +43,7 @@ export class ChangeBatch {
       this.bytes += CHANGE_BYTES + record.path.length + (record.kind === 'acl' ? 0 : record.data.length);
     }
     if (this.next === group.end) return;
-    // Only a revision that is too large for one reply is split.
+    // End the batch between two revisions. Only a revision that is too large for one reply is split.
     if (boundary === null) this.complete = false;
     else ({ next: this.next, revision: this.revision, bytes: this.bytes, count: records.length } = boundary);
   }

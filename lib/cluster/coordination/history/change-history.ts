@@ -75,7 +75,7 @@ export class ChangeHistory {
 
   private addChunk(bytes: number): HistoryChunk {
     const { chunkBytes, historyBytes } = this.limits;
-    // Space for several records of this size, so that little of a chunk stays unused.
+    // A large record gets a chunk with space for several of its size, so that little of the chunk stays unused.
     const capacity =
       4 * bytes <= chunkBytes ? chunkBytes : Math.max(bytes, Math.min(4 * bytes, 16 * chunkBytes));
     this.sealedBytes = this.memoryBytes;

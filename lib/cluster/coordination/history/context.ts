@@ -18,6 +18,6 @@ export interface WatchContext {
   readonly steps: SliceQueue;
   readonly stateBudget: MemoryBudget;
   readonly unreadBudget: MemoryBudget;
-  /** The walks that need events. A walk that is removed from here must start again. */
+  /** The subtree walks in progress, which get every event. A walk that is removed from this set must start again. */
   readonly walks: Set<SubtreeWalk>;
 }

@@ -19,7 +19,10 @@ const KINDS = ['created', 'set', 'deleted', 'acl'] as const;
 const [CREATED, SET, DELETED, ACL] = [0, 1, 2, 3];
 /** The most bytes that a record has besides its path and data. */
 const FIXED_BYTES = 128;
-/** Revisions and stats have a fixed width, because every write pays for their encoding, and varints are slower. */
+/**
+ * The encoded size of a revision. It and a stat have a fixed width, because every write encodes them, and varints are
+ * slower.
+ */
 const REVISION_BYTES = 8;
 const STAT_BYTES = 60;
 const OFFSET_BYTES = 8;
@@ -48,7 +51,7 @@ export class HistoryChunk {
   /** Where each of the first `count` records starts. A reused chunk keeps the array. */
   private readonly offsets: number[] = [];
   private count = 0;
-  /** Records refer to ACLs by number, because an ACL can be far larger than a record. */
+  /** The ACLs of the chunk's records. Records refer to them by index, because an ACL can be far larger than a record. */
   private readonly acls: Acl[] = [];
   private readonly aclNumbers = new Map<Acl, number>();
   private lastAclNumber = 0;
@@ -87,7 +90,7 @@ export class HistoryChunk {
   append(event: ZnodeEvent): void {
     const { writer, words } = this;
     this.offsets[this.count++] = writer.length;
-    // The history also lists the positions of ACL changes.
+    // An ACL change counts twice, since `ChangeHistory` also lists its position.
     this.heapBytes += event.kind === 'acl-changed' ? 2 * OFFSET_BYTES : OFFSET_BYTES;
     words.setFloat64(writer.length, event.revision, true);
     writer.skip(REVISION_BYTES).text(event.path).uint(this.numberOf(event.acl));

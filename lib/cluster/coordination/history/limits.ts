@@ -11,27 +11,27 @@ export interface WatchLimits {
   /** The memory for the history of changes, which is allocated and dropped in chunks. */
   readonly historyBytes: number;
   readonly chunkBytes: number;
-  /** The open calls of Watch and ReadSubtree together. */
+  /** The limit on open calls of Watch and ReadSubtree together. */
   readonly streams: SharedLimit;
-  /** The largest subtree. Its bytes are those of its paths and data. */
+  /** The largest subtree that can be read or watched. Its bytes are those of its paths and data. */
   readonly subtreeZnodes: number;
   readonly subtreeBytes: number;
-  /** The size of the names of one znode's children, which are listed in one step. */
+  /** The limit on the total size of one znode's child names, which are listed in one step. */
   readonly childNameBytes: number;
   /** A reply ends with the znode or change that reaches one of these limits, and so does a step of a walk. */
   readonly replyZnodes: number;
   readonly replyBytes: number;
-  /** The changes that a watcher examines in one step, including those of other paths. */
+  /** The most changes that a watcher examines in one step, including those of other paths. */
   readonly scannedChanges: number;
   /** The most steps in one turn of the event loop. */
   readonly turnSteps: number;
-  /** A state or reply of up to this size needs no part of a memory budget. */
+  /** A subtree copy or reply of up to this size is not charged to a memory budget. */
   readonly smallBytes: number;
   /** The memory budget for copies of subtrees that are being sent. */
   readonly stateBytes: SharedLimit;
   /** The memory budget for large replies with changes that clients have yet to read. */
   readonly unreadBytes: SharedLimit;
-  /** How long a client that uses a part of a memory budget may read nothing. */
+  /** How long a client that holds part of a memory budget may read nothing before its stream fails. */
   readonly stallMs: number;
 }
 

@@ -11,14 +11,14 @@ const ZNODE_HEAP_BYTES = 400;
 
 type Phase =
   | { readonly kind: 'new' }
-  /** The state is not small, so it needs a part of the budget. */
+  /** The subtree is not small, so the transfer waits for its claim on the memory budget. */
   | { readonly kind: 'claiming' }
   | { readonly kind: 'walking'; readonly walk: SubtreeWalk }
   | { readonly kind: 'sending'; readonly index: number; readonly znodes: Iterator<ZnodeCopy | null> };
 
-/** Copies what a caller sees of a scope at one revision, and then divides the copy into pages. */
+/** Copies the znodes that a caller may see in a scope, as of one revision, and then divides the copy into pages. */
 export class StateTransfer {
-  /** The caller's rights when the copy was made. */
+  /** The fingerprint of the caller's rights when the copy was made. */
   rights = '';
   private readonly context: WatchContext;
   private readonly scope: ZnodeScope;
@@ -27,7 +27,7 @@ export class StateTransfer {
   private phase: Phase = { kind: 'new' };
   private claim: MemoryClaim | null = null;
 
-  /** `wake` asks for another call of `copy`. */
+  /** The transfer calls `wake` when it needs another call of `copy`. */
   constructor(context: WatchContext, scope: ZnodeScope, caller: ZnodeCaller, wake: () => void) {
     this.context = context;
     this.scope = scope;
@@ -50,7 +50,7 @@ export class StateTransfer {
       const small = { ...limits, subtreeZnodes: limits.replyZnodes, subtreeBytes: limits.smallBytes };
       const walk = this.beginWalk({ ...small, childNameBytes: limits.smallBytes });
       if (walk.step() === 'finished') return this.freeze(walk);
-      // The size is unknown, so the walk claims the whole budget. Apply therefore serves only one walk at a time.
+      // The size is unknown, so the walk claims the whole budget. Only one walk at a time therefore adds work to apply.
       this.claim = stateBudget.claim(this.caller.name, limits.stateBytes.total, this.wake);
       this.phase = { kind: 'claiming' };
     }

@@ -12,7 +12,7 @@ export interface SubtreeRequest {
   readonly local: boolean;
 }
 
-/** One call of ReadSubtree. */
+/** Serves one call of ReadSubtree. */
 export class SubtreeRead extends TreeStream<SubtreePage> {
   private readonly local: boolean;
   private readonly transfer: StateTransfer;

@@ -38,7 +38,7 @@ export class SubtreeWalk {
     this.limits = limits;
   }
 
-  /** Must be called for each event between the first step and the last. */
+  /** Updates the copy for a change of the tree. It must be called for each event between the first step and the last. */
   changed(event: ZnodeEvent): void {
     const { path } = event;
     if (event.kind === 'acl-changed' || event.change === 'set') {
@@ -47,7 +47,7 @@ export class SubtreeWalk {
     }
     const parent = path.slice(0, Math.max(1, path.lastIndexOf('/')));
     const hasParent = this.znodes.has(parent);
-    // The parent's stat counts its children.
+    // The parent must be copied again, since its stat counts its children.
     if (hasParent) this.dirty.add(parent);
     if (event.change === 'deleted') this.remove(path);
     else if (path === this.scope.path || (hasParent && this.scope.recursive)) {
@@ -58,7 +58,8 @@ export class SubtreeWalk {
   }
 
   step(): 'unfinished' | 'finished' | 'too-large' {
-    // This costs no more than applying the changes did, and a walk that left some for later might never finish.
+    // Recopy all changed znodes at once. That costs no more than applying the changes did, and a walk that left some
+    // for later might never finish.
     for (const path of this.dirty) this.copy(path);
     this.dirty.clear();
     const { replyZnodes, replyBytes } = this.limits;
@@ -92,7 +93,7 @@ export class SubtreeWalk {
   }
 
   private visit(path: string): void {
-    // The znode was created again after it was listed, so events have brought it and all znodes below it.
+    // Skip a znode that was recreated after it was listed: events have already added it and all znodes below it.
     if (this.znodes.has(path)) return;
     const children = this.copy(path);
     if (children === 0 || !this.scope.recursive) return;

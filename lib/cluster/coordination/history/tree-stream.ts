@@ -5,7 +5,7 @@ import type { MonitoredStream, StreamRegistration } from '../stream-monitor.js';
 import type { WatchContext } from './context.js';
 
 /**
- * What a watch and a subtree read have in common. All their work is done in steps between log entries, so they see only
+ * The base class of a watch and a subtree read. All their work is done in steps between log entries, so they see only
  * completely applied entries. A stream takes no step while its client does not read.
  */
 export abstract class TreeStream<Reply> implements ServedStream, MonitoredStream {

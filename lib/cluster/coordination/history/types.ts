@@ -26,7 +26,7 @@ export interface RecordedChange {
   readonly revision: number;
   readonly path: string;
   readonly data: Uint8Array;
-  /** Null after a deletion. */
+  /** The znode's stat after the change, or null after a deletion. */
   readonly stat: NodeStat | null;
 }
 
@@ -34,7 +34,7 @@ export interface RecordedChange {
 export interface ZnodeWatchRequest extends ZnodeScope {
   readonly afterIndex: number;
   readonly rights: string;
-  /** The complete replies that the watch may send before `addCredit`. Default: no limit. */
+  /** How many complete replies the watch may send before it needs `addCredit`. The default is no limit. */
   readonly credit?: number;
   /** Leaves out the heartbeats that would repeat the last index. */
   readonly onlyChanges?: boolean;

@@ -7,7 +7,7 @@ export function isVisible(caller: ZnodeCaller, path: string, acl: readonly AclEn
   return allows(acl, PERMISSION.read, caller.identities) && caller.allows('tree.read', path);
 }
 
-/** Throws if the caller may not read the znode that its request names, which must never look absent instead. */
+/** Throws if the caller may not read the znode that its request names. Filtering it out would make it look absent. */
 export function requireReadable(caller: ZnodeCaller, tree: TreeView, path: string): void {
   const refusal = caller.refusal('tree.read', path);
   if (refusal !== null) throw refusal;

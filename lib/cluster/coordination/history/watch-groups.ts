@@ -4,11 +4,14 @@ import type { ChangeHistory } from './change-history.js';
 import type { WatchLimits } from './limits.js';
 import type { WatchedScope, ZnodeScope } from './types.js';
 
-/** Watchers of one path read the same batch one after the other, so a few suffice. */
+/** How many recent batches are cached. Watchers of one path read the same batch one after the other, so a few suffice. */
 const KEPT_BATCHES = 8;
 
 export interface GroupMember {
-  /** Reports the position of the first record that concerns a member that had caught up. It is called within apply. */
+  /**
+   * Wakes a member that had caught up, with the position of the first new record that concerns it. It is called within
+   * apply.
+   */
   wake(position: number): void;
 }
 

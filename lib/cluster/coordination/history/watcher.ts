@@ -17,16 +17,19 @@ type Phase =
   | { readonly kind: 'state'; readonly reason: StateReason; readonly transfer: StateTransfer }
   | { readonly kind: 'changes' };
 
-/** One call of Watch: a cursor into the history, which falls back on the state when changes cannot serve. */
+/**
+ * Serves one call of Watch. It is a cursor into the history, and sends the whole state when changes alone cannot update
+ * the client.
+ */
 export class Watcher extends TreeStream<ZnodeWatchReply> implements GroupMember {
   private readonly request: ZnodeWatchRequest;
   private readonly group: WatchGroup;
   private phase: Phase = { kind: 'new' };
-  /** The next record to examine, or null if the watcher has caught up. */
+  /** The position of the next record to examine, or null if the watcher has caught up. */
   private position: number | null = null;
   /** No change of an ACL between the cursor and this position shows or hides a znode. */
   private aclsCheckedTo = 0;
-  /** The rights with which the client's copy was made. */
+  /** The fingerprint of the caller's rights when the client's copy was made. */
   private rights = '';
   /** Whether the master's state was replaced after the client's copy was made. */
   private isReplaced = false;
@@ -35,7 +38,7 @@ export class Watcher extends TreeStream<ZnodeWatchReply> implements GroupMember 
   private credit: number;
   /** The index of the last complete reply, or null before the first. */
   private sentIndex: number | null = null;
-  /** The claim for a large reply, and whether that reply has been written. */
+  /** The memory claim for a large reply that the client has yet to read, and whether that reply has been written. */
   private unread: { readonly claim: MemoryClaim; isWritten: boolean } | null = null;
 
   constructor(
@@ -119,7 +122,8 @@ export class Watcher extends TreeStream<ZnodeWatchReply> implements GroupMember 
       return this.beginState('replaced');
     const position = this.context.history.positionAfter(afterIndex);
     if (position === null) return this.beginState('behind');
-    // A caller must not read values from before it was given its rights. `rights` cannot prove when that was.
+    // Do not resume from before the last change of a policy or token: the caller must not read values from before it
+    // got its rights, and the request's `rights` cannot prove when that was.
     if (afterIndex < this.context.history.accessChangedAt) return this.beginState('rights');
     requireReadable(this.caller, tree, path);
     this.phase = { kind: 'changes' };

@@ -30,14 +30,14 @@ export interface ZnodeWatchesOptions {
   readonly replica: Replica;
   readonly clock: Clock;
   readonly budget: TurnBudget;
-  /** It ends the streams when the master stops. */
+  /** The monitor that ends the streams when the master stops. */
   readonly monitor: StreamMonitor;
   /** The namespaces of the records that give callers their rights. */
   readonly accessNamespaces: readonly string[];
   readonly limits?: WatchLimits | undefined;
 }
 
-/** Far more than a fingerprint of rights needs. A watch keeps its request in memory. */
+/** The longest `rights` in a request, which a watch keeps in memory. A real fingerprint is far shorter. */
 const RIGHTS_LENGTH = 4_096;
 const REFUSED: ServedStream = { drained: () => {}, closed: () => {} };
 

@@ -6,11 +6,13 @@ import { LockQueue } from './queue.js';
 
 const CHILDREN_PER_STEP = 500;
 
-/** A stream, as its lock sees it. */
+/** A client's stream, as `FollowedLock` sees it. */
 export interface LockFollower {
-  /** The path of the contender that the stream follows, or null if it follows whoever is first. */
+  /**
+   * The path of the contender that the stream follows, or null if it follows the first contender, which is the leader.
+   */
   readonly contender: string | null;
-  /** Has the stream send its state later, if that has changed. */
+  /** Schedules the stream to send its state, if that has changed. */
   wake(): void;
   fail(error: TepuiError): void;
 }

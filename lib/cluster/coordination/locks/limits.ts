@@ -1,12 +1,14 @@
 export interface LockLimits {
-  /** The AwaitLock and WatchLeader streams of one master. */
+  /** The most AwaitLock and WatchLeader streams at one master. */
   readonly streams: number;
   readonly streamsPerCaller: number;
-  /** The leaders' values that may wait in the buffers of one caller's streams. Its further replies wait. */
+  /**
+   * The most bytes of leaders' data that one caller's streams may have unread. Its further replies with data then wait.
+   */
   readonly unreadBytesPerCaller: number;
   /**
-   * The children of a lock, and the size of their names, which are copied in one turn. `Operation.contend` stops at
-   * half as many, but ZooKeeper clients do not.
+   * The most children of a lock, and bytes of their names, which are copied in one turn of the event loop.
+   * `Operation.contend` stops at half as many, but ZooKeeper clients do not.
    */
   readonly children: number;
   readonly childBytes: number;

@@ -23,7 +23,7 @@ export class LockQueue {
   private readonly unread: string[] = [];
   private grantedPaths: ReadonlySet<string> | null = null;
 
-  /** Copies the names of the lock's children, so check their number first. */
+  /** Copies the names of all the lock's children at once, so the caller must check their number first. */
   constructor(tree: TreeView, path: string) {
     this.prefix = path === '/' ? path : `${path}/`;
     tree.forEachChild(path, (bytes, from, to) => void this.unread.push(utf8Decode(bytes, from, to)));

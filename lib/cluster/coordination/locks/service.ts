@@ -19,18 +19,21 @@ import {
 export interface LockServiceOptions {
   readonly replica: Replica;
   readonly budget: TurnBudget;
-  /** Also ends the streams when the master stops. */
+  /** The monitor that sends heartbeats, and ends the streams when the master stops. */
   readonly monitor: StreamMonitor;
   readonly limits?: LockLimits;
 }
 
 interface LockStreamRequest {
   readonly afterIndex: number;
-  /** Does not repeat the state as a heartbeat. */
+  /** Whether to leave out the heartbeats, which repeat the state. */
   readonly onlyChanges?: boolean;
 }
 
-/** A unit is about the cost of looking up one znode, or of sending 1 KiB. */
+/**
+ * The work allowed in one turn of the event loop. A unit is about the cost of looking up one znode, or of sending 1
+ * KiB.
+ */
 const UNITS_PER_TURN = 2_000;
 const REFUSED_STREAM: ServedStream = { drained() {}, closed() {} };
 
@@ -62,7 +65,10 @@ export class LockService {
     return { streams: this.streams, locks: this.locks.size };
   }
 
-  /** Needs no linearizable read: a state that has the contender also has all earlier ones, and none is added later. */
+  /**
+   * Streams whether a contender has the lock. It needs no linearizable read: a state that has the contender also has
+   * all earlier ones.
+   */
   awaitLock(
     request: LockStreamRequest & { readonly contender: string; readonly token: number },
     caller: ZnodeCaller,
@@ -74,7 +80,10 @@ export class LockService {
     );
   }
 
-  /** A new stream starts with a linearizable read. A resumed one only must not go back behind its last reply. */
+  /**
+   * Streams an election's leader. A new stream starts with a linearizable read. A resumed one waits only for its last
+   * reply's revision.
+   */
   watchLeader(
     request: LockStreamRequest & { readonly path: string },
     caller: ZnodeCaller,
@@ -90,7 +99,7 @@ export class LockService {
   /** Sends the replies that would otherwise wait for the next turn, as far as this turn allows. */
   sendDueReplies(): void {
     const { urgentWork, work } = this.context;
-    // Building a lock's queue makes its contenders' replies due.
+    // Run `urgentWork` twice, since building a lock's queue in `work` makes its contenders' replies due.
     for (const queue of [urgentWork, work, urgentWork]) queue.runWaiting();
   }
 
@@ -146,7 +155,8 @@ export class LockService {
 
   private applied(events: readonly StateEvent[]): void {
     const { replica } = this.context;
-    // The leader does not know at which master the next contender waits.
+    // Announce the commit to all followers at once, since the Raft leader does not know at which master the next
+    // contender waits.
     if (replica.leadership().kind === 'leading' && events.some(this.mayPassLockOn)) replica.announceCommit();
     if (this.locks.size === 0) return;
     let changed: Set<FollowedLock> | undefined;
@@ -159,7 +169,7 @@ export class LockService {
     }
     if (changed === undefined) return;
     for (const lock of changed) lock.entryApplied();
-    // The next contender need not wait for the rest of this turn's entries.
+    // Reply now, so that the next contender does not wait for the rest of this turn's entries.
     this.sendDueReplies();
   }
 }

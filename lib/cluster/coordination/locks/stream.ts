@@ -19,7 +19,7 @@ export interface CallerUsage {
 export interface LockStreamContext {
   readonly replica: Replica;
   readonly monitor: StreamMonitor;
-  /** The replies to contenders, which must not wait behind the many that follow a leader. */
+  /** The queue for replies to contenders, which must not wait behind the many streams that watch a leader. */
   readonly urgentWork: SliceQueue;
   readonly work: SliceQueue;
   readonly limits: LockLimits;
@@ -38,7 +38,7 @@ export class LockStream<Reply> implements ServedStream, MonitoredStream, LockFol
   private lock: FollowedLock | null = null;
   /** The key of the last reply, or null if the next reply is due even if nothing has changed. */
   private sentKey: string | null = null;
-  /** The data in the last reply while the stream waits for `drained`, and null otherwise. */
+  /** The bytes of data in the last reply while the stream waits for `drained`, and null otherwise. */
   private unreadBytes: number | null = null;
 
   constructor(
@@ -77,7 +77,7 @@ export class LockStream<Reply> implements ServedStream, MonitoredStream, LockFol
 
   heartbeat(): void {
     if (this.unreadBytes !== null) return;
-    // The step also checks the caller's rights.
+    // Run a step even if no heartbeat is sent, since the step also checks the caller's rights.
     if (!this.onlyChanges) this.sentKey = null;
     this.context.work.add(this.step);
   }

@@ -27,7 +27,7 @@ export interface LeaderUpdate {
 
 /** The present state of a stream's subject. */
 export interface SubjectState<Reply> {
-  /** Differs from the previous key if the client must be told. */
+  /** A summary of the state. The client gets a reply whenever it changes. */
   readonly key: string;
   readonly dataBytes: number;
   /** Whether the stream ends after this reply. */
@@ -35,12 +35,14 @@ export interface SubjectState<Reply> {
   reply(): Reply;
 }
 
-/** What one stream follows. */
+/** What one stream follows: a contender, or a lock's leader. */
 export interface LockSubject<Reply> {
   readonly lockPath: string;
-  /** The path of the contender that the stream follows, or null if it follows whoever is first. */
+  /**
+   * The path of the contender that the stream follows, or null if it follows the first contender, which is the leader.
+   */
   readonly contender: string | null;
-  /** Returns why the request is refused whatever the tree holds, or null. */
+  /** Returns why the request is invalid or forbidden, whatever the tree holds, or null. */
   refusal(state: StateMachine): TepuiError | null;
   observe(state: StateMachine, queue: LockQueue): SubjectState<Reply> | TepuiError;
 }
@@ -107,7 +109,10 @@ function pathRefusal({ limits }: StateMachine, path: string): TepuiError | null 
   return fault === null ? null : new TepuiError('BAD_ARGUMENTS', fault);
 }
 
-/** Asks `allows` first, because in `auth.mode: log` each call of `refusal` would add to the audit log. */
+/**
+ * Returns the policies' refusal, or null. It asks `allows` first, because in `auth.mode: log` each `refusal` adds to
+ * the audit log.
+ */
 function policyRefusal(caller: ZnodeCaller, path: string): TepuiError | null {
   return caller.allows('tree.read', path) ? null : caller.refusal('tree.read', path);
 }

@@ -108,7 +108,8 @@ function translate(operation: api.Operation, { random, replica }: AuthorizeConte
   } = operation;
   const fault = znodePathFault(path, create?.sequential === true, replica.stateMachine.limits);
   if (fault !== null) throw new TepuiError(fault.code, fault.message);
-  // A master that has yet to apply a restore passes this test, but its proposal is then of an earlier history.
+  // Refuse a fence from before a restore. A master that has yet to apply the restore passes this test, but its proposal
+  // then belongs to an earlier history.
   if (check?.unrestored === true && wasRolledBackSince(check.czxid ?? 0, replica.stateMachine))
     throw new TepuiError('FENCED', 'the cluster was restored since this fence was made');
   if (check !== undefined) return checkOp(path, check);
@@ -140,7 +141,10 @@ function translate(operation: api.Operation, { random, replica }: AuthorizeConte
   return { op: 'delete', path, version: operation.delete.version ?? ANY_VERSION };
 }
 
-/** Apply turns this into a name that kazoo knows too, once every master would. */
+/**
+ * Returns the path prefix of a new contender, in Curator's format. Once all masters support it, apply turns this into a
+ * name that kazoo knows too.
+ */
 function contenderPath(lock: string, isElection: boolean, random: Random): string {
   const uuid = [4, 2, 2, 2, 6].map((bytes) => randomHex(random, bytes)).join('-');
   return `${lock === '/' ? '' : lock}/_c_${uuid}-${isElection ? 'latch' : 'lock'}-`;

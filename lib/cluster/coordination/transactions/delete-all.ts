@@ -12,8 +12,9 @@ const DELETION_BYTES = 2_048;
 const PATH_WEIGHT = 8;
 
 /**
- * Plans from this master's tree, which may lag. Such a step may delete nothing, but the master has caught up when it
- * replies, so its next step makes progress. Apply refuses a denied znode, so that a resent step gets its first reply.
+ * Lists the znodes for one step of `delete_all`, children first. This master's tree may lag, so the step may delete
+ * nothing, but the master has caught up when it replies. A denied znode is passed on for apply to refuse, so that a
+ * resent step gets its first reply.
  */
 export function planDeleteAll(tree: TreeView, caller: ZnodeCaller, top: string): DeleteAllOp {
   const descendants: string[] = [];

@@ -17,7 +17,7 @@ interface Account {
  * on every master, and an entry with a thousand such requests is applied in one turn of the event loop.
  */
 export class TransactionPacer {
-  /** Only the callers whose proposed transactions cause extra work. */
+  /** The accounts of the callers whose proposed transactions cause extra work. Other callers have none. */
   private readonly accounts = new Map<string, Account>();
 
   /** Calls `start` now, or after the caller's earlier transactions. Returns false if too many of them wait. */

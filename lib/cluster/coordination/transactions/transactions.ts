@@ -36,7 +36,7 @@ const SHOWN_PATH_LENGTH = 200;
 
 export interface OperationAnswer {
   readonly path: string;
-  /** Null after a check or a deletion. */
+  /** The znode's stat after the operation, or null after a check or a deletion. */
   readonly stat: NodeStat | null;
   /** Set after a `delete_all` that has left a part of the subtree. */
   readonly unfinished?: true;
@@ -79,7 +79,8 @@ export class Transactions {
     const refuse = (refusal: Refusal): void => done({ ...refusedBy(refusal), operation: null });
     if (transaction === undefined)
       return refuse({ code: 'INVALID_ARGUMENT', message: 'the request has no transaction' });
-    // A sequence number without a session would promise that a resent transaction is applied only once.
+    // Refuse a sequence number without a session, since only a session can ensure that a resent transaction is applied
+    // once.
     const fault = session === '' && sequence === 0 ? null : sessionIdFault(session);
     if (fault !== null) return refuse(fault);
     const isAccepted = this.pacer.submit(
@@ -91,7 +92,7 @@ export class Transactions {
       refuse({ code: 'OVERLOADED', message: `too many costly transactions of ${caller.name} are waiting` });
   }
 
-  /** Returns the extra work of the proposed transaction, or 0 if it was refused. */
+  /** Authorizes and proposes a transaction. Returns its extra work in bytes, or 0 if it was refused. */
   private propose(
     caller: ZnodeCaller,
     { session, sequence, acknowledged_below: acknowledgedBelow }: api.TransactRequest,
@@ -151,7 +152,7 @@ function transactionAnswer(outcome: ProposalOutcome, wanted: api.Transaction): T
   return { kind: 'committed', index: answer.value.index, term: answer.value.term, results };
 }
 
-/** Returns null if the result is not that of a transaction. */
+/** Returns the writes of a transaction's result, or null if the result is not that of a transaction. */
 function writesOf(value: ResultValue, { operations }: api.Transaction): readonly TransactionWrite[] | null {
   if (value.kind === 'transaction') return value.writes;
   // A master of 0.5.0 proposes a request of `Coordination.Write` as a plain command, and the client may resend it here.

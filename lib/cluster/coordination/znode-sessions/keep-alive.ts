@@ -25,7 +25,7 @@ export interface KeepAliveHost {
   readonly clock: Clock;
   readonly monitor: StreamMonitor;
   readonly renewals: Renewals;
-  /** The streams of each znode session. A stream enters itself with its first request. */
+  /** The streams of each znode session. A stream adds itself at its first request. */
   readonly streams: Map<SessionId, Set<KeepAliveStream>>;
 }
 
@@ -52,7 +52,10 @@ export class KeepAliveStream implements ServedStream {
     this.registration = host.monitor.add({ heartbeat: () => {}, fail: (error) => this.end(error) });
   }
 
-  /** Throws INVALID_ARGUMENT, which must fail the stream. */
+  /**
+   * Handles a client's request to renew its session. Throws INVALID_ARGUMENT, with which the caller must fail the
+   * stream.
+   */
   request({ znode_session: key, id }: api.KeepAliveRequest): void {
     if (this.isClosed) return;
     if (this.named === null) {
@@ -67,7 +70,7 @@ export class KeepAliveStream implements ServedStream {
     this.review();
   }
 
-  /** Ends the stream after the reply to the last request. */
+  /** Notes that the client will send no more requests. The stream ends after the reply to the last one. */
   requestsEnded(): void {
     this.hasLastRequest = true;
     this.flush();

@@ -9,7 +9,9 @@ export function formatSessionKey({ session, password }: SessionProof): string {
   return session + Buffer.from(password).toString('hex');
 }
 
-/** Throws INVALID_ARGUMENT. The message never quotes the key, which is a secret. */
+/**
+ * Splits a key into the session's id and password. Throws INVALID_ARGUMENT, whose message never quotes the secret key.
+ */
 export function parseSessionKey(key: string): SessionProof {
   if (!KEY.test(key)) {
     const message =

@@ -5,13 +5,16 @@ import type { UnrenewedSessions } from '../../../consensus/replica/index.js';
 const BATCH_MS = 5;
 /** A report that is not acknowledged within this time may be lost, so its sessions are reported again. */
 const LOST_MS = 100;
-/** The acknowledgement of an older report renews nothing. */
+/** How long an unacknowledged report is kept. A later acknowledgement renews nothing. */
 const REPORTS_KEPT_MS = 5_000;
 
 /** A client's request to renew its znode session. */
 export interface Renewal {
   readonly session: SessionId;
-  /** From this time on, an answer is of no use to the client. Further reports would keep a dead client's session. */
+  /**
+   * The time from which an answer is of no use to the client. Reports then stop, or they would keep a dead client's
+   * session alive.
+   */
   readonly uselessAtMs: number;
   /** Called when a leader has restarted the session's timeout after the request arrived. It may be called again. */
   renewed(): void;
@@ -55,7 +58,8 @@ export class Renewals {
     const report = this.reports.get(sentAtMs);
     if (report === undefined) return;
     this.reports.delete(sentAtMs);
-    // A session that came too late is not known to be lost: the leader may lag, or its expiry may fail.
+    // Leave the sessions that the leader did not renew waiting. They may still be alive: the leader may lag, or their
+    // expiry may fail.
     const tooLate = new Set(ids);
     for (const renewal of report) {
       if (tooLate.has(renewal.session)) continue;

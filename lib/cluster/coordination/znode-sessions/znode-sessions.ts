@@ -18,7 +18,10 @@ import { formatSessionKey, parseSessionKey } from './key.js';
 import { Renewals } from './renewals.js';
 
 const DEFAULT_TIMEOUT_MS = 10_000;
-/** With a shorter timeout, an ordinary election could cost a client its znode session. */
+/**
+ * The shortest session timeout, in election timeouts. With less, an ordinary election could cost a client its znode
+ * session.
+ */
 const ELECTIONS_PER_TIMEOUT = 3;
 
 export interface ZnodeSessionsOptions {
