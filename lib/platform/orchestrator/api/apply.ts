@@ -148,7 +148,7 @@ export function planApply(situation: ApplyContext, sent: ApplyInput): PlannedCha
     [...given.values()].flatMap((spec) => (spec.kind === 'service' ? jobsRunFor(world, spec) : [])),
   );
   faults.push(
-    // Chronos stores a job whatever its agents allow.
+    // Chronos stores a job whatever its agents allow, so its jobs skip this check.
     ...(sent.manager === 'chronos' ? [] : hostAccessFaults(world, agents, grants)),
     ...referenceFaults(proposal),
     ...borrowFaults(proposal),

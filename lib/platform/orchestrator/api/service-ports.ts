@@ -171,7 +171,7 @@ function portsFor(world: World, desired: DesiredService, ledger: () => Ledger): 
   const { spec, servicePorts: held } = desired;
   const wanted = unnumbered(spec);
   if (wanted.length === 0 && held === undefined) return undefined;
-  // A label may name the port's own number.
+  // Only the ports' own numbers count as used, and not those in labels, since a label may name a port's assigned number.
   const used = new Set(spec.ports.map((port) => namedServicePort(spec, port)));
   const ports = new Map<string, number>();
   const give = (name: string, port: number): unknown => used.add(ports.set(name, port).get(name));

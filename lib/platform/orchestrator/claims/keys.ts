@@ -111,7 +111,7 @@ function routeOverlaps({ port, host, path: { prefixes } }: Extract<SpecClaim, { 
   const onPort = ofAnyHost.map((prefix) => routeKey(port, '', prefix));
   const taken = because(isSharedPort(port) ? 'route' : 'port', onPort);
   if (host === '') return taken;
-  // A host name has one owner on all ports. A certificate speaks for the whole host, whatever the path.
+  // A host name has one owner on all ports. A certificate covers the whole host, whatever the path.
   const onHost = prefixes.map((prefix): Overlap => ({
     key: `path ${host} ${prefix}`,
     reason: 'route',

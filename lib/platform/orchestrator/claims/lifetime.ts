@@ -4,7 +4,7 @@ import type { ServiceRecords, ServiceStatusRecord, VersionRecord } from '../serv
 import { goodVersions, rollbackCandidates, verdictsOf } from '../services/verdicts.js';
 import { claimsOf } from './claim.js';
 
-/** The versions that hold claims, newest first. */
+/** Returns the versions of a service that hold claims, the newest first. */
 export function claimingVersions(records: ServiceRecords): VersionRecord[] {
   const [versions, status, instances] = [records.versions(), records.status(), records.instances()];
   if (records.desired()?.deleted === true && instances.length === 0) return [];

@@ -1,4 +1,4 @@
-// What agents learn of their sets.
+// Builds the plans that tell agents about their copy sets.
 import { createHash } from 'node:crypto';
 import { TepuiError, type AgentId } from '../../../base/primitives/index.js';
 import { changedAgentKey, isRevokedAgent } from '../../../cluster/master/agents/index.js';
@@ -68,7 +68,7 @@ export function peerOf(stateMachine: StateMachine, world: World, agentId: string
   return { agent_id: agentId, address: ip, port: copyHost?.port ?? 0, key };
 }
 
-/** Answers the agents' question `copies`. */
+/** Answers the agents' long polls for their copy sets (the question `copies`). */
 export class CopyPlanFeed {
   private readonly parts: ApiParts;
   private readonly waiting: Map<string, (isChanged: boolean) => void> = new Map();

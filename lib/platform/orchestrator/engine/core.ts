@@ -71,7 +71,7 @@ export const NO_REWRITE: Omit<api.RewriteCall, 'task_id'> = {
 
 export interface Write {
   readonly key: string;
-  /** Null deletes the record. */
+  /** The record's new value, or null to delete the record. */
   readonly value: object | null;
 }
 

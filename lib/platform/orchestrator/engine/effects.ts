@@ -6,7 +6,7 @@ import type { EncodedWrite, EnginePorts } from './ports.js';
 import { encodeRecord, type Owner } from './records.js';
 
 const RETRY_MS = 1_000;
-/** An ACCEPT whose outcome is unknown may be committed for this long. */
+/** How long to pause an owner after an ACCEPT with an unknown outcome, since it may still be committed for this long. */
 const IN_DOUBT_MS = 30_000;
 
 /** The errors of an ACCEPT that result from a race, and not from a fault in its tasks. */

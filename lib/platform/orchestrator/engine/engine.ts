@@ -221,7 +221,7 @@ export class Engine {
       this.deliveries.want(owner, step.deliveries ?? []);
       return step;
     } catch (error) {
-      // One service or job must not stop the others.
+      // Catch the error, since a fault in one service or job must not stop the others.
       this.ports.logger.error({ owner, why: error instanceof Error ? error.stack : error }, 'a step failed');
       this.agenda.stepped(owner, { wakeAtMs: nowMs + PENALTY_MS });
       return null;

@@ -24,7 +24,7 @@ export interface RoundCluster {
   /** Varies the ports, so that a task that found its port in use gets another the next time. */
   readonly seed: number;
   readonly nowMs: number;
-  /** See `NetworkStart`. */
+  /** Whether placement waits for agents to join the cluster network. See `NetworkStart`. */
   readonly isNetworkStarting?: boolean;
   /** `GangQueueRound.reservingGangs` of the last round. */
   readonly reservingGangs: ReadonlySet<string>;

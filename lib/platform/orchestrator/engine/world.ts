@@ -67,7 +67,7 @@ export interface EngineAgent {
   /** The agent's IP address, or its host name if no address is known. */
   readonly ip: string;
   readonly attributes: Readonly<Record<string, string>>;
-  /** Empty without a fault domain. */
+  /** The region of the agent's fault domain, or an empty string without one. */
   readonly region: string;
   readonly zone: string;
   /** All of the agent's resources, including reservations and volumes. */
@@ -148,7 +148,7 @@ export interface RecordClaim {
   readonly directPorts?: readonly api.TaskLaunchDirectPort[];
   /** The hash of the version that the record's tasks run. See `Want.hash`. */
   readonly hash?: string;
-  /** An owner's records with the same value are one gang, which is preempted whole or not at all. */
+  /** Names the record's gang. An owner's records with the same value are preempted together or not at all. */
   readonly gang?: string;
   /** When a job's task was launched. With the job's `timeLimit`, it gives the latest time at which the task ends. */
   readonly atMs?: number;

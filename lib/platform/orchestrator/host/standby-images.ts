@@ -38,7 +38,7 @@ export function imageHolders(stateMachine: StateMachine, world: World, name: str
   return [...new Set([...started.map(({ agentId }) => agentId), ...standbys])];
 }
 
-/** Answers the agents' question `images`. */
+/** Answers the agents' long polls for their standby images and kept files (the question `images`). */
 export class StandbyImageFeed {
   private readonly view: OrchestratorView;
   private readonly byService: Map<Owner, Entry> = new Map();

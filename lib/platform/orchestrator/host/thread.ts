@@ -34,7 +34,7 @@ import { ChangeFeed, SLICE } from './feed.js';
  */
 const SESSION_PREFIX = '0c4e57a7';
 
-/** The thread as its master holds it. */
+/** The master's handle on the orchestrator's thread. */
 export interface Spawned extends WorkerPort<ToMaster, WorkerBatch> {
   terminate(): unknown;
 }

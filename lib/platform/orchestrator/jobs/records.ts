@@ -66,7 +66,7 @@ export const NEW_STATE: JobState = {
 export type Ancestor = readonly [name: string, createdMs: number, run: number];
 
 export interface Generation {
-  /** The nearest ancestor first. */
+  /** The run's ancestors, the nearest first. */
   readonly lineage: readonly Ancestor[];
   /** When the run at the top of the lineage was due. If there are several, the latest counts. */
   readonly originMs: number;
@@ -117,7 +117,7 @@ export interface RunRecord {
   readonly gang?: GangState | undefined;
   readonly startedMs: number | null;
   readonly endedMs: number | null;
-  /** Null while the run is open. */
+  /** How the run ended, or null while it is open. */
   readonly outcome: JobRunOutcome | null;
   readonly message: string;
   /** Why the run is being stopped, or null. */
@@ -147,7 +147,7 @@ export interface TaskAttempt {
   readonly reason?: string;
 }
 
-/** One index of an open run, from its first launch until it needs no further attempt. */
+/** The record of one index of an open run, from its first launch until it needs no further attempt. */
 export interface JobTaskRecord {
   readonly run: number;
   readonly index: number;
@@ -217,7 +217,7 @@ export type GangCause =
       readonly kind: 'failure';
       readonly message: string;
       readonly rank: number;
-      /** The message of that rank's task. */
+      /** The failure message of the failed rank's task. */
       readonly why: string;
       /** The agent that the failure counts against. */
       readonly agentId?: string | undefined;

@@ -2,7 +2,7 @@ import type { api } from '../../../protocol/wire/index.js';
 import type { Delivery } from '../engine/core.js';
 import type { TaskFacts } from '../engine/world.js';
 
-/** What a held task gets right before its start. */
+/** The values that a held task gets right before its start. */
 export interface TaskRelease {
   /**
    * The task's address as its peers were told it, which must therefore come from a record. If the

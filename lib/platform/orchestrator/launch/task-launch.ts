@@ -52,7 +52,7 @@ export interface TaskLaunchFacts {
 }
 
 interface Setting {
-  /** False for a sidecar. */
+  /** Whether the container is the main one, and not a sidecar. */
   readonly isMain: boolean;
   readonly isPod: boolean;
   readonly portOf: PortOf;

@@ -50,7 +50,7 @@ export type RemedyStep =
   | { readonly kind: 'resize-volume'; readonly volume: string; readonly sizeMb: number }
   | { readonly kind: 'export-trash' | 'purge-trash'; readonly entryId: string; readonly agent: NamedAgent }
   | { readonly kind: 'restart-service'; readonly service: string }
-  /** Tepui goes on by itself. */
+  /** The operator only waits, and Tepui goes on by itself. */
   | { readonly kind: 'wait'; readonly until: string }
   /** The step takes a person's judgement, as the correction of a program does. `advice` has whole sentences. */
   | { readonly kind: 'manual'; readonly advice: string };

@@ -1,4 +1,5 @@
-// A volume's dump command runs inside instances that someone else may have specified, and changing it restarts none.
+// Checks who may set and run a volume's dump command. It runs inside instances that someone
+// else may have specified, and changing it restarts none of them.
 import { isDeepStrictEqual } from 'node:util';
 import {
   Permissions,

@@ -1,4 +1,5 @@
-// A restore of a volume's own earlier files gives its users nothing new, unless the caller could have put those files there.
+// Checks restores of a volume's own earlier files. They give its users nothing new, unless
+// the caller could have put those files there.
 import { mayLaunch, type Access } from '../../../protocol/auth/index.js';
 import type { Spec } from '../../../workloads/spec/index.js';
 import type { Desired } from '../engine/core.js';

@@ -1,4 +1,4 @@
-// A secret is a variable or a file in the tasks that read it, so its value can decide what they run.
+// Checks who may change a secret. It is a variable or a file in the tasks that read it, so its value can decide what they run.
 import type { Access } from '../../../protocol/auth/index.js';
 import type { RecordWrite } from '../../../consensus/state/index.js';
 import { NAMESPACE, encodeRecord } from '../engine/records.js';

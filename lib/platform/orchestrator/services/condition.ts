@@ -1,7 +1,7 @@
 import { isGone, type TaskFacts, type World } from '../engine/world.js';
 import type { Instance } from './records.js';
 
-/** What the tasks of an instance say about it. */
+/** The state of an instance, as derived from its tasks. */
 export interface Condition {
   /** `ended` includes an instance that was never launched, and `starting` one that waits for a restart in place. */
   readonly phase: 'starting' | 'running' | 'unreachable' | 'ending' | 'ended';

@@ -11,7 +11,7 @@ const TOLERANCE = 0.1;
 const EPSILON = 1e-6;
 
 export interface ServiceLoad {
-  /** For each measured instance, the shares that it uses of its own resources. */
+  /** For each measured instance, the fractions of its own CPUs and memory that it uses. */
   readonly measured: readonly { readonly cpu: number; readonly mem: number }[];
   /** How many instances may get traffic, but have no measurement from after they became ready. */
   readonly unmeasured: number;

@@ -75,7 +75,7 @@ export interface DesiredService extends Desired<ServiceSpec>, VersionRecord {
 export interface Instance {
   readonly id: string;
   readonly taskIds: readonly string[];
-  /** For each task: which checks it has, and the HTTP statuses that mean ready if they are not the usual ones. */
+  /** For each task, which checks it has. `ready` lists the HTTP statuses that mean ready, if they are not the usual ones. */
   readonly checks: readonly { readonly health: boolean; readonly ready: boolean | readonly number[] }[];
   /** The port check that the main task got because it has no check of its own. See `port-check.ts`. */
   readonly portCheck?: PortCheck | undefined;

@@ -131,7 +131,7 @@ function retire(rollout: Rollout, old: readonly ServiceMember[], current: readon
       !rollout.ranWell(instance.hash) &&
       (instance.readyMs === undefined || instance.streak !== undefined));
   for (const member of old) if (isOut(member)) rollout.stop(member);
-  // An old instance that fails its check for a moment may be needed again, so it holds a place too.
+  // An old instance that fails its check for a moment may be needed again, so it counts towards the healthy minimum too.
   const holding = old.filter((one) => !isOut(one));
   const passing = holding.find((one) => one.passing);
   const stopsUntried = holding.length > minHealthy && current.every(({ phase }) => phase === 'starting');
@@ -148,7 +148,7 @@ function headroom(rollout: Rollout): number {
     present.every((one) => rollout.isCurrent(one)) && rollout.status.deployment.state === 'complete';
   if (spec.update.strategy === 'blue-green' || settled) return Infinity;
   if (present.some((one) => handsOverFiles(rollout, one))) return count - present.length;
-  // With no surge and no instance to spare, nothing could ever be replaced.
+  // Allow one extra instance if none may stop, or nothing could ever be replaced.
   const surge = Math.max(rollout.maxSurge, minHealthy >= count ? 1 : 0);
   return count + surge - present.length;
 }

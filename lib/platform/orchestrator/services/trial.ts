@@ -33,7 +33,8 @@ export function markSteady(
       checks.some(({ health, ready }) => (health && !mayPassAtOnce) || ready !== false);
     const kind = isChecked ? 'checked' : 'unchecked';
     const isCurrent = hash === deployment.hash;
-    // An agent that returns has its tasks in their last known state until it has reported what became of them.
+    // A recovered instance gets the full trial, since an agent that returns shows its tasks'
+    // last known state until it has reported on them.
     const isUnbroken = streak === 0 && recoveredMs === undefined;
     const isShort = ranWell(verdicts?.[hash]) && isUnbroken && !isMoving && !(isCurrent && hasOld);
     const usualMs = (isShort ? SHORT_TRIAL_MS : TRIAL_MS)[kind];

@@ -199,7 +199,7 @@ function failureView(
   };
 }
 
-/** Why tasks of a service or job are not launched. */
+/** Returns why the tasks of a service or job are not launched. */
 export function waitingOf(world: World, owner: Owner): api.Waiting[] {
   const record = world.record<WaitingRecord>(partKey(owner, WAITING_PART))?.value;
   const unplaced = (record?.reasons ?? []).map((one) => ({ ...one, since_ms: record!.sinceMs }));

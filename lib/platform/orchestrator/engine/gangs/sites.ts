@@ -11,7 +11,7 @@ import type { Want } from '../core.js';
 import { isUsableBy, placerFacts, unsuitable } from '../capacities.js';
 import type { EngineAgent } from '../world.js';
 
-/** The masters' limit for one ACCEPT. */
+/** The most members of a gang on one agent. It is the masters' limit of tasks in one ACCEPT. */
 export const MEMBERS_PER_AGENT = 500;
 
 const FIXED_PORT = 'port ';
@@ -23,7 +23,7 @@ export type Need = ReadonlyMap<string, number>;
 export type Supply = (role: string, name: string) => Float64Array;
 
 export interface Suited {
-  /** Indexes of sites. */
+  /** The indexes of the sites that could take a member. */
   readonly sites: readonly number[];
   /** How many agents each reason rules out. */
   readonly excluded: ReadonlyMap<string, number>;

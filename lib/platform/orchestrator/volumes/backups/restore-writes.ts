@@ -140,7 +140,7 @@ function awaitingSlot(
     ip: '',
     ports: {},
     volumes: volumes.map(({ path }) => path),
-    // A shared volume's limit is in its spec.
+    // The slot of a shared volume needs no limit yet, since that is in its spec.
     ...(isShared && { shared: {} }),
   };
 }

@@ -1,4 +1,4 @@
-// A volume grows between two instances: its space is reserved while the old one runs, and added as the new one is launched.
+// Grows a volume between two runs of an instance: the space is reserved while the old task runs, and added at the new task's launch.
 import {
   growVolume,
   quantityOf,

@@ -15,7 +15,7 @@ export interface VolumeOperation<State = SharedState> {
   readonly message: string;
   readonly startedMs: number;
   readonly from: ReleaseRecord;
-  /** The agent that was asked for, or chosen. */
+  /** The id of the target agent, as requested or as chosen by the placer. */
   readonly to?: string | undefined;
   /** The new reservation, which is written here before it is made. Absent once the move is over. */
   readonly target?: Slot | undefined;

@@ -23,7 +23,7 @@ import { portResources } from '../../launch/index.js';
 import { flatName, type ReleaseRecord, type ServiceRecords, type Slot } from '../../services/records.js';
 import { grow, spaceToGrow, type ReservedSizes } from './growth.js';
 
-/** What a reservation is to have. */
+/** The resources, ports and volumes that a reservation should have. */
 export interface ReservationNeeds extends ReservedSizes {
   readonly role: string;
   /** The resources to reserve besides the ports and volumes. */

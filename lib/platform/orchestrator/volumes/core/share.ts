@@ -1,4 +1,4 @@
-/** A shared volume as a task was given it. */
+/** A task's use of a shared volume, as it was at the task's launch. */
 export interface Share {
   /** The volume's name. */
   readonly from: string;

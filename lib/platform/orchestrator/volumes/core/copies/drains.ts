@@ -40,7 +40,7 @@ function leaveStoppingHost(pass: Pass, set: CopySet): Write[] {
   const targets = shutdownTargets(world, set);
   if (targets.length === 0) return [];
   const space = capacitiesAmong(world, set, targets).find(({ leaving }) => leaving.length === 0);
-  // A new leader may not know the free resources yet. The move then finds out.
+  // Otherwise try an agent whose free resources a new leader does not know yet. The move then finds out whether the users fit.
   const to = space?.agentId ?? targets.find((id) => !world.capacities?.of(id));
   if (to !== undefined) return beginMove(world, set, { id: `shutdown-${set.id}-${nowMs}`, to, nowMs });
   const message = 'its users do not fit beside a current copy';

@@ -1,5 +1,5 @@
-// A change of a set gives its members a move each. The members' own steps take those as far as `copying`, which means that
-// their users have stopped. The set's step does the rest.
+// A change of a copy set gives each member a move. The member's own step takes that move as
+// far as `copying`, which means that its users have stopped. The set's step does the rest.
 import type { Want, Write } from '../../../engine/core.js';
 import { ownerOfKey } from '../../../engine/records.js';
 import type { World } from '../../../engine/world.js';

@@ -92,7 +92,7 @@ export interface CopySetConversion {
 
 /** A change in which a copy becomes the primary. Every member has a move with this id. */
 export interface Switch {
-  /** Only a failover goes on without the primary, and so may lose writes. */
+  /** The kind of switch. Only a failover goes on without the primary, and so may lose writes. */
   readonly kind: 'move' | 'failover';
   readonly id: string;
   /** The commit from `fenced` to `promoting` changes `primary`, `epoch` and the slots. */
@@ -162,7 +162,7 @@ export function claimingSet(world: World, slot: Slot | null): CopySet | null {
   return set && claimedMembers(set).some((one) => one.reservation === slot?.reservation) ? set : null;
 }
 
-/** The set whose subvolume has the slot's volumes. */
+/** Returns the copy set whose subvolume has the slot's volumes, or null. */
 export function copySetOf(world: World, slot: Slot | null): CopySet | null {
   const set = claimingSet(world, slot);
   return set?.members.some((one) => one.reservation === slot?.reservation) ? set : null;
