@@ -16,9 +16,9 @@ export type Cause =
   | { readonly type: 'other' };
 
 /**
- * Checks a whole group from outside, with a memory of everything that ever happened (S1 to S20). The host of
- * the nodes, a simulator or a test, reports each event at once, before the next one; every violation throws
- * an `InvariantError` that names the property.
+ * Checks Raft's safety properties, labelled S1 to S20, across a whole group and its history. The simulator or test
+ * that runs the nodes must report each event before the next one. A violation throws an `InvariantError` that names
+ * the property.
  *
  * ```
  *   started ─► { stepped | emitted | persisted | applied | installed }* ─► stopped ─► started …

@@ -8,7 +8,7 @@ import { debianPackages } from '../../../support/debian-packages.js';
 export const TIMEOUT_MS = 90_000;
 export const PHONE = { width: 375, height: 740 };
 
-/** Chromium then contacts nothing but the page's own servers. */
+/** With these flags, Chromium contacts nothing but the page's own servers. */
 const FLAGS = [
   '--disable-gpu',
   '--disable-lcd-text',
@@ -32,7 +32,7 @@ export function launchChromium(): Promise<Browser> {
 /** The web UI in a browser tab of its own. */
 export class Tab {
   readonly page: Page;
-  /** Exceptions, dialogs, and violations of the content security policy. */
+  /** The page's exceptions, native dialogs, and violations of the content security policy so far. */
   readonly faults: string[] = [];
   /** How often the document was loaded. */
   loads = 0;
@@ -68,7 +68,7 @@ export class Tab {
     return this.page.getByRole('main');
   }
 
-  /** Changes the fragment, which does not reload the page. */
+  /** Navigates to a route of the UI by changing the URL's fragment, which does not reload the page. */
   async go(route: string): Promise<void> {
     await this.page.goto(`${this.url}/#/${route}`);
   }
@@ -128,7 +128,7 @@ export class Tab {
     await this.page.keyboard.press('Enter');
   }
 
-  /** axe-core finds nothing serious, and the page is no wider than the window. */
+  /** Asserts that axe-core finds no serious violation, and that the page is no wider than the window. */
   async assertAccessible(): Promise<void> {
     if (!(await this.page.evaluate(() => 'axe' in globalThis))) await this.page.evaluate(axe.source);
     const { violations, overflow } = await this.page.evaluate(async () => ({

@@ -18,7 +18,7 @@ import { launch } from '../../../support/agent/launches.js';
 import { WAIT_MS, resources } from '../../../support/agent/limited-tasks.js';
 import { eventually } from '../../../support/eventually.js';
 
-/** An agent process, of which the test asks backups as the leader does. */
+/** An agent process, to which the test sends the backup calls that the leader would send. */
 export class BackupAgent extends AgentRig {
   private calls = 0;
 
@@ -26,7 +26,7 @@ export class BackupAgent extends AgentRig {
     return path.join(root || this.directory, 'volumes', 'A1', `${id}@${instance}`);
   }
 
-  /** The task finds each volume under its id. Resolves once it has made the file `ready` in the first. */
+  /** Launches a task that has each volume under its id. Resolves once the task has created `ready` in the first volume. */
   async startWriter(
     id: string,
     script: string,
@@ -81,7 +81,7 @@ export class BackupAgent extends AgentRig {
     }
   }
 
-  /** Resolves with its pid. */
+  /** Waits until the agent has started restic, and returns restic's pid. */
   untilResticRuns(): Promise<number> {
     const { pid } = this.agent!;
     const children = (): number[] =>

@@ -9,7 +9,7 @@ import { installTools } from './tools.js';
 
 export const PASSWORD = 'correct horse battery staple';
 
-/** Long enough for a failed backup to be tried twice more. */
+/** Waits for a condition, for long enough that a failed backup can be tried twice more. */
 export function until<T>(condition: () => T | false | Promise<T | false>): Promise<T> {
   return eventually(condition, 3 * TIMEOUT_MS, condition.toString(), 200);
 }
@@ -32,7 +32,7 @@ export class BackupCluster extends VolumeCluster {
     return `backups configure --repository ${location} --password @${file}`;
   }
 
-  /** Resolves when the first backups have ended. */
+  /** Turns backups on, and resolves when the first backups have ended. */
   async configure(location?: string): Promise<void> {
     await this.succeeds(this.configureLine(location));
     await until(async () => (await this.status()).subjects.every(({ requested }) => !requested));

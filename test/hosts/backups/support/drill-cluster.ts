@@ -7,7 +7,7 @@ import type { api } from '../../../../lib/protocol/wire/index.js';
 import type { DevClusterOptions } from '../../../support/dev-cluster.js';
 import { BackupCluster, until } from './backup-cluster.js';
 
-/** A cluster with one agent, into whose drills a test can look. */
+/** A cluster with one agent, in which a test can inspect drills: the trial restores of `tepui backups verify`. */
 export class DrillCluster extends BackupCluster {
   protected override async setUp(options: DevClusterOptions): Promise<void> {
     await super.setUp(options);
@@ -28,20 +28,20 @@ export class DrillCluster extends BackupCluster {
     return entriesIn(directory).flatMap((one) => (fs.statSync(one).isFile() ? one : this.filesBelow(one)));
   }
 
-  /** The scratch volume in which a command has made the file `waiting`. */
+  /** Waits until a drill's command has created the file `waiting`, and returns that drill's scratch volume. */
   waitingVolume(): Promise<string> {
     const volumes = (): string[] => this.scratches().map((one) => path.join(one, '0/files'));
     return until(() => volumes().find((one) => fs.existsSync(path.join(one, 'waiting'))) ?? false);
   }
 
-  /** As after a reboot, the next agent process finds only the files. */
+  /** Kills the agent and its drill's processes, so that the next agent finds only their files, as after a reboot. */
   async killAgentAndDrill(): Promise<void> {
     this.signal('a1', 'SIGSTOP');
     process.kill(-this.drillGroups()[0]!, 'SIGKILL');
     await until(() => this.drillGroups().length === 0).finally(() => this.signal('a1', 'SIGKILL'));
   }
 
-  /** Restarts the agent. */
+  /** Configures the agent to trust an insecure registry, and restarts it. */
   async trustRegistry(host: string): Promise<void> {
     const file = path.join(this.dir, 'a1/config.yaml');
     const config = parseDocument(fs.readFileSync(file, 'utf8'));
@@ -70,7 +70,7 @@ export class DrillCluster extends BackupCluster {
     return entriesIn(path.join(this.dir, 'a1/meta/drills'));
   }
 
-  /** The process group of each process of this cluster's drills. */
+  /** Returns the process group of each process of this cluster's drills. */
   private drillGroups(): number[] {
     return entriesIn('/proc').flatMap((one) => {
       try {

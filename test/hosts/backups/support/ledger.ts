@@ -64,7 +64,7 @@ export class Ledger {
     this.service = `${name}/server`;
   }
 
-  /** Takes a new identity, and resolves when Tepui has taken the bases by itself. */
+  /** Starts a new log stream on these instances, and resolves when Tepui has made their base backups by itself. */
   async begin(stream: string, ordinals: readonly number[]): Promise<void> {
     this.directories = await Promise.all(ordinals.map((one) => this.cluster.file(this.service, '', one)));
     [this.stream, this.count] = [stream, 10];
@@ -84,7 +84,10 @@ export class Ledger {
     });
   }
 
-  /** Returns the time of the commit. Only `spoolers` spool it. */
+  /**
+   * Writes a row on every instance, and returns the commit's time. Only the instances in `spoolers` spool it for the
+   * archive.
+   */
   write(row: string, spoolers: readonly number[] = [0, 1]): number {
     const timeMs = Date.now();
     const name = [this.stream, this.count + 1, this.count++, 1, timeMs].join(',');
@@ -96,7 +99,7 @@ export class Ledger {
     return timeMs;
   }
 
-  /** Resolves with the time of the commit, once the spools are empty. */
+  /** Writes a row, waits until the spools are empty, and returns the commit's time. */
   async commit(row: string, spoolers?: readonly number[]): Promise<string> {
     const timeMs = this.write(row, spoolers);
     await until(() => this.waiting().length === 0);

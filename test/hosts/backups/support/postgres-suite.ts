@@ -13,7 +13,7 @@ import { S3Server, S3_KEYS } from '../../../../chaos/outside/s3.js';
 
 const BACKUPS = 10;
 const RESTORED = '127.0.0.1';
-/** Each of pgbench's transactions adds one amount to all four. */
+/** Returns the distinct sums of four tables. Each pgbench transaction adds one amount to all four, so there must be one. */
 const DISTINCT_SUMS = `select sum(abalance) from pgbench_accounts union select sum(tbalance) from pgbench_tellers
   union select sum(bbalance) from pgbench_branches union select sum(delta) from pgbench_history`;
 
@@ -28,7 +28,7 @@ describe('PostgreSQL under pgbench', () => {
   let live: string;
   let load: ReturnType<typeof inImage> | undefined;
 
-  /** A program of the image, outside the cluster. */
+  /** Runs a PostgreSQL program from the unpacked image, outside the cluster. */
   function inImage(program: string, ...args: string[]) {
     return run(
       'chroot',
@@ -94,8 +94,8 @@ describe('PostgreSQL under pgbench', () => {
     await site.until('PostgreSQL answers', () => isUp(live));
     await inImage('pgbench', '-h', live, '--initialize', '--scale=3');
     await query(live, 'alter table pgbench_history add id bigserial primary key; create extension amcheck');
-    // Between checkpoints, replaying the log would repair even a copy that was made without a pause.
-    // Without fsync, checkpoints are quick enough to fall into the final pass.
+    // Force frequent checkpoints, since between them a replay of the log would repair even a copy made without a pause.
+    // Without fsync, checkpoints are quick enough to fall into the backup's final pass.
     for (const sql of ['alter system set fsync = off', 'select pg_reload_conf()']) await query(live, sql);
     fs.writeFileSync(file('image/checkpoint.sql'), 'checkpoint', { mode: 0o644 });
     load = inImage(
@@ -128,7 +128,7 @@ describe('PostgreSQL under pgbench', () => {
       assert.equal(kind, 'consistent');
       fs.mkdirSync(file('image/data'), { mode: 0o755 });
       await repository.restore(id, file('image/data'));
-      // It names a process and shared memory of the container, whose namespaces this server does not have.
+      // Remove the pid file, which names a process and shared memory in the container's namespaces.
       fs.rmSync(file('image/data/pg/postmaster.pid'));
       const server = inImage(
         'postgres',

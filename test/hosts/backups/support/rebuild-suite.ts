@@ -84,7 +84,7 @@ describe('a Compose application whose three hosts are destroyed', () => {
     await site.boot();
   }
 
-  /** The first answer through each host's load balancer counts, so a start on an empty volume fails the test. */
+  /** Asserts the first answer through each host's load balancer, so that a start on an empty volume fails the test. */
   async function assertServed(port: number, name: string, expected: string | number): Promise<void> {
     for (const { address } of site.hosts) {
       const url = `http://${address}:${port}${name}`;
@@ -165,7 +165,7 @@ describe('a Compose application whose three hosts are destroyed', () => {
     oldLayout = await layout();
     fs.cpSync(path.join(site.hosts[0]!.dir, 'agent-keys'), file('old-agent'), { recursive: true });
     await replaceHosts('host', 11);
-    // The storage gets another port.
+    // Move the S3 server to another port, so that the backup's stored address is no longer right.
     const oldStorage = s3;
     s3 = new S3Server(s3.directory, BRIDGE_ADDRESS);
     await s3.start();

@@ -73,13 +73,13 @@ export class RestoreCluster extends BackupCluster {
     }, 2 * TIMEOUT_MS);
   }
 
-  /** A command that records the file `state` of each volume when it starts. */
+  /** Returns a command that records the content of the file `state` in each volume when it starts. */
   recorder(service: string, paths = ['data']): string {
     const states = paths.map((one) => `$(cat ${one}/state || echo none)`).join(' ');
     return `echo $$ >${paths[0]}/pid; echo ${states} >>${this.journal(service)}; exec sleep 9999`;
   }
 
-  /** Asserts what the service has started with since the last call. */
+  /** Asserts the `state` files that the service's instances have started with since the last call. */
   async expectStarts(service: string, ...states: string[]): Promise<void> {
     const file = this.journal(service);
     const read = (): string[] =>

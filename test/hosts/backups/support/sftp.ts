@@ -6,7 +6,7 @@ import path from 'node:path';
 import type { api } from '../../../../lib/protocol/wire/index.js';
 import { debianPackages, unpackedDebianPackages } from '../../../support/debian-packages.js';
 
-/** OpenSSH's server on loopback, started for each connection as inetd would. */
+/** Serves SFTP on loopback, by starting OpenSSH's server for each connection as inetd would. */
 export async function startSftp(
   directory: string,
 ): Promise<{ storage: Partial<api.BackupStorage>; stop(): void }> {
@@ -23,7 +23,7 @@ export async function startSftp(
     file('passwd'),
     `root:*:0:0::${directory}:/bin/sh\nsshd:*:65534:65534::/run/sshd:/bin/false\n`,
   );
-  // It needs a user and a directory that only its installation would create.
+  // Supply the user and the directory that sshd needs, which only its installation would create.
   const script =
     'mount --bind passwd /etc/passwd; mount -t tmpfs -o mode=755 run /run; mkdir /run/sshd; exec "$0" -i -f config';
   const server = net.createServer({ pauseOnConnect: true }, (socket) => {

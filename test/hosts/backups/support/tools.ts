@@ -1,9 +1,10 @@
-// The third-party programs of the tests of backups. A box has no way out, so `installTools` runs before it is entered.
+// Installs the third-party programs for the tests of backups. Call `installTools` before `runInBox`, which has no
+// network.
 import { rclone } from '../../../../chaos/outside/s3.js';
 import { condaPackage } from '../../../compat/frameworks/install.js';
 import { debianPackages } from '../../../support/debian-packages.js';
 
-/** The directory of a later restic than Debian's 0.14. */
+/** Returns the directory of a restic that is newer than Debian's 0.14. */
 export function laterResticDirectory(): string {
   return condaPackage('restic=0.18.1');
 }

@@ -36,7 +36,7 @@ describe('the receiver of a cluster with a copied volume', () => {
     receiver = await WebhookReceiver.start(BRIDGE_ADDRESS);
     await site.start();
     for (const host of site.hosts) {
-      // As `tepui init --host` sets it.
+      // Turn on isolation, as `tepui init --host` does.
       fs.appendFileSync(`${host.dir}/agent.yaml`, '\nisolation: { enforce: true, cpuQuota: false }\n');
       await host.stop('agent', 'SIGTERM');
       site.startDaemon(host, 'agent');

@@ -21,7 +21,7 @@ import { tempDirectory } from '../../../support/temp-directory.js';
 
 export const WAIT_MS = 90_000;
 export const DATA: VolumeDirectory = { id: 'data', instance: 1, root: '' };
-/** With this interval, only FLUSH sends snapshots after the first round. */
+/** An interval so long that only FLUSH sends snapshots after the first round. */
 const NEVER_MS = 3_600_000;
 
 export function sh(directory: string, script: string): string {
@@ -136,7 +136,7 @@ export class CopyHost {
     this.temporary.remove();
   }
 
-  /** Resolves when the agent has taken the plan. */
+  /** Sends the agent a plan of copy sets, and resolves when the agent has taken it. */
   async give(...sets: api.CopySetPlan[]): Promise<void> {
     this.plan = { digest: `${this.plan.digest}+`, sets };
     this.events.emit('plan');
@@ -169,7 +169,7 @@ export class CopyHost {
     return fs.readdirSync(path.join(this.mount, 'snapshots'));
   }
 
-  /** The content of `file` in the only entry of the trash, with the entry's cause. */
+  /** Returns the cause of the trash's only entry, and the content of its `file`. Undefined unless there is exactly one. */
   readTrash(): [string | undefined, string] | undefined {
     const [entry, ...others] = this.store.trash.list();
     if (entry === undefined || others.length > 0) return undefined;
@@ -178,7 +178,7 @@ export class CopyHost {
     return [entry.cause, sh(files, 'cat file')];
   }
 
-  /** Leaves not a byte, even for root. */
+  /** Fills the disk completely, including the space that is reserved for root. */
   fillDisk(): void {
     sh(
       this.directory,
@@ -207,7 +207,7 @@ export async function switchTo(host: CopyHost, plan: api.CopySetPlan): Promise<v
   await host.finish('PROMOTE', plan);
 }
 
-/** For a `describe` block. The hosts are removed after each test. */
+/** Returns a function that starts a host. Call this in a `describe` block; the hosts are removed after each test. */
 export function useHosts(): (id: string, type?: 'ext4' | 'btrfs') => Promise<CopyHost> {
   const hosts: CopyHost[] = [];
   before(() => debianPackages('btrfs-progs', 'attr'));

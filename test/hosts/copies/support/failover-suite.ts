@@ -1,4 +1,4 @@
-// Each test goes on from the one before it. The writer reports each write to this process, which no partition cuts off.
+// Each test goes on from the one before it. The writer reports each write to this process, which no partition affects.
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import fs from 'node:fs';
@@ -17,7 +17,7 @@ import { registriesService, volumesService, type api } from '../../../../lib/pro
 
 const PORT = 8000;
 const WRITE_MS = 500;
-/** They take longer than a lease. */
+/** A number of writes that takes longer than a lease. */
 const WRITES_PER_LEASE = OUTSTANDING_MS / WRITE_MS + 4;
 const WRITER = `
   run=$(busybox cat /proc/sys/kernel/random/uuid)
@@ -79,7 +79,7 @@ describe('a volume with automatic failover on three hosts', () => {
     await host.sh(`kill -${signal} ${pid}`);
   }
 
-  /** Resolves with the last write. */
+  /** Waits until both copies can be promoted and the writer and its lease guard run. Returns the last write. */
   async function untilReady(): Promise<Write> {
     await site.untilAllHostsServe();
     await site.until(
@@ -101,7 +101,7 @@ describe('a volume with automatic failover on three hosts', () => {
     assert.equal(writes.at(-1)!.run, run);
   }
 
-  /** Resolves with the writes from the successor's first on. */
+  /** Waits until another process writes in place of `old`, and returns all writes from that process's first on. */
   async function untilReplaced(old: Write): Promise<Write[]> {
     const isNew = (write: Write, i: number): boolean => i > writes.indexOf(old) && write.run !== old.run;
     const startedMs = performance.now();

@@ -11,10 +11,10 @@ import { ROOT } from '../../../compat/upgrade/release.js';
 import { ReleasedVolumes } from './released-volumes.js';
 
 export const ARCHIVE: string = path.join(ROOT, 'test/compat/upgrade/fixtures/0.3.0-copies.tar.xz');
-/** The stored data has absolute paths, so each run mounts its own directory here. */
+/** The fixture's directory. Its stored data has absolute paths, so each run mounts its own directory here. */
 export const DIR = '/tmp/tepui-fixture';
 export const AGENTS: readonly string[] = ['a1', 'a2'];
-/** The trash must outlast the fixture. */
+/** The agents' configuration. It keeps the trash for ever, since the fixture's entries must not expire. */
 export const AGENT_CONFIG: object = {
   listen: { copies: '127.0.0.1:0' },
   volumes: { trashMs: 1e12, trashMinFreeMb: 0 },
@@ -23,12 +23,12 @@ export const AGENT_CONFIG: object = {
 export interface FixtureCluster {
   readonly cluster: MixedCluster;
   readonly volumes: ReleasedVolumes;
-  /** What the master knows of the volumes without its agents. */
+  /** Returns what the master knows of the volumes without its agents. */
   state(): Promise<unknown>;
   close(): Promise<void>;
 }
 
-/** Starts no process. It needs a mount namespace of its own. */
+/** Prepares the fixture's cluster without starting a process. The caller must be in a mount namespace of its own. */
 export async function fixtureCluster(program: string): Promise<FixtureCluster> {
   debianPackages('btrfs-progs', 'restic', 'xz-utils');
   const directory = tempDirectory();

@@ -1,4 +1,4 @@
-// Each test goes on from the one before it. The ballast only reserves its memory and disk.
+// Each test goes on from the one before it. The workloads that fill the hosts only reserve their memory and disk.
 import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -35,7 +35,7 @@ describe('a volume with one copy on three hosts that fill up', () => {
       .tepui('doctor', '--what-if', host.name, '--json')
       .catch((error: Error) => (error.cause as { stdout: string }).stdout);
 
-  /** Resolves once there is exactly one copy, which can be promoted, on `wanted` if that is given. */
+  /** Waits until there is exactly one copy, which can be promoted and is on `wanted` if given. Returns each host's part. */
   async function untilCopied(wanted?: DaemonHost): Promise<Record<'writer' | 'copy' | 'spare', DaemonHost>> {
     let names: string[] = [];
     await site.until('the copy can be promoted', async () => {

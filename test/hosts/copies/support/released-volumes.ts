@@ -17,7 +17,10 @@ interface Cluster {
   tepui(...args: string[]): Promise<string>;
 }
 
-/** What an upgrade must keep: `ledger` has copies and a lease, `queue` moves, and `wiki` has a backup and trash. */
+/**
+ * The volumes that an upgrade must keep: `ledger` has copies and a lease, `queue` moves, and `wiki` has a backup and
+ * trash.
+ */
 export class ReleasedVolumes {
   private readonly cluster: Cluster;
   /** While this file exists, `queue` ignores SIGTERM, and so holds up its move. */
@@ -70,7 +73,7 @@ export class ReleasedVolumes {
     });
   }
 
-  /** Until each copy of `ledger` has all writes so far, and can be promoted. */
+  /** Waits until each copy of `ledger` has all writes so far, and can be promoted. */
   async untilCopied(): Promise<void> {
     const sinceMs = performance.now();
     await untilPasses(async () => {
@@ -106,7 +109,7 @@ export class ReleasedVolumes {
     });
   }
 
-  /** The backup is the last one before `savedByMs`. */
+  /** Asserts that `wiki` can be restored from the trash, and then from the last backup before `savedByMs`. */
   async assertRestores(savedByMs: number): Promise<void> {
     await this.run('volumes restore wiki:0/data --yes');
     await this.untilHolds('wiki', 'trashed');

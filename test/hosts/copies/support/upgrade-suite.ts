@@ -7,7 +7,7 @@ import { ReleasedVolumes } from './released-volumes.js';
 
 const OLD_VERSION = process.env['OLD_VERSION']!;
 
-/** By the hosts' indexes. Leaders and primaries of both releases take their turns. */
+/** The steps of the upgrade, with hosts given by index. Both releases take turns as leader and as primary. */
 const STAGES = [
   { role: 'master', upgraded: 0, leader: 0, primary: 1 },
   { role: 'master', upgraded: 1, leader: 2, primary: 0 },

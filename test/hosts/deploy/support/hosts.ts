@@ -11,7 +11,7 @@ export const TIMEOUT_MS = 300_000;
 
 const ENVIRONMENT = { PATH: '/usr/sbin:/usr/bin:/sbin:/bin', HOME: '/root', LANG: 'C.UTF-8' };
 
-/** A root in namespaces of its own, with systemd as pid 1. */
+/** A simulated host: a root file system in namespaces of its own, with systemd as pid 1. */
 export class Host {
   readonly address: string;
   readonly pid: number;
@@ -30,19 +30,19 @@ export class Host {
     ).trim();
   }
 
-  /** The output of a `tepui` command. */
+  /** Runs a `tepui` command with `--json`, and returns its parsed output. */
   json(command: string): unknown {
     return JSON.parse(this.sh(`tepui ${command} --json`));
   }
 
-  /** The pids of the instances of the service in sleeper.yaml. */
+  /** Returns the pids of the instances of the service in sleeper.yaml. */
   sleepers(): string[] {
     const found = this.sh("grep -lsazx '48480[0]' /proc/[0-9]*/cmdline || true");
     return found.match(/\d+/g) ?? [];
   }
 }
 
-/** Hosts on a bridge that leads nowhere else. */
+/** Simulated hosts on an isolated bridge. */
 export class Network {
   readonly scratch: ReturnType<typeof tempDirectory> = tempDirectory();
   private readonly processes: ChildProcess[] = [];

@@ -9,24 +9,24 @@ import { DEPLOY, fileIn } from './tools.js';
 
 export const VERSION: string = (JSON.parse(read('package.json')) as { version: string }).version;
 export const NEXT_VERSION: string = `${parseInt(VERSION, 10) + 1}.0.0`;
-/** With the commit of this checkout. */
+/** The release name of this checkout, which includes its commit. */
 export const RELEASE: string = release();
 export const NEXT_RELEASE: string = RELEASE.replace(VERSION, NEXT_VERSION);
 
-/** A script after which the installed files call themselves release 0.4.0. */
+/** A script that makes the installed files report release 0.4.0. */
 export const PRETEND_0_4: string = `sed -i 's/"version": "${VERSION}"/"version": "0.4.0"/' /opt/tepui/package.json`;
 
 /** Set TEPUI_PACKAGES to the output directory of build.sh to skip the build. */
 let directory = process.env['TEPUI_PACKAGES'];
 
-/** The directory of the packages of this checkout, built at the first call. */
+/** Returns the directory with this checkout's packages, which are built at the first call. */
 export function packagesDirectory(formats: readonly string[] = ['deb', 'rpm', 'image']): string {
   if (directory !== undefined) return directory;
   debianPackages('umoci');
   return (directory = buildPackages([], formats));
 }
 
-/** Returns a directory that lasts as long as this process. */
+/** Builds packages into a directory that lasts as long as this process, and returns that directory. */
 export function buildPackages(flags: readonly string[], formats: readonly string[]): string {
   const built = tempDirectory();
   process.on('exit', () => built.remove());
@@ -44,7 +44,7 @@ export function debianPackage(): string {
   return fileIn(packagesDirectory(), '.deb');
 }
 
-/** The same code as a higher version. test/compat/upgrade covers releases whose code differs. */
+/** Returns a package with the same code but a higher version. test/compat/upgrade covers releases whose code differs. */
 export function nextDebianPackage(): string {
   const next = path.join(packagesDirectory(), 'next');
   const [tree, file] = [path.join(next, 'tree'), path.join(next, 'tepui.deb')];

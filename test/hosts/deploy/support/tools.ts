@@ -19,12 +19,15 @@ export function inToolsRoot(scratch: string, shared: readonly string[], script: 
   return runTool('unshare', ['--net', 'sh', ...host, 'sh', '-ec', script], env);
 }
 
-/** A virtual environment of Debian's Python, so that it also works in the roots. Returns its directory. */
+/**
+ * Installs packages into a virtual environment, and returns its directory. It uses Debian's Python, so it also works on
+ * the simulated hosts.
+ */
 export function virtualEnvironment(...specs: readonly string[]): string {
   const found = cached(`venv-${specs.join('-')}`, (directory) => {
     runTool('/usr/bin/python3', ['-m', 'venv', '--without-pip', directory]);
     const install = ['--python', path.join(directory, 'bin/python'), 'install', '--quiet', ...specs];
-    // Optimising Salt's C extensions takes minutes.
+    // Compile without optimization, which would take minutes for Salt's C extensions.
     runTool(python(), ['-m', 'pip', ...install], { ...process.env, CFLAGS: '-O0' });
   });
   return realpathSync(found);

@@ -4,7 +4,7 @@ import { until } from '../../../support/network-site.js';
 export const FLOATING = '10.49.0.100';
 export const FLOATING_IPV6 = 'fd49::100';
 
-/** A test must give the host this address. */
+/** Returns the IPv6 address for a host. The test itself must assign it to the host. */
 export function ipv6Of({ address }: DaemonHost): string {
   return `fd49::${address.split('.').at(-1)}`;
 }
@@ -13,7 +13,7 @@ export async function holds(host: DaemonHost, address: string = FLOATING): Promi
   return (await host.sh(`ip -o address show to ${address}`)) !== '';
 }
 
-/** Resolves with the host that alone has the address, once a client is served there. */
+/** Waits until exactly one host has the floating address and serves clients there, and returns that host. */
 export function soleHolder(...hosts: readonly DaemonHost[]): Promise<DaemonHost> {
   return until(
     'one host serves the floating address',

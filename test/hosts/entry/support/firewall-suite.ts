@@ -47,7 +47,7 @@ describe('a cluster that is closed to strangers', () => {
   const httpd = (port: number | string): string => `httpd -p ${port} -h ${site.dir}`;
   let hasFailed = false;
 
-  /** Resolves with the script's file. */
+  /** Generates the script with the rules for a firewall, runs it on the first host, and returns its path. */
   async function setRules(firewall: string, ...flags: string[]): Promise<string> {
     const file = path.join(site.dir, `${firewall}.sh`);
     writeFileSync(
@@ -88,7 +88,10 @@ describe('a cluster that is closed to strangers', () => {
     ...rest,
   });
 
-  /** Old connections are forgotten first, so that each kind of traffic must pass the rules. */
+  /**
+   * Asserts that all of the cluster's traffic passes. It first flushes conntrack, so that old connections get no
+   * exemption.
+   */
   async function assertClusterWorks(): Promise<void> {
     await first.sh('conntrack -F');
     assert.deepEqual((await openTo(second)).slice(0, OWN.length), OWN);
@@ -208,7 +211,7 @@ describe('a cluster that is closed to strangers', () => {
       2000,
     );
     await setRules('nftables');
-    // The first host stays a standby only while VRRP passes its rules.
+    // Move the floating address to the second host. The first then stays a standby only if VRRP passes its rules.
     await first.sh('kill $(pidof keepalived)');
     await until('the address has moved', async () => (await soleHolder(first, second)) === second);
     await assertClusterWorks();

@@ -84,7 +84,8 @@ describe('a floating address, while no master answers', () => {
     });
 
     it("is not taken for the host's own, by the kernel or by `tepui init`", async () => {
-      // As after a new lease from DHCP, at a provider that gives each host a /32.
+      // Add the host's own address again, so that it comes after the floating one. A new DHCP lease does that at a
+      // provider that gives each host a /32.
       const route = await first.sh(`
         ip address del ${first.address}/24 dev eth0; ip address add ${first.address}/24 dev eth0
         ip route add 192.0.2.0/24 dev eth0; ip route get 192.0.2.1`);

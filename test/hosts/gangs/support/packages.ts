@@ -1,4 +1,4 @@
-// What the suites of Ray and Dask share.
+// The helpers that the suites of Ray and Dask share.
 import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
 import path from 'node:path';
@@ -17,7 +17,7 @@ export class Installed {
     this.name = name;
   }
 
-  /** With three workers, of which two share a host. */
+  /** Installs the package with three workers, of which two share a host. */
   async install(): Promise<void> {
     await this.site.cli(`install ${this.name} --software-dir ${SOFTWARE_DIR} --set workers=3`);
   }
@@ -26,7 +26,7 @@ export class Installed {
     return (await this.site.operator.services.get(`${this.name}/${service}`)).instances;
   }
 
-  /** By default, on the hosts of all workers. */
+  /** Asserts that a computation gives the right sum and runs on these hosts, by default those of all workers. */
   async computes(hosts?: readonly string[]): Promise<void> {
     const expected = hosts ?? [...new Set((await this.instances('worker')).map(({ host }) => host))].sort();
     const output = await this.submit(path.join(EXAMPLES, `${this.name}_squares.py`));
@@ -39,7 +39,7 @@ export class Installed {
     return this.submit(file);
   }
 
-  /** The TCP addresses on which the programs listen, and the addresses of the ports that their tasks were given. */
+  /** Returns the TCP addresses on which the programs listen, and the addresses of the ports that their tasks were given. */
   async listeners(head: string): Promise<{ open: string[]; given: string[] }> {
     const list = `ss -Hltnp | grep -v '"\\(node\\|tepui\\)' | awk '{ print $4 }'`;
     const open = await Promise.all(this.site.agentHosts.map((host) => host.sh(list)));
@@ -50,7 +50,7 @@ export class Installed {
     };
   }
 
-  /** Resolves once all three workers have started again, and are ready. */
+  /** Runs `disturb`, and waits until all three workers have started again and are ready. */
   async rejoinAfter(disturb: () => Promise<unknown>): Promise<void> {
     const lives = async () =>
       (await this.instances('worker'))

@@ -6,7 +6,7 @@ describe('a PyTorch training over 2 ranks', () => {
   const site = GangSite.forSuite();
   let run: number;
 
-  /** An agent has 4 CPUs, so each gets one rank. */
+  /** Applies and runs the training job. Each rank takes 3 of an agent's 4 CPUs, so each agent gets one rank. */
   async function start(steps: number): Promise<void> {
     const variables = {
       cpus: 3,
@@ -19,7 +19,7 @@ describe('a PyTorch training over 2 ranks', () => {
     run = await site.operator.jobs.run('train');
   }
 
-  /** What the present attempt has printed so far. */
+  /** Returns the job's progress, from what the current attempt has printed so far. */
   async function progress() {
     const { jobs } = site.operator;
     const { state, retries, gang } = await jobs.getRun('train', run);

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { Installed } from './packages.js';
 import { GangSite } from './site.js';
 
-/** Asks the head for its nodes: with the installation's token, with another, and with none. */
+/** A script that asks Ray's head for its nodes: with the installation's token, with a wrong token, and with none. */
 const TOKENS = `
 import os, subprocess, sys
 ask = "import os, ray; ray._raylet.GcsClient(address=os.environ['RAY_ADDRESS']).get_all_node_info(timeout=60)"

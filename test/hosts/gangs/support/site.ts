@@ -9,7 +9,7 @@ import { tepui } from '../../../support/tepui-process.js';
 
 export const EXAMPLES: string = fileURLToPath(new URL('../../../../../examples/gangs', import.meta.url));
 
-/** The programs take the cores that the masters run on. */
+/** Long timeouts for the masters, because the tested programs keep the masters' cores busy. */
 const PATIENT_MASTERS = [
   'timing.heartbeatMs=1000',
   'timing.electionMs=10000',
@@ -22,7 +22,7 @@ export function until<T>(what: string, condition: () => Promise<T | false | unde
 
 /** Two agents and three masters, each on a host of its own. The hosts share a file system. */
 export class GangSite extends NetworkSite {
-  /** Starts it before the tests of the calling suite, and keeps its logs if one fails. */
+  /** Creates a site that starts before the tests of the calling suite. Its logs are kept if a test fails. */
   static forSuite(): GangSite {
     const site = new GangSite();
     let hasFailed = false;
@@ -46,7 +46,7 @@ export class GangSite extends NetworkSite {
     return stdout;
   }
 
-  /** With SIGKILL, for all of its processes. */
+  /** Kills all processes of a task with SIGKILL. */
   async killTask(taskId: string): Promise<void> {
     const find = `grep -lszx TEPUI_TASK_ID=${taskId} /proc/[0-9]*/environ | cut -d/ -f3`;
     const kill = `pids=$(${find}); kill -KILL $pids 2>/dev/null || true; echo $pids`;
@@ -54,7 +54,7 @@ export class GangSite extends NetworkSite {
     assert.notEqual(killed.join(''), '', `${taskId} has no process`);
   }
 
-  /** With SIGKILL. Resolves once another master leads. */
+  /** Kills the leading master with SIGKILL, and resolves once another master leads. */
   async killLeader(): Promise<void> {
     const leader = async () => (await this.operator.statusOnceLed()).leader;
     const before = await leader();
@@ -65,13 +65,19 @@ export class GangSite extends NetworkSite {
     );
   }
 
-  /** How often each agent's host had no route for a packet or a `connect`. Only the site's own addresses have one. */
+  /**
+   * Counts each agent host's attempts to reach an outside address. Only the site's own addresses have a route, so this
+   * is the number of packets and `connect` calls without one.
+   */
   attemptsToLeave(): Promise<number[]> {
     const count = "nstat -asz IpOutNoRoutes Ip6OutNoRoutes | awk '{ sum += $2 } END { print sum }'";
     return Promise.all(this.agentHosts.map(async (host) => Number(await host.sh(count))));
   }
 
-  /** A host's name stands for 127.0.1.1, which misleads programs that advertise it. There is no DNS. */
+  /**
+   * Makes each host's name resolve to 127.0.1.1, as on Debian, which misleads programs that advertise it. DNS is turned
+   * off.
+   */
   private resolveAsOnDebian(): void {
     const files = {
       hosts: `127.0.0.1 localhost\n127.0.1.1 ${this.hosts.map(({ name }) => name).join(' ')}\n`,

@@ -6,7 +6,7 @@ const DAY_MS = 86_400_000;
 
 export interface Filling {
   readonly hosts?: readonly string[];
-  /** One task each. `route` is a host name, and `volumeId` the name of a volume's directory. */
+  /** The services, with one task each. `route` is a host name, and `volumeId` the name of a volume's directory. */
   readonly services?: readonly {
     name: string;
     role: string;
@@ -35,7 +35,10 @@ export async function insertSamples(
   await store.read('/internal/force_flush', {}, { timeoutMs: 120_000 });
 }
 
-/** Invented use with a daily wave. It has one OOM kill five hours before the end, and no samples from 18 to 10 hours before. */
+/**
+ * Fills a store with invented samples that follow a daily wave. There is one OOM kill five hours before the end, and a
+ * gap from 18 to 10 hours before.
+ */
 export function fillSeries(
   store: HistoryStore,
   { hosts = [], services = [], days = 30, untilMs = Date.now() }: Filling,

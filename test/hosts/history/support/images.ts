@@ -1,4 +1,4 @@
-// Stand-ins for the makers' images: the same versions, with the same entrypoints, and nothing else in them.
+// Stand-ins for the official images of the history stores: the same versions and entrypoints, and nothing else.
 import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import path from 'node:path';

@@ -4,7 +4,7 @@ export function numbered(count: number): string[] {
   return Array.from({ length: count }, (_, i) => `line ${i + 1}\n`);
 }
 
-/** In order and without repeats, by the rule for readers. */
+/** Sorts stored lines and drops their repeats, keeping the longest of each, as readers do. */
 export function distinctLines(lines: readonly StoredLine[]): StoredLine[] {
   const longestLast = lines.toSorted((a, b) => a._msg.length - b._msg.length);
   const byPlace = new Map(

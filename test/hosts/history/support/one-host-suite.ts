@@ -15,7 +15,7 @@ describe('history on one host', () => {
   const processOf = (program: string) =>
     [...processesOn(host).values()].find(({ name }) => name.startsWith(program))!;
 
-  /** With a token from the gateway's own variables, for inserts and reads alike. */
+  /** Returns a client of a store. It uses one token, taken from the gateway's variables, for both inserts and reads. */
   async function client(token: 'READ' | 'INSERT' | 'NO', kind: StoreKind = 'logs'): Promise<HistoryStore> {
     const { directory } = processOf('vmauth');
     const [, value] =

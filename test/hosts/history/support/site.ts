@@ -5,7 +5,7 @@ import { eventually } from '../../../support/eventually.js';
 import { tempDirectory } from '../../../support/temp-directory.js';
 import { serveStoreImages } from './images.js';
 
-/** Prints `line 1`, `line 2` and so on, and counts them in the file `count`. */
+/** A command that prints `line 1`, `line 2` and so on, and counts the lines in the file `count`. */
 export const COUNTER = 'i=0; while :; do i=$((i+1)); echo line $i; echo >> count; sleep 0.5; done';
 
 export function until<T>(what: string, condition: () => Promise<T | false | undefined>): Promise<T> {
@@ -14,7 +14,7 @@ export function until<T>(what: string, condition: () => Promise<T | false | unde
 
 /** Hosts of `tepui init` and `tepui join`, whose docker.io has the stores' images. */
 export class HistorySite extends Site {
-  /** As `CODE SUBJECT`. */
+  /** Returns the doctor's findings about history, each as `CODE SUBJECT`. */
   async historyFindings(): Promise<string[]> {
     const all = await findings(this.operator);
     return all.flatMap(({ code, subject }) =>
@@ -22,7 +22,7 @@ export class HistorySite extends Site {
     );
   }
 
-  /** The lines of a `COUNTER`, as a user finds them. */
+  /** Returns the lines of a `COUNTER` service, as `tepui logs` finds them. */
   async countedLines(service: string): Promise<string[]> {
     return (await this.tepui('logs', service, '--since', '1h', '--grep', 'line')).match(/line \d+\n/g) ?? [];
   }

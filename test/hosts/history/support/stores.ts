@@ -26,7 +26,7 @@ export class TestStore {
     return store;
   }
 
-  /** Also after `kill`, with the same data and port. */
+  /** Starts the store. After `kill`, it starts again with the same data and port. */
   async start(...flags: string[]): Promise<void> {
     const { kind, host } = this.client;
     this.program = new Program(storeProgram(`victoria-${kind}`), [
@@ -44,7 +44,7 @@ export class TestStore {
     await this.program.whenEnded;
   }
 
-  /** Makes what it has received visible to queries. */
+  /** Makes all that the store has received visible to queries. */
   async flush(): Promise<void> {
     await this.client.read('/internal/force_flush', {});
   }
@@ -69,7 +69,7 @@ export async function queryLines(store: HistoryStore, query: string): Promise<St
     .map((line) => JSON.parse(line) as StoredLine);
 }
 
-/** Stores that a cluster uses as its outside servers. */
+/** Test stores that a cluster uses as external history servers. */
 export class HistoryStores {
   readonly logs: TestStore[] = [];
   readonly metrics: TestStore[] = [];
@@ -83,7 +83,7 @@ export class HistoryStores {
     return stores;
   }
 
-  /** Masters and agents learn of them a moment later. */
+  /** Configures a cluster to use these stores. Its masters and agents learn of them a moment later. */
   async attach(admin: Operator): Promise<void> {
     const [logs, metrics] = [this.logs, this.metrics].map((list) => list.map(({ url }) => ({ url })));
     const value = Buffer.from(JSON.stringify({ logs, metrics }));

@@ -4,7 +4,7 @@ import type { DaemonHost } from '../../../../chaos/hosts/server.js';
 import { numbered } from './lines.js';
 import { COUNTER, until, useHistorySite } from './site.js';
 
-/** A `COUNTER` writes at most so many lines in 5 s. */
+/** The most lines that a `COUNTER` writes in 5 s. */
 const LAST_LINES = 10;
 
 describe('history on three hosts', () => {
@@ -19,7 +19,7 @@ describe('history on three hosts', () => {
   let storeHosts: DaemonHost[];
   let lostCount: number;
 
-  /** At least `count` lines, each once and in order. */
+  /** Asserts that a host's counter has at least `count` lines, each once and in order. */
   async function assertLines(host: DaemonHost, count: number): Promise<void> {
     await until(`${counterOn(host)} has ${count} lines`, async () => {
       const lines = await site.countedLines(counterOn(host));

@@ -23,7 +23,7 @@ note('start');
 const journal = fs.openSync(JOURNAL, 'a');
 let count = fs.readFileSync(JOURNAL, 'utf8').split('\n').length - 1;
 
-/** False if the disk is full. */
+/** Appends an entry to the journal and syncs it. Returns false if the disk is full. */
 function append(entry: string): boolean {
   const { size } = fs.fstatSync(journal);
   try {
@@ -46,7 +46,7 @@ createServer((request, response) => {
   );
 }).listen(Number(process.env['PORT_HTTP']));
 
-// It goes on writing for some seconds, and then for as long as the file `hold` exists.
+// After SIGTERM, the service goes on writing for some seconds, and then for as long as the file `hold` exists.
 process.once('SIGTERM', () => {
   process.on('SIGTERM', () => undefined);
   note('stopping');

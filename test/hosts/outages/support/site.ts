@@ -9,7 +9,7 @@ import { DaemonHost } from '../../../../chaos/hosts/server.js';
 
 export const AGENT_DISK_MIB = 256;
 
-/** Three hosts with a master and an agent each, and a spare. `control` has the balancer. */
+/** Three hosts with a master and an agent each, and a spare host. The host `control` runs the load balancer. */
 export class OutageSite extends NetworkSite {
   readonly spare: DaemonHost = new DaemonHost('host4', 4, this.dir);
   readonly balancer: string = `${this.control.address}:8080`;
@@ -35,7 +35,7 @@ export class OutageSite extends NetworkSite {
     startTepui(this.control, 'lb', ['lb', '--listen', this.balancer]);
   }
 
-  /** A small file system of its own. */
+  /** Returns the agent's data directory, which is a small file system of its own. */
   agentDir(host: DaemonHost): string {
     return path.join(host.dir, 'agent');
   }
@@ -75,7 +75,7 @@ export class OutageSite extends NetworkSite {
     });
   }
 
-  /** With `keepLogs`, the directory stays, with a copy of each agent's log. */
+  /** Stops the site. With `keepLogs`, its directory stays, with a copy of each agent's log. */
   override async close(keepLogs: boolean): Promise<void> {
     await this.stop();
     for (const disk of this.disks) {

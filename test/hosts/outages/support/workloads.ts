@@ -14,7 +14,7 @@ const REQUEST_INTERVAL_MS = 100;
 
 const program = (name: string): string[] => [process.execPath, fileURLToPath(new URL(name, import.meta.url))];
 
-/** The body of an answer with status 200, over a new connection. With `body`, it is a POST. */
+/** Sends a request on a new connection, and returns the body if the status is 200. With `body`, it is a POST. */
 export function ask(address: string, route: string, body?: string): Promise<string> {
   const options = { method: body ? 'POST' : 'GET', agent: false, signal: AbortSignal.timeout(TIMEOUT_MS) };
   return new Promise((resolve, reject) => {
@@ -68,7 +68,7 @@ export class Workloads {
       kind: 'job',
       name: 'cron',
       schedule: '*/5 * * * * *',
-      // Whichever time the masters believe to be outstanding is run.
+      // Run every time that the masters believe to be outstanding, so that a time that they repeat shows up.
       missed: 'all',
       overlap: 'allow',
       command: `echo "$TEPUI_JOB_DUE" >> ${this.shared}/cron`,
@@ -77,7 +77,7 @@ export class Workloads {
     await this.site.cli(`apply -f ${file}`);
   }
 
-  /** Begins once the balancer has both routes. */
+  /** Starts the clients once the load balancer has both routes. */
   async startClients(): Promise<void> {
     await until('the balancer has its routes', async () => {
       await ask(this.site.balancer, '/');
@@ -92,13 +92,13 @@ export class Workloads {
     await Promise.all(this.clients);
   }
 
-  /** While it is held, a counter that got SIGTERM goes on writing. */
+  /** Holds or releases the counter. While it is held, a counter that got SIGTERM goes on writing. */
   holdCounter(isHeld: boolean): void {
     if (isHeld) fs.writeFileSync(path.join(this.shared, 'hold'), '');
     else fs.rmSync(path.join(this.shared, 'hold'));
   }
 
-  /** What the counter's processes noted: `start`, `stopping` or `second-writer`, and the task's id. */
+  /** Returns the events of the counter's processes: `start`, `stopping` or `second-writer`, each with the task's id. */
   writers(): string[] {
     return this.lines('writers');
   }
@@ -128,7 +128,7 @@ export class Workloads {
     );
   }
 
-  /** Waits until all three make progress, and checks everything that has happened so far. */
+  /** Waits until all three workloads make progress, and checks everything that has happened so far. */
   async verify(): Promise<void> {
     await Promise.all([this.untilPagesAreServed(), this.untilCounterCounts(), this.untilCronRuns()]);
     const seconds = this.writers().filter((line) => line.startsWith('second-writer'));
@@ -158,7 +158,7 @@ export class Workloads {
     }
   }
 
-  /** An increment may fail, since the counter has one instance. */
+  /** Increments the counter, and records the answer. A failure is allowed, since the counter has only one instance. */
   private async increment(): Promise<void> {
     const entry = randomUUID();
     const count = await ask(this.site.balancer, '/counter', entry).catch(() => null);

@@ -1,4 +1,4 @@
-// Run by ../stack.test.ts. Who may connect to whom, and which names they resolve.
+// Tests who may connect to whom in the cluster network, and which names they resolve. ../stack.test.ts runs it.
 import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import path from 'node:path';
@@ -9,7 +9,7 @@ import type { DaemonHost } from '../../../../chaos/hosts/server.js';
 import { NetworkSite, until } from '../../../support/network-site.js';
 import { TRACES } from '../../root/network/traces.js';
 
-/** This process, as the hosts see it. */
+/** The address at which the hosts reach the test's own process. */
 const UPSTREAM = '10.49.0.254';
 const [OPEN, CLOSED] = ['open', 'closed'];
 
@@ -17,7 +17,7 @@ describe('access and names in the cluster network', () => {
   const site = new NetworkSite();
   const [one, two, three] = site.hosts;
   const www = path.join(site.dir, 'www');
-  /** Where each task leaves the address of its web server. */
+  /** The directory in which each task writes the address of its web server. */
   const servers = path.join(site.dir, 'servers');
   const resolvers: DnsServer[] = [];
   let nextPort = 31_500;
@@ -45,7 +45,10 @@ describe('access and names in the cluster network', () => {
   const serverOf = (name: string): string =>
     fs.readFileSync(path.join(servers, name.replace('/', '-')), 'utf8').trim();
 
-  /** The output of a script that a child of the task's process runs. A host is always admitted. */
+  /**
+   * Runs a script inside a task, as CGI of its web server, and returns the output. It calls from a host, which is
+   * always admitted.
+   */
   async function inside(name: string, script: string): Promise<string> {
     const file = `cgi-bin/${scripts++}`;
     fs.writeFileSync(path.join(www, file), `#!/bin/bash\necho\n{ ${script}\n} 2>&1\n`, { mode: 0o755 });
@@ -57,7 +60,7 @@ describe('access and names in the cluster network', () => {
     return Promise.all(targets.map((to) => inside(client, `${curl} ${to} && echo open || echo closed`)));
   }
 
-  /** For a change that has yet to reach the agents. */
+  /** Waits until `reach` gives the expected results, for a change that has yet to reach the agents. */
   async function untilReach(client: string, targets: string[], expected: string[]): Promise<void> {
     await until(`${client} finds ${targets.join()} ${expected.join()}`, async () => {
       assert.deepEqual(await reach(client, ...targets), expected);
@@ -85,7 +88,7 @@ describe('access and names in the cluster network', () => {
     const failing = await startResolver(() => assert.fail('it answers SERVFAIL'));
     const forwarders = [failing, await startResolver(() => [{ host: '192.0.2.7' }])];
     await site.setUp({ agent: [`dns.forwarders=${JSON.stringify(forwarders)}`] });
-    // Before anything uses the network.
+    // Start this task before anything uses the cluster network.
     await site.apply(onHost('blog/early', one));
     await site.apply(DB, service('shop/web', one), service('blog/web', one));
     await site.apply(onHost('shop/tool', one), onHost('blog/tool', two));

@@ -18,12 +18,12 @@ import { FLOATING } from '../../entry/support/addresses.js';
 import { tempDirectory } from '../../../support/temp-directory.js';
 
 const SECONDS = Number(process.env['BUSY_SECONDS']);
-/** Without CAP_SYS_RESOURCE, a process can lower its score only to 0. */
+/** The OOM score that the test gives itself. Without CAP_SYS_RESOURCE, a process can lower its score only to 0. */
 const RAISED_SCORE = 500;
 const SPARE_BYTES = 512 * 2 ** 20;
 const REQUEST_PAUSE_MS = 100;
 const REQUEST_LIMIT_MS = 5000;
-/** Takes 100 MB a second. It ends at 3 GB, should no limit hold. */
+/** A command that leaks 100 MB a second. It ends at 3 GB, in case no limit stops it. */
 const LEAK = 'for i in $(seq 300); do head -c 10M /dev/zero; sleep 0.1; done | tail';
 const BALANCER = ['tepui lb', 'haproxy', 'keepalived'];
 const mounts = readFileSync('/proc/self/mountinfo', 'utf8');
@@ -33,7 +33,7 @@ const [WEIGHT, WEIGHT_OF_CPU] = cpu.version === 1 ? ['cpu.shares', 1024] : ['cpu
 function web(image: string, text: string): object {
   const command = ['/bin/sh', '-c', `echo ${text} > /index.html; exec /bin/httpd -f -p 80 -h /`];
   const ports = [{ name: 'http', containerPort: 80, lb: { hosts: ['web.test'] } }];
-  // A command runs with its task's small share of the CPU.
+  // Use a command check, since that runs with its task's small share of the CPU.
   const health = { command: '/bin/wget -q -O /dev/null http://127.0.0.1/', interval: 5, timeout: 5 };
   return {
     name: 'web',
@@ -77,7 +77,7 @@ function lackingPrecedence(processes: readonly HostProcess[]): string[] {
     .map(({ name }) => name);
 }
 
-/** Resolves with the status and the body, or with the error. Each request has a new connection. */
+/** Sends a request on a new connection, and resolves with the status and the body, or with the error. */
 function request(host: string): Promise<string> {
   const options = {
     host,
@@ -94,7 +94,7 @@ function request(host: string): Promise<string> {
 
 describe('three hosts with load balancers, a floating address and a volume with automatic failover', () => {
   const directory = tempDirectory();
-  // What `init --host` and `join host` set.
+  // The isolation that `init --host` and `join host` configure.
   const agentFlags = ['--set', 'isolation={enforce: true, cpuQuota: false}'];
   const site = new Site(directory.path, new AbortController().signal, { agentFlags });
   const [first] = site.hosts as [DaemonHost];
@@ -104,7 +104,7 @@ describe('three hosts with load balancers, a floating address and a volume with 
       ?.copies;
   const runs = async (name: string): Promise<string[]> =>
     (await site.instances(name)).map(({ id, restarts }) => `${id} with ${restarts} restarts`);
-  /** Each load balancer logs every change of its role. */
+  /** Returns each load balancer's log lines about the floating address, one for every change of its role. */
   const addressHistory = (): string[][] =>
     site.hosts.map((host) =>
       readFileSync(`${named(host, 'tepui lb')[0]!.directory}/cwd/stderr`, 'utf8').match(
@@ -245,7 +245,8 @@ describe('three hosts with load balancers, a floating address and a volume with 
         await delay(REQUEST_PAUSE_MS);
       }
     });
-    // The limit of the box stands for the hosts' memory, so the kernel chooses its victim among all their processes.
+    // The memory limit of the test's cgroup stands for the hosts' memory, so the OOM killer chooses among all their
+    // processes.
     const [used, limit] =
       memory.version === 1
         ? ['memory.usage_in_bytes', 'memory.limit_in_bytes']

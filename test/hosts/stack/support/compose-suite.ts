@@ -20,7 +20,10 @@ describe('Compose projects on three hosts', () => {
   let login: api.RegistryLogin;
   let hasFailed = false;
 
-  /** Its output, which never has the registry's password. */
+  /**
+   * Runs a `tepui` command and returns its output. It asserts the exit code, and that the registry's password is not
+   * shown.
+   */
   async function tepui(line: string, expected = 0): Promise<string> {
     const { code, stdout, stderr } = await startTepui(control, 'command', line.split(' ')).whenEnded;
     const output = stdout + stderr;
@@ -44,7 +47,7 @@ describe('Compose projects on three hosts', () => {
     fs.writeFileSync(fileOf(project), text.replace(from, to));
   }
 
-  /** The services of a project whose instances are others after the action, or were restarted. */
+  /** Runs the action, and returns the project's services whose instances it has replaced or restarted. */
   async function rolledBy(project: string, action: () => Promise<unknown>): Promise<string[]> {
     const runs = async () => {
       const { items } = await site.operator.services.list({ prefix: `${project}/`, details: true });
@@ -63,7 +66,7 @@ describe('Compose projects on three hosts', () => {
     return [...(await runs())].flatMap(([name, now]) => (before.get(name) === now ? [] : name));
   }
 
-  /** Runs `check` at once, and again under the next leader. Then the master returns. */
+  /** Kills the leader, and runs `check` at once and again under the next leader. Then it restarts the killed master. */
   async function killLeader(check: () => Promise<unknown>): Promise<void> {
     const { leader, members } = await site.operator.status();
     const host = site.masterHosts.find(({ address }) =>
@@ -92,7 +95,7 @@ describe('Compose projects on three hosts', () => {
     return apply(project);
   }
 
-  /** With skopeo, which checks the certificate as any other tool would. */
+  /** Pushes the images with skopeo, which checks the registry's certificate as any other tool would. */
   async function pushImages(): Promise<void> {
     const { address, ca, username, password } = login;
     fs.mkdirSync(inSite('certs'));

@@ -60,7 +60,7 @@ describe(`a Compose project that release ${OLD_VERSION} deployed`, () => {
     return stdout;
   }
 
-  /** The ids of the services' instances, with the start times of their processes. */
+  /** Returns the ids of the services' instances, with the start times of their processes. */
   async function containers(): Promise<string[]> {
     const found: string[] = [];
     for (const name of ['shop/plain', 'shop/borrower', 'shop/published', 'shop/tuned']) {
@@ -115,7 +115,7 @@ describe(`a Compose project that release ${OLD_VERSION} deployed`, () => {
   });
 
   it('keeps its containers through the upgrade', async () => {
-    // `stop` would also end the agent's task supervisor.
+    // Only signal the agent, since closing its lifeline would also end its task supervisor.
     cluster.signal('a1', 'SIGTERM');
     await cluster.processes.get('a1')!.whenEnded;
     cluster.start('agent', 'a1');

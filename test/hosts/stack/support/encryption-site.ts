@@ -9,7 +9,7 @@ import type { DaemonHost } from '../../../../chaos/hosts/server.js';
 import { NetworkSite, startTepui, until } from '../../../support/network-site.js';
 
 export const MARKER = 'confidential-marker';
-/** It fills many packets, so it arrives only if the MTUs are right. */
+/** The page that the servers send. It fills many packets, so it arrives only if the MTUs are right. */
 export const PAGE: string = MARKER.repeat(3000);
 const END_OF_CAPTURE = 'end-of-capture';
 
@@ -20,7 +20,10 @@ export class EncryptionSite extends NetworkSite {
     await host.sh('for one in /proc/sys/net/ipv4/conf/*/rp_filter; do echo 1 > $one; done');
   }
 
-  /** A service that serves `PAGE` on that port of the host. Its container port is SSH's, which bypasses the tunnel only for hosts. */
+  /**
+   * Returns a service that serves `PAGE` on `hostPort`. Its container port is SSH's, to show that only hosts' SSH
+   * bypasses the tunnel.
+   */
   server(name: string, host: DaemonHost, network: string, hostPort: number): object {
     const www = path.join(this.dir, 'www');
     fs.mkdirSync(www, { recursive: true });
@@ -35,7 +38,7 @@ export class EncryptionSite extends NetworkSite {
     };
   }
 
-  /** One for each start of the service's instance. */
+  /** Returns one pid for each start of the service's instance. */
   pids(name: string): string[] {
     return fs
       .readFileSync(path.join(this.dir, `${name}.pid`), 'utf8')
@@ -77,7 +80,7 @@ export class EncryptionSite extends NetworkSite {
     });
   }
 
-  /** What a command of the operator prints, whether or not it succeeds. */
+  /** Runs a `tepui` command, and returns its output whether or not it succeeds. */
   async output(line: string): Promise<string> {
     const { stdout, stderr } = await startTepui(this.control, 'command', line.split(' ')).whenEnded;
     return stdout + stderr;

@@ -25,7 +25,7 @@ describe('encryption between hosts', () => {
     for (const path of paths) await untilFetched(one, ...path);
   }
 
-  /** A datagram needs no handshake, so it would leak even if the other host refused it. */
+  /** Sends the marker by UDP. A datagram needs no handshake, so it would leak even if the other host refused it. */
   const sendDatagram = (to: DaemonHost): Promise<string> =>
     one.sh(`bash --norc -c 'echo ${MARKER} > /dev/udp/${to.address}/31009' || :`);
 
@@ -118,7 +118,7 @@ describe('encryption between hosts', () => {
         nft 'add rule ip seen arrivals ip saddr ${one.address} th sport != { 5060, 5090 } counter'`);
       await Promise.all([sendDatagram(two), ...paths.map((path) => site.fetches(one, ...path))]);
       assert.match(await two.sh('nft list table ip seen'), /packets 0 /);
-      // The master is on the first host.
+      // The agent still reaches its master, which is on the first host.
       await site.cli('exec direct -- true');
     });
     await site.untilState(one, 'encrypted');

@@ -34,12 +34,12 @@ describe('the cluster network on three hosts', () => {
     });
   }
 
-  /** In the network namespace of the host's one instance. */
+  /** Runs a script in the network namespace of the host's only instance. */
   function inside(host: DaemonHost, script: string): Promise<string> {
     return host.sh(`nsenter --net=$(grep -o '[^ ]*/containers/[^ ]*/net ' /proc/self/mounts) ${script}`);
   }
 
-  /** The source address that the instance on `to` sees. */
+  /** Returns the source address that the instance on `to` sees in a request from the instance on `from`. */
   async function seenBy(to: DaemonHost, from: DaemonHost): Promise<string> {
     return inside(from, `${CURL} http://${await addressOn(to)}/cgi-bin/who`);
   }
@@ -83,7 +83,7 @@ describe('the cluster network on three hosts', () => {
 
   it('keeps instances off an agent whose host overlaps the range, says why, and takes it in once that is fixed', async () => {
     await three.sh('ip route add 10.208.7.0/24 dev eth0');
-    // As on a host with Docker.
+    // Drop forwarded packets by default, as on a host with Docker.
     await two.sh('iptables -P FORWARD DROP');
     await site.apply({ ...web, instances: 2, constraints: ['hostname UNIQUE'] });
     await finding(
@@ -168,7 +168,7 @@ describe('the cluster network on three hosts', () => {
   });
 
   it("restores its rules after a firewall's reload", async () => {
-    // nft lists tables in the order of their creation, and the resolver restores its table before the agent does.
+    // Sort the tables, since nft lists them in the order of their creation, and the resolver restores its table first.
     const rules = 'nft list tables | grep tepui | sort; iptables -S | grep tepui | sort';
     const before = await three.sh(rules);
     await three.sh('nft flush ruleset');

@@ -7,7 +7,7 @@ import { debianPackages } from '../../../support/debian-packages.js';
 export const IMAGES = ['nginx', 'app', 'postgres', 'redis'] as const;
 
 const PG = '/usr/lib/postgresql/15';
-/** Unpacked and not installed, since that would start servers on this host. */
+/** The packages that are only unpacked, since installing them would start servers on this host. */
 const SERVERS = ['nginx', 'postgresql-15', 'postgresql-client-15', 'redis-tools', 'docker.io'];
 const LIBRARIES = [
   'libpq5',
@@ -23,7 +23,7 @@ const LIBRARIES = [
   'libatomic1',
 ];
 
-/** It resolves `app` once, and repeats no request. */
+/** With this configuration, nginx resolves `app` once, and repeats no request. */
 const NGINX_CONF = `daemon off; user app; error_log stderr; pid /tmp/pid;
 events {}
 http {
@@ -48,7 +48,10 @@ fi
 exec postgres -h '*' -k /tmp -c jit=off
 `;
 
-/** As the official image starts: as root, which prepares the volume and reads the password's file. */
+/**
+ * A script that starts PostgreSQL as the official image does: as root, which prepares the volume and reads the
+ * password.
+ */
 const START_WITH_PASSWORD = `#!/bin/sh -e
 export PGDATA=/var/lib/postgresql/data PATH=${PG}/bin:/bin
 chown postgres $PGDATA
@@ -122,7 +125,7 @@ function build(dir: string): void {
   fs.renameSync(registry.at('/usr/bin/docker-registry'), registry.at('/bin/registry'));
   registry.pack(layout, []);
 
-  // Docker's client without its engine, beside the layout.
+  // Put Docker's client, without its engine, beside the layout.
   fs.cpSync(path.join(debian, 'usr/bin/docker'), path.join(dir, 'bin/docker'));
   fs.rmSync(debian, { recursive: true });
 }

@@ -1,5 +1,5 @@
-// Processes of 0.5.0 outlive their files here, so a path that they hold must work in this build too.
-// Each test goes on from the one before it.
+// Upgrades the files under running processes of 0.5.0, so every path that those use must work in this build too. Each
+// test goes on from the one before it.
 import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import path from 'node:path';
@@ -41,7 +41,7 @@ async function standbyOf(host: DaemonHost): Promise<number> {
   return Number(await host.sh("grep -lszx 'tepui-standb[y]' /proc/[0-9]*/cmdline | cut -d/ -f3"));
 }
 
-/** Everything on a host that exists only for tasks. */
+/** Lists everything on a host that exists only for tasks: network objects, bundles, leases, cgroups and processes. */
 async function tracesOn(host: DaemonHost): Promise<string[]> {
   const listed = await host.sh(`
     ${TRACES}
@@ -74,7 +74,7 @@ describe('a cluster of 0.5.0 with containers, a volume with copies and a gang', 
   const install = (host: DaemonHost, files: 'old' | 'new'): void =>
     installPackageFiles(inDirectory(files), `${host.dir}-opt/tepui`);
 
-  /** As the package does once its files are in place. */
+  /** Restarts a host's master and agent, as the Debian package does once its files are in place. */
   async function restartDaemons(host: DaemonHost, isAgentStopped = false): Promise<void> {
     await host.stop('master', 'SIGTERM');
     if (!isAgentStopped) await host.stop('agent', 'SIGTERM');

@@ -9,7 +9,7 @@ const PAUSE_MS = 250;
 
 /** Clients that send one request after another, each on a new connection, and repeat none. */
 export class Load {
-  /** The instance that gave each good answer. */
+  /** The id of the instance that gave each successful answer. */
   readonly answers: string[] = [];
   private readonly failures: string[] = [];
   private readonly clients: Promise<void>[] = [];
@@ -19,7 +19,7 @@ export class Load {
     for (let i = 0; i < CLIENTS; i++) this.clients.push(this.run(url));
   }
 
-  /** Waits for more answers, and returns who gave them. Fails if any request has ever failed. */
+  /** Waits for `count` more answers, and returns the instances that gave them. Fails if any request has ever failed. */
   async next(count: number): Promise<string[]> {
     const from = this.answers.length;
     await until(

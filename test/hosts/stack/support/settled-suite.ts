@@ -11,7 +11,10 @@ import { eventually } from '../../../support/eventually.js';
 import { tempDirectory } from '../../../support/temp-directory.js';
 
 const CONTAINERS = 30;
-/** Checks are 10 s apart, so this covers four rounds of the doctor, and whatever runs once a minute. */
+/**
+ * The rounds of checks to observe. They are 10 s apart, so this covers four rounds of the doctor, and whatever runs
+ * once a minute.
+ */
 const CHECK_ROUNDS = 8;
 const HOST_CHECK = '/bin/echo';
 

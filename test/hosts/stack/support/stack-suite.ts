@@ -1,4 +1,4 @@
-// Run by ../stack.test.ts.
+// Tests nginx, an application and PostgreSQL together in the cluster network. ../stack.test.ts runs it.
 import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
 import path from 'node:path';
@@ -37,7 +37,7 @@ const APP = service('shop/app', 'app', null, {
   update: { maxSurgeCount: 3 },
 });
 const NGINX = service('shop/nginx', 'nginx', 'host1', listensOn(80, { hostPort: PUBLISHED_PORT }));
-/** It declares no port. */
+/** A service of another role, which declares no port. */
 const REPORTS = service('reports/tool', 'app', 'host1', { update: { stableFor: 0.1 } });
 
 describe('a stack in the cluster network', () => {
@@ -49,7 +49,7 @@ describe('a stack in the cluster network', () => {
   const instancesOf = async (name: string) => (await site.operator.services.get(name)).instances;
   const readyApps = async () => (await instancesOf('shop/app')).flatMap((one) => (one.ready ? one.id : []));
 
-  /** The output of a script in an instance, also if it fails. */
+  /** Runs a script in an instance, and returns its output even if it fails. */
   async function inside(name: string, script: string): Promise<string> {
     const words = ['exec', name, '--', 'sh', '-c', `(${script}) 2>&1; true`];
     const { code, stdout, stderr } = await startTepui(site.control, 'command', words).whenEnded;
@@ -57,7 +57,7 @@ describe('a stack in the cluster network', () => {
     return stdout.trim();
   }
 
-  /** Each host has the registry on its own loopback. They share its files. */
+  /** Starts a registry on each host's loopback, and pushes the images. The registries share their files. */
   async function startRegistries(): Promise<void> {
     const config = path.join(site.dir, 'registry.yml');
     const storage = { filesystem: { rootdirectory: path.join(site.dir, 'registry') } };
@@ -175,7 +175,8 @@ describe('a stack in the cluster network', () => {
     for (let n = 0; n < idle.length; n += 250) await site.apply(...idle.slice(n, n + 250));
     await site.apply({ ...REPORTS, drainDelay: 10 });
     const address = await inside('reports/tool', 'resolve-musl tool');
-    // The instance runs on, so only a change of the map refuses this.
+    // The instance keeps running through its drain delay, so only a change of the agent's rules refuses this
+    // connection.
     const watch = `busybox nc ${address} 8080 </dev/null >&2 && echo open || echo refused`;
     assert.equal(await host1.sh(watch), 'open');
     const refused = host1.sh(`until [ "$(${watch})" = refused ]; do sleep 0.02; done`);

@@ -21,7 +21,7 @@ describe(`a cluster of ${OLD_VERSION} with checked containers, load balancers, a
     );
   const inStore = (line: string) => site.tepui('exec', 'shop/store', '--', '/bin/sh', '-c', line);
 
-  /** Without the children that a server has forked for a request. */
+  /** Returns the pids of a program on each host, without the children that a server has forked for a request. */
   const pidsOf = (wanted: string): number[][] =>
     site.hosts.map((host) => {
       const all = processesOn(host);
@@ -68,7 +68,7 @@ describe(`a cluster of ${OLD_VERSION} with checked containers, load balancers, a
   });
 
   it(`goes on checking a container that ${OLD_VERSION} started, and restarts it after a crash`, async () => {
-    // Three crashes would fail a version that is still watched.
+    // Wait for the end of `watchFor`, during which three crashes would fail the version.
     await site.until(
       'the version has run well',
       async () => (await site.operator.services.versions('shop/web1'))[0]!.verdict === 'good',

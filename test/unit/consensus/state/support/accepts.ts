@@ -55,7 +55,7 @@ export function accept(tasks: readonly AcceptTask[], over: Partial<Accept> = {})
   };
 }
 
-/** The resources with a dynamic reservation for each of `roles`, the last one refining those before. */
+/** Returns the resources with a dynamic reservation for each of `roles`, each refining the one before. */
 export function reserved(text: string, ...roles: readonly string[]): MesosResource[] {
   const reservations = roles.map((role) => ({ type: 'DYNAMIC', role }) as const);
   return parseMesosResources(text).map((resource) => ({ ...resource, reservations }));

@@ -6,7 +6,7 @@ import { Generator } from './generator.js';
 /** The commands that masters propose within a session. */
 const CALLS =
   /^(tree-|framework-(subscribe|update|teardown|suppress|revive)|task-(kill|acknowledge)|accept|with-|records-|operation-|executor-shutdown)/;
-/** These would end the session, or change the command level. */
+/** Matches the commands that are left out, because they would end the session or change the command level. */
 const SKIPPED = /^(session-|member-|join-|alarm-|restore-)/;
 const TEXTS = [
   '',

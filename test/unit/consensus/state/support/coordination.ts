@@ -37,7 +37,7 @@ const ACLS: readonly (readonly AclEntry[])[] = [
 ];
 const MEMBER = 'm1@0000000000000001' as NodeId;
 
-/** Some command of a coordination session, at or below `path`. */
+/** Returns a random command of a ZooKeeper session, for a znode at or below `path`. */
 export function coordination(random: Random, stateMachine: StateMachine, path: string): PlainCommand {
   const view = stateMachine.coordination;
   const sessions = view.sessions();
@@ -48,7 +48,7 @@ export function coordination(random: Random, stateMachine: StateMachine, path: s
     member: MEMBER,
   };
   if (sessions.length < 3) {
-    // Half of them are no ids of sessions.
+    // About half of these random ids are not valid session ids.
     return { kind: 'coordination-open', session: randomHex(random, 8) as SessionId, ...arrival };
   }
   const session = pick(random, sessions);

@@ -51,7 +51,7 @@ export class Driver {
     this.stateMachine = stateMachine ?? new StateMachine({ ...DEFAULT_LIMITS, ...limits });
   }
 
-  /** Continues with another state machine that has applied the same entries as this one. */
+  /** Returns a driver that continues with another state machine, which has applied the same entries as this one. */
   after(stateMachine: StateMachine): Driver {
     const driver = new Driver({}, stateMachine);
     driver.index = this.index;
@@ -69,26 +69,26 @@ export class Driver {
     return applied;
   }
 
-  /** Results of the commands, refusals included. */
+  /** Applies the commands in one entry, and returns their results, including refusals. */
   run(...commands: readonly Command[]): readonly CommandResult[] {
     return this.apply(this.entry(...commands)).batches[0]!.results;
   }
 
-  /** Runs one command that must be done; returns what it answers. */
+  /** Runs one command, asserts that it succeeds, and returns its result. */
   done(command: Command): ResultValue {
     const result = this.run(command)[0]!;
     assert.ok(result.ok, `${command.kind} was refused: ${JSON.stringify(result)}`);
     return result.value;
   }
 
-  /** Runs one command that must be refused; returns the code. */
+  /** Runs one command, asserts that it is refused, and returns the error code. */
   refused(command: Command): ErrorCode {
     const result = this.run(command)[0]!;
     assert.ok(!result.ok, `${command.kind} was done`);
     return result.code;
   }
 
-  /** Whether the command changed anything. */
+  /** Runs one command that must succeed, and returns whether it changed anything. */
   changed(command: Command): boolean {
     const value = this.done(command);
     return value.kind !== 'effect' || value.changed;
@@ -109,7 +109,7 @@ export function uuid(n: number): Uint8Array {
   return id;
 }
 
-/** Resources as commands of version 1 carry them. */
+/** Returns resources in the form that commands of version 1 carry. */
 export function makeAmounts(
   cpuMilli: number,
   memoryBytes: number,
@@ -190,7 +190,7 @@ export function update(
   };
 }
 
-/** Returns a state machine with one agent and one framework, and the named tasks launched. */
+/** Returns a driver whose state has one agent, one framework, and the named tasks launched. */
 export function running(...ids: readonly string[]): Driver {
   const driver = new Driver();
   driver.done(agent());

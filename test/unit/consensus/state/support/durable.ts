@@ -10,7 +10,7 @@ function hex(bytes: Uint8Array): string {
   return Buffer.from(bytes).toString('hex');
 }
 
-/** What a state directory holds: the records of the last complete flush. */
+/** Stands for the state on disk, by holding the records of the last complete flush. */
 export class Durable {
   readonly records: Map<string, StateRecord> = new Map();
   meta: LoadMeta | null = null;
@@ -45,7 +45,7 @@ export class Durable {
     return stateMachine;
   }
 
-  /** Keys and values as text, for comparison. */
+  /** Returns the records' keys and values as text, for comparison. */
   contents(): Map<string, string> {
     const keys = [...this.records.keys()].sort();
     return new Map(keys.map((key) => [key, hex(this.records.get(key)!.value)]));

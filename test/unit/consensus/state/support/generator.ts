@@ -44,8 +44,8 @@ const AHEAD: readonly TaskStateCode[] = [
 ];
 
 /**
- * Draws commands that mostly make sense for the current state, some that do not, and some that were sent before. `term`
- * is that of the entries they go into.
+ * Draws random commands: mostly valid for the current state, some invalid, and some repeated. `term` is the term of the
+ * entries that they go into.
  */
 export class Generator {
   term = 1;
@@ -105,7 +105,7 @@ export class Generator {
       return { kind: 'sweep', ...sweep, limit: between(this.random, 1, 3), seed: this.uuid() };
     }
     const { alarm } = this.stateMachine;
-    // It stops nearly everything else: it does not stand for long.
+    // Clear an alarm soon, since it blocks nearly all other commands.
     if (alarm !== null && chance(this.random, 0.5)) return { kind: 'alarm-clear', index: alarm.index + 1 };
     if (chance(this.random, 0.25)) return coordination(this.random, this.stateMachine, this.somePath());
     const roll = below(this.random, 14);
@@ -201,7 +201,7 @@ export class Generator {
     return { kind: 'session-expire', session, usedRevision: usedRevision - below(this.random, 2) };
   }
 
-  /** Walks down from the root to some node. */
+  /** Returns the path of a random znode, by walking down from the root. */
   private somePath(): string {
     let path = '/';
     for (let depth = 0; depth < 5; depth++) {

@@ -21,7 +21,7 @@ export interface History {
   readonly stateMachine: StateMachine;
   readonly entries: readonly HistoryEntry[];
   readonly applied: readonly AppliedEntry[];
-  /** Commands that ran, and how many of them changed something. */
+  /** `attempts` counts the commands that ran, and `effects` those that changed something. */
   readonly attempts: number;
   readonly effects: number;
   readonly skipped: number;

@@ -29,7 +29,7 @@ import { resourcesOfAmounts } from '../../../../../lib/consensus/state/compat/sc
 import { operation, reserved, volume } from './accepts.js';
 import { bytes } from './driver.js';
 
-/** Turns about half of the drawn commands into what succeeds them at later command levels, so that both kinds mix. */
+/** Converts about half of the drawn commands to their successors at later command levels, so that old and new ones mix. */
 export function newerCommand(
   random: SeededRandom,
   stateMachine: StateMachine,
@@ -110,7 +110,7 @@ function acceptOf(
     ...launch,
     kind: 'accept',
     subscription: stateMachine.frameworks.get(frameworkId)?.subscription ?? 0,
-    // At times more than is free: apply must not rely on the offers.
+    // Sometimes offer more than is free, because apply must not rely on the offers.
     offered: remaining(
       agent?.resources ?? [],
       chance(random, 0.9) ? stateMachine.agents.allocated(agentId) : [],

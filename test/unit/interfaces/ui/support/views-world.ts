@@ -41,7 +41,10 @@ export class ViewsWorld extends ListenerWorld {
     await super.close();
   }
 
-  /** Launches `task-0`, `task-1`, … in the framework `many`, on agents `host-0`, `host-1`, … The result launches one more. */
+  /**
+   * Launches `task-0`, `task-1`, … in the framework `many`, on agents `host-0`, `host-1`, … Returns a function that
+   * launches one more.
+   */
   launchMany(count: number): (id: string) => void {
     const scalar = (name: string, value: number) => ({ name, type: 'SCALAR' as const, scalar: { value } });
     const resources = [scalar('cpus', 1000), scalar('mem', 1_000_000)];
@@ -59,7 +62,7 @@ export class ViewsWorld extends ListenerWorld {
     return (id) => this.launchMore(scheduler, agents.at(-1)!, id);
   }
 
-  /** A reply, or a body with `error`. */
+  /** Calls a method of the Views service over HTTP, and returns the reply, or a body with `error`. */
   async ask<Reply>(
     method: string,
     request: object = {},

@@ -45,7 +45,7 @@ import { World } from '../../../cluster/master/world.js';
 import { quiet } from '../../../../support/quiet.js';
 
 interface Launched {
-  /** Of the service or job. */
+  /** The name of the task's service or job. */
   readonly name: string;
   readonly agentId: string;
 }
@@ -54,17 +54,17 @@ interface Launched {
 export class AllocatedCluster {
   readonly world: World;
   readonly launches: Launched[] = [];
-  /** How a task ends soon after its start; null if it runs on. */
+  /** Decides how a task ends soon after its start. If it returns null, the task keeps running. */
   fate: (task: Launched) => 'FAILED' | 'FINISHED' | null = () => null;
-  /** How long after its launch, or its release, a task meets its fate. */
+  /** Decides how long a task lasts until its `fate`, from its launch or, in a gang, from its release at the barrier. */
   lastsMs: (task: Launched) => number = () => 50;
-  /** Starts each task that waits at the barrier. */
+  /** For each task of a gang that waits at the start barrier, the function that starts it. */
   private readonly held: Map<string, () => void> = new Map();
   private readonly view: OrchestratorView;
   private readonly random: SeededRandom;
   private readonly sequences: Map<string, number> = new Map();
 
-  /** `agents`: resources by agent id. */
+  /** `agents` has each agent's resources, by the agent's id. */
   constructor(agents: Readonly<Record<string, string>>, seed = 1) {
     this.world = new World({ seed, isMovedByFramework: isMovedByOrchestrator });
     this.random = new SeededRandom(seed);
@@ -112,7 +112,7 @@ export class AllocatedCluster {
     addAgent(this.world, id, resources, { attributes: texts }, protocol);
   }
 
-  /** In one commit. The command of each defaults to `work`. */
+  /** Applies the specs in one commit. The `command` of each defaults to `work`. */
   apply(...inputs: readonly object[]): void {
     const { mirror } = this;
     const situation = {
@@ -141,14 +141,14 @@ export class AllocatedCluster {
     return this.mirror.tasks().filter(({ id, terminal }) => !terminal && this.nameOf(id) === name);
   }
 
-  /** The agents of its live tasks, sorted. */
+  /** Returns the agents of a workload's live tasks, sorted. */
   agentsOf(name: string): string[] {
     return this.live(name)
       .map(({ agentId }) => agentId)
       .sort();
   }
 
-  /** The agents of all its tasks so far, in order. */
+  /** Returns the agents of all of a workload's tasks so far, in the order of their launch. */
   triesOf(name: string): string[] {
     return this.launches.filter((one) => one.name === name).map(({ agentId }) => agentId);
   }
@@ -173,7 +173,7 @@ export class AllocatedCluster {
     return key === undefined ? '' : splitOwner(key as `job/${string}`).name;
   }
 
-  /** The agents' part. */
+  /** Plays the agents, by answering launches and kills with status updates. */
   private play(event: StateEvent): void {
     if (event.kind !== 'task-launched' && event.kind !== 'kill-requested') return;
     if (event.frameworkId !== ORCHESTRATOR_ID) return;
@@ -231,7 +231,7 @@ export class AllocatedCluster {
     return { on: up.on, postMessage: down.postMessage, terminate: () => {} };
   }
 
-  /** Messages keep their order. */
+  /** Returns a message channel with random delays, in which messages keep their order. */
   private pipe(): {
     on: (event: string, listener: (message: never) => void) => void;
     postMessage: (message: unknown) => void;

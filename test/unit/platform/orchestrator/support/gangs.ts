@@ -7,7 +7,7 @@ export function agent(cpus: number): string {
   return `cpus:${cpus};mem:8192;ports:[31000-31099]`;
 }
 
-/** Agents of 4 CPUs. A task runs on, unless `lastsMs` names its job. */
+/** Returns a cluster of agents with 4 CPUs each. A task keeps running, unless `lastsMs` gives a time for its job. */
 export function clusterOf(agents: number, lastsMs: Readonly<Record<string, number>> = {}): AllocatedCluster {
   const ids = ['a', 'b', 'c', 'd', 'e'].slice(0, agents);
   const cluster = new AllocatedCluster(Object.fromEntries(ids.map((id) => [id, agent(4)])));
@@ -16,7 +16,7 @@ export function clusterOf(agents: number, lastsMs: Readonly<Record<string, numbe
   return cluster;
 }
 
-/** Each task needs one CPU. */
+/** Returns the spec of a job whose tasks need one CPU each. */
 export function job(name: string, count: number, keys: object = {}): object {
   return { kind: 'job', name, count, cpus: 1, mem: 32, ...keys };
 }

@@ -27,7 +27,7 @@ import { ModelLeader } from './model-leader.js';
 
 export interface ModelTask {
   facts: TaskFacts;
-  /** Its state on its agent while that is unreachable. */
+  /** The task's real state while its agent is unreachable, which the masters do not see. */
   hidden: TaskFacts | null;
   readonly info: Delegated<mesos.TaskInfo>;
   readonly env: Readonly<Record<string, string | undefined>>;
@@ -36,26 +36,26 @@ export interface ModelTask {
 }
 
 /**
- * The replicated state and the agents, in virtual time, with the real engine and core as their leader's orchestrator.
- * A task with `FAULT=crash` exits soon after its start, and one with `FAULT=sick` never passes its checks.
+ * A model of the replicated state and the agents in virtual time, which the real orchestrator drives. A task with
+ * `FAULT=crash` exits soon after its start, and one with `FAULT=sick` never passes its checks.
  */
 export class ModelCluster {
   readonly time: VirtualTime = new VirtualTime();
   readonly random: SeededRandom;
-  /** Never behind. */
+  /** A mirror of the state that is always current, unlike the leader's. */
   readonly truth: Mirror = new Mirror();
   readonly records: Map<string, { readonly version: number; readonly value: Uint8Array }> = new Map();
   readonly tasks: Map<string, ModelTask> = new Map();
   readonly agents: Map<string, EngineAgent> = new Map();
   readonly secrets: Set<string> = new Set();
   readonly secretVersions: Map<string, number> = new Map();
-  /** An agent is asked to rewrite a task's files, or to pull images. */
+  /** Called when an agent is asked to rewrite a task's files or to pull images. It returns the agent's answer. */
   rewrite: (call: api.RewriteCall) => TepuiError | 'busy' | void = () => {};
   /** Called after each change of the state. */
   observers: (() => void)[] = [];
   /** Called before the engine makes a launch. */
   onGrant: (service: string, grant: PlacementGrant) => void = () => {};
-  /** Without it, a warning of the engine fails the test. */
+  /** Receives the engine's warnings. If it is unset, a warning fails the test. */
   onWarning?: (fields: object, message: string) => void;
   /** While it is set, the allocator refuses every request with this reason. */
   refusal: string | null = null;
@@ -86,7 +86,7 @@ export class ModelCluster {
     this.publish({ agents: [[id, null]] });
   }
 
-  /** The allocator does not hear of this. */
+  /** Changes an agent's network state, without notifying the allocator. */
   setNetwork(id: string, network: NonNullable<EngineAgent['network']>): void {
     const agent = { ...this.agents.get(id)!, network };
     this.agents.set(id, agent);
@@ -107,13 +107,13 @@ export class ModelCluster {
     }
   }
 
-  /** The calls of the old leader's orchestrator that are under way still arrive. */
+  /** Replaces the leader. The calls that the old leader's orchestrator has already sent still arrive. */
   failOver(): void {
     this.leader.die();
     this.leader = new ModelLeader(this);
   }
 
-  /** As if a snapshot of this moment were restored. */
+  /** Simulates the restore of a snapshot of this moment. */
   restore(): void {
     this.historyStart = ++this.revision;
     this.publish({ historyStart: this.historyStart });
@@ -126,7 +126,7 @@ export class ModelCluster {
     this.publish({ secrets: [[name, this.revision]] });
   }
 
-  /** Makes a call of the API. */
+  /** Simulates a call of the API, by committing the writes that `writesOf` plans. */
   call(writesOf: (situation: ApplyContext) => readonly Write[]): void {
     const situation = {
       world: this.truth,

@@ -31,23 +31,23 @@ interface Held {
   epoch: number;
   primary: boolean;
   members: string[];
-  /** A primary's sequence counts the writes of its tasks. */
+  /** The newest snapshot. On a primary, `sequence` counts the writes of its tasks. */
   snapshot?: { epoch: number; sequence: number; atMs: number };
 }
 
-/** The agents' side of copy sets as copies.proto describes it, and the leader's calls to them. */
+/** A model of the agents' side of copy sets, as copies.proto describes it, and of the leader's calls to them. */
 export class ModelCopies {
-  /** The agent and the name of each volume whose files a dropped copy has left. */
+  /** The volumes whose files a dropped copy has left behind, each as `AGENT NAME`. */
   readonly unpacked: string[] = [];
-  /** By `AGENT SET`. */
+  /** What each agent has of each copy set, by the key `AGENT SET`. */
   readonly held: Map<string, Held> = new Map();
-  /** Gives the message with which an agent refuses a call. */
+  /** Returns the message with which an agent refuses a call, or false to accept the call. */
   refuse: (call: DueCall) => string | false = () => false;
-  /** Whether a call never arrives. */
+  /** Returns whether a call is lost on its way to the agent. */
   loses: (call: DueCall) => boolean = () => false;
-  /** False: only a flush copies anything. */
+  /** Whether primaries send snapshots continuously. If false, only a flush copies anything. */
   streams = true;
-  /** The agent whose disk takes no more snapshots. */
+  /** The id of an agent whose disk accepts no more snapshots, or empty. */
   broken = '';
   private readonly cluster: ModelCluster;
 

@@ -34,7 +34,7 @@ interface Offered {
   readonly resources: Resources;
 }
 
-/** One term: the master's side of the engine's ports, with delays on the way there and back. */
+/** A model of the leading master for one term. It implements the engine's ports, with delays in both directions. */
 export class ModelLeader {
   /** How often the core was stepped. */
   steps = 0;
@@ -42,7 +42,7 @@ export class ModelLeader {
   private readonly cluster: ModelCluster;
   private readonly timers: Timers;
   private readonly offers: Map<string, Offered> = new Map();
-  /** Agents for the next survey. Null: all. */
+  /** The agents to report in the next survey, or null for all. */
   private unsurveyed: Set<string> | null = null;
   private waiting: readonly string[] = [];
   private unsent: Changes[] = [];
@@ -104,7 +104,7 @@ export class ModelLeader {
     if (this.state === 'leading') this.deliver(() => this.engine.updated({ task_id: { value: id }, state }));
   }
 
-  /** The history of ended tasks is as short as it may be: it has none that was acknowledged. */
+  /** Starts the engine with the current state. It omits acknowledged tasks, which gives the shortest history allowed. */
   private start(): void {
     const { records, tasks, agents, historyStart } = this.cluster;
     const known = [...tasks.values()].filter(({ acknowledged }) => !acknowledged);
@@ -163,7 +163,7 @@ export class ModelLeader {
     };
   }
 
-  /** Calls arrive in their order, as on one stream. */
+  /** Runs a call on the master after a delay. Calls arrive in order, as on one stream. */
   private remote(action: () => TepuiError | void): Promise<void> {
     return new Promise((resolve, reject) =>
       this.cluster.time.after(8, () => {
@@ -240,7 +240,7 @@ export class ModelLeader {
     for (const [id, offer] of this.offers) if (offer.agentId === agentId) this.offers.delete(id);
   }
 
-  /** There is no quota, no other framework, and all roles are equal. */
+  /** Returns the allocator's survey of a cluster with no quota, no other framework, and equal roles. */
   private survey(waiting: readonly string[]): Survey {
     const { cluster } = this;
     const ids = [...(this.unsurveyed ?? cluster.agents.keys())];
@@ -279,7 +279,7 @@ export class ModelLeader {
     return { kind: 'granted', offerIds };
   }
 
-  /** `usage` is the whole service's, and is shared evenly between its tasks. */
+  /** Returns the statistics of an agent's containers. `usage` is the whole service's, and is shared evenly by its tasks. */
   private containers(agentId: string): Awaited<ReturnType<EnginePorts['containers']>> {
     const { usage, time } = this.cluster;
     const tasks = this.cluster.live();

@@ -23,7 +23,7 @@ export const WEB_SERVER: [string, ...string[]] = [
   }).listen(process.env.PORT, '127.0.0.1')`,
 ];
 
-/** The Orchestrator service of a cluster. */
+/** A client of a cluster's Orchestrator service. */
 export class ServiceClient {
   readonly operator: Operator;
 

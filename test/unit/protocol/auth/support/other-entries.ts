@@ -1,4 +1,4 @@
-// The routes and commands that every-change.test.ts does not run, by the reason. Routes whose action only reads need no entry.
+// The routes and commands that every-change.test.ts does not run, grouped by reason. Read-only routes need no entry.
 
 /** `entries('zk', 'ls get')` gives `zk ls` and `zk get`. */
 export function entries(prefix: string, names: string): string[] {

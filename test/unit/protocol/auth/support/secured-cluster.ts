@@ -20,10 +20,10 @@ export interface HttpRequest {
   readonly method?: string;
   readonly token?: string | undefined;
   readonly headers?: Readonly<Record<string, string>>;
-  /** An object is sent as JSON. */
+  /** The request's body. An object is sent as JSON. */
   readonly body?: object | string | undefined;
   readonly certificate?: Identity;
-  /** The index of the master. */
+  /** The index of the master to send the request to. */
   readonly at?: number;
 }
 
@@ -61,14 +61,17 @@ export class SecuredCluster extends LoopbackCluster {
     return new SecuredCluster(masters, await freePort(3 * masters));
   }
 
-  /** `more`: further keys of the configuration. Those under `auth` are added to the bootstrap token; `auth: null` leaves it out. */
+  /**
+   * Starts all masters with the further configuration keys in `more`. Its `auth` is added to the bootstrap token, and
+   * `auth: null` turns authentication off.
+   */
   async startMasters(
     more: { readonly auth?: object | null; readonly [key: string]: unknown } = {},
   ): Promise<void> {
     await Promise.all(this.grpc.map((_, i) => this.restart(i, more)));
   }
 
-  /** Resolves once the master is ready. */
+  /** Starts or restarts one master, and resolves once it is ready. */
   async restart(
     i: number,
     { auth = {}, ...more }: Parameters<SecuredCluster['startMasters']>[0] = {},
@@ -89,7 +92,7 @@ export class SecuredCluster extends LoopbackCluster {
       async () => process.hasEnded || (await this.request('/readyz', { at: i })).status === 200,
       TIMEOUT_MS,
       'a ready master',
-      // Each poll costs the starting master a TLS handshake.
+      // Poll slowly, because each poll costs the starting master a TLS handshake.
       200,
     );
     if (process.hasEnded) throw new Error(process.stderr);
@@ -130,14 +133,14 @@ export class SecuredCluster extends LoopbackCluster {
     return filesContaining(this.dataDir(id), text);
   }
 
-  /** Returns the file's path. */
+  /** Writes a file into the cluster's directory, and returns its path. */
   write(name: string, content: string | Buffer): string {
     const file = path.join(this.dir, name);
     writeFileSync(file, content);
     return file;
   }
 
-  /** Without a `role`, it is a client's. */
+  /** Issues a certificate for a master or an agent, or without `role` for a client. */
   certificateOf(name: string, role?: Role): Identity {
     const names = role === undefined ? [] : [`tepui://${role}/${name}`];
     return certificate(name, ['127.0.0.1', ...names], this.ca, 'test-ca');
@@ -147,7 +150,7 @@ export class SecuredCluster extends LoopbackCluster {
     return { addresses, tls: { ca: this.ca.cert.toString() }, token };
   }
 
-  /** It is closed with the cluster. */
+  /** Returns a client with this token. It is closed with the cluster. */
   operator(token: ConnectionOptions['token'], more: Partial<ConnectionOptions> = {}): Operator {
     return this.connect({ ...this.connection(token), timeoutMs: TIMEOUT_MS, ...more });
   }
@@ -178,7 +181,7 @@ export class SecuredCluster extends LoopbackCluster {
     });
   }
 
-  /** Resolves when the response begins. */
+  /** Sends an HTTPS request to a master, and resolves when the response begins. */
   async open(route: string, options: HttpRequest = {}): Promise<IncomingMessage> {
     const {
       body,

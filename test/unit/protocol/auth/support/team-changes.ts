@@ -11,7 +11,7 @@ export const ROLE = 'db';
 
 export interface Scene extends Actor {
   readonly cluster: TeamCluster;
-  /** The author of the objects. */
+  /** The principal that has created the objects. */
   readonly team: Actor;
 }
 
@@ -73,7 +73,7 @@ type Text = string | ((scene: Scene) => string | Promise<string>);
 const textOf = async (text: Text, scene: Scene): Promise<string> =>
   typeof text === 'string' ? text : text(scene);
 
-/** `routes` are those that the command calls. */
+/** Returns a change that runs a CLI command, which must succeed. `routes` are the API methods that the command calls. */
 function command(name: string, rest: Text, ...routes: string[]): Change {
   return {
     covers: [`tepui ${name}`, ...routes],
@@ -81,7 +81,10 @@ function command(name: string, rest: Text, ...routes: string[]): Change {
   };
 }
 
-/** To succeed it needs restic, btrfs, a lost agent or a long copy. See test/hosts/backups/team-recoveries.test.ts. */
+/**
+ * Returns a change whose command must fail with `error`, since it needs restic, btrfs, a lost agent or a long copy. See
+ * test/hosts/backups/team-recoveries.test.ts.
+ */
 function refused(name: string, rest: string, error: RegExp, ...routes: string[]): Change {
   return {
     covers: [`tepui ${name}`, ...routes],
@@ -89,7 +92,7 @@ function refused(name: string, rest: string, error: RegExp, ...routes: string[])
   };
 }
 
-/** `:id` in the path stands for `id`. */
+/** Returns a change that sends an HTTP request. `:id` in the path is replaced by `id`. */
 function request(method: string, path: string, body?: object, id: Text = ''): Change {
   return {
     covers: [`${method} ${path}`],
@@ -126,7 +129,7 @@ const installing = (scene: Scene, name: string): string =>
 const inTrash = ({ succeeds }: Scene): Promise<unknown> =>
   eventually(async () => /^files\b/m.test((await succeeds('volumes trash')).out), TIMEOUT_MS, 'the trash');
 
-/** What is created under `new/` is its creator's own. */
+/** All changes, in order. An object that is created under `new/` belongs to its creator, and not to the team. */
 export const CHANGES: readonly Change[] = [
   {
     covers: ['tepui apply', 'Orchestrator apply'],

@@ -11,10 +11,10 @@ import { VolumeCluster } from '../../../../support/volume-cluster.js';
 
 /** One principal's commands, which run in this process, and its HTTP requests. */
 export interface Actor {
-  /** Each question is answered with yes. */
+  /** Runs a CLI command, and answers each of its prompts with yes. */
   readonly tries: (line: string) => Promise<Finished>;
   readonly succeeds: (line: string) => Promise<Finished>;
-  /** Rejects unless the status is 2xx. */
+  /** Sends an HTTP request and returns the body. Rejects unless the status is 2xx. */
   readonly http: (method: string, route: string, body?: object) => Promise<string>;
 }
 
@@ -35,7 +35,7 @@ export class TeamCluster extends VolumeCluster {
     return path.join(this.dir, 'content');
   }
 
-  /** With `rules`, it first stores the policy. */
+  /** Returns an actor whose token has this principal and policy. With `rules`, it first stores the policy. */
   async actor(principal: string, policy: string, rules?: readonly AuthorizationRule[]): Promise<Actor> {
     const { putPolicies, createToken } = authService.methods;
     if (rules !== undefined) await this.operator.invoke(putPolicies, { policies: [{ name: policy, rules }] });
@@ -48,7 +48,7 @@ export class TeamCluster extends VolumeCluster {
     };
   }
 
-  /** The command that applies these specs. */
+  /** Writes the specs to a file, and returns the command that applies them. */
   applying(...specs: readonly object[]): string {
     const file = path.join(this.dir, `specs-${this.files++}.yaml`);
     fs.writeFileSync(file, specs.map((one) => JSON.stringify(one)).join('\n---\n'));

@@ -39,7 +39,7 @@ export class TeamFramework {
     return offer;
   }
 
-  /** Resolves once the task runs, and rejects if its launch is refused. */
+  /** Launches a task, and resolves once it runs. Rejects if its launch is refused. */
   async run(id: string, spec: Partial<TaskSpec> = {}, more: Partial<TaskInfo> = {}): Promise<void> {
     const offer = await this.offer();
     const [task] = taskInfos(offer, [

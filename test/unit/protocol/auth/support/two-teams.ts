@@ -7,7 +7,7 @@ export interface TwoTeams {
   readonly tokens: Readonly<Record<'admin' | 'ann' | 'bob', string>>;
 }
 
-/** One master and one agent, with the policy that the guide gives a team. */
+/** Starts one master and one agent, with two teams that each have the policy that the guide gives a team. */
 export async function startTwoTeams(): Promise<TwoTeams> {
   const cluster = await SecuredCluster.create(1);
   await cluster.startMasters();
