@@ -43,7 +43,7 @@ export interface Backend {
 export interface RoutingRule {
   /** Empty for any host. */
   readonly host: string;
-  /** Empty for any host. */
+  /** Empty for any path. */
   readonly path: string;
   readonly backend: string;
   /** The route is not served over plain HTTP. Such requests are redirected to HTTPS, or get 503 if no HTTPS is served. */

@@ -6,7 +6,7 @@ import type { api } from '../../../protocol/wire/index.js';
 export interface RouteMatch {
   /** Empty for any host. */
   readonly host: string;
-  /** Empty for any host. */
+  /** Empty for any path. */
   readonly path: string;
 }
 
