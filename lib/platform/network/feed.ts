@@ -22,7 +22,7 @@ const HOST_EVENTS: ReadonlySet<StateEvent['kind']> = new Set([
 export class NetworkFeed {
   private readonly replica: Replica;
   private readonly waiting: Map<AgentId, (isChanged: boolean) => void> = new Map();
-  /** What the plans of all agents share. Null after a change. */
+  /** The part of the plan that all agents share. Null after a change, until it is read again. */
   private common: api.NetworkPlan | null = null;
   /** The agents that `common` leaves out until they register with a new certificate. */
   private revoked: ReadonlySet<string> = new Set();
@@ -31,17 +31,20 @@ export class NetworkFeed {
     this.replica = replica;
   }
 
-  /** Returns its stop. */
+  /** Starts to follow the state, and returns a function that stops it. */
   start(): () => void {
     return this.replica.listen({ applied: (events) => this.applied(events), reset: () => this.changed() });
   }
 
-  /** Resolves with a `NetworkPlan` once the agent's has another digest. Each agent can wait with one call. */
+  /**
+   * Resolves with the agent's `NetworkPlan` once its digest differs from `digest`. An agent's new call rejects its
+   * waiting call.
+   */
   async planAfter(agentId: AgentId, digest: string): Promise<Uint8Array> {
     for (;;) {
-      // An agent that comes from another master must not go back in time.
+      // Catch up first, so that an agent that comes from another master never gets an older plan.
       if (this.planFor(agentId).digest !== digest) await currentState(this.replica);
-      // Its plan would be that of a cluster without encryption.
+      // Refuse an unknown agent, which would otherwise get the plan of a cluster without encryption.
       if (this.replica.stateMachine.agents.get(agentId) === null)
         throw new TepuiError('UNKNOWN_AGENT', `the masters do not know the agent ${agentId}`);
       const plan = this.planFor(agentId);

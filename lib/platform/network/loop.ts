@@ -12,28 +12,28 @@ import { NETWORK_NAMESPACE, ROUND, networkSettings, networkState } from './recor
 import { isHeldBack, networkChanges, type SubnetContext } from './subnets.js';
 
 export interface NetworkOptions {
-  /** Null turns the network off. Undefined leaves it as it is recorded. */
+  /** The configured settings. Null turns the network off, and undefined leaves it as it is recorded. */
   readonly configured: api.NetworkSettings | null | undefined;
   /** Turns encryption on, unless the cluster has a record of that choice. */
   readonly startsEncrypted: boolean;
-  /** Where services and jobs are recorded, and which of those records need the network. */
+  /** The namespace in which services and jobs are recorded, and a test of whether such a record needs the network. */
   readonly users: { readonly namespace: string; readonly uses: (record: RecordView) => boolean };
 }
 
-/** Changes are gathered for this long, and a write that failed is repeated after it. */
+/** Changes are gathered for this long, and a failed write is repeated after this long. */
 const ROUND_MS = 100;
-/** For what no event announces: the end of an alarm or of a retirement. */
+/** The interval of rounds for changes that no event announces: the end of an alarm or of a subnet's retirement. */
 const REVIEW_MS = 5000;
 
 interface Term {
   readonly term: number;
-  /** The keys of the records that use the network. Null until the network is found on. */
+  /** The keys of the records that use the network. Null until a round has found the network on. */
   users: Set<string> | null;
   next: { readonly timer: TimerHandle; readonly isSoon: boolean } | 'writing' | null;
   hasWarned: boolean;
 }
 
-/** While this master leads: records the network's settings and whether it is used, and assigns and frees subnets. */
+/** While this master leads, records the network's settings and whether it is used, and assigns and frees subnets. */
 export class NetworkLoop {
   private readonly context: MasterContext;
   private readonly options: NetworkOptions;
@@ -44,7 +44,7 @@ export class NetworkLoop {
     this.options = options;
   }
 
-  /** Returns its stop. */
+  /** Starts to follow leadership and the state, and returns a function that stops it. */
   start(): () => void {
     const { replica } = this.context;
     const forget = replica.listen({ applied: (events) => this.applied(events) });
@@ -125,7 +125,8 @@ export class NetworkLoop {
       .slice(0, WRITES_PER_COMMAND - 1)
       .map(([key, value]) => ({ namespace: NETWORK_NAMESPACE, key, expectedVersion: ANY_VERSION, value }));
     if (writes.length === 0) return situation.wanted ? this.schedule(REVIEW_MS) : undefined;
-    // A write whose outcome was unknown may still be applied. Of two rounds that saw the same state, only one is.
+    // A write whose outcome was unknown may still be applied. The version of `ROUND` lets only one of two rounds on the
+    // same state through.
     const expectedVersion = replica.stateMachine.store.get(NETWORK_NAMESPACE, ROUND)?.version ?? 0;
     writes.push({ namespace: NETWORK_NAMESPACE, key: ROUND, expectedVersion, value: new Uint8Array(0) });
     leading.next = 'writing';
@@ -144,7 +145,7 @@ export class NetworkLoop {
     const { configured } = this.options;
     return {
       ...networkState(stateMachine),
-      // Plain routes would lead past the tunnel.
+      // Encryption forces `vxlan`, since plain routes would bypass the tunnel.
       configured: configured && isEncrypted(stateMachine) ? { ...configured, mode: 'vxlan' } : configured,
       isUsed: leading.users.size > 0,
       statusOf: (agentId) => stateMachine.agents.get(agentId as AgentId)?.status.kind ?? 'removed',

@@ -11,7 +11,7 @@ export const ENCRYPTION_GATE: AgentOfferGate = {
   changedAgent: changedEncryption,
 };
 
-/** Records what an agent reports about its part of the cluster network, and about its tunnel. */
+/** Returns the writes that store what an agent reports about its part of the cluster network, and about its tunnel. */
 export function networkReportWrites(
   stateMachine: StateMachine,
   agentId: AgentId,

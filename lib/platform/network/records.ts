@@ -1,4 +1,5 @@
-// An agent's master records what the agent reports. The leader records the settings, and each agent's subnet.
+// The records of the cluster network. An agent's master writes the agent's report. The leader writes the settings and
+// the subnets.
 import { isIPv4 } from 'node:net';
 import { numberToIpv4, parseSubnet, type AgentId } from '../../base/primitives/index.js';
 import type { StateMachine, RecordView, RecordWrite, StateEvent } from '../../consensus/state/index.js';
@@ -6,9 +7,9 @@ import { ownCodec, type api } from '../../protocol/wire/index.js';
 
 export const NETWORK_NAMESPACE = 'network';
 export const SETTINGS = 'settings';
-/** Empty. It exists while a service or a job uses the network. */
+/** The key of an empty record that exists while a service or a job uses the network. */
 export const WANTED = 'wanted';
-/** Empty. Each of the leader's writes changes its version. */
+/** The key of an empty record whose version changes with each of the leader's writes. */
 export const ROUND = 'round';
 export const SUBNET = 'subnet/';
 export const REPORT = 'report/';
@@ -22,12 +23,12 @@ const TEXT_LENGTH = 500;
 export interface NetworkState {
   readonly settings: api.NetworkSettings | null;
   readonly wanted: boolean;
-  /** By agent id. */
+  /** The subnets and the reports, by agent id. */
   readonly subnets: ReadonlyMap<string, api.SubnetRecord>;
   readonly reports: ReadonlyMap<string, api.NetworkReport>;
 }
 
-/** Null while the cluster network is off. */
+/** Returns the recorded settings, or null while the cluster network is off. */
 export function networkSettings({ store }: StateMachine): api.NetworkSettings | null {
   const record = store.get(NETWORK_NAMESPACE, SETTINGS);
   return record && settingsRecord.decode(record.value);
@@ -54,7 +55,7 @@ export function memberRecords({ store }: StateMachine): RecordView[] {
   return [SUBNET, REPORT].flatMap((prefix) => store.list(NETWORK_NAMESPACE, prefix));
 }
 
-/** Whether the agent can run instances in the cluster network, and if not, why. Null while the network is off. */
+/** Returns whether the agent can run instances in the cluster network, and if not, why. Null while the network is off. */
 export function membershipOf(
   stateMachine: StateMachine,
   agentId: string,
@@ -65,7 +66,7 @@ export function membershipOf(
   const report = reported && reportRecord.decode(reported.value);
   const subnet = assigned && subnetRecord.decode(assigned.value).subnet;
   const joined = report?.joined === true && report.subnet === subnet;
-  // The router stays while its agent restarts, and has not joined again.
+  // The router stays while its agent restarts, even before the agent has joined again.
   const hasRouter = typeof subnet === 'string' && report?.subnet === subnet;
   return {
     joined,
@@ -74,7 +75,7 @@ export function membershipOf(
   };
 }
 
-/** Whose `membershipOf` the event may have changed. */
+/** Returns the agent whose `membershipOf` the event may have changed, or `all`, or null. */
 export function changedMembership(event: StateEvent): AgentId | 'all' | null {
   if (event.kind !== 'record-changed' || event.namespace !== NETWORK_NAMESPACE) return null;
   if (event.key === SETTINGS) return 'all';
@@ -82,7 +83,7 @@ export function changedMembership(event: StateEvent): AgentId | 'all' | null {
   return prefix === undefined ? null : (event.key.slice(prefix.length) as AgentId);
 }
 
-/** What makes the agent's record say what it has reported. */
+/** Returns the writes that store an agent's report, or none if the record is current. */
 export function reportWrites(
   { store }: StateMachine,
   agentId: string,
@@ -96,7 +97,7 @@ export function reportWrites(
   return isSame ? [] : [{ namespace: NETWORK_NAMESPACE, key, expectedVersion: stored?.version ?? 0, value }];
 }
 
-/** Other agents put the address into commands that they run as root. */
+/** Blanks a report's malformed addresses, since other agents put them into commands that they run as root. */
 function wellFormed({ address, subnet, joined, fault, released }: api.NetworkReport): api.NetworkReport {
   const [first = '', prefix = ''] = subnet.split('/');
   return {

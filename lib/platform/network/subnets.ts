@@ -1,4 +1,4 @@
-// The leader's decisions about the cluster network.
+// Decides the leader's changes to the cluster network's settings and subnets.
 import { isDeepStrictEqual } from 'node:util';
 import { numberToIpv4, parseSubnet, subnetHas } from '../../base/primitives/index.js';
 import type { api } from '../../protocol/wire/index.js';
@@ -12,11 +12,11 @@ import {
   type NetworkState,
 } from './records.js';
 
-/** A removed agent that never confirms keeps its subnet for at least this long. */
+/** A removed agent keeps its subnet for at least this long, unless it confirms that it has released the subnet. */
 export const RETIREMENT_MS = 3_600_000;
 
 export interface SubnetContext extends NetworkState {
-  /** The leader's configuration. Null: off. Undefined: whatever is recorded. */
+  /** The leader's configured settings. Null turns the network off, and undefined leaves it as it is recorded. */
   readonly configured: api.NetworkSettings | null | undefined;
   /** A service or a job uses the network. */
   readonly isUsed: boolean;
@@ -24,10 +24,10 @@ export interface SubnetContext extends NetworkState {
   readonly nowMs: number;
 }
 
-/** A null value deletes the record. */
+/** A change of one record. A null value deletes the record. */
 export type SubnetChange = readonly [key: string, value: Uint8Array | null];
 
-/** The next changes. Later ones depend on them, so call it again once they are applied. */
+/** Returns the next changes of the records. Later changes depend on these, so call it again once they are applied. */
 export function networkChanges(situation: SubnetContext): SubnetChange[] {
   for (const step of [removals, settingsChanges, strays, demand, moves, assignments]) {
     const changes = step(situation);
@@ -36,7 +36,7 @@ export function networkChanges(situation: SubnetContext): SubnetChange[] {
   return [];
 }
 
-/** Whether the configured settings have to wait, because agents have devices for the recorded ones. */
+/** Whether the configured settings have to wait, because agents still have network devices for the recorded settings. */
 export function isHeldBack({ configured, settings, reports }: SubnetContext): boolean {
   if (configured === undefined || settings === null || isDeepStrictEqual(configured, settings)) return false;
   return [...reports.values()].some(({ subnet }) => subnet !== '');
@@ -66,7 +66,7 @@ function settingsChanges(situation: SubnetContext): SubnetChange[] {
   return [[SETTINGS, configured && settingsRecord.encode(configured)]];
 }
 
-/** Members' subnets from earlier settings. */
+/** Deletes the members' subnets that do not fit the present settings. */
 function strays({ settings, subnets }: SubnetContext): SubnetChange[] {
   return [...subnets]
     .filter(([, one]) => one.retired_ms === 0 && (settings === null || !fits(one.subnet, settings)))
@@ -109,8 +109,8 @@ function assignments(situation: SubnetContext): SubnetChange[] {
 }
 
 /**
- * Frees the subnet that has been retired for longest. Its agent may still run, cut off from the masters. But every member is
- * connected, so none routes to that agent or accepts its traffic any more.
+ * Frees the subnet that has been retired for longest. Its agent may still run, cut off from the masters. That is safe
+ * only while every member is connected, since then no member routes to that agent or accepts its traffic any more.
  */
 function reclaim({ subnets, statusOf, nowMs }: SubnetContext): SubnetChange[] {
   const all = [...subnets];
@@ -126,7 +126,7 @@ function fits(subnet: string, settings: api.NetworkSettings): boolean {
   return parseSubnet(subnet).prefix === settings.subnet_prefix && subnetHas(settings.range, subnet);
 }
 
-/** Those that overlap none of `taken`, the lowest first. */
+/** Returns the subnets of the range that overlap none of `taken`, the lowest first. */
 export function freeSubnets(settings: api.NetworkSettings, taken: readonly string[]): string[] {
   const range = parseSubnet(settings.range);
   const size = 2 ** (32 - settings.subnet_prefix);

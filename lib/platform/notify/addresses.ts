@@ -8,12 +8,12 @@ export const addressCodec = ownCodec<api.ReceiverAddress>('tepui.v1.ReceiverAddr
 const MAILBOX = /^[\w.!#$%&'*+/=?^`{|}~-]{1,64}@[\p{L}\d.-]{1,253}$/u;
 const MOST_RECIPIENTS = 20;
 
-/** Throws UNKNOWN_SECRET or KEY_MISSING. */
+/** Reads a receiver's address from its secret. Throws UNKNOWN_SECRET or KEY_MISSING. */
 export async function readAddress(secrets: SecretStore, name: string): Promise<api.ReceiverAddress> {
   return addressCodec.decode(await secrets.valueOf(ADDRESS + name));
 }
 
-/** The text quotes no part of the address. */
+/** Returns what is wrong with a receiver's address, or null. The text quotes no part of the address, which is secret. */
 export function addressFault(
   kind: NotificationReceiver['kind'],
   address: api.ReceiverAddress,

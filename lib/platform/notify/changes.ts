@@ -22,7 +22,7 @@ export interface ProblemChange extends api.DoctorFinding {
 
 export interface NotifyStep {
   readonly progress: ReceiverProgress;
-  /** Empty if no message is to be sent now. */
+  /** What the next message reports. Empty if no message is to be sent now. */
   readonly changes: readonly ProblemChange[];
 }
 
@@ -70,12 +70,14 @@ export function nextStep(
   ];
   if (due.length === 0) return { progress: { ...progress, failure: undefined }, changes: [] };
 
-  // A dead host shows as a master that is down, then as degraded services, and last as an unreachable agent.
+  // Wait for related findings: a dead host shows as a master that is down, then as degraded services, and last as an
+  // unreachable agent.
   const coming = unsent.filter(({ lateMs }) => lateMs < 0 && lateMs >= -periodMs);
   const isLosingHost =
     observation.isAgentInDoubt || coming.some(({ problem }) => problem.headline.code === 'agent-unreachable');
   const longestWaitMs = GATHERING_PERIODS * periodMs + (isLosingHost ? 2 * agentTimeoutMs : 0);
-  // A critical problem waits only for the verdict on a silent agent, which cannot explain a full volume.
+  // A critical problem waits only until a silent agent counts as unreachable. A full volume has other causes, and never
+  // waits.
   const isUrgent = due.some(
     ({ change: { code, severity, endedMs }, lateMs }) =>
       severity === 'critical' &&
@@ -94,7 +96,10 @@ export function nextStep(
   };
 }
 
-/** For how long a message about the problem has been due; negative before that. Null if there is nothing to say. */
+/**
+ * Returns for how long a message about the problem has been due: negative if it is not due yet, and null if there is
+ * nothing to say.
+ */
 function latenessMs(problem: TrackedProblem, periodMs: number, nowMs: number): number | null {
   const { phase, sinceMs, goneMs, worseMs, relapses } = problem;
   if (phase === 'closed' || (phase === 'new' && goneMs !== undefined)) return null;

@@ -21,7 +21,10 @@ const CAUSES: readonly (readonly [code: RegExp, cause: string])[] = [
   [/^EMESSAGE$/, 'the server refused the message'],
 ];
 
-/** Resolves with null, or with why it failed, in words that have no part of the address. A heartbeat has no message. */
+/**
+ * Sends a message, or a heartbeat if `message` is null. Resolves with null, or with a failure that quotes no part of
+ * the address.
+ */
 export async function deliver(
   kind: NotificationReceiver['kind'],
   address: api.ReceiverAddress,
@@ -55,7 +58,10 @@ function describeFailure(error: NodeJS.ErrnoException & { readonly responseCode?
   return `${cause} (${error.responseCode ?? code})`;
 }
 
-/** It follows no redirect, and does not read the body of the reply. */
+/**
+ * Sends an HTTP request, and resolves with null or the failure. It follows no redirect, and does not read the reply's
+ * body.
+ */
 function request(
   url: URL,
   ca: string,
@@ -91,7 +97,7 @@ async function sendMail(
   const { createTransport } = await import('nodemailer');
   const host = url.hostname.replaceAll(/[[\]]/g, '');
   const secure = url.protocol === 'smtps:';
-  // A relay on the master's own host usually has a self-signed certificate.
+  // A relay on the master's own host is used without TLS, since it usually has a self-signed certificate.
   const isLocal = ca === '' && (host === 'localhost' || (isIP(host) !== 0 && isLoopbackAddress(host)));
   // nodemailer has no deadline for a whole delivery, so it gets a connection that ends with the signal.
   const socket = connect({ host, port: Number(url.port || (secure ? 465 : 587)), signal });
@@ -118,7 +124,8 @@ async function sendMail(
       broken,
       once(signal, 'abort').then(() => Promise.reject(signal.reason as Error)),
     ]);
-    // Only a test fails for this, since each retry would reach the other recipients again.
+    // Only a test fails if some recipients are refused, since each retry of a real message would reach the others
+    // again.
     return status === 'test' && rejected.length > 0
       ? `the server refused ${rejected.length} of the recipients`
       : null;

@@ -2,7 +2,7 @@ import { formatDuration, utf8Length } from '../../base/primitives/index.js';
 import type { ProblemChange } from './changes.js';
 import { plainLine } from './text.js';
 
-/** Also the body that a plain webhook gets. */
+/** A notification. A plain webhook gets this object as its body. */
 export interface NotificationMessage {
   readonly status: 'critical' | 'warning' | 'resolved' | 'test';
   readonly label: string;
@@ -11,9 +11,12 @@ export interface NotificationMessage {
   readonly findings: readonly (Omit<ProblemChange, 'subject_kind'> & { readonly subjectKind: string })[];
 }
 
-/** These explain other findings, and so come first. */
+/** The codes of findings that explain other findings, and therefore come first. */
 const CAUSES = ['failover', 'agent-unreachable', 'master-down'];
-/** ntfy turns more than 4,096 bytes into an attachment, and Slack splits a text of 4,000 characters. */
+/**
+ * The limit of a message's text. ntfy turns more than 4,096 bytes into an attachment, and Slack splits 4,000
+ * characters.
+ */
 const TEXT_BYTES = 3000;
 const LONGEST_LINE = 500;
 const LONGEST_TITLE = 150;
@@ -24,7 +27,7 @@ export function testMessage(label: string): NotificationMessage {
   return { status: 'test', label, title: `[${label}] Test`, text, findings: [] };
 }
 
-/** `changes` is not empty. */
+/** Builds the message for `changes`, which must not be empty. */
 export function changesMessage(label: string, changes: readonly ProblemChange[]): NotificationMessage {
   const sorted = changes
     .map(plainChange)
@@ -57,12 +60,12 @@ function plainChange(change: ProblemChange): ProblemChange {
     summary: plain(change.summary),
     evidence: change.evidence.slice(0, EVIDENCE_SHOWN).map(plain),
     remedy: plain(change.remedy),
-    // A part of a command could do something else than the whole.
+    // Never show a shortened or altered command, which could do something else than the original.
     command: plain(change.command) === change.command ? change.command : 'tepui doctor',
   };
 }
 
-/** The summaries get the space first, and the details get what is left. */
+/** Renders the changes within `TEXT_BYTES`. The summaries get the space first, and the details get what is left. */
 function boundedText(changes: readonly ProblemChange[]): string {
   const blocks: string[] = [];
   let freeBytes = TEXT_BYTES;

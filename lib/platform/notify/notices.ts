@@ -1,16 +1,19 @@
-// What has happened once, such as a failover. It is sent once, and has no end to report.
+// Notices report one-time events, such as a failover. A notice is sent once, and is never resolved.
 import { headlineOf, type Headline, type FindingNotice } from './problems.js';
 
 export const NOTICE_CODES: readonly string[] = ['failover'];
 
 export interface FollowedNotice extends Pick<FindingNotice, 'id' | 'sinceMs'> {
-  /** Absent once the receiver has it. */
+  /** The notice's headline, until the receiver has got it. */
   readonly unsent?: Headline;
 }
 
 const MOST_NOTICES = 100;
 
-/** An unsent notice stays when a later one has replaced it in the cluster's state. */
+/**
+ * Adds new notices to the known ones. An unsent notice stays even after a later one has replaced it in the cluster's
+ * state.
+ */
 export function followNotices(
   before: readonly FollowedNotice[],
   present: readonly FindingNotice[],

@@ -7,7 +7,7 @@ import { NotificationSender, type SenderParts } from './sender.js';
 
 const TICK_MS = 500;
 
-/** Keeps a sender for each receiver while this master leads. Without receivers it has no timer. */
+/** Runs a sender for each receiver while this master leads. No timer runs while there are no receivers. */
 export class Notifier {
   private readonly parts: SenderParts;
   private readonly senders = new Map<string, NotificationSender>();
@@ -21,7 +21,7 @@ export class Notifier {
     this.timer = new LeaderTimer(parts, (term) => this.tick(term));
   }
 
-  /** Returns what stops it. */
+  /** Starts to follow leadership and the receivers, and returns a function that stops it. */
   start(): () => void {
     const forget = this.parts.replica.listen({
       applied: (events) => {

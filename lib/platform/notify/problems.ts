@@ -11,7 +11,7 @@ export interface FindingNotice extends api.DoctorFinding {
 export interface Observation {
   readonly findings: readonly (api.DoctorFinding & { readonly identity?: string })[];
   readonly notices?: readonly FindingNotice[];
-  /** Whether the problem may go on although the doctor does not list it. */
+  /** Whether the problem may still exist although the doctor does not list it. */
   readonly isHidden: (problem: Headline) => boolean;
   /** An agent is silent, and is not marked as unreachable yet. */
   readonly isAgentInDoubt: boolean;
@@ -22,14 +22,17 @@ export type Headline = Omit<api.DoctorFinding, 'evidence' | 'remedy' | 'command'
 export interface TrackedProblem {
   readonly id: string;
   readonly headline: Headline;
-  /** A problem is `due` once it has lasted, `open` once the receiver knows of it, and `closed` once it knows of its end. */
+  /**
+   * A problem is `due` once it has lasted a period, `open` once the receiver knows of it, and `closed` once the
+   * receiver knows of its end.
+   */
   readonly phase: 'new' | 'due' | 'open' | 'closed';
   readonly sinceMs: number;
-  /** Since when the doctor has not found it. */
+  /** Since when the doctor has no longer found the problem. */
   readonly goneMs?: number | undefined;
-  /** Since when it is critical, if it was sent as a warning. */
+  /** Since when the problem has been critical, if it was sent as a warning. */
   readonly worseMs?: number | undefined;
-  /** How often it has come back soon after its end was sent. */
+  /** How often the problem has come back soon after its end was sent. */
   readonly relapses: number;
 }
 
@@ -40,7 +43,10 @@ const MOST_OF_A_CODE = 50;
 const PERIODS_REMEMBERED = 60;
 const LONGEST_STORED_TEXT = 200;
 
-/** A clock that was set back, or that of a new leader, must not postpone a message. */
+/**
+ * Returns the absolute time difference, so that a clock that was set back, or a new leader's clock, postpones no
+ * message.
+ */
 export function elapsedMs(sinceMs: number, nowMs: number): number {
   return Math.abs(nowMs - sinceMs);
 }
@@ -49,7 +55,10 @@ function problemId(...parts: string[]): string {
   return createHash('sha256').update(JSON.stringify(parts)).digest('hex').slice(0, 16);
 }
 
-/** Beyond a limit for each code, one finding stands for the rest, which bounds the receiver's record. */
+/**
+ * Gives each finding its problem's id. Beyond a limit for each code, one finding stands for the rest, which bounds the
+ * receiver's record.
+ */
 export function identifyFindings(
   all: Observation['findings'],
   problems: readonly TrackedProblem[],
@@ -98,7 +107,7 @@ export function headlineOf({ code, severity, subject_kind, subject, summary }: H
   };
 }
 
-/** The result equals `problems` while the same findings go on, whatever their text says. */
+/** Updates the tracked problems from the present findings. A change in a finding's text alone changes nothing. */
 export function followProblems(
   problems: readonly TrackedProblem[],
   findings: FindingsById,
@@ -128,7 +137,8 @@ export function followProblems(
         ({ id, phase, headline }) =>
           !findings.has(id) && (phase === 'open' || phase === 'due') && isHidden(headline),
       )
-      // The finding that stands for the rest of a code has no subject to look at.
+      // The overflow finding of a code has no subject to check, so it is hidden whenever another problem of its code
+      // is.
       .flatMap(({ id, headline }) => [id, problemId(headline.code)]),
   );
   const absent = problems
@@ -137,7 +147,7 @@ export function followProblems(
       const { id, phase, goneMs = nowMs } = problem;
       if ((phase === 'open' || phase === 'due') && hidden.has(id))
         return [{ ...problem, goneMs: undefined, worseMs: undefined }];
-      // A new problem outlives a short gap, or one that comes and goes would never be reported.
+      // Keep a new problem through a short gap, or a problem that comes and goes would never be reported.
       const periodsKept = { new: 0.5, due: Infinity, open: Infinity, closed: PERIODS_REMEMBERED }[phase];
       return elapsedMs(goneMs, nowMs) >= periodsKept * periodMs
         ? []

@@ -9,7 +9,7 @@ import type { TrackedProblem } from './problems.js';
 export const NAMESPACE = 'notifications';
 export const SETTINGS = 'settings/';
 export const PROGRESS = 'progress/';
-/** No secret of a user can have such a name. */
+/** The prefix of the secrets with receivers' addresses. No user's secret can have such a name. */
 export const ADDRESS = '@receivers/';
 export const KINDS = ['webhook', 'slack', 'ntfy', 'smtp', 'heartbeat'] as const;
 
@@ -18,7 +18,7 @@ const FAILURES_TO_REPORT = 3;
 export interface NotificationReceiver {
   readonly name: string;
   readonly kind: (typeof KINDS)[number];
-  /** How long a problem must last, or the time between heartbeats. */
+  /** How long a problem must last before it is sent. For a heartbeat, the interval. */
   readonly periodMs: number;
   readonly ignore: readonly string[];
   readonly label: string;
@@ -51,7 +51,7 @@ export function recordVersion({ store }: StateMachine, key: string): number {
   return store.get(NAMESPACE, key)?.version ?? 0;
 }
 
-/** Replaces the record as it is now. Null deletes it. */
+/** Returns a write that replaces the record's present version. A null value deletes the record. */
 export function recordWrite(
   stateMachine: StateMachine,
   key: string,

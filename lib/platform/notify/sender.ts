@@ -27,13 +27,13 @@ export interface SenderParts extends MasterContext {
 const ROUNDS_PER_PERIOD = 4;
 const ROUND_MS = { least: 1000, most: 60_000 } as const;
 
-/** Serves one receiver during one term, independently of the other receivers. */
+/** Sends one receiver's notifications during one leader's term, independently of the other receivers. */
 export class NotificationSender {
   private readonly parts: SenderParts;
   private readonly receiver: NotificationReceiver;
   private readonly term: number;
   private readonly version: number;
-  /** It is ahead of the record while the cluster refuses writes. */
+  /** The progress in memory. It is ahead of the stored record while the cluster refuses writes. */
   private progress: ReceiverProgress;
   private lastRound: number | null = null;
   private isBusy = false;
@@ -46,7 +46,7 @@ export class NotificationSender {
     this.progress = readProgress(parts.replica.stateMachine, receiver.name);
   }
 
-  /** False once the term is over, or the receiver is replaced or removed. */
+  /** Whether this sender may still send. False once the term is over, or the receiver is replaced or removed. */
   get isCurrent(): boolean {
     const { replica } = this.parts;
     const view = replica.leadership();
@@ -58,7 +58,10 @@ export class NotificationSender {
     );
   }
 
-  /** Rounds begin at multiples of their interval, so that receivers share a run of the doctor. */
+  /**
+   * Starts a round if one is due. Rounds begin at multiples of their interval, so that receivers share a run of the
+   * doctor.
+   */
   tick(monotonicMs: number): void {
     const { name, kind, periodMs } = this.receiver;
     const intervalMs =
@@ -87,7 +90,8 @@ export class NotificationSender {
     const step = nextStep(this.receiver, this.progress, observation, agentTimeoutMs, nowMs);
     this.progress = step.progress;
     if (step.changes.length === 0) return;
-    // The next leader then owes the message, even if the problem ends first. The save after the message logs a refusal.
+    // Save first, so that the next leader still sends the message even if the problem ends. The save after the message
+    // logs a refusal.
     await this.save().catch(() => {});
     await this.send(changesMessage(this.receiver.label, step.changes), afterDelivery(step, nowMs));
   }

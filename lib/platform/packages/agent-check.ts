@@ -1,4 +1,4 @@
-/** A short-lived service that runs on each agent, and fails where the agent lacks something for a package. */
+/** Builds a short-lived service that runs on each agent, and fails where the agent lacks something that a package needs. */
 import { shellQuote } from '../../base/primitives/index.js';
 import type { ServiceInput } from '../../workloads/spec/index.js';
 import type { PackageInstallation } from './installation.js';
@@ -10,7 +10,7 @@ const FIRST_STATUS = 70;
 const DEADLINE_SECONDS = 120;
 
 interface Check {
-  /** A shell command. */
+  /** A shell command that succeeds if the agent passes the check. */
   readonly test: string;
   readonly fault: string;
 }
@@ -58,7 +58,7 @@ function checksOf(
   return checks;
 }
 
-/** The service that runs the checks, and is deleted afterwards. */
+/** Returns the name of the service that runs the checks. The service is deleted afterwards. */
 export function agentCheckName(installation: string): string {
   return `${installation}/agent-check`;
 }
@@ -69,7 +69,7 @@ export interface AgentCheck {
   readonly faults: ReadonlyMap<number, string>;
 }
 
-/** Null if there is nothing to check. */
+/** Returns the service that checks the agents for an installation, or null if there is nothing to check. */
 export function agentCheckOf(installation: PackageInstallation, needs: PackageNeeds): AgentCheck | null {
   const checks = checksOf(installation, needs);
   if (checks.length === 0) return null;
@@ -80,7 +80,7 @@ export function agentCheckOf(installation: PackageInstallation, needs: PackageNe
     ...common,
     name,
     instances: 'per-agent' as const,
-    // The other operators would leave out agents that the package's services may get.
+    // Keep only these operators, since the others would leave out agents that the package's services may get.
     constraints: constraints.filter((one) => /^\S+\s+(IS|LIKE|UNLIKE)\s/i.test(one)),
     cpus: 0.1,
     mem: 96,

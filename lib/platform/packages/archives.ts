@@ -1,4 +1,4 @@
-/** Makes the archives that agents fetch. */
+/** Downloads a package's software, and packs it into the archives that agents fetch. */
 import { createHash } from 'node:crypto';
 import { createReadStream } from 'node:fs';
 import { chmod, copyFile, mkdir, readdir, rename, rm, writeFile } from 'node:fs/promises';
@@ -13,13 +13,13 @@ import { coordinatesOf, download } from './registries.js';
 import type { PackageSoftware } from './schema.js';
 
 export interface ArchiveOptions {
-  /** Where archives are kept. Default: in the user's cache. */
+  /** Where archives are kept. The default is in the user's cache directory. */
   readonly directory: string | undefined;
-  /** Where agents find that directory. Default: at the same path. */
+  /** The URL or path at which agents find that directory. The default is the same path. */
   readonly url: string | undefined;
   readonly env: MicromambaEnvironment;
   readonly tools: DownloadTools;
-  /** Default: this host's. */
+  /** The platform to download for. The default is this host's. */
   readonly platform: string | undefined;
   /** Builds the Java driver for a directory of jars, and returns its path. */
   readonly buildDriver: (jars: string) => Promise<string>;
@@ -50,7 +50,7 @@ function asUsage(what: string): (cause: unknown) => never {
   };
 }
 
-/** An archive that the user names: a file, or a URL with its checksum. Throws USAGE. */
+/** Checks the archive that the user gives with `--archive`: a file, or a URL with its checksum. Throws USAGE. */
 export async function givenArchive(software: PackageSoftware, given: string): Promise<SoftwareArchive> {
   const id = softwareId(software);
   if (!/\.(tar(\.(gz|bz2|xz))?|tgz|zip)(#sha256=[0-9a-f]{64})?$/.test(given))
@@ -64,7 +64,7 @@ export async function givenArchive(software: PackageSoftware, given: string): Pr
   return { id, uri: `${path.resolve(given)}#sha256=${await checksumOf(given).catch(asUsage('--archive'))}` };
 }
 
-/** The archive as an intact file of this host: at its own path, or in `directory`. */
+/** Finds a file on this host with the archive's checksum, at the archive's own path or in `directory`. */
 export async function findLocalCopy(
   archive: SoftwareArchive,
   directory: string | undefined,
@@ -83,7 +83,10 @@ function namePrefix(key: string, software: PackageSoftware, platform: string | u
   return `${key}${platform === undefined ? '' : `.${platform}`}-${softwareId(software)}-`;
 }
 
-/** The file's name has its checksum, so that an archive which agents rely on is never overwritten. */
+/**
+ * Downloads and packs the software, and returns the file's name. The name has the checksum, so no archive in use is
+ * overwritten.
+ */
 async function pack(
   key: string,
   software: PackageSoftware,
@@ -111,7 +114,7 @@ async function pack(
   }
 }
 
-/** Downloads the software unless the directory has it. Throws USAGE. */
+/** Returns the archive of the software, and downloads it first unless the directory has it. Throws USAGE. */
 export async function resolveArchive(
   key: string,
   software: PackageSoftware,

@@ -11,7 +11,7 @@ type Tool = 'mvn' | 'pip' | 'micromamba';
 interface Program {
   readonly file: string;
   readonly args?: readonly string[];
-  /** Defaults for the user's variables. */
+  /** Defaults for the environment. The user's own variables override them. */
   readonly env?: MicromambaEnvironment;
 }
 
@@ -33,13 +33,16 @@ export async function makeScratch(parent: string): Promise<string> {
     try {
       if ((await stat(left)).mtimeMs < Date.now() - ABANDONED_MS) await rm(left, { recursive: true });
     } catch {
-      // It is another user's, or its command has just deleted it.
+      // The directory is another user's, or its own command has just deleted it.
     }
   }
   return mkdtemp(path.join(parent, SCRATCH_PREFIX));
 }
 
-/** Runs the user's own tools, whose settings choose the registry. A missing micromamba or pip is fetched, and stays until `close`. */
+/**
+ * Runs the user's own mvn, pip or micromamba, whose settings choose the registry. A missing micromamba or pip is
+ * fetched, and kept until `close`.
+ */
 export class DownloadTools {
   private readonly env: MicromambaEnvironment;
   private readonly report: (text: string) => void;
@@ -52,8 +55,8 @@ export class DownloadTools {
   }
 
   /**
-   * `defaults` are for variables that the user has left empty. Never pass --quiet to micromamba, which then hides its errors too.
-   * Throws USAGE.
+   * Runs a tool, or throws USAGE. `defaults` fill the variables that the user has left empty. Never pass --quiet to
+   * micromamba, which then hides its errors too.
    */
   async run(
     tool: Tool,
@@ -94,7 +97,7 @@ export class DownloadTools {
         'the download needs mvn, which is not on PATH. Run `apt-get install maven`, `dnf install maven` or `brew install maven`, or give --archive KEY=FILE',
       );
     this.report(`fetching ${tool}, which is not on PATH`);
-    // Not in /tmp, which may be small or forbid programs.
+    // Avoid /tmp, which may be small or mounted with noexec.
     const scratch = (this.scratch ??= await makeScratch(cacheDirectory(this.env)));
     if (tool === 'micromamba')
       return {
@@ -104,7 +107,7 @@ export class DownloadTools {
     const prefix = path.join(scratch, 'python');
     const flags = ['--yes', '--no-pyc', '--channel', 'conda-forge', '--prefix', prefix];
     await this.run('micromamba', ['create', ...flags, ...PIP_PACKAGES], PIP_PACKAGES);
-    // This Python would trust only the certificate authorities that came with it.
+    // Without the host's bundle, this Python would trust only the certificate authorities that came with it.
     const env = { SSL_CERT_FILE: CA_BUNDLES.find((file) => existsSync(file)) };
     return { file: path.join(prefix, 'bin/python'), args: ['-I', '-m', 'pip'], env };
   }

@@ -1,14 +1,14 @@
-/** Liquid between `${{ }}` and `${% %}`, so that plain `{{ }}` is left for the orchestrator to render at launch. */
+/** Renders Liquid in `${{ }}` and `${% %}`. Plain `{{ }}` is left for the orchestrator to render at launch. */
 import { Liquid } from 'liquidjs';
 import { TepuiError } from '../../base/primitives/index.js';
 import { Unquoted, isRecord, type KeyPath } from '../../base/documents/index.js';
 import { refusal, type PackageSection } from './package.js';
 import { placeholderOf } from './secrets.js';
 
-/** `IP:PORT` of each instance of a service. Throws if there is no such service or port. */
+/** Returns `IP:PORT` of each instance of a service. Throws if there is no such service or port. */
 export type FindEndpoints = (service: string, port: string) => readonly string[];
 
-/** No fault of the package, so it is reported without a line of it. */
+/** Whether a needed service is missing. That is no fault of the package, so the error gets no line of package.yaml. */
 function isMissingService(error: unknown): boolean {
   return error instanceof TepuiError && error.code === 'UNKNOWN_SERVICE';
 }
@@ -35,7 +35,7 @@ export class Expressions {
       );
   }
 
-  /** Throws BAD_SPEC. */
+  /** Renders a template. Throws BAD_SPEC. */
   text(template: string): string {
     return String(this.guarded(() => this.liquid.parseAndRenderSync(template, this.scope)));
   }
@@ -45,8 +45,8 @@ export class Expressions {
   }
 
   /**
-   * Renders each value by itself, so that no parameter can change the structure around it. Returns undefined for a
-   * section whose `when` is false and for a template that comes out empty.
+   * Renders each value separately, so that no parameter can change the structure around it. Returns undefined for a
+   * section whose `when` is false, and for a template that renders empty.
    */
   expand(source: PackageSection, value: unknown, at: KeyPath = []): unknown {
     if (Array.isArray(value))
@@ -84,7 +84,7 @@ export class Expressions {
   }
 }
 
-/** Adds the key's file and line to an error. */
+/** Runs `action`, and adds the file and line of the key at `path` to its error. */
 export function located<T>(source: PackageSection, path: KeyPath, action: () => T): T {
   try {
     return action();

@@ -1,4 +1,7 @@
-/** Packages: directories that become services and jobs. Masters load only `form/`, `controllers/` and `software/`, unless a registry has copies. */
+/**
+ * Packages: directories that become services and jobs. Masters load only `form/` and `controllers/`, unless a registry
+ * is installed.
+ */
 export { agentCheckName, agentCheckOf, type AgentCheck } from './agent-check.js';
 export { DownloadTools } from './download-tools.js';
 export { ANY_PLATFORM, LINUX_MACHINES, softwarePlatform } from './platforms.js';

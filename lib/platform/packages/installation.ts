@@ -1,4 +1,4 @@
-/** What the cluster remembers of an installed package: an annotation of its first service. */
+/** The record of an installed package, which the cluster keeps as an annotation of the package's first service. */
 import { createHash } from 'node:crypto';
 import { isDeepStrictEqual } from 'node:util';
 import type { Service } from '../../client/index.js';
@@ -12,11 +12,14 @@ import type { PackageNeeds } from './schema.js';
 export const ANNOTATION = 'tepui.package';
 
 export interface SoftwareArchive {
-  /** Identifies the coordinates that it stands for. */
+  /** A hash of the software's coordinates; see `softwareId`. */
   readonly id: string;
-  /** Where agents fetch it, with its checksum. */
+  /** Where agents fetch the archive, with its checksum. */
   readonly uri: string;
-  /** What it was downloaded for, if the masters keep it or that was not the downloading host. */
+  /**
+   * The platform that the archive was downloaded for. Set if the masters keep it, or if that is not the downloading
+   * host's.
+   */
   readonly platform?: string | undefined;
 }
 
@@ -25,7 +28,7 @@ export interface PackageInstallation {
   readonly package: string;
   readonly version: string;
   readonly origin: string;
-  /** The same for each installation of this name on this cluster. */
+  /** An id that is the same for every installation of this name on this cluster. */
   readonly id: string;
   readonly settings: PackageSettings;
   readonly params: Values;
@@ -35,7 +38,7 @@ export interface PackageInstallation {
   readonly zookeeper?:
     | { readonly servers: string; readonly path: string; readonly secure: boolean; readonly tls: boolean }
     | undefined;
-  /** How its tasks reach the masters. With `token`, it has one of its own. */
+  /** How the installation's tasks reach the masters. With `token`, the installation has an API token of its own. */
   readonly api?:
     | {
         readonly masters: string;
@@ -44,15 +47,18 @@ export interface PackageInstallation {
         readonly plaintextToken: boolean;
       }
     | undefined;
-  /** It serves a registry that the agents trust. */
+  /** Set if the installation serves an image registry that the agents trust. */
   readonly registry?: PackageNeeds['registry'];
-  /** The names of the secrets that were generated for it, also by earlier versions of the package. */
+  /** The names of the secrets that were generated for the installation, also by earlier versions of the package. */
   readonly generatedSecrets?: readonly string[] | undefined;
-  /** Hooks, commands and endpoints, not yet rendered, so that they work without the package's directory. */
+  /**
+   * The hooks, commands and endpoints, not yet rendered. They are stored so that they work without the package's
+   * directory.
+   */
   readonly operations: Section;
 }
 
-/** What this module reads of a service. */
+/** The fields of a service that this module reads. */
 export interface ListedService extends Pick<
   Service,
   'name' | 'spec' | 'manager' | 'role' | 'desired' | 'versionMs'
@@ -70,7 +76,10 @@ export function installationId(clusterId: string, name: string): string {
   return createHash('sha256').update(`${clusterId}/${name}`).digest('hex').slice(0, 32);
 }
 
-/** Installing the same again completes an installation that was interrupted. */
+/**
+ * Whether an installation has the same package, version and parameters. Installing it again then completes an
+ * interrupted run.
+ */
 export function isSameInstallation(
   before: PackageInstallation,
   found: Package,
@@ -128,12 +137,18 @@ export function annotationOf(installation: PackageInstallation): string {
   return JSON.stringify(installation, (_, one: unknown) => (one instanceof Unquoted ? one.value : one));
 }
 
-/** A package's own services and jobs go by their short names, and others by `/NAME`. */
+/**
+ * Returns the full name of a service or job that a package names. Its own have short names, and others are written
+ * `/NAME`.
+ */
 export function fullName(installation: string, name: string): string {
   return name.startsWith('/') ? name.slice(1) : `${installation}/${name}`;
 }
 
-/** With `complete`, a service that lacks an instance is an error: a shorter list would end up in a spec. */
+/**
+ * Returns a lookup of endpoints. With `complete`, a service that lacks an instance is an error, since a short list
+ * would end up in a spec.
+ */
 export function endpointsIn(
   services: readonly ListedService[],
   installation: string,

@@ -1,4 +1,4 @@
-/** Fetches micromamba for a host that has none. It is a package of conda-forge, with one program in it. */
+/** Fetches micromamba for a host that has none. It comes as a conda-forge package that holds one program. */
 import { execFile } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import { readFile, writeFile } from 'node:fs/promises';
@@ -23,7 +23,7 @@ const PROXY_VARIABLE = /^(https?|all)_proxy$/i;
 
 const require = createRequire(import.meta.url);
 
-/** The URL below which conda's tools look for channels. */
+/** Returns the URL below which conda's tools look for channels, from the user's settings. */
 async function channelAlias(env: MicromambaEnvironment): Promise<string> {
   const home = env['HOME'] || homedir();
   let alias = env['MAMBA_CHANNEL_ALIAS'] || env['CONDA_CHANNEL_ALIAS'];
@@ -39,7 +39,10 @@ async function channelAlias(env: MicromambaEnvironment): Promise<string> {
   return (alias || DEFAULT_ALIAS).replace(/\/$/, '');
 }
 
-/** curl goes first, since Node's `fetch` knows neither the host's proxy nor its certificate authorities. */
+/**
+ * Downloads a URL, with curl if possible, since Node's `fetch` knows neither the host's proxy nor its certificate
+ * authorities.
+ */
 async function get(url: string, env: MicromambaEnvironment): Promise<Buffer> {
   const flags = ['--fail', '--silent', '--show-error', '--location', '--connect-timeout', '30', '--url', url];
   try {
@@ -58,7 +61,7 @@ async function get(url: string, env: MicromambaEnvironment): Promise<Buffer> {
   return Buffer.from(await response.arrayBuffer());
 }
 
-/** Puts the program into `directory`, and returns its path. Throws USAGE. */
+/** Downloads micromamba into `directory`, and returns the program's path. Throws USAGE. */
 export async function fetchMicromamba(directory: string, env: MicromambaEnvironment): Promise<string> {
   const platform = platformName(process);
   const expected = CHECKSUMS[platform];

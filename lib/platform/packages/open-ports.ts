@@ -9,7 +9,10 @@ export interface OpenPort {
   readonly addresses: readonly string[];
 }
 
-/** Where the servers of an installation take connections from anyone. `services` must have their details. */
+/**
+ * Lists the ports on which an installation takes connections without authentication. `services` must have their
+ * details.
+ */
 export function openPortsOf(
   { unauthenticated, binds }: Head,
   installation: string,

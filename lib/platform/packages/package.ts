@@ -23,12 +23,12 @@ export type Section = Readonly<Record<string, unknown>>;
 /** Keys of package.yaml that are not rendered yet. */
 export interface PackageSection {
   readonly content: Section;
-  /** `kafka/package.yaml: line 7` */
+  /** Returns where a key is, such as `kafka/package.yaml: line 7`. */
   readonly locate: (key: KeyPath) => string;
 }
 
 export interface Package extends Head, PackageSection {
-  /** Its name in the catalogue, or its absolute directory. */
+  /** The package's name in the catalogue, or its absolute directory. */
   readonly origin: string;
   readonly read: (file: string) => string;
 }
@@ -70,7 +70,7 @@ export function parsed<Schema extends z.ZodObject>(
   throw refusal(source, problemsOf(result.error.issues, shape));
 }
 
-/** `given` is a name of the catalogue, or else a directory. Throws USAGE or BAD_SPEC. */
+/** Reads a package. `given` is a name in the catalogue, or else a directory. Throws USAGE or BAD_SPEC. */
 export function loadPackage(given: string): Package {
   const listed = NAME.test(given) && catalogNames().includes(given);
   const directory = listed ? path.join(CATALOG, given) : path.resolve(given.replace(/package\.yaml$/, ''));

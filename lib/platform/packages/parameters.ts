@@ -9,9 +9,12 @@ export type ParameterValue = string | number | boolean | readonly string[];
 export type Values = Readonly<Record<string, ParameterValue>>;
 export type PackageSettings = Readonly<Record<string, string>>;
 
-/** Text that means nothing special to a shell, to Liquid or in a quoted value of a configuration file. */
+/**
+ * The default pattern of values: text that means nothing special to a shell, to Liquid or inside quotes in a
+ * configuration file.
+ */
 const PLAIN = '[\\w.,:/@+=-]*';
-/** For a cluster whose hosts cannot be counted. */
+/** The number of hosts that is assumed if the cluster's hosts cannot be counted. */
 const ASSUMED_HOSTS = 3;
 
 const common = (description: string, more: Partial<ParameterSpec> = {}): ParameterSpec => ({
@@ -86,7 +89,7 @@ function valueOf(key: string, parameter: ParameterSpec, text: string): Parameter
   return /^(true|yes|on)$/i.test(text);
 }
 
-/** Reads `KEY=VALUE` arguments of a flag. Throws USAGE. */
+/** Parses a flag's `KEY=VALUE` arguments, whose keys must be among `known`. Throws USAGE. */
 export function pairsOf(flag: string, pairs: readonly string[], known: readonly string[]): PackageSettings {
   return Object.fromEntries(
     pairs.map((pair, i) => {
@@ -112,7 +115,10 @@ export function dependsOnHosts({ default: text = '' }: ParameterSpec): boolean {
   return /\$\{[{%][^}]*\bhosts\b/.test(text);
 }
 
-/** A default may use the parameters above it, and the number of `hosts`. `before` has the values of the running installation. */
+/**
+ * Computes all parameters from settings and defaults. A default may use the parameters above it, and the number of
+ * `hosts`. `before` has the values of the running installation.
+ */
 export function valuesOf(
   found: Package,
   settings: PackageSettings,

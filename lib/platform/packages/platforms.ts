@@ -1,6 +1,6 @@
 import type { PackageSoftware } from './schema.js';
 
-/** The platforms for which any host can download, by conda's names, each with what `uname -m` prints there. */
+/** The platforms for which any host can download software, by conda's names, each with what `uname -m` prints there. */
 export const LINUX_MACHINES: ReadonlyMap<string, string> = new Map([
   ['linux-64', 'x86_64'],
   ['linux-aarch64', 'aarch64'],
@@ -9,7 +9,10 @@ export const LINUX_MACHINES: ReadonlyMap<string, string> = new Map([
 
 export const ANY_PLATFORM = 'noarch';
 
-/** Jars run anywhere. So must Python packages that name no version of Python. */
+/**
+ * Returns the platform that software is downloaded for. Jars run anywhere, and so must Python packages that name no
+ * Python version.
+ */
 export function softwarePlatform({ conda, python }: PackageSoftware, ofAgents: string): string {
   return conda === undefined && python === undefined ? ANY_PLATFORM : ofAgents;
 }

@@ -1,4 +1,7 @@
-/** Finds the records of installations among services. Whoever may write a service can write any annotation and manager. */
+/**
+ * Finds the records of installations among services. The records are validated, since a service's author can write any
+ * annotation and manager.
+ */
 import { z } from 'zod';
 import { TepuiError, appendAt } from '../../base/primitives/index.js';
 import {
@@ -47,9 +50,9 @@ export interface HeldRecord {
 }
 
 export interface PackageRecords {
-  /** In the order of their names. */
+  /** The valid records, sorted by the installation's name. */
   readonly usable: readonly HeldRecord[];
-  /** By the name of an installation: why no record of it can be used, with the remedy. */
+  /** For each installation without a usable record, the reason and the remedy. */
   readonly faults: ReadonlyMap<string, string>;
 }
 
@@ -60,7 +63,7 @@ function namesOnlyItsOwn({ name, zookeeper, generatedSecrets = [] }: PackageInst
   );
 }
 
-/** Null if `tepui install` cannot have written it. */
+/** Parses a service's record. Returns null if `tepui install` cannot have written it. */
 function readRecord(name: string, holder: ListedService): HeldRecord | null {
   try {
     const installation = recordSchema.parse(JSON.parse(holder.spec!.annotations[ANNOTATION]!));
@@ -70,7 +73,7 @@ function readRecord(name: string, holder: ListedService): HeldRecord | null {
   }
 }
 
-/** The newest holder of each name comes first. */
+/** Groups the services that have a record by their installation's name, the newest first. */
 function holdersByName(services: readonly ListedService[]): Map<string, ListedService[]> {
   const byName = new Map<string, ListedService[]>();
   for (const service of services.toSorted((a, b) => b.versionMs - a.versionMs)) {
@@ -90,7 +93,10 @@ function describeHolders(holders: readonly Holder[]): string {
   return described.slice(0, HOLDERS_SHOWN).join(', ') + (more > 0 ? ` and ${more} more` : '');
 }
 
-/** `services` must have their details. An upgrade that changes the first service leaves two records for a while. */
+/**
+ * Finds the installations' records in `services`, which must have their details. An upgrade that changes the first
+ * service leaves two records for a while, and the newer is used.
+ */
 export function recordsIn(services: readonly ListedService[]): PackageRecords {
   const usable: HeldRecord[] = [];
   const faults = new Map<string, string>();
@@ -113,7 +119,10 @@ export function recordsIn(services: readonly ListedService[]): PackageRecords {
   return { usable: usable.sort((a, b) => a.installation.name.localeCompare(b.installation.name)), faults };
 }
 
-/** Undefined if nothing of this name is installed. Throws INVALID_ARGUMENT if its record cannot be used. */
+/**
+ * Returns an installation's record, or undefined if it is not installed. Throws INVALID_ARGUMENT if the record cannot
+ * be used.
+ */
 export function findRecord(services: readonly ListedService[], name: string): HeldRecord | undefined {
   const { usable, faults } = recordsIn(services.filter(({ manager }) => manager === managerOf(name)));
   if (faults.has(name)) throw new TepuiError('INVALID_ARGUMENT', faults.get(name)!);

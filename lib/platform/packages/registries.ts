@@ -6,9 +6,9 @@ import { LINUX_MACHINES } from './platforms.js';
 import type { PackageSoftware } from './schema.js';
 
 const COPY_DEPENDENCIES = 'org.apache.maven.plugins:maven-dependency-plugin:3.6.1:copy-dependencies';
-/** Node itself needs this version. */
+/** The oldest glibc that an agent can have, since Node itself needs this version. */
 const AGENTS_GLIBC = '2.28';
-/** pip takes only the tags that it is given. */
+/** The platform tags of wheels that run with that glibc. pip accepts only the tags that it is given. */
 const WHEEL_TAGS = ['manylinux_2_28', 'manylinux_2_24', 'manylinux_2_17', 'manylinux2014'];
 
 export function coordinatesOf({ maven, pip, conda }: PackageSoftware): readonly string[] {
@@ -30,7 +30,10 @@ function pomOf({ maven = [], exclude }: PackageSoftware): string {
   return `<project><modelVersion>4.0.0</modelVersion>${named('tepui:software:1')}<dependencies>${dependencies.join('')}</dependencies></project>`;
 }
 
-/** Fills `parent/key`, and may leave other files in `parent`. The default `platform` is this host's. Throws USAGE. */
+/**
+ * Downloads software into `parent/key`, and may leave other files in `parent`. The default `platform` is this host's.
+ * Throws USAGE.
+ */
 export async function download(
   key: string,
   software: PackageSoftware,
@@ -55,7 +58,8 @@ export async function download(
     if (platform !== undefined)
       flags.push(...WHEEL_TAGS.map((tag) => `--platform=${tag}_${LINUX_MACHINES.get(platform)}`));
     if (python !== undefined) {
-      // The `install` of older pips checks a wheel against pip's own Python. `download` checks it against the given one.
+      // Download first: an older pip's `install` checks a wheel against pip's own Python, while `download` checks it
+      // against the given one.
       const wheels = path.join(parent, '.wheels');
       flags.push('--python-version', python, '--only-binary', ':all:');
       await tools.run('pip', ['download', ...flags, '--dest', wheels, ...coordinates], coordinates);
@@ -70,10 +74,10 @@ export async function download(
     const flags = ['--yes', '--no-deps', '--always-copy', '--no-pyc', '--channel', 'conda-forge'];
     if (software.prefix !== undefined) flags.push('--relocate-prefix', software.prefix);
     if (platform !== undefined) flags.push('--platform', platform);
-    // micromamba would choose builds for this host's glibc, and macOS has none.
+    // Without this, micromamba would choose builds for this host's glibc, and macOS has none.
     const env = platform === undefined ? {} : { CONDA_OVERRIDE_GLIBC: AGENTS_GLIBC };
     await tools.run('micromamba', ['create', ...flags, '--prefix', target, ...coordinates], coordinates, env);
-    // It records the time and the directory of the download.
+    // Remove conda's metadata, which records the time and the directory of the download.
     await rm(path.join(target, 'conda-meta'), { recursive: true, force: true });
   }
 }

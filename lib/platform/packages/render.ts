@@ -1,4 +1,4 @@
-/** Makes specs and operations of a package and its parameters. */
+/** Renders a package with its parameters into specs and operations. */
 import { TepuiError } from '../../base/primitives/index.js';
 import { isRecord } from '../../base/documents/index.js';
 import { JOB_PREFIX, requiredJobs, type Spec } from '../../workloads/spec/index.js';
@@ -38,7 +38,7 @@ function sectionOf(value: unknown): Section {
   return isRecord(value) ? value : {};
 }
 
-/** Throws USAGE with the text of the first assertion that fails. */
+/** Renders what a package needs before it starts. Throws USAGE with the text of the first assertion that fails. */
 export function needsOf(found: Package, params: Values): PackageNeeds {
   const expressions = new Expressions({ params });
   const needs = parsed(found, needsSchema, expressions.expand(found, keysOf(found, needsSchema)));
@@ -71,7 +71,7 @@ export function entriesOf({ content }: Package): PackageSpecPath[] {
   );
 }
 
-/** The keys that the parameters of every package stand for. */
+/** Returns the keys of a spec that come from the parameters which every package has. */
 export function commonKeys({ role, user, constraints, javaHome }: Values) {
   const home = javaHome as string;
   return {
@@ -82,7 +82,7 @@ export function commonKeys({ role, user, constraints, javaHome }: Values) {
   };
 }
 
-/** What each task gets for the package's `zookeeper`, `api` and `registry`. */
+/** Returns the variables and secrets that each task gets for the package's `zookeeper`, `api` and `registry`. */
 function credentialsOf({ name, zookeeper, api, registry }: PackageInstallation) {
   const [zk, own, served] = [zooKeeperSecrets(name), apiSecrets(name), registrySecrets(name)];
   return {
@@ -143,14 +143,17 @@ function completed(installation: PackageInstallation, { software, ...own }: Sect
   };
 }
 
-/** The parameter that is the whole value at this place in package.yaml. */
+/** Returns the name of the parameter that makes up the whole value at this path of package.yaml, if there is one. */
 function parameterAt({ content }: Package, path: readonly PropertyKey[]): string | undefined {
   let value: unknown = content;
   for (const key of path) value = Array.isArray(value) ? value[Number(key)] : sectionOf(value)[String(key)];
   return typeof value === 'string' ? /^\$\{\{ *params\.(\w+) *\}\}$/.exec(value)?.[1] : undefined;
 }
 
-/** Null if the entry's `when` is false. Throws BAD_SPEC, or USAGE if a setting is the cause. */
+/**
+ * Renders one service or job, or returns null if its `when` is false. Throws BAD_SPEC, or USAGE if a setting is the
+ * cause.
+ */
 export function specOf(
   found: Package,
   installation: PackageInstallation,
@@ -177,7 +180,10 @@ export function specOf(
   );
 }
 
-/** The package's jobs that a service has in `dependsOn`. The other jobs may need addresses that do not exist yet. */
+/**
+ * Renders the package's jobs that a service has in `dependsOn`. The other jobs may need addresses that do not exist
+ * yet.
+ */
 function jobsRequiredBy(
   found: Package,
   installation: PackageInstallation,
@@ -199,8 +205,8 @@ function withRecord(spec: Spec, installation: PackageInstallation): Spec {
 }
 
 /**
- * Yields each service with the jobs that it waits for, and returns all specs. Deploy each before asking for the next,
- * which may contain its addresses.
+ * Yields each service with the jobs that it waits for, and finally returns all specs. Deploy each stage before asking
+ * for the next, which may contain the earlier stage's addresses.
  */
 export function* stagesOf(
   found: Package,
@@ -229,7 +235,7 @@ function checkZooKeeperReach({ zookeeper }: PackageInstallation, { name, network
 }
 
 /**
- * All specs, with invented addresses for the package's own services, so that faults show before anything starts.
+ * Renders all specs with invented addresses for the package's own services, so that faults show before anything starts.
  * `others` finds the services of other packages.
  */
 export function previewOf(found: Package, installation: PackageInstallation, others: FindEndpoints): Spec[] {

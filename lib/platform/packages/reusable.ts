@@ -1,7 +1,10 @@
 import type { SoftwareArchive, ListedService } from './installation.js';
 import { recordsIn } from './records.js';
 
-/** The same download in other installations. A principal with fewer rights could have put any archive into its record. */
+/**
+ * Finds archives of the same software in other installations. Records by another restricted principal are ignored,
+ * since they could name any archive.
+ */
 export function reusableArchives(
   services: readonly ListedService[],
   principal: string,

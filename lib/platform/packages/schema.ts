@@ -22,12 +22,12 @@ const parameter = z.strictObject({
   change: z.enum(['any', 'grow', 'stopped', 'never']).default('any'),
 });
 
-/** What is read without rendering. */
+/** The keys that are read without rendering. */
 export const headSchema = z.strictObject({
   name,
   version: z.string(),
   description: z.string(),
-  /** For all ports, or the names of some. */
+  /** Which ports take connections without authentication: all, none, or those that are named. */
   unauthenticated: z.union([z.boolean(), z.array(z.string())]).default(false),
   binds: z.record(z.string(), z.string()).default({}),
   parameters: z.record(z.string().regex(/^[a-z]\w*$/i, 'must be letters and digits'), parameter).default({}),
@@ -64,7 +64,7 @@ const software = z
   .refine(({ pip, python }) => python === undefined || pip !== undefined, 'python goes with pip')
   .refine(({ conda, prefix }) => prefix === undefined || conda !== undefined, 'prefix goes with conda');
 
-/** What must be in place before a service starts. */
+/** The keys that say what must be in place before a service starts. */
 export const needsSchema = z.strictObject({
   assert: z.array(z.strictObject({ that: z.string(), else: z.string() })).default([]),
   software: z.record(name, software).default({}),
@@ -102,7 +102,7 @@ const step = z
 
 const steps = z.array(step).default([]);
 
-/** What is used once the services run. */
+/** The keys that are used once the services run. */
 export const operationsSchema = z.strictObject({
   hooks: z
     .strictObject({ afterInstall: steps, beforeUpgrade: steps, afterUpgrade: steps, beforeUninstall: steps })

@@ -1,6 +1,6 @@
 /**
- * Secrets in configuration files. Whoever may read a task sees its rendered files, so those hold only placeholders,
- * which the task fills from its own variables before its command starts.
+ * Puts secrets into configuration files. Anyone who may read a task sees its rendered files, so those files hold only
+ * placeholders, which the task fills from its own variables before its command starts.
  */
 import { TepuiError, shellQuote } from '../../base/primitives/index.js';
 import type { Spec } from '../../workloads/spec/index.js';
@@ -24,7 +24,7 @@ function refuse(text: string): never {
   throw new TepuiError('BAD_SPEC', text);
 }
 
-/** Makes the command fill the placeholders of the spec's files first. Throws BAD_SPEC. */
+/** Returns the spec with a command that first fills the placeholders in the spec's files. Throws BAD_SPEC. */
 export function fillingSecrets(spec: Spec): Spec {
   const { files, ...rest } = spec;
   if (variablesIn(JSON.stringify(rest)).length > 0)

@@ -1,4 +1,5 @@
-// A reboot holds the znode of `upgrade-host` and `leave`. Many may read znodes, so the names of services are in a record.
+// The host lock, which a reboot shares with `upgrade-host` and `leave`. The lock is a znode, which many may read, so
+// the reboot's details, with the names of services, are in a separate record.
 import { HOST_LOCK } from '../../protocol/auth/index.js';
 import { utf8Encode } from '../../base/primitives/index.js';
 import { commit, essentialWrite, type Replica } from '../../consensus/replica/index.js';
@@ -21,7 +22,7 @@ export interface HostLock {
   readonly sinceMs: number;
   readonly version: number;
   readonly zxid: number;
-  /** Null for an upgrade or a leave, and until the reboot is granted. */
+  /** The reboot's details. Null for an upgrade or a leave, and until the reboot is granted. */
   readonly reboot: Reboot | null;
 }
 
@@ -41,7 +42,7 @@ export function readLock({ tree, store }: StateMachine): HostLock | null {
   };
 }
 
-/** Rejects with NODE_EXISTS, NO_NODE or BAD_VERSION if the lock is no longer as `seen`. */
+/** Gives the lock to `holder`. Rejects with NODE_EXISTS, NO_NODE or BAD_VERSION if the lock has changed since `seen`. */
 export async function writeLock(replica: Replica, seen: HostLock | null, holder: string): Promise<void> {
   const node = { path: HOST_LOCK, data: utf8Encode(holder) };
   await commit(
@@ -60,7 +61,7 @@ export async function writeReboot(replica: Replica, { zxid }: HostLock, reboot: 
   );
 }
 
-/** Does nothing if the lock has changed since it was seen. */
+/** Releases the lock, unless it has changed since `seen`. */
 export async function releaseLock(replica: Replica, seen: HostLock): Promise<void> {
   if (readLock(replica.stateMachine)?.zxid === seen.zxid)
     await commit(replica, { kind: 'tree-delete', path: HOST_LOCK, expectedVersion: seen.version });

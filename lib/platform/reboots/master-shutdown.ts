@@ -8,7 +8,7 @@ import { NAMESPACE } from './lock.js';
 const PREFIX = 'master/';
 const CHECK_MS = 2000;
 
-/** Null unless the master has announced a shutdown, and has not returned. */
+/** Returns when a master announced its host's shutdown, or null if it has announced none or has returned. */
 export function masterShutdownMs({ store }: StateMachine, memberId: string): number | null {
   const record = store.get(NAMESPACE, PREFIX + memberId);
   return record && Number(Buffer.from(record.value).toString());
@@ -22,7 +22,7 @@ export class MasterShutdown {
     this.context = context;
   }
 
-  /** Returns what stops it. */
+  /** Starts to keep this master's record current, and returns a function that stops it. */
   start(): () => void {
     const { replica, timers } = this.context;
     const timer = repeat(timers, CHECK_MS, () => {
@@ -31,7 +31,7 @@ export class MasterShutdown {
     return () => timer.cancel();
   }
 
-  /** Never rejects. */
+  /** Records that this master's host is shutting down. Never rejects. */
   announce(): Promise<void> {
     this.sinceMs ??= Math.round(this.context.clock.wallMs());
     return this.record();

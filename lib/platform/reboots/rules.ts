@@ -1,11 +1,11 @@
-// When a host may reboot, and when it has recovered: pure functions of what the masters know.
+// Decides when a host may reboot, and when it has recovered, as pure functions of what the masters know.
 import { formatDuration } from '../../base/primitives/index.js';
 import type { api } from '../../protocol/wire/index.js';
 
 export interface RebootMaster {
   readonly id: string;
   readonly voter: boolean;
-  /** It answers, and keeps up with the leader's log. */
+  /** The master answers, and keeps up with the leader's log. */
   readonly isServing: boolean;
   readonly bootId: string | undefined;
 }
@@ -16,7 +16,7 @@ export interface RebootAgent {
   readonly bootId: string;
   readonly isHeard: boolean;
   readonly isShuttingDown: boolean;
-  /** Why it cannot start tasks. */
+  /** Why the agent cannot start tasks. */
   readonly fault: string | undefined;
 }
 
@@ -43,7 +43,7 @@ export interface ClusterCondition {
   readonly nowMs: number;
 }
 
-/** What worked before a reboot. A recovery waits for nothing that was broken already. */
+/** What worked before a reboot. The recovery is not held up by anything that was broken already. */
 export interface Baseline {
   readonly wasAgentFit: boolean;
   readonly readyInstances: readonly (readonly [service: string, count: number])[];
@@ -52,11 +52,14 @@ export interface Baseline {
 
 type Volume = ClusterCondition['volumes'][number];
 
-/** After this long the doctor calls a deployment stuck. */
+/** How long a reboot waits for a starting instance. After this long, the doctor calls a deployment stuck. */
 const START_MS = 10 * 60_000;
 const CRASH_LOOP_FAILURES = 3;
 
-/** Only what waiting can fix. It names no service or volume that the host has no part of. */
+/**
+ * Returns why the host must not reboot yet. It lists only what waiting can fix, and no service or volume that the host
+ * has no part in.
+ */
 export function rebootBlockers(cluster: ClusterCondition, host: api.RebootingHost): string[] {
   return [
     ...quorumBlockers(cluster.masters, host.master),
@@ -85,7 +88,10 @@ export function takeBaseline(cluster: ClusterCondition, host: api.RebootingHost)
   };
 }
 
-/** Empty once the host is back and whole, or has been removed from the cluster. */
+/**
+ * Returns what has not recovered since the host's reboot. Empty once all is back, or the host has been removed from the
+ * cluster.
+ */
 export function recoveryGaps(cluster: ClusterCondition, host: api.RebootingHost, before: Baseline): string[] {
   const master = cluster.masters.find(({ id }) => id === host.master);
   const agent = cluster.agents.find(({ id }) => id === host.agent_id);
@@ -115,7 +121,10 @@ export function recoveryGaps(cluster: ClusterCondition, host: api.RebootingHost,
   ];
 }
 
-/** At a shutdown, stateless instances that fit elsewhere start there before they stop. */
+/**
+ * Lists the downtime that a reboot causes. Stateless instances that fit elsewhere have none, since they start there
+ * before they stop.
+ */
 export function describeDowntime(
   cluster: ClusterCondition,
   host: api.RebootingHost,
@@ -144,7 +153,10 @@ export function describeDowntime(
     : lines;
 }
 
-/** The moves, the earlier tasks and the last snapshots can take two thirds of a hand-over's time. */
+/**
+ * Warns of services with volumes whose `stopGrace` exceeds a third of the hand-over's timeout. The moves, the earlier
+ * tasks and the last snapshots can take the other two thirds.
+ */
 export function describeLongGraces(
   cluster: ClusterCondition,
   host: api.RebootingHost,
@@ -158,7 +170,7 @@ export function describeLongGraces(
     );
 }
 
-/** The services with instances that only this host can run again. */
+/** Returns the services with instances that only this host can run again. */
 export function servicesAwaitingHost(effects: readonly api.HostLossEffect[]): string[] {
   const awaiting = effects.filter(
     ({ subject_kind: kind, code, severity }) =>
@@ -167,7 +179,10 @@ export function servicesAwaitingHost(effects: readonly api.HostLossEffect[]): st
   return [...new Set(awaiting.map(({ subject }) => subject))];
 }
 
-/** Tasks outlive their agent, but only the agent sends their last writes. */
+/**
+ * Blocks the reboot if the host has work but its agent does not answer. Tasks outlive their agent, but only the agent
+ * sends their last writes.
+ */
 function handOverBlockers({ agents, services, volumes }: ClusterCondition, agentId: string): string[] {
   const agent = agents.find(({ id }) => id === agentId);
   const hasWork = [...volumes, ...services.flatMap(({ instances }) => instances)].some(
@@ -202,7 +217,10 @@ function volumeBlocker(volume: Volume, { agents }: ClusterCondition, agentId: st
     : `the copy of volume ${name} on ${coming.agent_name} is ${coming.state}`;
 }
 
-/** Stateful instances may form a quorum of their own, and may need hours to catch up. */
+/**
+ * Whether a reboot must wait for an instance on another host to become ready. Stateful instances are awaited without a
+ * time limit, since they may form a quorum of their own, and may need hours to catch up.
+ */
 function awaitsInstance(
   { stateful, state, ready, desired, instances }: RebootService,
   agentId: string,
@@ -219,7 +237,10 @@ function awaitsInstance(
   );
 }
 
-/** A stateful instance that a shutdown has stopped is no longer listed, and starts when its host is back. */
+/**
+ * Whether the service lacks an instance whose volume is on another host that is away. A stateful instance that a
+ * shutdown has stopped is no longer listed, and starts when its host is back.
+ */
 function awaitsHost(
   { name, ready, desired }: RebootService,
   { volumes, agents }: ClusterCondition,

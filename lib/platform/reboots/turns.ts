@@ -25,14 +25,17 @@ import {
   type ClusterCondition,
 } from './rules.js';
 
-/** Returns the name in an agent's certificate, or null if it has none. Throws if the certificate is revoked, or no agent's. */
+/**
+ * Returns the name in an agent's certificate, or null if it has none. Throws if the certificate is revoked, or is not
+ * an agent's.
+ */
 export type CertifyAgent = (certificate: NonNullable<Caller['certificate']>) => string | null;
 
 /** What the decision about a reboot needs to know of the cluster. */
 export interface RebootSurvey {
-  /** Of all masters, agents, services and volumes. It needs a leader. */
+  /** Reads the state of all masters, agents, services and volumes. Needs a leader. */
   condition(): Promise<ClusterCondition>;
-  /** What the shutdown of an agent's host would do to the work that the caller may see. */
+  /** Forecasts what the shutdown of an agent's host would do to the work that the caller may see. */
   forecastShutdown(agentId: string, caller: Caller): Promise<api.WhatIfReply>;
 }
 
@@ -46,7 +49,10 @@ const LONGEST_ID = 255;
 const RACES: readonly string[] = ['NODE_EXISTS', 'NO_NODE', 'BAD_VERSION'];
 const OVERTAKEN: api.BeginRebootReply = { blockers: ['another host was first'], downtime: [] };
 
-/** The masters decide, so a host needs no right to read the cluster, and no process that outlives its reboot. */
+/**
+ * Grants and ends the turns to reboot. The masters decide, so a host needs no right to read the cluster, and no process
+ * that outlives its reboot.
+ */
 export class RebootTurns {
   private readonly source: Parts;
   private readonly survey: RebootSurvey;
@@ -57,7 +63,7 @@ export class RebootTurns {
     this.survey = survey;
   }
 
-  /** Returns what stops it. */
+  /** Starts the leader's check for a recovered host, and returns a function that stops it. */
   start(): () => void {
     const timer = new LeaderTimer(this.source, () => this.endRecoveredTurn());
     return timer.start(() => timer.every(CHECK_MS));
@@ -89,7 +95,10 @@ export class RebootTurns {
     };
   }
 
-  /** Resolves with the rights for the forecast. An agent knows the names of everything that runs on its host. */
+  /**
+   * Checks that the caller may reboot the host, and resolves with the rights for the forecast. The host's own agent
+   * gets full access, since it knows the names of everything that runs there.
+   */
   private async authorize(
     host: api.RebootingHost,
     { access, certificate }: Caller,
@@ -136,7 +145,7 @@ export class RebootTurns {
       const gaps = caller.access.allowsAll('service.read') ? await this.findGaps(seen) : [];
       return { blockers: [describeLockHolder(seen.holder), ...gaps.slice(0, GAPS_SHOWN)], downtime: [] };
     }
-    // A host that waits must not hold the lock, since the host that it waits for may need it.
+    // Check the blockers before taking the lock, since the host that this one waits for may need the lock.
     const cluster = await this.survey.condition();
     const blockers = rebootBlockers(cluster, host);
     if (blockers.length > 0) return { blockers, downtime: [] };
@@ -185,7 +194,7 @@ export class RebootTurns {
     );
   }
 
-  /** Throws unless the cluster has the host's master or agent. */
+  /** Returns the host's name in the lock. Throws unless the cluster has the host's master or agent. */
   private holderName(host: api.RebootingHost): string {
     if (this.source.replica.status().members.some(({ id }) => id === host.master))
       return `${REBOOT_LOCK_HOLDER_PREFIX}master:${host.master}`;
@@ -208,7 +217,8 @@ export class RebootTurns {
       const lock = readLock(replica.stateMachine);
       const earlierZxid = this.recoveredZxid;
       this.recoveredZxid = lock !== null && (await this.hasRecovered(lock)) ? lock.zxid : null;
-      // It takes two checks in a row, because an agent registers a moment before its tasks' states and its services' counts follow.
+      // Require two good checks in a row, because an agent registers a moment before its tasks' states and its
+      // services' counts follow.
       if (lock === null || this.recoveredZxid === null || this.recoveredZxid !== earlierZxid) return;
       await releaseLock(replica, lock);
       logger.info({ holder: lock.holder }, 'a host has finished its reboot');
@@ -226,7 +236,7 @@ export class RebootTurns {
   }
 }
 
-/** A waiting host asks every second. Only a refusal and the turn itself belong in the audit log. */
+/** Throws unless the caller may drain agents. A success is not audited, since a waiting host asks every second. */
 function checkMayDrain(access: Access): void {
   if (!access.allows('agent.drain')) access.check('agent.drain');
 }

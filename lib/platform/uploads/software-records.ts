@@ -1,4 +1,4 @@
-// What the replicated state knows of the packages' archives. `lib/platform/store` keeps the files.
+// The replicated records of packages' archives. `lib/platform/store` keeps the files.
 import { TepuiError } from '../../base/primitives/index.js';
 import { SOFTWARE_NAMESPACE } from '../../cluster/master/index.js';
 import type { Replica } from '../../consensus/replica/index.js';
@@ -39,7 +39,7 @@ export function masterIds(replica: Pick<Replica, 'status'>): string[] {
   return [...new Set([...voters, ...learners])];
 }
 
-/** This master is among them. */
+/** Returns this master and the masters that it is connected to. */
 export function connectedMasterIds(replica: Pick<Replica, 'status' | 'memberId'>): string[] {
   const { members } = replica.status();
   return masterIds(replica).filter(
@@ -47,7 +47,10 @@ export function connectedMasterIds(replica: Pick<Replica, 'status' | 'memberId'>
   );
 }
 
-/** Throws if a running master has the only copy of an archive. One that is down can always be removed. */
+/**
+ * Throws if a running master that is to be removed has the only copy of an archive. A master that is down can always be
+ * removed.
+ */
 export function checkSoftwareOutlives(replica: Replica, member: string): void {
   const records = listSoftware(replica.stateMachine).filter(({ holders }) => holders.includes(member));
   if (records.length === 0 || !connectedMasterIds(replica).includes(member)) return;

@@ -11,7 +11,7 @@ import { UPLOAD_NAMESPACE as HEADS, type MasterContext } from '../../cluster/mas
 
 const PARTS = 'upload-parts';
 const MIB = 2 ** 20;
-/** For all uploads together, since each master has them in memory. */
+/** The limits for all uploads together, since each master has them in memory. */
 const TOTAL = { bytes: 256 * MIB, uploads: 1000 } as const;
 const SWEEP_MS = 30_000;
 const STORED = ownCodec<api.StoredUpload>('tepui.v1.StoredUpload');
@@ -19,8 +19,8 @@ const STORED = ownCodec<api.StoredUpload>('tepui.v1.StoredUpload');
 type Context = Pick<MasterContext, 'replica' | 'clock' | 'timers' | 'logger'>;
 
 /**
- * Uploads in the record store. Each part is a commit of its own, so other commands never wait behind a whole upload. An
- * upload lives while its sender renews it or a spec names it.
+ * Keeps uploads in the record store. Each part is committed separately, so other commands never wait behind a whole
+ * upload. An upload lives while its sender renews it or a spec names it.
  */
 export class UploadStore {
   private readonly context: Context;
@@ -31,11 +31,14 @@ export class UploadStore {
     this.context = context;
   }
 
-  /** `namedBySpecs` gives the ids that must stay. Returns what stops it. */
+  /**
+   * Starts to delete expired uploads, and returns a function that stops it. `namedBySpecs` returns the ids that must
+   * stay.
+   */
   start(namedBySpecs: () => ReadonlySet<string>): () => void {
     const { replica, timers, logger } = this.context;
     this.namedBySpecs = namedBySpecs;
-    // Without uploads there is no timer.
+    // No timer runs while there are no uploads.
     const schedule = (): void => {
       if (this.timer !== null || replica.stateMachine.store.list(HEADS).length === 0) return;
       this.timer = timers.after(SWEEP_MS, () => {
@@ -65,7 +68,8 @@ export class UploadStore {
     await updateRecords(replica, (stateMachine) => {
       const former = ownHead(stateMachine, id, principal);
       if (former === null && offset > 0) throw missing(id);
-      // Other bytes under a deleted upload's id would run in the spec's tasks, without an apply and its checks.
+      // Refuse to reuse a deleted upload's id: the new bytes would run in the spec's tasks without an apply and its
+      // checks.
       if (former === null && this.namedBySpecs().has(id))
         throw new TepuiError('INVALID_ARGUMENT', `a spec already names upload ${id}; choose a new id`);
       if (former === null) checkSpace(stateMachine, size);
@@ -100,7 +104,10 @@ export class UploadStore {
     );
   }
 
-  /** Empty at the end. This master has applied the launch that names the upload, and so all its parts. */
+  /**
+   * Returns the part at `offset`, or no bytes at the end. This master has applied the launch that names the upload, and
+   * so has all its parts.
+   */
   read(id: string, offset: number): Uint8Array {
     const { store } = this.context.replica.stateMachine;
     const record = store.get(HEADS, id);
@@ -110,7 +117,10 @@ export class UploadStore {
     return part.value;
   }
 
-  /** Uploads that begin at the same time do not see each other before their commits. */
+  /**
+   * Deletes a new upload that exceeds the limits after all. Uploads that begin together do not see each other before
+   * their commits.
+   */
   private async undoIfOverbooked(id: string, size: number): Promise<void> {
     const { replica } = this.context;
     try {
@@ -128,7 +138,7 @@ export class UploadStore {
       .filter(({ value }) => STORED.decode(value).expires_ms <= clock.wallMs());
     if (expired.length === 0) return;
     const named = this.namedBySpecs();
-    // Made at once, so that an upload that is renewed meanwhile fails the check of its version.
+    // Build all deletions now, so that the deletion of an upload that is renewed meanwhile fails its version check.
     const deletions = expired
       .filter(({ key }) => !named.has(key))
       .map(({ key }) => deletion(replica.stateMachine, key));

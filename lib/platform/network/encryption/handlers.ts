@@ -56,7 +56,7 @@ async function checkAgents(stateMachine: StateMachine, relay: AgentRelay, enable
   );
 }
 
-/** Empty if there is none. */
+/** Asks an agent what keeps it from encrypting. Resolves with an empty string if nothing does. */
 async function askForObstacle(relay: AgentRelay, { agentId }: AgentView): Promise<string> {
   const answer = await new Promise<Uint8Array | TepuiError>((resolve) => {
     relay.call({ agent_id: agentId, diagnose: ENCRYPTION_PROBE }, resolve);

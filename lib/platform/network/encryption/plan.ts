@@ -1,4 +1,4 @@
-// What agents and operators are told about encryption.
+// Computes the encryption plan for agents, and the encryption status for operators.
 import { isIPv4 } from 'node:net';
 import { isLoopbackAddress, parseAddress } from '../../../protocol/net/index.js';
 import { isRevokedAgent } from '../../../cluster/pki/index.js';
@@ -9,7 +9,7 @@ import { encryptionReport, isEncrypted, presentAgents, provenAddress, registrati
 
 const SSH_PORT = 22;
 
-/** What the plans of all agents share. */
+/** Returns the part of the encryption plan that is the same for all agents. */
 export function encryptionPlan(stateMachine: StateMachine): api.EncryptionPlan {
   return { address: '', ...ports(stateMachine), hosts: hosts(stateMachine) };
 }
@@ -25,7 +25,8 @@ export function encryptionStatus(stateMachine: StateMachine): api.EncryptionStat
       .filter(({ state }) => state === 'encrypted')
       .map(({ address, agent_id }) => [address, encryptionReport(stateMachine, agent_id).silent_peers]),
   );
-  // Both must say so, since a report may be from before the other host came back.
+  // A pair counts as blocked only if both hosts report it, since one report may be from before the other host came
+  // back.
   const withPeers = (one: api.AgentEncryption): api.AgentEncryption => {
     const reported = one.state === 'encrypted' ? silentPeers.get(one.address)! : [];
     const silent = reported.filter((peer) => silentPeers.get(peer)?.includes(one.address));
@@ -48,7 +49,10 @@ function agentStatus(stateMachine: StateMachine, agent: AgentView): api.AgentEnc
   return { ...facts, state: public_key === '' ? 'starting' : 'encrypted' };
 }
 
-/** What repairs a tunnel must not need one. No agent has a say in the direct ports, or it could take a database out of the tunnel. */
+/**
+ * Returns the tunnel's ports, and the direct ports that bypass it, because what repairs a tunnel must not need one. No
+ * agent has a say in the direct ports, or it could take a database out of the tunnel.
+ */
 function ports(stateMachine: StateMachine): Pick<api.EncryptionPlan, 'port' | 'vxlan_port' | 'direct_ports'> {
   const vxlanPort = networkSettings(stateMachine)?.port ?? DEFAULT_VXLAN_PORT;
   const ofMasters = stateMachine.cluster
@@ -60,8 +64,9 @@ function ports(stateMachine: StateMachine): Pick<api.EncryptionPlan, 'port' | 'v
 }
 
 /**
- * One entry for each address. Of several agents at an address, the oldest connected one decides, and else the one that
- * registered last. So a reinstalled host replaces its former key, but no newcomer displaces an agent that runs.
+ * Returns the public key of each host's address. Of several agents at one address, the oldest connected agent decides,
+ * or else the last one registered. So a reinstalled host replaces its former key, but no newcomer displaces a running
+ * agent.
  */
 function hosts(stateMachine: StateMachine): api.EncryptedHost[] {
   const agents = presentAgents(stateMachine);
@@ -78,7 +83,7 @@ function hosts(stateMachine: StateMachine): api.EncryptedHost[] {
   for (const agent of ranked) {
     const address = provenAddress(agent);
     if (!isIPv4(address) || isLoopbackAddress(address) || keys.get(address)) continue;
-    // The address stays without a key, so that its traffic is dropped and not sent in plain text.
+    // A revoked agent's address stays without a key, so that its traffic is dropped and not sent in plain text.
     const key = isRevokedAgent(stateMachine, agent.agentId)
       ? ''
       : encryptionReport(stateMachine, agent.agentId).public_key;

@@ -1,4 +1,4 @@
-// Whether traffic between hosts is encrypted, and what each agent reports of its tunnel.
+// The records that say whether traffic between hosts is encrypted, and what each agent reports about its tunnel.
 import { isIPv4 } from 'node:net';
 import type { AgentId } from '../../../base/primitives/index.js';
 import { isLoopbackAddress } from '../../../protocol/net/index.js';
@@ -15,7 +15,7 @@ export const encryptionRecord = ownCodec<api.EncryptionRecord>('tepui.v1.Encrypt
 const reportRecord = ownCodec<api.EncryptionReport>('tepui.v1.EncryptionReport');
 
 const NO_REPORT = new Uint8Array(0);
-/** 32 bytes, in the only spelling that `wg` accepts. */
+/** A WireGuard key: 32 bytes in base64, in the only spelling that `wg` accepts. */
 const KEY = /^[A-Za-z\d+/]{42}[AEIMQUYcgkosw048]=$/;
 const FAULT_LENGTH = 500;
 const MOST_SILENT_PEERS = 16;
@@ -33,13 +33,16 @@ export function presentAgents({ agents }: StateMachine): AgentView[] {
   return agents.list().filter(({ status }) => status.kind !== 'removed');
 }
 
-/** The address that the agent's key stands for: the one that it connected from. Only an agent on a master's host is taken at its word. */
+/**
+ * Returns the address that an agent's key stands for, which is the address that it connected from. Only for an agent on
+ * a master's host is the address that it names believed.
+ */
 export function provenAddress(agent: AgentView): string {
   const { ip } = agentInfoExtension.decode(agent.spec);
   return isLoopbackAddress(ip) ? agentAddressOf(agent) : ip;
 }
 
-/** Why the agent cannot encrypt, as far as its registration shows. */
+/** Returns why the agent cannot encrypt, as far as its registration shows, or null. */
 export function registrationFault(agent: AgentView): string | null {
   const [proven, named] = [provenAddress(agent), agentAddressOf(agent)];
   if (proven !== named)
@@ -47,7 +50,7 @@ export function registrationFault(agent: AgentView): string | null {
   return isIPv4(proven) ? null : `it connects to the masters from ${proven}; give it their IPv4 addresses`;
 }
 
-/** Why the agent must get no tasks. Null if it has its tunnel, or needs none. */
+/** Returns why the agent must get no tasks, or null if it has its tunnel or needs none. */
 export function whyNotEncrypting(stateMachine: StateMachine, agentId: string): string | null {
   const agent = isEncrypted(stateMachine) ? stateMachine.agents.get(agentId as AgentId) : null;
   if (agent === null) return null;
@@ -57,7 +60,7 @@ export function whyNotEncrypting(stateMachine: StateMachine, agentId: string): s
   return report.public_key === '' ? 'it does not encrypt its traffic yet' : null;
 }
 
-/** The agent for which the event may have changed `whyNotEncrypting`. */
+/** Returns the agent for which the event may have changed `whyNotEncrypting`, or null. */
 export function changedEncryption(event: StateEvent): AgentId | null {
   const isOfNetwork = event.kind === 'record-changed' && event.namespace === NETWORK_NAMESPACE;
   return isOfNetwork && event.key.startsWith(WIREGUARD)
@@ -65,7 +68,10 @@ export function changedEncryption(event: StateEvent): AgentId | null {
     : null;
 }
 
-/** The leader's writes. Every agent has a record while encryption is on, so a switch is an event for each. */
+/**
+ * Returns the leader's changes to the encryption records. Every agent has a record while encryption is on, so turning
+ * it on or off is an event for each agent.
+ */
 export function encryptionChanges(stateMachine: StateMachine, startsEncrypted: boolean): SubnetChange[] {
   const { store } = stateMachine;
   if (store.get(NETWORK_NAMESPACE, ENCRYPTION) === null)
@@ -79,7 +85,10 @@ export function encryptionChanges(stateMachine: StateMachine, startsEncrypted: b
   ];
 }
 
-/** What makes the agent's record say what it has reported. An agent that has just started reports nothing, and keeps its key. */
+/**
+ * Returns the writes that store an agent's report. An agent that has just started reports nothing, and keeps its stored
+ * key.
+ */
 export function encryptionWrites(
   stateMachine: StateMachine,
   agentId: AgentId,
@@ -100,7 +109,10 @@ export function encryptionWrites(
   return [{ namespace: NETWORK_NAMESPACE, key, expectedVersion: stored.version, value }];
 }
 
-/** Other agents put the key into WireGuard's configuration, where it identifies one host. */
+/**
+ * Returns why a reported key is refused, or null. Other agents put the key into WireGuard's configuration, where it
+ * must identify one host.
+ */
 function keyRefusal(stateMachine: StateMachine, agentId: AgentId, key: string): string | null {
   if (key === '' || key === encryptionReport(stateMachine, agentId).public_key) return null;
   if (!KEY.test(key)) return 'it has reported a malformed key';

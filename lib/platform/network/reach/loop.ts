@@ -28,9 +28,9 @@ export interface ReachParts {
 
 const TICK_MS = 500;
 const MISSED_HEARTBEATS = 3;
-/** An observer probes for 1.8 s. */
+/** How long the leader waits for observers' replies. An observer probes for 1.8 s. */
 const REPLY_MS = 4000;
-/** Between the starts of two inquiries about one silent agent. */
+/** The least time between the starts of two inquiries about one silent agent. */
 const REPEAT_MS = 1000;
 const INQUIRIES_AT_ONCE = 32;
 const BASELINES_PER_TICK = 8;
@@ -47,7 +47,7 @@ interface Inquiry {
 interface Term {
   readonly term: number;
   readonly inquiries: Map<AgentId, Inquiry>;
-  /** For each agent that is heard: who was last asked to probe which address, and when. */
+  /** For each agent that is heard: which observers were last asked to probe which address, and when. */
   readonly baselines: Map<
     AgentId,
     { readonly asked: string; readonly atMs: number; readonly pauseMs: number }
@@ -56,12 +56,12 @@ interface Term {
   isWriting: boolean;
 }
 
-/** While this master leads: asks other agents whether they reach the host of a silent agent, and records the verdict. */
+/** While this master leads, asks other agents whether they reach the host of a silent agent, and records the verdict. */
 export class ReachLoop {
   private readonly context: MasterContext;
   private readonly parts: ReachParts;
   private timer: TimerHandle | null = null;
-  /** Null after a change. */
+  /** The cached lists of agents. Null after a change. */
   private listed: { readonly ring: AgentId[]; readonly unreachable: AgentId[] } | null = null;
 
   constructor(context: MasterContext, parts: ReachParts) {
@@ -69,7 +69,7 @@ export class ReachLoop {
     this.parts = parts;
   }
 
-  /** Returns its stop. */
+  /** Starts to follow leadership and the agents, and returns a function that stops it. */
   start(): () => void {
     const { replica } = this.context;
     const forget = replica.listen({
@@ -117,7 +117,7 @@ export class ReachLoop {
     if (recorded.length === 0 && !isNeeded()) return leading.inquiries.clear();
     const limits = { ...AGENT_SERVICE_LIMITS, agentTimeoutMs: contact.limits.agentTimeoutMs };
     const limitMs = MISSED_HEARTBEATS * heartbeatIntervalMs(stateMachine.agents.size, limits);
-    // It includes the agents that a new leader has not heard yet, whose records must stay.
+    // This set includes the agents that a new leader has not heard yet, whose records must stay.
     const unheard = new Set([...contact.silentAgents(limitMs), ...this.agents.unreachable]);
     for (const id of leading.inquiries.keys()) if (!unheard.has(id)) leading.inquiries.delete(id);
     const writes = [
@@ -134,7 +134,7 @@ export class ReachLoop {
     });
   }
 
-  /** Those that have waited longest come first. */
+  /** Starts inquiries about silent agents, first about those whose last inquiry is the oldest. */
   private inquire({ inquiries }: Term, silent: readonly AgentId[], unheard: ReadonlySet<AgentId>): void {
     const nowMs = this.context.clock.monotonicMs();
     const lastMs = (id: AgentId): number => inquiries.get(id)?.startedMs ?? -REPEAT_MS;
@@ -151,7 +151,10 @@ export class ReachLoop {
     }
   }
 
-  /** Closes an inquiry that is over, and returns the write for a verdict that is new. The next inquiry repeats a lost write. */
+  /**
+   * Closes an inquiry that is over, and returns the write for a changed verdict. If that write is lost, the next
+   * inquiry repeats it.
+   */
   private conclude(agentId: AgentId, inquiry: Inquiry): RecordWrite | null {
     const { clock, logger } = this.context;
     const { replies, attachment, startedMs, isOpen } = inquiry;
@@ -174,12 +177,12 @@ export class ReachLoop {
     return Math.max(0, untilMs - Math.min(contact.silenceMsOf(agentId), contact.limits.agentTimeoutMs));
   }
 
-  /** Observers probe a host now and then while all is well, so that they know whether it answers probes at all. */
+  /** Has observers probe healthy hosts now and then, so that they know whether a host answers probes at all. */
   private renewBaselines(leading: Term, unheard: ReadonlySet<AgentId>): void {
     const { baselines } = leading;
     const { ring } = this.agents;
     const nowMs = this.context.clock.monotonicMs();
-    // It would keep the agents that were removed.
+    // Clear the map now and then, or it would keep removed agents.
     if (baselines.size > ring.length) baselines.clear();
     for (let left = Math.min(BASELINES_PER_TICK, ring.length); left > 0; left--) {
       const agent = this.stateMachine.agents.get(ring[leading.cursor++ % ring.length]!);
@@ -189,7 +192,8 @@ export class ReachLoop {
       const last = baselines.get(agent.agentId);
       const isRepeat = last?.asked === asked;
       if (isRepeat && nowMs - last.atMs < last.pauseMs) continue;
-      // The first probes may come before the routes of a host that has just joined the network.
+      // Repeat soon at first, since the first probes may come before the routes of a host that has just joined the
+      // network.
       const pauseMs = nextBackoffMs(BASELINE_PAUSE, isRepeat ? last.pauseMs : undefined);
       baselines.set(agent.agentId, { asked, atMs: nowMs, pauseMs });
       for (const observer of observers) this.ask(observer, () => {});

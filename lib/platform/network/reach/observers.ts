@@ -1,4 +1,4 @@
-// Which agents probe a host for the leader, and what their replies mean.
+// Chooses the agents that probe a host for the leader, and turns their replies into a verdict.
 import { isIP } from 'node:net';
 import type { AgentId } from '../../../base/primitives/index.js';
 import { isLoopbackAddress } from '../../../protocol/net/index.js';
@@ -8,7 +8,7 @@ import { agentAddressOf } from '../../../cluster/master/agents/index.js';
 import { membershipOf } from '../index.js';
 
 const OBSERVERS = 4;
-/** How far along the ring they are looked for. */
+/** How many of the next agents in the ring are considered as observers. */
 const CANDIDATES = 16;
 
 export interface ReachObserver {
@@ -17,7 +17,10 @@ export interface ReachObserver {
   readonly probe: api.ProbeCall;
 }
 
-/** The next agents in `ring`, which has the sorted ids of all, that are heard and are on other hosts. */
+/**
+ * Chooses the target's observers: the next agents in `ring` that are heard and are on other hosts. `ring` has all
+ * agents' ids, sorted.
+ */
 export function chooseObservers(
   stateMachine: StateMachine,
   ring: readonly AgentId[],
@@ -35,7 +38,8 @@ export function chooseObservers(
     if (agent?.status.kind !== 'connected') continue;
     const { agentId, attachment } = agent;
     if (unheard.has(agentId) || connectedFrom(agent) === origin) continue;
-    // A host that has rebooted answers at its own address, but its router has gone with its tasks.
+    // Probe the host's router if possible: a rebooted host answers at its own address, but its router has gone with its
+    // tasks.
     const router = gateway !== undefined && membershipOf(stateMachine, agentId)?.joined === true;
     observers.push({ agentId, attachment, probe: { address: router ? gateway : address, router } });
   }
@@ -48,8 +52,8 @@ function connectedFrom({ spec }: AgentView): string {
 }
 
 /**
- * `replies` has null for an observer that did not reply. An unanswered probe counts only if the host has answered that
- * observer within `validMs`, since a firewall may drop probes.
+ * Decides whether other hosts reach a host. `replies` has null for an observer that did not reply. An unanswered probe
+ * counts only if the host has answered that observer within `validMs`, since a firewall may drop probes.
  */
 export function verdictFrom(
   replies: readonly (api.ProbeReply | null)[],

@@ -1,4 +1,5 @@
-// The leader's verdict on each agent that the masters do not hear. It is a record, because every master serves the catalogue.
+// The leader's verdict on each agent that the masters do not hear. It is replicated, because every master serves the
+// service catalogue.
 import type { AgentId } from '../../../base/primitives/index.js';
 import {
   ANY_VERSION,
@@ -11,7 +12,10 @@ import { ownCodec, type AgentSilence, type api } from '../../../protocol/wire/in
 const NAMESPACE = 'reach';
 const silenceRecord = ownCodec<api.SilenceRecord>('tepui.v1.SilenceRecord');
 
-/** Null while the masters hear the agent. A record is void once the agent has registered again. */
+/**
+ * Returns the verdict on a silent agent, or null while the masters hear it. A record is void once the agent has
+ * registered again.
+ */
 export function recordedSilence({ store, agents }: StateMachine, agentId: string): AgentSilence | null {
   const stored = store.get(NAMESPACE, agentId);
   if (stored === null) return null;
@@ -40,7 +44,7 @@ export function silenceWrite(
   return { namespace: NAMESPACE, key: agentId, expectedVersion: ANY_VERSION, value };
 }
 
-/** The agent whose record the event has changed. */
+/** Returns the agent whose verdict the event has changed, or null. */
 export function changedSilence(event: StateEvent): AgentId | null {
   return event.kind === 'record-changed' && event.namespace === NAMESPACE ? (event.key as AgentId) : null;
 }

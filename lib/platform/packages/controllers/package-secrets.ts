@@ -6,7 +6,7 @@ import { CertificateAuthority, type KeyRing } from '../../../cluster/pki/index.j
 const REVIEW_MS = 1000;
 const RETRY_MS = 10_000;
 const PRINCIPAL = 'tepui master';
-/** See `apiSecrets` and `zooKeeperSecrets` in lib/platform/packages. */
+/** Matches the secrets that are kept current. See `apiSecrets` and `zooKeeperSecrets` in ../installation.ts. */
 const MAINTAINED = /^packages\/[^/]+\/(api-ca|api-masters|zookeeper-ca|zookeeper-servers)$/;
 
 interface Parts extends Pick<MasterContext, 'replica' | 'timers' | 'logger'> {
@@ -15,11 +15,11 @@ interface Parts extends Pick<MasterContext, 'replica' | 'timers' | 'logger'> {
   readonly ring: KeyRing | null;
 }
 
-/** On the leader, it keeps the masters' addresses and the CAs current in the secrets of installed packages. */
+/** While this master leads, keeps the masters' addresses and the CAs current in the secrets of installed packages. */
 export class PackageSecrets {
   private readonly parts: Parts;
   private readonly timer: LeaderTimer;
-  /** The inputs of the last complete review. */
+  /** The inputs of the last complete review. A review with the same inputs is skipped. */
   private reviewed: string = '';
 
   constructor(parts: Parts) {
@@ -27,7 +27,7 @@ export class PackageSecrets {
     this.timer = new LeaderTimer(parts, () => this.review());
   }
 
-  /** Returns its stop. */
+  /** Starts to follow the masters and the CAs, and returns a function that stops it. */
   start(): () => void {
     const wake = (): void => this.timer.after(REVIEW_MS);
     const forget = this.parts.replica.listen({ applied: wake });

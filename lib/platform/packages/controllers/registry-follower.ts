@@ -7,7 +7,10 @@ import { isRebuilding, trustRegistryAt, type RegistryParts } from '../../backups
 const REVIEW_MS = 1000;
 const PRINCIPAL = 'tepui master';
 
-/** On the leader, it makes the agents trust an installed registry wherever a switch of its copies has taken it, and on a new port. */
+/**
+ * While this master leads, gives the agents an installed registry's new address after its volume has switched to a
+ * copy, or after its port has changed.
+ */
 export class RegistryFollower {
   private readonly parts: RegistryParts;
   private readonly logger: Logger;
@@ -21,7 +24,7 @@ export class RegistryFollower {
     this.timer = new LeaderTimer(parts, () => this.review());
   }
 
-  /** Returns its stop. */
+  /** Starts to follow the registries, and returns a function that stops it. */
   start(): () => void {
     const { view } = this.parts;
     const wake = (): void => this.schedule();
@@ -56,7 +59,7 @@ export class RegistryFollower {
     const members = setIndexOf(view)
       .sets()
       .flatMap((set) => set.members);
-    // A rebuild moves its registries itself.
+    // A rebuild from a backup updates its registries' addresses itself.
     if (isRebuilding(replica.stateMachine)) return this.schedule();
     try {
       for (const name of new Set(this.servers))
@@ -83,11 +86,12 @@ export class RegistryFollower {
     if (installation?.registry === undefined) return;
     const { service, port: portName, host } = installation.registry;
     const secrets = registrySecrets(installation.name);
-    // Anyone can write a record, but only the real server may use the registry's key.
+    // Any user can write an installation's record, but only the real server may use the registry's key.
     const isServer =
       name === fullName(installation.name, service) &&
       Object.values(spec.secretFiles ?? {}).includes(secrets.key);
-    // Without copies, the server does not restart for a new certificate. `tepui upgrade` handles a port that it sets.
+    // Without copies, the server does not restart for a new certificate, so follow only a new port on the same host.
+    // `tepui upgrade` handles a fixed port.
     const hasFreePort = spec.ports.every(({ hostPort }) => hostPort === undefined);
     const isOnSameHost = trusted.some(({ address }) => parseAddress(address).host === slot.ip);
     if (!hasCopies && !(hasFreePort && isOnSameHost)) return;

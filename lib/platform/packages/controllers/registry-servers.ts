@@ -2,7 +2,7 @@ import type { RegistryStore } from '../../../cluster/master/secrets/index.js';
 import { ServiceRecords, splitOwner, type OrchestratorView } from '../../orchestrator/index.js';
 import type { api } from '../../../protocol/wire/index.js';
 
-/** The tasks that serve the cluster's own registries. A build pushes to them through a tunnel. */
+/** Finds the tasks that serve the cluster's own registries. A build pushes its image to them through a tunnel. */
 export class RegistryServers {
   private readonly registries: RegistryStore;
   private readonly view: OrchestratorView;
@@ -12,7 +12,10 @@ export class RegistryServers {
     this.view = view;
   }
 
-  /** Throws UNKNOWN_SECRET. */
+  /**
+   * Returns the ready task and the port that serve a registry, or empty strings. Throws UNKNOWN_SECRET for an unknown
+   * registry.
+   */
   async find(address: string): Promise<api.RegistryServer> {
     const registry = await this.registries.login(address);
     const group = `${installationOf(registry.manager)}/`;
@@ -25,14 +28,20 @@ export class RegistryServers {
     return { task_id: '', port: '' };
   }
 
-  /** Only the call that opens a tunnel names a port. The later ones carry the layers, and must be cheap. */
+  /**
+   * Whether the service is a registry's server. Only the call that opens a tunnel names a port; later calls carry
+   * layers, and must be cheap.
+   */
   async isServer(service: string, port: string | undefined): Promise<boolean> {
     const records = this.serverRecords(service);
     if (records === null) return false;
     return port === undefined || (await this.registries.list()).some((one) => portOf(records, one) === port);
   }
 
-  /** Anyone can name a manager, but only the real server may use the registry's key. */
+  /**
+   * Returns the service's records if it mounts its registry's key. Any user can name a manager, but only the real
+   * server may use that key.
+   */
   private serverRecords(service: string): ServiceRecords | null {
     const records = new ServiceRecords(this.view.world(), service);
     const { manager = '', spec } = records.desired() ?? {};

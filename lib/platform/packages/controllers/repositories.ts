@@ -18,7 +18,7 @@ type Named = api.AssignRepositoryRequest;
 
 const LONGEST_ROLE = 256;
 
-/** Gives callers the repositories of their own roles in the cluster's registries. */
+/** Gives callers access to the repositories of their own roles in the cluster's registries. */
 export class ImageRepositories {
   private readonly registries: RegistryStore;
   private readonly replica: Replica;
@@ -60,7 +60,10 @@ export class ImageRepositories {
     });
   }
 
-  /** Throws unless the repository may hold the role's builds. Resolves with the registry's login. */
+  /**
+   * Resolves with the registry's login, or throws unless the repository may hold the role's builds. `claim` assigns it
+   * to the role.
+   */
   private async enter(request: Named, access: Access, claim: boolean): Promise<api.RegistryLogin> {
     const { address, repository, role } = request;
     checkRole(request, access);
@@ -78,13 +81,14 @@ export class ImageRepositories {
     const { repository, role } = request;
     const context = this.contextOf(access);
     const roles = repositoryRoles(context, repository);
-    // Images that have no role may be another team's, so a confined caller takes only a repository that does not exist.
+    // Images without a role may be another team's, so a restricted caller may take only a repository that does not
+    // exist yet.
     if (!mayPushIn(access, roles, repository))
       return (
         roles.length === 0 &&
         (await sendCall(login, { repository, method: 'GET', path: 'tags/list' })).status === 404
       );
-    // Even an admin must not deploy, unawares, what another role has pushed under the project's name.
+    // Even an admin must not unknowingly deploy what another role has pushed under the project's name.
     const isEnforced = access.uidOwnerIn(role) !== undefined;
     return !isEnforced || roles.every((one) => one === role) || isDeployedByOwner(context, repository);
   }

@@ -1,4 +1,4 @@
-// The requests that a master sends to the cluster's registry for a caller, who never gets the registry's password.
+// Relays a caller's requests to the cluster's registry, so that the caller never gets the registry's password.
 import { once } from 'node:events';
 import type { IncomingMessage } from 'node:http';
 import { Agent, request } from 'node:https';
@@ -10,7 +10,10 @@ export type RepositoryCall = Pick<api.CallRepositoryRequest, 'repository' | 'met
 
 const DIGEST = 'sha256(?::|%3A)[\\da-f]{64}';
 const UPLOAD = 'blobs/uploads/[\\da-f-]{36}\\?_state=[\\w%=-]{1,2000}';
-/** Each stays within its repository. A mount from another repository would need the parameters `mount` and `from`. */
+/**
+ * The requests that are relayed. Each stays within its repository: a cross-repository mount would need `mount` and
+ * `from`.
+ */
 const ALLOWED = new RegExp(
   `^(?:${[
     'GET tags/list',
@@ -24,7 +27,10 @@ const ALLOWED = new RegExp(
 const MEDIA_TYPES = /^[\w./+, -]{0,1000}$/;
 const MOST_REPLY_BYTES = 2 ** 21;
 const TIMEOUT_MS = 60_000;
-/** A layer takes many requests, and a TLS handshake for each would cost the master more than the data. */
+/**
+ * Connections are reused, since a layer takes many requests, and a TLS handshake for each would cost more than the
+ * data.
+ */
 const CONNECTIONS = new Agent({ keepAlive: true, timeout: 5000 });
 
 export function checkCall({ method, path, media_type, body }: api.CallRepositoryRequest): void {
@@ -44,7 +50,8 @@ export async function sendCall(
   { address, ca, username, password }: api.RegistryLogin,
   { repository, method, path, media_type: mediaType = '', body }: RepositoryCall,
 ): Promise<api.CallRepositoryReply> {
-  // The registry also reads parameters from the body of a form, so only a manifest has the caller's type.
+  // The registry also reads parameters from a form's body, so only a manifest gets the content type that the caller
+  // gave.
   const type = path.startsWith('manifests/') ? mediaType : 'application/octet-stream';
   try {
     const sent = request(`https://${address}/v2/${repository}/${path}`, {

@@ -1,4 +1,4 @@
-// What the service Catalog has a master's parser thread do. It reads no file outside the catalogue.
+// The work that the gRPC service Catalog gives to a master's parser thread. It reads no file outside the catalogue.
 import { TepuiError } from '../../../../base/primitives/index.js';
 import type { OffloadTask } from '../../../../base/offload/index.js';
 import { decodeSpec, encodeSpec } from '../../../../workloads/spec/index.js';
@@ -41,7 +41,7 @@ export interface PlanInput {
   readonly principal: string;
   /** The checksums of the archives that the masters have. */
   readonly stored: readonly string[];
-  /** Those that the caller may read, with their details. */
+  /** The services that the caller may read, with their details. */
   readonly services: readonly api.ServiceStatus[];
 }
 
