@@ -7,12 +7,12 @@ import type { api } from '../../protocol/wire/index.js';
 import { findAttempt, latestAttempt, sandboxTarget, type FoundAttempt } from './directory.js';
 import { HEAD_NAMESPACE, PHASES, hexDigest, idsIn, readHead, type SchedulerHead } from './records.js';
 
-/** The parts of what `attemptId` returns: the task's id, or else its likeness and its hash. */
+/** Parses what `attemptId` returns: the task's id, or else a sanitized id and the hash of the real one. */
 const ATTEMPT_ID = /^([^~]*)(?:~([\da-f]{16}))?(?:~[\da-z]+)?\.\d+$/;
 const REMEMBERED_HASHES = 1000;
 
 export class AttemptFinder {
-  /** The ids behind the latest hashes, since reading a sandbox takes many calls. */
+  /** The task ids of the latest hashes, cached because reading a sandbox takes many calls. */
   private readonly idOfHash: Map<string, string> = new Map();
 
   ofTask(state: StateMachine, access: Access, named: api.SchedulerName, id: string): FoundAttempt {
@@ -46,7 +46,8 @@ export class AttemptFinder {
     const [, stem, hash] = ATTEMPT_ID.exec(taskId) ?? [];
     const found: FoundAttempt[] = [];
     if (stem === undefined) return found;
-    // A scheduler gets a new framework when it is opened again, so only its tasks' records know the earlier ones.
+    // Search every scheduler: a scheduler gets a new framework when it is reopened, so only its tasks' records name the
+    // earlier ones.
     for (const key of state.store.keysOf(HEAD_NAMESPACE)) {
       const head = readHead(state, key);
       if (head !== null && access.allows('sandbox.read', sandboxTarget(access, head))) {

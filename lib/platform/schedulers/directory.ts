@@ -1,4 +1,4 @@
-// Finds the scheduler that a caller names, and has the one rule for who may use it.
+// Finds the scheduler that a caller names, and decides who may use it.
 import { TepuiError, type FrameworkId } from '../../base/primitives/index.js';
 import { teamsOf } from '../../cluster/master/index.js';
 import type { StateMachine } from '../../consensus/state/index.js';
@@ -17,7 +17,10 @@ import { checkSchedulerName } from './spec.js';
 
 type Owned = Pick<SchedulerHead, 'name' | 'principal' | 'team' | 'framework_id' | 'settings'>;
 
-/** Policies see a scheduler as its framework, which each member of its team owns. */
+/**
+ * Returns a scheduler's target for policies, which see it as its framework. Each member of its team counts as the
+ * owner.
+ */
 export function schedulerTarget(
   access: Access,
   { name, principal, team, framework_id: id, settings }: Owned,
@@ -26,7 +29,10 @@ export function schedulerTarget(
   return { id, frameworkId: id, framework: name, owner, role: settings.roles };
 }
 
-/** For the sandboxes of a scheduler's tasks, which count as those of its team's user. A rule with `users` needs a user. */
+/**
+ * Returns the target for a scheduler's sandboxes. They count as those of its team's user, since a rule with `users`
+ * needs a user.
+ */
 export function sandboxTarget(access: Access, head: Owned): Target {
   return { ...schedulerTarget(access, head), ...(head.team !== '' && { user: NOBODY, uidOwner: head.team }) };
 }
@@ -92,7 +98,10 @@ export function findScheduler(
     : (headsNamed(state, name).find((head) => teams.includes(head.team)) ?? null);
 }
 
-/** A caller knows of its own and its team's schedulers, even if its policies do not cover their roles. */
+/**
+ * Whether the scheduler is the caller's or its team's. A caller knows of those even if its policies do not cover their
+ * roles.
+ */
 function isOwn(access: Access, { principal, team }: Owned): boolean {
   return team === '' ? principal === access.principal.name : teamsOf(access).includes(team);
 }

@@ -25,7 +25,7 @@ export interface StoredTask {
   readonly phase: TaskPhase;
   readonly version: number;
   readonly bytes: number;
-  /** In the phase EXPIRED it has no `spec` and no `origin`. */
+  /** In the phase EXPIRED, the record has no `spec` and no `origin`. */
   readonly record: TaskRecord;
 }
 
@@ -52,7 +52,7 @@ const GROUP_OF_LETTER = new Map(RECORD_GROUPS.map((group) => [LETTERS[group], gr
 
 const NAME_DIGITS = 8;
 const KEY_DIGITS = 28;
-/** A scheduler's id is its head's key and this many random bytes. */
+/** A scheduler's id is its head's key, followed by this many random bytes. */
 export const ID_RANDOM_BYTES = 4;
 const NAMESPACE = /^q([\da-f]{36})-([a-z])$/;
 
@@ -80,7 +80,10 @@ export function hexDigest(text: string, digits: number): string {
   return createHash('sha256').update(text).digest('hex').slice(0, digits);
 }
 
-/** A head's key begins with a hash of the name, so that the schedulers of one name are found without decoding others. */
+/**
+ * Returns a head's key. It begins with a hash of the name, so that the schedulers of one name are found without
+ * decoding others.
+ */
 export function headKey(name: string, path: string): string {
   return hexDigest(name, NAME_DIGITS) + hexDigest(path, KEY_DIGITS - NAME_DIGITS);
 }
@@ -91,7 +94,7 @@ export function keyOfId(schedulerId: string): string {
 
 const heads = new WeakMap<RecordView, SchedulerHead>();
 
-/** An unchanged head is always the same object. */
+/** Returns the head with this key, or null. An unchanged head is always the same object. */
 export function readHead({ store }: StateMachine, key: string): SchedulerHead | null {
   const record = store.get(HEAD_NAMESPACE, key);
   if (record === null) return null;

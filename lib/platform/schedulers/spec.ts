@@ -22,7 +22,7 @@ const LONGEST_TIMEOUT_MS = 9e12;
 const LONGEST_GRACE_MS = 24 * 3_600_000;
 const MAX_PORTS = 1000;
 const MAX_CONSTRAINTS = 64;
-/** The leader compiles a task's regular expressions in each round of placement. */
+/** The limit for the cost of a task's regular expressions, which the leader compiles in each round of placement. */
 const MAX_COMPILE_COST = 5_000;
 const MAX_INPUTS = 1000;
 const MAX_OUTPUTS = 100;
@@ -84,7 +84,10 @@ export function hasOtherLimits(a: api.ScheduledTask, b: api.ScheduledTask): bool
   return !isDeepStrictEqual(limits(a), limits(b));
 }
 
-/** Stored results are found by this digest, so its inputs must never change. A new field counts only where it is set. */
+/**
+ * Returns a salted digest of what a task does. Stored results are found by it, so its inputs must never change, and a
+ * new field may count only where it is set.
+ */
 export function identityDigest(salt: string, spec: api.ScheduledTask): string {
   return hexDigest(JSON.stringify([salt, ...IDENTITY_FIELDS.map((field) => canonical(spec, field))]), 20);
 }

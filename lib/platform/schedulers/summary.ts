@@ -15,7 +15,7 @@ import {
 
 const REPLICAS_LISTED = 100;
 const REPLICA_NAME_BYTES = 255;
-/** A larger election is not read, since its principal decides how many children it has. */
+/** An election with more contenders is not read, since the scheduler's principal decides how many there are. */
 const MOST_CONTENDERS = 20_000;
 
 export function contenderCount(tree: TreeView, path: string): number {

@@ -11,10 +11,10 @@ import {
 } from '../../consensus/state/index.js';
 
 const DELETIONS_PER_COMMAND = 500;
-/** Paths can be long, and a command's size is limited. */
+/** Limits the paths in one command, since paths can be long and a command's size is limited. */
 const PATH_CHARACTERS_PER_COMMAND = 200_000;
 
-/** ACLs do not bind the masters. */
+/** The identity with which the masters write znodes, and to which no ACL applies. */
 const MASTER: readonly AclIdentity[] = [{ scheme: 'super', id: '' }];
 
 /**

@@ -6,7 +6,10 @@ import { StorePeers, type PeerDialing } from './copies/peers.js';
 import type { FilesConfig } from './tasks/ledger.js';
 import { FILES_DIRECTORY, TaskFileStore } from './tasks/task-files.js';
 
-/** In a master's data directory, and in a backup of the cluster. Each exists only once it has a file. */
+/**
+ * The store's directories in a master's data directory, and in a backup of the cluster. Each exists only once it has a
+ * file.
+ */
 export const STORE_DIRECTORIES: readonly string[] = [SOFTWARE_DIRECTORY, FILES_DIRECTORY];
 
 interface FileStoreConfig {
@@ -15,7 +18,10 @@ interface FileStoreConfig {
   readonly files: FilesConfig;
 }
 
-/** A master's store. Both kinds of files are kept and copied alike, and differ in their records, rights and limits. */
+/**
+ * A master's store of files. Archives and tasks' files are kept and copied alike, and differ in their records, rights
+ * and limits.
+ */
 export class FileStore {
   readonly archives: ArchiveStore;
   readonly tasks: TaskFileStore;
@@ -27,19 +33,22 @@ export class FileStore {
     this.tasks = new TaskFileStore(context, dataDir, files, this.peers);
   }
 
-  /** `archivesInUse` gives the checksums that specs name. Returns what stops the store. */
+  /** Starts the store, and returns a function that stops it. `archivesInUse` returns the checksums that specs name. */
   start(archivesInUse: () => ReadonlySet<string>): () => void {
     const stops = [this.archives.start(archivesInUse), this.tasks.start(), () => this.peers.close()];
     return () => stops.forEach((stop) => stop());
   }
 
-  /** For a backup: makes `STORE_DIRECTORIES` in `directory`, with hard links to the files. */
+  /** Creates `STORE_DIRECTORIES` in a backup's `directory`, with hard links to the files. */
   async linkInto(directory: string): Promise<void> {
     await this.archives.mirror.linkInto(path.join(directory, SOFTWARE_DIRECTORY));
     await this.tasks.mirror.linkInto(path.join(directory, FILES_DIRECTORY));
   }
 
-  /** Reads a task's value, from another master if need be. It checks no right. Rejects with FILE_MISSING or TOO_LARGE. */
+  /**
+   * Reads a task's value, from another master if need be, without checking rights. Rejects with FILE_MISSING or
+   * TOO_LARGE.
+   */
   readSmall(reference: Pick<api.FileReference, 'sha256'>): Promise<Uint8Array> {
     return this.tasks.readSmall(reference.sha256);
   }

@@ -1,4 +1,4 @@
-// Checks a program's steps on the master that has its connection, and has the leader decide them.
+// Checks a program's steps on the master that the program is connected to, and forwards them to the leader.
 import { TepuiError } from '../../../base/primitives/index.js';
 import { authorizeTransaction, describeOperation } from '../../../cluster/coordination/index.js';
 import { CALL_METHODS, storedIdentity } from '../../../cluster/master/index.js';
@@ -86,7 +86,8 @@ function* prepareAll(
       );
     } catch (error) {
       if (!(error instanceof TepuiError) || error.code === 'NO_LEADER') throw error;
-      // The id of a refused spec would tell a stranger whether a guess at another task's variables is right.
+      // Refuse the step as given, without its derived id, which would tell a stranger whether a guess at another task's
+      // variables is right.
       prepared.push(refusedStep(given, error));
     }
     yield;

@@ -54,7 +54,8 @@ export function planCreation(
   const path = team === '' ? schedulerPathOf(principal, name) : teamSchedulerPathOf(team, name);
   const head = freshHead(state, random, access, { name, path, settings });
   checkNewScheduler(state, principal, name, path);
-  // A standby that campaigns just after a removal creates the missing ancestors of its contender.
+  // The znode may exist already: a standby that campaigns just after a removal creates the missing ancestors of its
+  // contender.
   const container = state.tree.exists(path);
   const data = `${path}/data`;
   const transaction = asMaster([
@@ -81,7 +82,8 @@ export function checkNewScheduler(state: StateMachine, principal: string, name: 
     const message = `the znode ${path} holds something other than a scheduler; delete it, or use another name`;
     throw new TepuiError('NODE_EXISTS', message);
   }
-  // Otherwise a program that is given a token when the cluster turns authentication on would repeat all of its work.
+  // Refuse the name of an anonymous scheduler, or a program that gets a token when authentication is turned on would
+  // repeat all its work.
   const anonymousPath = schedulerPathOf('', name);
   const anonymous = headAt(state, name, anonymousPath) ?? readScheduler(tree, anonymousPath)?.head;
   if (principal !== '' && anonymous?.removing === false) {

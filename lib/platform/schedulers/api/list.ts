@@ -1,4 +1,4 @@
-// Lists schedulers, and the tasks of one.
+// Lists the schedulers, and the tasks of one scheduler.
 import type { FrameworkId } from '../../../base/primitives/index.js';
 import type { StateMachine } from '../../../consensus/state/index.js';
 import type { Access } from '../../../protocol/auth/index.js';
@@ -18,7 +18,7 @@ import { replicasOf, summarize } from '../summary.js';
 import { taskInfo } from '../task-info.js';
 
 const LISTED = 1_000;
-/** A client takes a reply of up to 4 MiB, and a principal decides how large its items are. */
+/** The size at which a reply ends. A client takes up to 4 MiB, and users decide how large the items are. */
 const REPLY_BYTES = 3 << 20;
 const IDS_PER_YIELD = 2_000;
 
@@ -87,7 +87,7 @@ export function* listTasks(
 ): Generator<void, api.ListScheduledTasksReply> {
   const phases = PHASES.filter((phase) => request.phases.length === 0 || request.phases.includes(phase));
   const limit = Math.min(request.limit || LISTED, LISTED);
-  // The lowest ids so far, with one more than the page has. Each time the list has doubled, its upper half goes.
+  // The lowest ids so far, one more than the page holds. Each time the list has doubled, its upper half is dropped.
   let ids: string[] = [];
   let highest: string | undefined;
   const trim = (): void => {

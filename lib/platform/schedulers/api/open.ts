@@ -21,7 +21,7 @@ const ATTEMPTS = 5;
 /** The refusals that mean that another call changed the scheduler first. */
 const RACES: ReadonlySet<ErrorCode> = new Set<ErrorCode>(['NODE_EXISTS', 'NO_NODE', 'BAD_VERSION', 'FENCED']);
 
-/** Names a scheduler before and after its adoption, and never a later one. */
+/** Identifies a scheduler both before and after its adoption, and never a later scheduler of the same name. */
 export type SchedulerPlace = Pick<SchedulerHead, 'name' | 'path' | 'czxid'>;
 
 /** Commits the commands that `plan` returns, until it returns a result. */
@@ -41,7 +41,7 @@ export async function settle<Result extends object>(
 
 export interface OpenRequest extends Pick<api.AttachRequestOpen, 'replica_id' | 'since_index'> {
   readonly scheduler: api.SchedulerName;
-  /** Checked settings. Without them, no scheduler is created. */
+  /** The validated settings. Without them, no scheduler is created. */
   readonly settings: api.SchedulerSettings | undefined;
 }
 

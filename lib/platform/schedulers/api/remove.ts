@@ -15,7 +15,7 @@ export interface PlannedRemoval {
   readonly command: PlainCommand;
 }
 
-/** Returns null if the scheduler no longer exists, or if its removal has already begun. */
+/** Returns the command that begins a removal, or null if the scheduler no longer exists or its removal has begun. */
 export function planRemoval(
   state: StateMachine,
   access: Access,

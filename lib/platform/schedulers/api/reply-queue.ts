@@ -21,9 +21,12 @@ export class ReplyQueue {
   /** Whether anything of the scheduler has changed since the last reply. */
   isStale: boolean = false;
   private readonly context: ApiContext;
-  /** The ids of the watched tasks, each with what the program was last told of it. */
+  /** The ids of the watched tasks, each with the state that was last sent to the program. */
   private readonly watched: Map<string, string> = new Map();
-  /** The watched tasks that have changed, in the order of their latest changes. Results are therefore in their order. */
+  /**
+   * The watched tasks that have changed, in the order of their latest changes, so results are sent in the order of
+   * their commits.
+   */
   private readonly changed: Set<string> = new Set();
   private readonly answers: { readonly step: api.SchedulerStep; readonly answer: api.StepAnswer }[] = [];
   private readonly toldReasons: Set<string> = new Set();
@@ -44,10 +47,10 @@ export class ReplyQueue {
     for (const [i, step] of steps.entries()) this.answers.push({ step, answer: answers[i]! });
   }
 
-  /** Notes a change of a task's record. Returns whether the program waits for it. */
+  /** Notes a change of a task's record. Returns whether the program waits for that change. */
   taskChanged(phase: TaskPhase, id: string): boolean {
     this.isStale = true;
-    // The end of an attempt also changes the namespace of the task's next phase.
+    // Ignore RUNNING: the end of an attempt also changes the namespace of the task's next phase.
     if (phase === 'RUNNING' || !this.watched.has(id)) return false;
     this.changed.delete(id);
     this.changed.add(id);
@@ -86,7 +89,7 @@ export class ReplyQueue {
       if (hasEnded(task)) tasks.push(describe(id, task, false));
       else if (task!.phase === 'WAITING' && task!.record.attempts > 0) notices.push(retryNotice(task!));
     }
-    // An answer may have a later result than those that are still to be sent.
+    // Send answers only after all changed tasks, since an answer may carry a later result than those tasks have.
     while (this.changed.size === 0 && this.answers.length > 0 && hasSpace()) {
       const { step, answer } = this.answers.shift()!;
       const { id } = answer;
@@ -113,7 +116,10 @@ export class ReplyQueue {
     return { tasks: described, answers: answered, notices };
   }
 
-  /** Watches a task until it has a result. Returns a text that changes whenever the program has something to learn. */
+  /**
+   * Watches a task until it has a result. Returns a text that changes whenever there is something new to tell the
+   * program.
+   */
   private watch(id: string, task: StoredTask | null): string {
     const told = `${task?.phase} ${task?.record.attempts}`;
     if (hasEnded(task) && task?.phase !== 'UNCOMMITTED') this.watched.delete(id);
@@ -121,7 +127,10 @@ export class ReplyQueue {
     return told;
   }
 
-  /** Tells a program that waits for results each reason for a wait once. */
+  /**
+   * Yields a notice for each reason why tasks wait. A program gets each reason once, and only while it waits for
+   * results.
+   */
   private *waitNotices({ waiting, waits }: api.SchedulerProgress): Generator<api.AttachReplyNotice> {
     const { toldReasons } = this;
     if (waiting === 0) toldReasons.clear();
@@ -144,7 +153,10 @@ function retryNotice({ id, record }: StoredTask): api.AttachReplyNotice {
   return { kind: 'retry', id, message };
 }
 
-/** The stream has just checked that its replica is still the active one, so the znode is that replica's. */
+/**
+ * Adds the fence to an activation's answer. The stream has just checked that its replica is active, so the znode is
+ * that replica's.
+ */
 function withFence({ tree }: StateMachine, head: SchedulerHead, answer: api.StepAnswer): api.StepAnswer {
   const path = fencePath(head.path);
   return {

@@ -5,7 +5,7 @@ import type { SchedulerHead, StoredTask } from '../records.js';
 import { taskInfo, unknownTaskInfo, type InfoOptions } from '../task-info.js';
 import type { ApiContext } from './ports.js';
 
-/** The agent stores no longer value. */
+/** The largest value that an agent stores. */
 const VALUE_BYTES = 64 * 1024;
 
 /** Returns about how many bytes the task's description has. */
@@ -14,7 +14,7 @@ export function infoBytes(task: StoredTask | null): number {
   return Math.min(task?.bytes ?? 0, 32 * 1024) + (value?.size ?? 0) + 2 * (stderr?.size ?? 0);
 }
 
-/** Describes a task, which is null if it is unknown. It rejects only with an error that may be retried. */
+/** Describes a task with its value. `task` is null for an unknown id. Rejects only with an error that may be retried. */
 export async function readResult(
   { readFile }: ApiContext,
   head: SchedulerHead,

@@ -31,10 +31,10 @@ export class SchedulersService {
     this.context = { ...ports, slices: ports.budget.queue() };
   }
 
-  /** Call it after the master's own `start`. Returns a function that stops the service. */
+  /** Starts the service, and returns a function that stops it. Call it after the master's own `start`. */
   start(): () => void {
     const { context } = this;
-    // A snapshot skips the events of the tasks that the streams watch, so their clients must ask again.
+    // A snapshot skips the events of the tasks that the streams watch, so the streams end, and their clients ask again.
     const sendAway = (code: 'OVERLOADED' | 'SHUTTING_DOWN', message: string): void => {
       for (const stream of [...this.streams.values()].flatMap((some) => [...some]))
         stream.fail(new TepuiError(code, message));
@@ -74,7 +74,7 @@ export class SchedulersService {
         let { czxid } = request;
         return settle<api.RemoveSchedulerReply>(replica, (state) => {
           const planned = planRemoval(state, access, { ...request, czxid });
-          // The leader may finish the removal before this master reads the state again.
+          // Remember the czxid, since the leader may finish the removal before this master reads the state again.
           czxid = planned?.czxid ?? czxid;
           return planned?.command ?? { index: state.revision };
         });

@@ -27,11 +27,14 @@ import { ReplyQueue } from './reply-queue.js';
 const HEARTBEAT_MS = 1_000;
 /** Changes that the program does not wait for, such as the counts, are gathered for this long. */
 const COUNTS_MS = 100;
-/** A client leaves a master that is silent for 5 s. A master that was silent for this long cannot tell why a client left. */
+/**
+ * A master that was silent for this long cannot tell why a client left, since a client leaves a master after 5 s of
+ * silence.
+ */
 const SILENT_MS = 3_000;
-/** The time in which a replica that only changes masters is activated again, and so keeps its lock. */
+/** How long a replica keeps its lock after its stream has closed, so that it can move to another master. */
 const RELEASE_GRACE_MS = 500;
-/** How long steps are tried again at this master, as during an election, before the client is sent to another. */
+/** How long this master retries steps, for example during an election, before it sends the client to another master. */
 const RETRY_FOR_MS = 3_000;
 const RETRY_MS = 25;
 
@@ -51,7 +54,7 @@ export class AttachedStream {
     source: CallSource;
     readonly unfollow: () => void;
   } | null = null;
-  /** The replica's contender, once this stream has activated it. */
+  /** The replica's contender in the scheduler's election, once this stream has activated the replica. */
   private contender: api.SchedulerStepActivate | null = null;
   private isHandling = false;
   private isSending = false;
@@ -165,7 +168,10 @@ export class AttachedStream {
     return takeSteps(context, stream.caller, head, { ...source, seen_index: seenIndex }, steps);
   }
 
-  /** Begins to adopt a scheduler of release 0.5.0, and returns its head. Returns the refusal if this replica may not. */
+  /**
+   * Begins to adopt a scheduler of release 0.5.0, and returns its head. Returns the refusal if this replica may not
+   * adopt it.
+   */
   private adopt(activate: api.SchedulerStepActivate | undefined): Promise<SchedulerHead | TepuiError> {
     const { replica, random } = this.context;
     const { access } = this.stream.caller;
@@ -186,7 +192,10 @@ export class AttachedStream {
     });
   }
 
-  /** Returns the scheduler's head, or null before its adoption. Throws the error that ends this client, if there is one. */
+  /**
+   * Returns the scheduler's head, or null before its adoption. Throws if this client must end, for example after a
+   * removal.
+   */
   private currentHead(state: StateMachine): SchedulerHead | null {
     const { place, source } = this.opened!;
     if (source.since_index !== 0 && wasRolledBackSince(source.since_index, state))
@@ -258,14 +267,18 @@ export class AttachedStream {
       await new Promise<void>((resolve) => stream.drained(resolve));
   }
 
-  /** A standby takes over from a replica whose process has exited, without a wait for its znode session. */
+  /**
+   * Releases the replica's lock when its client closes the stream, so that a standby need not wait for the znode
+   * session to expire.
+   */
   private closed(): void {
     const { clock, timers, replica } = this.context;
     const { opened, contender } = this;
     this.timer?.handle.cancel();
     opened?.unfollow();
     if (contender === null || this.isEndedByMaster || clock.monotonicMs() - this.sentMs > SILENT_MS) return;
-    // The listener closes a stream whose token has expired, and the replica may return with a new one.
+    // Keep the lock if the listener closed the stream for an expired token, since the replica may return with a new
+    // one.
     if (!this.stream.caller.access.allows('framework.call')) return;
     const path = fencePath(opened!.place.path);
     const release = async (): Promise<void> => {

@@ -19,7 +19,10 @@ import { asMaster, deletion, firstToDelete, withZnodes } from '../znodes.js';
 import { frameworkOf, type ZnodeScheduler } from './stored.js';
 
 const RECORDS_PER_COMMAND = 200;
-/** A true record has a spec of at most 256 KiB, and an agent's attributes. */
+/**
+ * The largest znode that is read as a task's record. A genuine record has a spec of at most 256 KiB, and an agent's
+ * attributes.
+ */
 const RECORD_BYTES = 768 * 1024;
 const MESSAGE_CHARACTERS = 500;
 
@@ -30,7 +33,10 @@ export interface Adopter {
   readonly activate: api.SchedulerStepActivate;
 }
 
-/** Returns the command that begins the adoption. It commits only while the replica has the lock, so no old one is active. */
+/**
+ * Returns the command that begins the adoption. It commits only while this replica has the lock, so no old replica is
+ * active.
+ */
 export function beginAdoption(
   state: StateMachine,
   random: Random,
@@ -57,7 +63,8 @@ export function beginAdoption(
     { op: 'check-czxid', path, czxid: stat.czxid, version: -1 },
     { op: 'set', path, data: new Uint8Array(0), version: stat.version },
   ]);
-  // The records replace the znodes, so the write is essential: a full cluster must not strand the scheduler.
+  // Version 2 makes the write essential, so that a full cluster cannot strand the scheduler. The records only replace
+  // znodes.
   const writes = [headWrite(state, head.id, head)];
   return withZnodes(transaction, { kind: 'records-write', commandVersion: 2, term: 0, writes });
 }
@@ -124,7 +131,7 @@ function adoptedTask(draft: CommitDraft, path: string): { phase: TaskPhase; reco
     origin: origin!,
     attempts,
     cancelled: old.cancelled,
-    // The writes of a result may have committed without this flag, and must not commit again.
+    // A finished task's `withResult` writes may have committed without `has_result_writes`, and must not commit again.
     with_result: old.has_result_writes || phase === 'DONE',
     task_id: old.task_id,
     framework_id: frameworkId,

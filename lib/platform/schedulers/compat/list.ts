@@ -14,7 +14,7 @@ import {
   type ZnodeScheduler,
 } from './stored.js';
 
-/** Yields what the caller may list, and null for each other znode that it has looked at. */
+/** Yields the schedulers that the caller may list, and null for each other znode, so that the work can be sliced. */
 export function* listZnodeSchedulers(
   state: StateMachine,
   access: Access,
@@ -70,7 +70,10 @@ export function summarizeZnodes(state: StateMachine, stored: ZnodeScheduler): ap
   };
 }
 
-/** Returns whether the caller may know of the scheduler. If so, it throws unless the caller may remove it too. */
+/**
+ * Returns false if the caller may not know of the scheduler. Otherwise returns true, or throws if the caller may not
+ * remove it.
+ */
 export function checkZnodeRemoval(state: StateMachine, access: Access, stored: ZnodeScheduler): boolean {
   const isOwn = stored.principal === access.principal.name;
   if (!isOwn && !access.allowsAll('framework.read') && !access.allowsAll('framework.teardown')) return false;

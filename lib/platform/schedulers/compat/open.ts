@@ -1,4 +1,4 @@
-// OpenScheduler, with which the clients of release 0.5.0 keep a scheduler in znodes.
+// The call OpenScheduler, with which the clients of release 0.5.0 keep a scheduler in znodes.
 import { TepuiError, randomHex, type Random } from '../../../base/primitives/index.js';
 import {
   OPEN_ACL,
@@ -72,7 +72,10 @@ function creation(
   ];
 }
 
-/** A replica could neither launch nor finish without these znodes, which their principal may have deleted. */
+/**
+ * Returns the operations that recreate a head's deleted children, without which a replica could neither launch nor
+ * finish.
+ */
 function missingChildren(tree: TreeView, head: string): TransactionOp[] {
   return CHILDREN.map((child) => `${head}/${child}`)
     .filter((path) => tree.exists(path) === null)

@@ -17,7 +17,7 @@ import { asMaster, deletion, firstToDelete } from '../znodes.js';
 
 const HEADS_PER_STEP = 500;
 const RETRY_MS = 1_000;
-/** The wall clock can jump, so a long wait is taken in parts. */
+/** The longest timer. A longer wait is split into parts, since the wall clock can jump. */
 const LONGEST_WAIT_MS = 60_000;
 
 export interface SchedulerRemoverPorts {

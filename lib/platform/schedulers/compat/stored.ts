@@ -34,7 +34,10 @@ export function readScheduler(tree: TreeView, path: string): ZnodeScheduler | nu
   }
 }
 
-/** Returns the scheduler's framework, or null if the masters know none or it is another's. */
+/**
+ * Returns the scheduler's framework, or null if the masters know none, or if it is hosted, built in or another
+ * principal's.
+ */
 export function frameworkOf(
   { frameworks }: StateMachine,
   { head, principal }: ZnodeScheduler,

@@ -27,11 +27,11 @@ import { timeLimit, type SchedulerPorts } from './ports.js';
 
 const DEFAULT_LOST_AFTER_MS = 30_000;
 const MESSAGE_CHARACTERS = 500;
-/** How many failed attempts a record names. */
+/** A record keeps the agents of at most this many failed attempts. */
 const FAILURES_KEPT = 32;
 const INLINE_BYTES = 1_024;
 const SLICE_MS = 4;
-/** A long wait is taken in parts, since the wall clock can jump. */
+/** The longest timer. A longer wait is split into parts, since the wall clock can jump. */
 const LONGEST_WAIT_MS = 60_000;
 const OWN_GRACE = -1;
 
@@ -62,9 +62,12 @@ export class RunningAttempts {
   private readonly byId: Map<string, RunningTask> = new Map();
   private readonly byTaskId: Map<string, RunningTask> = new Map();
   private readonly byAgent: Map<string, Set<PlacedTask>> = new Map();
-  /** The Mesos task ids to look at. */
+  /** The Mesos task ids of the attempts that the next `plan` checks. */
   private readonly changed: Set<string> = new Set();
-  /** The running attempts with updates to acknowledge. That can wait, so a short task has all of them in one entry. */
+  /**
+   * The running attempts with unacknowledged updates. Acknowledging can wait, so a short task's acknowledgements share
+   * one log entry.
+   */
   private readonly unacknowledged: Set<string> = new Set();
 
   constructor(ports: SchedulerPorts, wake: () => void) {
@@ -88,7 +91,8 @@ export class RunningAttempts {
     const { cpus, memMb, scalars, group } = requestOf(record.spec);
     const agent = record.agent!;
     const placed = { id: record.task_id, group, agent, cpus, memMb, scalars, preemptible: false };
-    // Only a forged znode of release 0.5.0 can name the attempt of another task.
+    // Two tasks share an attempt's id only if a znode of release 0.5.0 was forged. The second then gets an id that
+    // matches no attempt.
     const other = this.byTaskId.get(placed.id);
     const running = {
       id,
@@ -101,7 +105,7 @@ export class RunningAttempts {
     this.changed.add(running.placed.id);
   }
 
-  /** Returns whether the task was running. */
+  /** Stops following a task's attempt. Returns whether the task was running. */
   delete(id: string): boolean {
     const running = this.byId.get(id);
     if (running === undefined) return false;
@@ -171,7 +175,8 @@ export class RunningAttempts {
       return draft.withCommand(kill, () => endAttempt(draft, task, { outcome }));
     }
     if (cancelled && view.kill === null) this.send(kill, view.taskId);
-    // An attempt in a framework that was torn down sends no events that name the scheduler's present framework.
+    // Poll an attempt in a framework that was torn down, since its events do not name the scheduler's present
+    // framework.
     const waitMs = frameworkId === draft.head.framework_id ? leftMs : Math.min(leftMs, 500);
     if (waitMs === Infinity) return;
     running.timer = this.ports.timers.after(Math.min(waitMs, LONGEST_WAIT_MS), () => {
@@ -180,7 +185,7 @@ export class RunningAttempts {
     });
   }
 
-  /** Lets go of an attempt that no record names, because its outcome is stored or it was given up. */
+  /** Kills and acknowledges an attempt that no record names any more, because its outcome is stored or it was given up. */
   private release({ state, head }: CommitDraft, taskId: string): void {
     this.unacknowledged.delete(taskId);
     const view = state.tasks.peek(head.framework_id as FrameworkId, taskId as TaskId);

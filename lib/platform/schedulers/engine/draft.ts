@@ -24,10 +24,10 @@ import {
 import type { NoteKey, SchedulerHead, StoredTask, TaskPhase, TaskRecord } from '../records.js';
 import { withZnodes } from '../znodes.js';
 
-/** A draft takes no further task once it is this large. One more task then still fits into a command. */
+/** A draft takes no further task once it is this large. The task that crosses the limit still fits into a command. */
 const FULL_BYTES = 512 * 1024;
 const FULL_WRITES = 2_000;
-/** What an operation on a znode counts besides its data, since apply spends time on each. */
+/** What an operation on a znode adds to a draft's size besides its data, since each operation takes time to apply. */
 const OPERATION_BYTES = 1_024;
 const NOTHING = new Uint8Array(0);
 
@@ -78,7 +78,10 @@ export class CommitDraft {
     return this.commands.length + this.writes.length === 0;
   }
 
-  /** Whether further work must wait for the next commit. After a change of the head, it would be planned from the old one. */
+  /**
+   * Whether further work must wait for the next commit. A changed head fills the draft, since further work would use
+   * the old head.
+   */
   get isFull(): boolean {
     return this.changesHead || this.size.bytes >= FULL_BYTES || this.size.writes >= FULL_WRITES;
   }
@@ -94,14 +97,17 @@ export class CommitDraft {
     this.put(before, 'WAITING', { ...record, sequence: this.counters.sequence });
   }
 
-  /** Stores a task of release 0.5.0, which brings its `order` along. */
+  /** Stores a task from release 0.5.0, and keeps the `order` that its record has. */
   adopt(phase: TaskPhase, record: TaskRecord): void {
     const { sequence, order } = this.counters;
     this.counters = { sequence: sequence + 1, order: Math.max(order, record.order) };
     this.put(null, phase, { ...record, sequence: sequence + 1 });
   }
 
-  /** Ends a task with its `outcome`. That is its result, unless it waits for the program's writes. */
+  /**
+   * Ends a task with its `outcome`, which becomes the result at once unless the task waits for the program's
+   * `withResult` writes.
+   */
   end(before: StoredTask, record: TaskRecord): void {
     const ended = { ...record, ended_ms: this.nowMs, failed_on: [] };
     if (record.with_result) this.put(before, 'UNCOMMITTED', ended);
@@ -142,12 +148,12 @@ export class CommitDraft {
     this.write(headWrite(this.state, this.head.id, head));
   }
 
-  /** Calls `listener` with the outcome of the command that has the latest writes. */
+  /** Calls `listener` with the outcome of the command that contains the writes planned last. */
   whenDecided(listener: Decided): void {
     this.listeners.push(listener);
   }
 
-  /** Commits the writes of `plan` together with a transaction on znodes, and apart from all other writes. */
+  /** Plans one command that holds the writes of `plan` and a transaction on znodes, and no other writes. */
   transact(transaction: () => TreeTransaction, plan: () => void): void {
     this.endCommand();
     plan();
@@ -157,7 +163,7 @@ export class CommitDraft {
     this.endCommand((records) => withZnodes(planned, records));
   }
 
-  /** Commits the writes of `plan` together with a launch or a kill, and apart from all other writes. */
+  /** Plans one command that holds the writes of `plan` and a launch or a kill, and no other writes. */
   withCommand(command: Accept | TaskKill, plan: () => void): void {
     this.endCommand();
     plan();
@@ -194,7 +200,7 @@ export class CommitDraft {
     });
   }
 
-  /** Keeps the files that the task's new record names, and lets the others go. */
+  /** References the files that the task's new record names, and drops the references to the others. */
   private refer(id: string, before: TaskRecord | null, after: TaskRecord | null): void {
     this.touched.add(id);
     const [had, has] = [filesOf(before), filesOf(after)];

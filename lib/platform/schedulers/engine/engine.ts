@@ -18,7 +18,7 @@ export class SchedulerEngine {
   private readonly ports: SchedulerPorts;
   private readonly slices: SliceQueue;
   private context: QueueContext | null = null;
-  /** By the key of the scheduler's head. */
+  /** The queues, by the key of their scheduler's head. */
   private readonly queues: Map<string, { readonly queue: SchedulerQueue; frameworkId: string }> = new Map();
   private readonly byFramework: Map<string, SchedulerQueue> = new Map();
   /** The keys of the heads that this leader has yet to read. */
@@ -30,7 +30,7 @@ export class SchedulerEngine {
     this.slices = ports.budget.queue();
   }
 
-  /** Call it after the master's own `start`. Returns a function that stops the engine. */
+  /** Starts the engine, and returns a function that stops it. Call it after the master's own `start`. */
   start(): () => void {
     const { replica } = this.ports;
     replica.handleCalls(CALL_METHODS.schedulerSteps, (_from, body, reply) => this.receive(body, reply));
@@ -81,7 +81,8 @@ export class SchedulerEngine {
       if (this.context === null) throw new TepuiError('NOT_LEADER', 'this master is no longer the leader');
       const call = callCodec.decode(body);
       const queue = this.headChanged(keyOfId(call.scheduler_id));
-      // The caller reads the state again, and then knows whether a removal or a restore has taken the scheduler.
+      // OVERLOADED makes the caller read the state again, which shows whether a removal or a restore has taken the
+      // scheduler.
       if (queue?.id !== call.scheduler_id)
         throw new TepuiError('OVERLOADED', 'the leader does not know the scheduler');
       queue.inbox.add(call, reply);
@@ -90,7 +91,7 @@ export class SchedulerEngine {
     }
   }
 
-  /** Starts, wakes or stops the queue of the head with this key, and returns it. */
+  /** Starts, wakes or stops the queue of the head with this key. Returns the queue, or null if the head is gone. */
   private headChanged(key: string): SchedulerQueue | null {
     const context = this.context!;
     const state = this.ports.replica.stateMachine;

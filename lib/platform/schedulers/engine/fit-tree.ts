@@ -3,7 +3,7 @@ export type Needs = readonly [cpus: number, mem: number, disk: number, durationM
 
 export interface Ranked {
   readonly priority: number;
-  /** Orders the items of one priority. No two items of a tree have the same. */
+  /** Orders the items of one priority. It is unique within a tree. */
   readonly sequence: number;
   readonly needs: Needs;
 }
@@ -22,8 +22,8 @@ export function outranks(a: Ranked, b: Ranked): boolean {
 }
 
 /**
- * Keeps items in the order of their rank, and finds those that fit without a look at the subtrees in which none can. It is
- * a treap, so each change takes logarithmic time. An item must not change while it is in the tree.
+ * Keeps items in the order of their rank, and finds those that fit, skipping the subtrees in which none can. It is a
+ * treap, so each change takes logarithmic time. An item must not change while it is in the tree.
  */
 export class FitTree<T extends Ranked> {
   private root: TreapNode<T> | null = null;

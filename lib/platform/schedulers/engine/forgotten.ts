@@ -12,12 +12,15 @@ export class StaleRequest extends TepuiError {}
  * cancelling a task that was forgotten meanwhile.
  */
 export class ForgottenIds {
-  /** The latest ids, oldest first, each with a revision at or after the one that forgot it. */
+  /** The most recently forgotten ids, oldest first, each with a revision at or after the commit that forgot it. */
   private readonly revisions: Map<string, number> = new Map();
-  /** No other id was forgotten after this revision. It is read from the state at first use. */
+  /** No id outside `revisions` was forgotten after this revision. It is read from the state at first use. */
   private floor: number | null = null;
 
-  /** `missed` is for an unknown id that a client has tried to cancel. Unlike `forgotten`, it leaves attempts' ids as they are. */
+  /**
+   * Records that an id was forgotten. `missed` is for an unknown id that a client tried to cancel, and does not change
+   * attempts' ids.
+   */
   add(draft: CommitDraft, id: string, note: 'forgotten' | 'missed' = 'forgotten'): void {
     this.floor ??= lastForgotten(draft);
     draft.setNote(note, new Uint8Array(0));
@@ -33,7 +36,10 @@ export class ForgottenIds {
     });
   }
 
-  /** Throws StaleRequest if the id may have been forgotten after the client saw `seenIndex`. 0 stands for no stream. */
+  /**
+   * Throws StaleRequest if the id may have been forgotten after the client saw `seenIndex`. Calls without a stream pass
+   * 0.
+   */
   checkNotSince(draft: CommitDraft, id: string, seenIndex: number): void {
     this.floor ??= lastForgotten(draft);
     if (seenIndex !== 0 && seenIndex < Math.max(this.floor, this.revisions.get(id) ?? 0))

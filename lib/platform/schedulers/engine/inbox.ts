@@ -15,9 +15,9 @@ const SLICE_MS = 8;
 interface OpenCall {
   readonly call: api.SchedulerCall;
   readonly reply: (reply: CallReply) => void;
-  /** One for each step that has been planned. */
+  /** An answer for each step that has been planned. */
   readonly answers: api.StepAnswer[];
-  /** Whether a command of its last step has been applied, which shows that this master still led then. */
+  /** Whether a command of the call's last step has been applied, which shows that this master still led then. */
   isConfirmed: boolean;
   failure: TepuiError | null;
 }

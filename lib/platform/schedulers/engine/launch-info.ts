@@ -16,7 +16,7 @@ import { hexDigest, readNote, type SchedulerHead, type TaskRecord } from '../rec
 import { checkAgainstSettings } from '../spec.js';
 import type { SchedulerPorts } from './ports.js';
 
-/** Space in a TaskInfo for what only an attempt has: its agent, reservations, ports and uid. */
+/** The bytes reserved in a TaskInfo for what only an attempt has: its agent, reservations, ports and uid. */
 const ATTEMPT_BYTES = 1_024;
 
 export function frameworkInfo(
@@ -132,7 +132,7 @@ function defaultUser({ record: { origin }, access, roles }: AuthorizedTask): str
   return user || (own !== '' && access.allows('task.launch', { role: roles, user: own }) ? own : NOBODY);
 }
 
-/** Undefined stands for the image's own user, which counts as root. */
+/** Returns the user of a task with an image: undefined for the image's own user, which counts as root, or else `nobody`. */
 function userInImage({ access, roles }: AuthorizedTask): string | undefined {
   const target = { role: roles, user: '', privileged: false, imageOnly: true, inImage: true };
   return access.allows('task.launch', target) ? undefined : NOBODY;

@@ -43,7 +43,7 @@ const PERMANENT: ReadonlySet<ErrorCode> = new Set<ErrorCode>([
 
 export interface LauncherHost {
   wake(): void;
-  /** Makes the scheduler read the task's record again. */
+  /** Makes the scheduler's queue read the task's record again. */
   reread(id: string): void;
 }
 
@@ -63,9 +63,9 @@ export class Launcher implements HostedDemand {
   private readonly attempts: RunningAttempts;
   /** The tasks that wait for the end of a retry's back-off. */
   private readonly delayed: Map<string, TimerHandle> = new Map();
-  /** The tasks of a launch that was refused for an unknown one of them. Each is next launched by itself. */
+  /** The tasks of a launch that was refused without saying which task was at fault. Each is next launched alone. */
   private readonly suspects: Set<string> = new Set();
-  /** The tasks that apply has refused for good, each with the reason. */
+  /** The tasks whose launch the state machine has refused permanently, each with the reason. */
   private readonly refused: Map<string, string> = new Map();
   /** The parked kinds that no agent could ever take. The others are parked only until the next tick. */
   private misfits: WeakSet<TaskKind> = new WeakSet();
@@ -112,12 +112,15 @@ export class Launcher implements HostedDemand {
     this.delayed.delete(id);
   }
 
-  /** A constraint that counts tasks may now allow an offer that was declined. */
+  /**
+   * Notes that the running tasks have changed, so a constraint that counts tasks may now allow an offer that was
+   * declined.
+   */
   runningChanged(): void {
     this.needsRevive ||= this.waiting.hasCountingConstraints;
   }
 
-  /** Gives the parked kinds another chance: all of them if agents have changed. */
+  /** Returns the parked kinds to placement. Kinds that fit on no agent return only if the agents have changed. */
   unpark(haveAgentsChanged: boolean): void {
     if (haveAgentsChanged) this.misfits = new WeakSet();
     this.needsRevive ||= haveAgentsChanged;
@@ -128,7 +131,7 @@ export class Launcher implements HostedDemand {
     }
   }
 
-  /** Asks for the offers of this framework while a task could use them, or for none if it is null. */
+  /** Asks for this framework's offers while a task could use them. Null withdraws the request. */
   request(frameworkId: FrameworkId | null): void {
     const { hosted } = this.ports.master;
     const wanted = this.waiting.hasCandidates && this.pause === null ? frameworkId : null;
@@ -173,7 +176,7 @@ export class Launcher implements HostedDemand {
     });
     for (const assignment of round.assignments) this.launch(draft, held, assignment);
     this.park(draft, round);
-    // What is too small for every task needs no filter, since `wants` keeps it away.
+    // Resources that are too small for every task need no decline filter, since `wants` keeps them from being offered.
     const declines =
       !round.isIncomplete &&
       waiting.hasCandidates &&
@@ -195,7 +198,7 @@ export class Launcher implements HostedDemand {
     this.request(null);
   }
 
-  /** If failures have used up a round, their kinds step aside, so that the next round reaches the tasks behind them. */
+  /** Parks the kinds whose failures have used up a round, so that the next round reaches the tasks behind them. */
   private park(draft: CommitDraft, { failed, assignments, isIncomplete }: RoundResult): void {
     if (!isIncomplete || assignments.length > failed.length) return;
     const hasTime = timeLimit(this.ports, SLICE_MS);

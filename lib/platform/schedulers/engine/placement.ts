@@ -44,7 +44,7 @@ export interface RoundInput {
 
 export interface RoundResult {
   readonly assignments: readonly Assignment<TaskRequest>[];
-  /** The kinds of which a task was small enough for an offer, but could not use it. */
+  /** The kinds with a task that was small enough for an offer, but could not use it. */
   readonly failed: readonly TaskKind[];
   /** Whether the round has ended while more tasks may fit. */
   readonly isIncomplete: boolean;
@@ -67,7 +67,7 @@ export function placeWaiting(input: RoundInput): RoundResult {
     disk <= (left.others.get('disk') ?? 0) &&
     durationMs <= (freeMs.get(agent.id) ?? Infinity);
   const fitsAny = (some: readonly Bin[]) => (needs: Needs) => some.some((bin) => holds(bin, needs));
-  /** For each kind that has failed, the bins that have not refused it. */
+  /** For each kind that has failed, the bins (the offers' resources) that have not refused it. */
   const untried = new Map<TaskKind, readonly Bin[]>();
   const fitsKind = (kind: TaskKind): ReturnType<typeof fitsAny> | null => {
     const left = untried.get(kind) ?? bins;
@@ -78,7 +78,7 @@ export function placeWaiting(input: RoundInput): RoundResult {
   let isIncomplete = false;
   while (!isIncomplete && (next = waiting.next(fitsAny(bins), fitsKind)) !== null) {
     const { id, kind, needs } = next;
-    // A task that this commit changes comes back with its new record.
+    // Skip a task that this commit changes. It returns to the index with its new record.
     const task = draft.touched.has(id) ? null : draft.read(id, ['WAITING'])!;
     const choice = task && placer.place(requestFor(task, next, input));
     if (choice !== null && choice.bin === undefined) {

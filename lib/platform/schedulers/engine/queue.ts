@@ -32,7 +32,7 @@ const SLICE_MS = 4;
 /** A new leader launches after this long even if it has not read all waiting tasks, and so may miss a higher priority. */
 const LOADING_MS = 300;
 const FAILURE_BACKOFF = { firstMs: 5, maxMs: 1_000 };
-/** The wall clock can jump, so a long wait is taken in parts. */
+/** The longest timer. A longer wait is split into parts, since the wall clock can jump. */
 const LONGEST_WAIT_MS = 60_000;
 const INVERSE_OFFER_MS = 30_000;
 
@@ -44,7 +44,7 @@ export interface QueueContext {
   readonly quota: QueueQuota;
   /** Returns the cluster's time, in ms since the Unix epoch. */
   nowMs(): number;
-  /** Returns a number that changes whenever an agent does. */
+  /** Returns a number that changes whenever an agent changes. */
   agentEpoch(): number;
 }
 
@@ -60,7 +60,7 @@ export class SchedulerQueue {
   private readonly attempts: RunningAttempts;
   private readonly launcher: Launcher;
   private readonly sweep = new ResultSweep();
-  /** Teams take turns, however many schedulers each has. */
+  /** The team or principal whose turn this queue's steps use, so that teams take turns however many schedulers each has. */
   private readonly source: string;
   private readonly startedMs: number;
   /** The ids of the tasks whose records have changed since they were indexed. */
@@ -68,7 +68,7 @@ export class SchedulerQueue {
   /** The running and the waiting tasks that this leader has yet to index. */
   private readonly unloaded: { running: Iterator<string> | null; waiting: Iterator<string> | null };
   private adoption: ZnodeImport | null = null;
-  /** The head for which the framework was last found to be right. */
+  /** The head that the framework was last found to match. */
   private reconciled: SchedulerHead | null = null;
   private timer: { readonly handle: TimerHandle; readonly dueMs: number } | null = null;
   private tickMs = 0;
@@ -195,7 +195,7 @@ export class SchedulerQueue {
     if (this.reconciled === head) return false;
     if (head.finished_ms > 0) planTeardown(draft);
     else if (!hasLostFramework(state, head)) this.subscribe(draft);
-    // The masters forget a framework some time after its teardown.
+    // Store the pause in the head, since the masters forget a framework some time after its teardown.
     else if (!head.paused) draft.setHead({ ...head, paused: true });
     if (!draft.isEmpty) return true;
     this.reconciled = head;
@@ -210,7 +210,7 @@ export class SchedulerQueue {
     const { state, head, term } = draft;
     const framework = frameworkOf(state, head);
     if (hasLostFramework(state, head)) return false;
-    // An adopted framework keeps its user, as which its tasks that have yet to start will run.
+    // An adopted framework keeps its user, since its tasks that have yet to start will run as that user.
     const info = frameworkInfo(head, framework?.user ?? (head.settings.user || NOBODY));
     const kept = { ...info, ...(framework?.principal && { principal: framework.principal }) };
     const command = this.context.ports.master.hosted.subscription(
@@ -275,7 +275,10 @@ export class SchedulerQueue {
     else this.sweep.plan(draft, timeLimit(ports, SLICE_MS));
   }
 
-  /** An inverse offer exists only while an attempt runs on its agent, so the answer is always to ask again later. */
+  /**
+   * Declines all inverse offers for now. An inverse offer exists only while an attempt runs on its agent, so it can
+   * never be accepted.
+   */
   private declineInverseOffers(draft: CommitDraft): void {
     const { state, head, nowMs } = draft;
     const frameworkId = head.framework_id as FrameworkId;
@@ -292,7 +295,7 @@ export class SchedulerQueue {
     if (command.writes.length > 0) draft.propose({ ...command, term: draft.term });
   }
 
-  /** Makes sure of a step when something is next due. An idle scheduler has no timer. */
+  /** Schedules a step for when something is next due. An idle scheduler has no timer. */
   private setTimer({ state, head, nowMs }: CommitDraft): void {
     const { clock, timers } = this.context.ports;
     const hasWork =
@@ -325,7 +328,7 @@ export class SchedulerQueue {
       this.propose(command, (outcome) => {
         for (const listener of listeners) listener(outcome);
         isUnknown ||= outcome.kind === 'unknown';
-        // A refused operation is the program's own affair.
+        // A refusal of one of the program's own operations is reported to the program, and is no failure of the queue.
         const isOwn =
           outcome.kind === 'applied' && !outcome.result.ok && outcome.result.operation !== undefined;
         hasFailed ||= errorOfOutcome(outcome) !== null && !(isOwn && listeners.length > 0);
@@ -336,7 +339,10 @@ export class SchedulerQueue {
     }
   }
 
-  /** Commands are applied in the order of their proposal or never, so once a later one is applied, the state is final. */
+  /**
+   * Calls `done` once no earlier command can still be applied. Commands are applied in order or never, so an empty
+   * write shows that.
+   */
   private awaitEarlierCommands(done: () => void): void {
     const { ports, term } = this.context;
     this.propose({ kind: 'records-write', term, writes: [] }, (outcome) => {

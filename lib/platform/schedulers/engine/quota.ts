@@ -4,9 +4,12 @@ import { PHASES, RECORD_GROUPS, countIn, namespaceOf, type SchedulerHead } from 
 import type { CommitDraft } from './draft.js';
 
 const MAX_TASKS = 1_000_000;
-/** What a task's attempt and result may add to its record. They are stored whatever the budget, so a submission reserves it. */
+/**
+ * The bytes that a submission reserves for its attempt and result, which are stored even if the state has reached its
+ * budget.
+ */
 const RESULT_BYTES = 2_048;
-/** The part of the space for growth that the schedulers of one team may fill. */
+/** The share of the state's memory budget that the schedulers of one team may fill. */
 const TEAM_SHARE = 0.5;
 
 interface Usage {
@@ -15,13 +18,13 @@ interface Usage {
   readonly reserved: number;
 }
 
-/** Counts the memory that the schedulers of each team use and have reserved. The leader is the only one to add to it. */
+/** Counts the memory that the schedulers of each team use and have reserved. Only the leader adds to that memory. */
 export class QueueQuota {
   private readonly bySchedulerId: Map<string, Usage> = new Map();
   private readonly byOwner: Map<string, number> = new Map();
   private reserved = 0;
 
-  /** Counts a scheduler as it is now, or no longer if `head` is null. */
+  /** Updates a scheduler's usage from the state, or removes it if `head` is null. */
   update(state: StateMachine, id: string, head: SchedulerHead | null): void {
     const before = this.bySchedulerId.get(id);
     if (before !== undefined) this.count(before, -1);

@@ -15,7 +15,10 @@ import { asMaster, deletion, fencePath, firstToDelete } from '../znodes.js';
 import type { CommitDraft } from './draft.js';
 
 const RESULT_PHASES: readonly TaskPhase[] = ['SUCCEEDED', 'FAILED'];
-/** A result expires at most this part of its retention late. So each result is read about ten times, however many there are. */
+/**
+ * A result expires late by at most this share of its retention. So each result is read about ten times, however many
+ * there are.
+ */
 const LATENESS = 0.1;
 const SHORTEST_INTERVAL_MS = 100;
 const RECORDS_PER_STEP = 500;

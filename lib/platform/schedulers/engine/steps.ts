@@ -34,7 +34,7 @@ export interface PlanningContext {
   readonly call: api.SchedulerCall;
   readonly quota: QueueQuota;
   readonly forgotten: ForgottenIds;
-  /** Returns the listener for a command that has the step's writes. A step calls it at most once. */
+  /** Returns the listener for the command that has the step's writes. A step calls it at most once. */
   readonly listener: () => Decided;
 }
 
@@ -91,7 +91,7 @@ export function planStep(context: PlanningContext, prepared: api.SchedulerCallSt
   if (submit !== undefined)
     return planSubmission(context, task, { ...submit, derived: prepared.derived, transaction });
   if (step.commit !== undefined) {
-    // The retention counts from `ended_ms`, and must not have run out while the result was open.
+    // Reset `ended_ms`, since the retention counts from it, and must not have run out while the result was uncommitted.
     if (task?.phase === 'UNCOMMITTED')
       write(context, transaction, () => draft.storeResult(task, { ...task.record, ended_ms: draft.nowMs }));
   } else if (task === null) {
@@ -116,7 +116,7 @@ function write(
   else draft.transact(() => transaction, planAndListen);
 }
 
-/** Returns the head of a scheduler that launches tasks again. A framework that was torn down cannot return. */
+/** Returns the head with which a scheduler launches tasks again. It gets a new framework if the old one was torn down. */
 function resumed({ draft: { state, head }, ports }: PlanningContext): SchedulerHead {
   const needsFramework = head.finished_ms > 0 || hasLostFramework(state, head);
   const frameworkId = needsFramework ? randomHex(ports.random, 16) : head.framework_id;
@@ -208,7 +208,7 @@ function planSubmission(context: PlanningContext, task: StoredTask | null, submi
   });
   const record = { ...fresh, agent_protocol: checkLaunchable(ports, head, fresh) };
   context.quota.checkSpace(draft);
-  // The program's writes have committed with the task's first submission.
+  // Leave out the program's writes for a repeated task, since they committed with its first submission.
   write(context, task === null ? submission.transaction : null, () => {
     if (task !== null) context.forgotten.add(draft, task.id);
     if (resumes) draft.setHead(resumed(context));
@@ -217,7 +217,10 @@ function planSubmission(context: PlanningContext, task: StoredTask | null, submi
   return true;
 }
 
-/** Joins a task that has no result. Its next attempts get the new limits, if the caller could have submitted it. */
+/**
+ * Joins a submission to a task that has no result yet. Later attempts get the new limits, if the caller could have
+ * submitted the task.
+ */
 function planJoin(context: PlanningContext, task: StoredTask, submission: Submission): boolean {
   const { draft, call, ports } = context;
   const { state, head } = draft;
@@ -231,7 +234,7 @@ function planJoin(context: PlanningContext, task: StoredTask, submission: Submis
   if (resumes && !draft.isEmpty) return false;
   const spec = phase === 'UNCOMMITTED' ? record.spec : submission.spec!;
   const origin = { ...call.origin!, user: record.origin.user, process_user: record.origin.process_user };
-  // A program that has got a new token takes its tasks along, so that revoking the old token does not fail them.
+  // A program's tasks move to its new token, so that revoking the old token does not fail them.
   const isOwn = origin.principal === record.origin.principal;
   let next: TaskRecord = { ...record, with_result: record.with_result || submission.with_result };
   if (
@@ -249,7 +252,10 @@ function planJoin(context: PlanningContext, task: StoredTask, submission: Submis
   return true;
 }
 
-/** Opens a result again if it was stored before any replica brought its `withResult`, so that those writes commit too. */
+/**
+ * Reopens a result that was stored before any replica submitted the task with `withResult`, so that those writes commit
+ * too.
+ */
 function planLateWrites(context: PlanningContext, task: StoredTask, submission: Submission): boolean {
   const { draft } = context;
   if (submission.with_result && !task.record.with_result && draft.head.finished_ms === 0)
@@ -275,7 +281,8 @@ function planForgetting(context: PlanningContext, task: StoredTask): void {
       'NOT_EMPTY',
       `task ${JSON.stringify(task.id)} has not ended; cancel it, and wait for its result`,
     );
-  // Forgetting an unknown id leaves no trace, so only this keeps a late copy of that step from deleting a later result.
+  // Forgetting an unknown id leaves no trace, so only this check keeps a late copy of that step from deleting a later
+  // result.
   if (call.seen_index !== 0 && call.seen_index < task.version)
     throw new StaleRequest('STALE_CONNECTION', 'the task has ended since this request was sent');
   write(context, null, () => {

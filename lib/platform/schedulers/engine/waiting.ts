@@ -3,7 +3,7 @@ import type { StoredTask } from '../records.js';
 import { requestOf } from '../spec.js';
 import { FitTree, outranks, type Needs, type Ranked } from './fit-tree.js';
 
-/** How long a task without a time limit is expected to run, when it is kept away from maintenance. */
+/** How long a task without a time limit is assumed to run, in order to keep it off agents whose maintenance is due. */
 const ASSUMED_DURATION_MS = 3_600_000;
 
 export interface WaitingTask extends Ranked {
@@ -11,27 +11,36 @@ export interface WaitingTask extends Ranked {
   readonly kind: TaskKind;
 }
 
-/** The waiting tasks that differ only in their rank and their `Needs`. An agent that refuses one for anything else refuses all. */
+/**
+ * The waiting tasks that differ only in their rank and their `Needs`. An agent that refuses one for another reason
+ * refuses all.
+ */
 export interface TaskKind {
   readonly key: string;
   readonly tasks: FitTree<WaitingTask>;
   /** Whether a constraint counts the running tasks. */
   readonly counts: boolean;
   size: number;
-  /** The kind's place among the others: the rank of its first task, and the least needs. Null while it is parked. */
+  /**
+   * The kind's item in the tree of kinds: the rank of its first task, and its least needs. Null while the kind is
+   * parked.
+   */
   entry: (Ranked & { readonly kind: TaskKind }) | null;
-  /** When a task of this kind last arrived in an empty kind, or was placed. */
+  /** When a task of this kind was last placed, or else when the kind got its first task. */
   movedMs: number;
   /** Why the latest offers did not fit, or empty. */
   refusal: string;
 }
 
-/** The tasks of one scheduler that wait for an offer. Finding the next one to place takes no longer if more of them wait. */
+/**
+ * The tasks of one scheduler that wait for an offer. Finding the next task to place does not scan those that do not
+ * fit.
+ */
 export class WaitingIndex {
   private readonly byId: Map<string, WaitingTask> = new Map();
   private readonly kinds: Map<string, TaskKind> = new Map();
   private readonly order: FitTree<NonNullable<TaskKind['entry']>> = new FitTree();
-  /** The kinds that placement leaves out for now, because they have failed. */
+  /** The kinds that placement leaves out for now, because their tasks could not use the latest offers. */
   readonly parked: Set<TaskKind> = new Set();
   private countingKinds = 0;
 

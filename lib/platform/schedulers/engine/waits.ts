@@ -13,7 +13,10 @@ const WAITS_REPORTED = 5;
 const REASON_CHARACTERS = 500;
 const SLICE_MS = 2;
 
-/** Plans the note of the reasons. Returns whether the stored note is right and names all kinds that were examined. */
+/**
+ * Plans the write of the note that says why tasks wait. Returns true if the stored note is current, and every examined
+ * kind has a reason.
+ */
 export function planWaits(ports: SchedulerPorts, draft: CommitDraft, launcher: Launcher): boolean {
   const hasTime = timeLimit(ports, SLICE_MS);
   const [misfits, others]: [api.SchedulerProgressWait[], api.SchedulerProgressWait[]] = [[], []];

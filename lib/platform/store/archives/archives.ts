@@ -34,12 +34,12 @@ export interface SoftwareConfig {
   readonly keepUnusedMs: number;
 }
 
-/** The archives of packages. One master takes an archive and records it, and the others then pull it. */
+/** Stores the archives of packages. One master receives an archive and records it, and the others then pull it. */
 export class ArchiveStore {
   readonly mirror: StoreMirror;
   private readonly context: MasterContext;
   private readonly config: SoftwareConfig;
-  /** Null until it starts. */
+  /** Returns the checksums that specs name. Null until the store has started. */
   private namedBySpecs: (() => ReadonlySet<string>) | null = null;
 
   constructor(context: MasterContext, dataDir: string, config: SoftwareConfig, peers: StorePeers) {
@@ -69,13 +69,16 @@ export class ArchiveStore {
     this.mirror = new StoreMirror(context, kind, peers);
   }
 
-  /** `namedBySpecs` gives the checksums that must stay. Returns what stops it. */
+  /** Starts the store, and returns a function that stops it. `namedBySpecs` returns the checksums that must stay. */
   start(namedBySpecs: () => ReadonlySet<string>): () => void {
     this.namedBySpecs = namedBySpecs;
     return this.mirror.start();
   }
 
-  /** An archive that the caller may not use is unknown to it, until it has sent all the bytes. */
+  /**
+   * Returns the handlers of the service Software. An archive that the caller may not use appears unknown until the
+   * caller has sent all its bytes.
+   */
   handlers(mayUse: (access: Access, sha256: string) => boolean): Handlers<SoftwareMethods> {
     return {
       getSoftware: async ({ sha256 }, { access }) => {
@@ -83,7 +86,8 @@ export class ArchiveStore {
         return this.status(mayUse(access, sha256) ? sha256 : '');
       },
       writeSoftware: async (request, { access }) => {
-        // An uninstalled package frees its space for the next one at once.
+        // Delete expired archives when a transfer begins, so that an uninstalled package's space is free for the next
+        // package.
         if (request.data.length === 0) await this.forgetUnused(request.sha256);
         return { stored: await this.write(request, access, () => mayUse(access, request.sha256)) };
       },
@@ -97,7 +101,7 @@ export class ArchiveStore {
     const { size = 0, holders = [] } = findSoftware(replica.stateMachine, sha256) ?? {};
     const connected = connectedMasterIds(replica);
     return {
-      // The CLI of release 0.5.0 stores no software unless this is true.
+      // The CLI of release 0.5.0 stores no software unless this field is true.
       supported: true,
       platform: platformName(process),
       size,
@@ -106,7 +110,10 @@ export class ArchiveStore {
     };
   }
 
-  /** Resolves with the offset of the next part. Only a caller who may use a stored archive need not send it again. */
+  /**
+   * Stores a part, and resolves with the offset of the next part. A stored archive must be sent again unless the caller
+   * may use it.
+   */
   private async write(
     request: api.WriteSoftwareRequest,
     access: Access,
@@ -139,7 +146,7 @@ export class ArchiveStore {
     const { replica, clock } = this.context;
     const { sha256, size } = delivery;
     await updateRecords(replica, (stateMachine) => {
-      // Other masters may have taken archives meanwhile.
+      // Check again, since other masters may have received archives meanwhile.
       this.checkLimits(delivery, access);
       const {
         principal = access.principal.name,

@@ -23,12 +23,15 @@ export function checkPart({ sha256, size, offset, data }: FilePart, partBytes: n
     );
 }
 
-/** One sender's transfer. As a `FileContent`, it gives only bytes that this sender has sent, and waits for them. */
+/**
+ * One sender's transfer of a file. As a `FileContent`, it returns only bytes that this sender has sent, and waits for
+ * them.
+ */
 export class Arrival implements IncomingFile, FileContent {
   readonly sha256: string;
   readonly size: number;
   readonly sender: string | null;
-  /** It reaches `size` only once the file is verified and in place. */
+  /** The bytes stored so far. The count reaches `size` only once the file is verified and in place. */
   stored = 0;
   touchedMs = 0;
   private readonly disk: StoreDisk;
@@ -58,14 +61,14 @@ export class Arrival implements IncomingFile, FileContent {
     while (this.stored <= offset && this.stored < this.size && !this.hasEnded) {
       const isNext = this.stored === offset;
       const added = await new Promise<Uint8Array | null>((resolve) => this.waiting.push(resolve));
-      // A reader that keeps up with the sender needs no disk.
+      // A reader that keeps up with the sender gets the part from memory.
       if (isNext && added !== null && added.length > 0) return added;
     }
     const isPartial = this.stored < this.size;
     const part =
       isPartial && !this.hasEnded ? await this.disk.read(partialName(this), offset, this.stored) : null;
     if (part !== null) return part;
-    // The last part may just have renamed the file.
+    // Wait for the write of the last part, which may just have renamed the file.
     await this.lastWrite;
     const whole = this.stored === this.size ? await this.disk.read(this.sha256, offset, this.size) : null;
     if (whole === null) throw interrupted();
@@ -86,11 +89,11 @@ function interrupted(): TepuiError {
   return new TepuiError('UNREACHABLE', 'the transfer of the file was interrupted; send it again');
 }
 
-/** The files on their way to this master, until their records exist. */
+/** The transfers of files to this master. A transfer stays here until its file has a record. */
 export class Arrivals {
   private readonly disk: StoreDisk;
   private readonly clock: Clock;
-  /** By the name of the partial file. */
+  /** The transfers, by the name of their partial file. */
   private readonly open: Map<string, Arrival> = new Map();
 
   constructor(disk: StoreDisk, clock: Clock) {
@@ -111,7 +114,7 @@ export class Arrivals {
     return this.open.has(name) || this.list().some(({ sha256 }) => sha256 === name);
   }
 
-  /** Begins the transfer if need be. A failure ends it. */
+  /** Adds a part, and begins the transfer if it is new. A failure ends the transfer. */
   async append(delivery: IncomingFile, offset: number, data: Uint8Array): Promise<Arrival> {
     const arrival = this.find(delivery) ?? new Arrival(delivery, this.disk);
     this.open.set(partialName(delivery), arrival);

@@ -6,22 +6,22 @@ import { TepuiError, formatSize, type ErrorCode } from '../../../base/primitives
 import { Semaphore, syncDirectory } from '../../../base/tools/index.js';
 import { SOFTWARE_CHECKSUM } from '../../../protocol/wire/index.js';
 
-/** One sync of a whole file would delay those of the Raft log. */
+/** A file is synced in steps of this size, since one sync of a whole file would delay the Raft log's syncs. */
 const SYNC_BYTES = 8 << 20;
-/** Hashing this much holds the event loop for about a millisecond. */
+/** The size of one read for hashing, which blocks the event loop for about a millisecond. */
 const HASH_BYTES = 1 << 20;
 const MIN_FREE_INODES = 1000;
 const VERDICTS = { validMs: 600_000, most: 10_000 } as const;
-/** The Raft log's writes use libuv's four threads too, so the store's syncs must leave some free. */
+/** Limits the store's concurrent writes, since the Raft log's writes need some of libuv's four threads too. */
 const WRITES = new Semaphore(2);
-/** One turn of the event loop hashes one part, however many files are being verified. */
+/** Lets each turn of the event loop hash only one part, however many files are being verified. */
 const HASH_READS = new Semaphore(1);
 
 /** A file on its way to this master. Each sender fills a partial file of its own. */
 export interface IncomingFile {
   readonly sha256: string;
   readonly size: number;
-  /** Null for a copy that this master pulls. */
+  /** The principal or team that sends the file. Null for a copy that this master pulls. */
   readonly sender: string | null;
 }
 
@@ -29,7 +29,7 @@ export interface DiskOptions {
   readonly directory: string;
   readonly partBytes: number;
   readonly minFreeMb: number;
-  /** The configuration key of `minFreeMb`, and the code of the error that names it. */
+  /** The configuration key of `minFreeMb`, which the error for a full disk names. `fullCode` is that error's code. */
   readonly minFreeKey: string;
   readonly fullCode: ErrorCode;
 }
@@ -51,7 +51,10 @@ function nullIfMissing(error: NodeJS.ErrnoException): null {
   throw error;
 }
 
-/** Resolves with the empty string if the disk cannot read the file, which then counts as damaged. */
+/**
+ * Computes a file's SHA-256. Resolves with an empty string if the disk cannot read the file, which then counts as
+ * damaged.
+ */
 async function fileChecksum(name: string, size: number): Promise<string> {
   const [hash, buffer] = [createHash('sha256'), Buffer.allocUnsafe(Math.min(size + 1, HASH_BYTES))];
   const file = await fs.open(name);
@@ -80,16 +83,16 @@ export function wrongChecksum(actual: string, sha256: string): TepuiError {
 export class StoreDisk {
   private readonly options: DiskOptions;
   private readonly verdicts: Map<string, Verdict> = new Map();
-  /** By name, the hash of each partial file that this process has written from its start. */
+  /** The running hash of each partial file that this process has written from its start, by the file's name. */
   private readonly hashes: Map<string, { readonly hash: Hash; bytes: number }> = new Map();
-  /** By name, the last call of `exclusively`. */
+  /** The last queued call of `exclusively` for each file name. */
   private readonly lastWork: Map<string, Promise<unknown>> = new Map();
 
   constructor(options: DiskOptions) {
     this.options = options;
   }
 
-  /** Complete and partial files. They are read in batches, since there may be a million. */
+  /** Lists the complete and the partial files. The directory is read in batches, since it may have a million files. */
   async names(): Promise<Set<string>> {
     const names = new Set<string>();
     const entries = await fs.opendir(this.options.directory, { bufferSize: 512 }).catch(nullIfMissing);
@@ -108,7 +111,7 @@ export class StoreDisk {
     await fs.rm(this.pathOf(name), { force: true });
   }
 
-  /** Resolves with false if the file stays, because it was written or touched after `wallMs`. */
+  /** Deletes a file, unless it was written or touched after `wallMs`. Resolves with false if the file stays. */
   removeIfOlder(name: string, wallMs: number): Promise<boolean> {
     return this.exclusively(name, async () => {
       if (((await this.stat(name))?.mtimeMs ?? 0) > wallMs) return false;
@@ -117,7 +120,10 @@ export class StoreDisk {
     });
   }
 
-  /** Protects a file from `removeIfOlder`, also across a restart. Resolves with false if the file is missing. */
+  /**
+   * Sets a file's time to now, which protects it from `removeIfOlder` even across a restart. Resolves with false if it
+   * is missing.
+   */
   touch(sha256: string): Promise<boolean> {
     return this.exclusively(sha256, async () => {
       const now = new Date();
@@ -128,7 +134,7 @@ export class StoreDisk {
     });
   }
 
-  /** Null if the file is missing. */
+  /** Resolves with whether a file matches its checksum, or with null if it is missing. The verdict is cached. */
   async isIntact(sha256: string): Promise<boolean | null> {
     const stats = await this.stat(sha256);
     if (stats === null) return null;
@@ -140,7 +146,10 @@ export class StoreDisk {
     return isIntact;
   }
 
-  /** Reads one part. Empty at the end, and null without the file. `size` is the most that the file can have. */
+  /**
+   * Reads one part. Resolves with no bytes at the end, and with null if the file is missing. `size` is the most that
+   * the file can have.
+   */
   async read(name: string, offset: number, size: number = Infinity): Promise<Uint8Array | null> {
     const file = await fs.open(this.pathOf(name)).catch(nullIfMissing);
     if (file === null) return null;
@@ -154,8 +163,8 @@ export class StoreDisk {
   }
 
   /**
-   * Adds a part if it begins at the end of the partial file, and resolves with that file's length. At the full size, the
-   * file is in place. Calls for one delivery must not overlap.
+   * Adds a part if it begins at the end of the partial file, and resolves with that file's length. At the full size,
+   * the file is verified and in place. Calls for one delivery must not overlap.
    */
   async append(delivery: IncomingFile, offset: number, data: Uint8Array): Promise<number> {
     const name = partialName(delivery);
@@ -177,7 +186,10 @@ export class StoreDisk {
     }
   }
 
-  /** It copies only if `directory` is on another file system, or on one without hard links. */
+  /**
+   * Hard-links a file into `directory`. It is copied instead if that is on another file system, or on one without hard
+   * links.
+   */
   async linkInto(directory: string, sha256: string): Promise<void> {
     const [from, to] = [this.pathOf(sha256), path.join(directory, sha256)];
     await fs.mkdir(directory, { recursive: true, mode: 0o700 });
@@ -195,7 +207,7 @@ export class StoreDisk {
       await syncDirectory(path.dirname(directory));
   }
 
-  /** `fs.appendFile` would split the part into several writes. */
+  /** Appends a part in one write, which `fs.appendFile` would split into several. */
   private async write(name: string, data: Uint8Array, flush: boolean): Promise<void> {
     const file = await fs.open(this.pathOf(name), 'a', 0o600);
     try {

@@ -12,7 +12,7 @@ const CHANGE_MS = 20;
 const RETRY = { firstMs: 1_000, maxMs: 60_000, factor: 2 } as const;
 const QUIET_FAILURES = 3;
 const COPIES_AT_ONCE = 4;
-/** A file is not pulled while a sender has added to it this recently. */
+/** A file is not pulled from other masters if a sender has added to it within this time. */
 const ARRIVING_MS = 5_000;
 
 type ReadMethod = PeerSoftwareMethods['read'];
@@ -20,31 +20,37 @@ type PeerReadRequest = ReturnType<ReadMethod['request']['decode']>;
 
 /** What differs between packages' archives and tasks' files. */
 export interface StoredKind extends DiskOptions {
-  /** Of the records, whose keys are checksums. */
+  /** The namespace of the files' records, whose keys are checksums. */
   readonly namespace: string;
   readonly readMethod: ReadMethod;
   /** How often all files are compared with the records. */
   readonly comparisonMs: number;
-  /** A file without a record stays this long after its last write, since its record may be on its way. */
+  /** A file without a record stays this long after its last write, since its record may be about to commit. */
   readonly unrecordedMs: number;
-  /** Null unless a record says that the file belongs on disk. */
+  /** Returns the file's size, or null unless a record says that the file belongs on disk. */
   sizeOf(sha256: string): number | null;
-  /** The error for a file that every connected master lacks. */
+  /** Returns the error for a file that every connected master lacks. */
   missing(sha256: string): TepuiError;
   /** Called in each review once the missing files are known, and again after copying them. */
   report(missingCount: number, moment: 'compared' | 'changed' | 'copied'): Promise<void>;
 }
 
-/** Keeps one directory of this master in step with its records: pulls what is missing or damaged, and deletes strays. */
+/**
+ * Keeps one directory of this master in step with its records: pulls missing or damaged files, and deletes files
+ * without a record.
+ */
 export class StoreMirror {
   readonly disk: StoreDisk;
   readonly arrivals: Arrivals;
   private readonly context: MasterContext;
   private readonly kind: StoredKind;
   private readonly peers: StorePeers;
-  /** The names that the next review looks at. */
+  /** The names of the files that the next review checks. */
   private due: Set<string> = new Set();
-  /** The files that no connected master had. Only a comparison, or a change of the record, asks for them again. */
+  /**
+   * The files that no connected master had. They are asked for again only at a comparison, or when their record
+   * changes.
+   */
   private readonly lost: Set<string> = new Set();
   private comparisonAtMs = 0;
   private isRunning = false;
@@ -52,7 +58,7 @@ export class StoreMirror {
   private lastReview: Promise<void> = Promise.resolve();
   private isReviewQueued = false;
   private failures = 0;
-  /** When the last complete `linkInto` began, by the wall clock. It has verified the files that are older. */
+  /** When the last complete `linkInto` began, by the wall clock. That call has verified all older files. */
   private linkedMs = 0;
 
   constructor(context: MasterContext, kind: StoredKind, peers: StorePeers) {
@@ -63,7 +69,7 @@ export class StoreMirror {
     this.arrivals = new Arrivals(this.disk, context.clock);
   }
 
-  /** Returns what stops it. */
+  /** Starts to follow the records, and returns a function that stops it. */
   start(): () => void {
     this.isRunning = true;
     const compare = (): void => this.compareIn(CHANGE_MS);
@@ -88,7 +94,10 @@ export class StoreMirror {
     };
   }
 
-  /** Adds a sender's part, as `Arrivals.append` does. Whatever the transfer leaves behind is deleted later. */
+  /**
+   * Adds a sender's part, as `Arrivals.append` does, and schedules a comparison that deletes what the transfer leaves
+   * behind.
+   */
   async append(delivery: IncomingFile, offset: number, data: Uint8Array): Promise<Arrival> {
     this.compareIn(ABANDONED_MS);
     const arrival = await this.arrivals.append(delivery, offset, data);
@@ -102,7 +111,7 @@ export class StoreMirror {
     this.reviewIn(delayMs);
   }
 
-  /** Reads a part, from another master if this one lacks the file. Empty at the end. */
+  /** Reads a part, from another master if this master lacks the file. Resolves with no bytes at the end. */
   async read(sha256: string, offset: number): Promise<Uint8Array> {
     return (await this.readOwn(sha256, offset)) ?? this.readFromPeers(sha256, offset);
   }
@@ -114,7 +123,10 @@ export class StoreMirror {
     return { data };
   }
 
-  /** Resolves with whether this master has a good copy. Deletes a damaged one, so that a review copies it again. */
+  /**
+   * Resolves with whether this master has a good copy. A damaged copy is deleted, so that a review pulls the file
+   * again.
+   */
   async verify(sha256: string): Promise<boolean> {
     const isIntact = await this.disk.isIntact(sha256);
     if (isIntact === true) return true;
@@ -122,22 +134,25 @@ export class StoreMirror {
       this.context.logger.warn({ sha256 }, 'a stored file is damaged, and is copied again');
       await this.disk.remove(sha256);
     }
-    // Two masters that both lack a file must not keep prompting each other.
+    // Schedule no pull of a lost file, or two masters that both lack it would keep prompting each other.
     if (this.kind.sizeOf(sha256) !== null && !this.lost.has(sha256)) this.lookAt(sha256, RETRY.firstMs);
     return false;
   }
 
-  /** For a backup. The state is worth saving without a file that this master cannot get, which the doctor reports. */
+  /**
+   * Links all files into a backup's `directory`. A file that this master cannot get is left out, since the state is
+   * still worth saving, and the doctor reports the file.
+   */
   async linkInto(directory: string): Promise<void> {
     const { replica, clock, timers } = this.context;
     const startMs = clock.wallMs();
     const keys = [...replica.stateMachine.store.keysOf(this.kind.namespace)];
     const lacking = new Set<string>();
     for (const sha256 of keys) {
-      // The look at the disk comes first, so that a long run of inline files yields to the event loop.
+      // Stat the file first, so that a long run of inline files still yields to the event loop.
       const stats = await this.disk.stat(sha256);
       if (this.kind.sizeOf(sha256) === null) continue;
-      // restic reads only the files that have changed since the last backup.
+      // Verify only the files that have changed since the last backup, since restic reads only those.
       const isGood = (stats !== null && stats.mtimeMs < this.linkedMs) || (await this.verify(sha256));
       if (isGood) await this.disk.linkInto(directory, sha256);
       else lacking.add(sha256);
@@ -149,7 +164,7 @@ export class StoreMirror {
     this.linkedMs = startMs;
   }
 
-  /** Reviews run one at a time, and never reject. */
+  /** Pulls or deletes the files that are due. Reviews run one at a time, and never reject. */
   review(): Promise<void> {
     if (this.isReviewQueued) return this.lastReview;
     this.isReviewQueued = true;
@@ -170,7 +185,7 @@ export class StoreMirror {
     return this.lastReview;
   }
 
-  /** Has all files compared with the records within `delayMs`. */
+  /** Schedules a comparison of all files with the records, within `delayMs`. */
   private compareIn(delayMs: number): void {
     this.comparisonAtMs = Math.min(
       this.comparisonAtMs,
@@ -197,7 +212,7 @@ export class StoreMirror {
     const compares = clock.monotonicMs() >= this.comparisonAtMs;
     if (compares) await this.compare();
     const hasRecords = replica.stateMachine.store.keysOf(this.kind.namespace).size > 0;
-    // An empty store has no timer.
+    // An empty store sets no timer.
     if (!hasRecords && this.due.size === 0 && this.arrivals.list().length === 0) return;
     this.reviewIn(Math.max(CHANGE_MS, this.comparisonAtMs - clock.monotonicMs()));
     // A file is deleted only after a linearizable read has shown no record.
@@ -218,7 +233,7 @@ export class StoreMirror {
     }
   }
 
-  /** Makes every file without a record, and every record without a file, due. */
+  /** Marks every file without a record, and every record without a file, as due for a review. */
   private async compare(): Promise<void> {
     const { replica, clock } = this.context;
     this.comparisonAtMs = clock.monotonicMs() + this.kind.comparisonMs;
@@ -238,7 +253,10 @@ export class StoreMirror {
     if (!isGone) this.compareIn(Math.max(keptMs, RETRY.firstMs));
   }
 
-  /** Takes each file that needs no further try out of `missing`, and throws the first failure. */
+  /**
+   * Pulls the missing files, and throws the first failure. Each file that needs no further try is removed from
+   * `missing`.
+   */
   private async copyAll(missing: Set<string>): Promise<void> {
     const queue = [...missing];
     const failures: unknown[] = [];

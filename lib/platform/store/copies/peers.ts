@@ -7,7 +7,7 @@ import { connectedMasterIds, masterIds } from '../../uploads/index.js';
 
 export interface PeerDialing {
   readonly security: ChannelSecurity;
-  /** Peer addresses that win over the advertised ones. */
+  /** Peer addresses by master id, which override the advertised addresses. */
   readonly addresses: Readonly<Record<string, string>>;
 }
 
@@ -20,7 +20,7 @@ interface PeerRequest {
 export class StorePeers {
   private readonly replica: Replica;
   private readonly dialing: PeerDialing;
-  /** By master. */
+  /** The open channels, by master id. */
   private readonly channels: Map<string, GrpcChannel> = new Map();
   private idle: NodeJS.Timeout | undefined;
 
@@ -53,7 +53,7 @@ export class StorePeers {
       throw new TepuiError('FOREIGN_MEMBER', `${caller} is not a master of this cluster`);
   }
 
-  /** Fails the calls to a master that Raft has lost, which would otherwise wait for their deadline. */
+  /** Closes the channel to a master that Raft has lost. Its calls then fail, instead of waiting for their deadline. */
   disconnect(id: string): void {
     this.channels.get(id)?.close();
     this.channels.delete(id);

@@ -15,9 +15,15 @@ export interface FilesConfig {
   readonly graceMs: number;
 }
 
-/** A file counts as at least this much, which also limits the number of records in the masters' memory. */
+/**
+ * A file counts as at least this much against the quotas, which also limits the number of records in the masters'
+ * memory.
+ */
 const LEAST_CHARGED_BYTES = 64 << 10;
-/** A marked file waits this long for the commit of a reference that was checked before the mark. */
+/**
+ * A file that is marked for deletion stays this long, so that a reference which was checked before the mark can still
+ * commit.
+ */
 const MARKED_MS = 120_000;
 const WRITES_PER_COMMIT = 500;
 
@@ -28,7 +34,7 @@ interface LedgerEntry {
   readonly teams: readonly string[];
   /** When this master last saw the record or a reference change. A start or a restore counts as a change. */
   readonly changedMs: number;
-  /** The last change was one of a reference, so an upload has served its purpose. */
+  /** The last change was to a reference, so the file's upload has served its purpose. */
   readonly wasUsed: boolean;
 }
 
@@ -36,13 +42,13 @@ function chargedBytes(size: number): number {
   return Math.max(size, LEAST_CHARGED_BYTES);
 }
 
-/** Follows the records of tasks' files, to know each team's usage and to delete the files that nothing names. */
+/** Follows the records of tasks' files, to track each team's usage and to delete the files that nothing references. */
 export class FileLedger {
   private readonly context: Pick<MasterContext, 'replica' | 'clock' | 'timers' | 'logger'>;
   private readonly config: FilesConfig;
-  /** By the namespace of the file's markers. */
+  /** The entries, by the namespace of the file's markers. */
   private readonly entries: Map<string, LedgerEntry> = new Map();
-  /** The files that are unreferenced or marked. Collection looks at no others. */
+  /** The files that are unreferenced or marked for deletion. Garbage collection looks at no others. */
   private readonly candidates: Set<LedgerEntry> = new Set();
   private readonly teamBytes: Map<string, number> = new Map();
   private totalBytes = 0;
@@ -55,7 +61,7 @@ export class FileLedger {
     this.config = config;
   }
 
-  /** Returns what stops it. */
+  /** Starts to follow the records, and returns a function that stops it. */
   start(): () => void {
     this.isRunning = true;
     const stopListening = this.context.replica.listen({
@@ -70,15 +76,15 @@ export class FileLedger {
     };
   }
 
-  /** Whether a full store may take the file away at once, unless its record is written again. */
+  /** Whether a full store may delete the file at once. Writing the file's record again protects it. */
   isSpent(sha256: string): boolean {
     const entry = this.entries.get(markerNamespace(sha256));
     return entry !== undefined && this.candidates.has(entry) && this.isExpendable(entry);
   }
 
   /**
-   * Throws FILES_FULL unless the file fits beside the stored ones and those that are `arriving`. Before that, it gives up
-   * the team's unreferenced files in spite of their leases.
+   * Throws FILES_FULL unless the file fits beside the stored files and those that are `arriving`. To make space, it
+   * first marks the team's unreferenced files for deletion, in spite of their leases.
    */
   async reserve(delivery: IncomingFile, arriving: () => readonly IncomingFile[]): Promise<void> {
     await this.loaded;
@@ -181,7 +187,10 @@ export class FileLedger {
     });
   }
 
-  /** Each batch is decided right before its commit, so that it sees the references of the meantime. */
+  /**
+   * Runs one pass of garbage collection. Each batch is decided right before its commit, so that it sees the newest
+   * references.
+   */
   private async collect(): Promise<void> {
     const entries = [...this.candidates];
     for (let first = 0; first < entries.length; first += WRITES_PER_COMMIT) {
@@ -190,7 +199,10 @@ export class FileLedger {
     }
   }
 
-  /** Marks an unused file, deletes one that has stayed marked and unused, and unmarks one that got a reference. */
+  /**
+   * Returns a file's next write: marks an unused file, deletes a file that has stayed marked and unused, or unmarks a
+   * referenced file.
+   */
   private nextStep(entry: LedgerEntry): RecordWrite[] {
     const { replica, clock } = this.context;
     const { stateMachine } = replica;
@@ -205,7 +217,10 @@ export class FileLedger {
     return isDue ? [fileWrite(stateMachine, sha256, { ...file, collecting: true })] : [];
   }
 
-  /** A batch in which a record has changed is left to the next time. The writes are essential, since they free space. */
+  /**
+   * Commits the writes in batches, even in a full cluster, since they free space. A batch with a changed record is
+   * skipped.
+   */
   private async commitAll(writes: readonly RecordWrite[]): Promise<void> {
     for (let first = 0; first < writes.length; first += WRITES_PER_COMMIT) {
       const command = essentialWrite(writes.slice(first, first + WRITES_PER_COMMIT));

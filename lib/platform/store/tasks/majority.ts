@@ -10,7 +10,7 @@ import type { StorePeers } from '../copies/peers.js';
 export class MajorityCopier {
   private readonly replica: Replica;
   private readonly peers: StorePeers;
-  /** By master, the copies that run beside the sender's transfer. */
+  /** The copies that run while the sender's transfer does, by master id. */
   private readonly early: WeakMap<FileContent, Map<string, Promise<unknown>>> = new WeakMap();
 
   constructor(replica: Replica, peers: StorePeers) {
@@ -18,7 +18,10 @@ export class MajorityCopier {
     this.peers = peers;
   }
 
-  /** Passes each part on as it arrives. That saves time, and lets the sender continue at another master. */
+  /**
+   * Passes each part on to the other masters as it arrives. That saves time, and lets the sender continue at another
+   * master.
+   */
   forward(arrival: Arrival): void {
     if (this.early.has(arrival)) return;
     const copies = this.peers
@@ -27,7 +30,10 @@ export class MajorityCopier {
     this.early.set(arrival, new Map(copies));
   }
 
-  /** Resolves once a majority of the voters has the file, of which this master has a good copy. The other copies go on. */
+  /**
+   * Resolves once a majority of the voters has the file. This master must have a good copy. The copying to the others
+   * goes on.
+   */
   copy(delivery: IncomingFile, content: FileContent): Promise<void> {
     const voters: readonly string[] = this.replica.status().group?.voters ?? [];
     const having = voters.filter((id) => id === this.replica.memberId);
@@ -38,7 +44,7 @@ export class MajorityCopier {
       };
       const copies = this.peers.connected().map(async (id) => {
         try {
-          // An early copy may have ended long ago, so the master is asked again.
+          // Ask the master again after an early copy, since that copy may have ended long ago.
           await this.early.get(content)?.get(id);
           await this.copyTo(id, delivery, content);
           if (voters.includes(id)) having.push(id);

@@ -1,11 +1,11 @@
-// What the replicated state knows of tasks' files: one record for each file, and one marker for each reference to it.
+// The replicated records of tasks' files: one record for each file, and one marker for each reference to a file.
 import { TepuiError } from '../../../base/primitives/index.js';
 import { FILES_NAMESPACE, findFile, isHeldBy, unknownFile } from '../../../cluster/master/index.js';
 import { ANY_VERSION, type RecordWrite, type StateMachine } from '../../../consensus/state/index.js';
 import type { Access } from '../../../protocol/auth/index.js';
 import { ownCodec, type api } from '../../../protocol/wire/index.js';
 
-/** A file of at most this size is in its record, and costs no sync of its own. */
+/** A file of at most this size is stored inside its record, and costs no sync of its own. */
 export const INLINE_BYTES = 1024;
 const STORED = ownCodec<api.StoredTaskFile>('tepui.v1.StoredTaskFile');
 const MARKER = new Uint8Array(0);
@@ -13,7 +13,10 @@ const MARKER = new Uint8Array(0);
 type FileState = Pick<StateMachine, 'store'>;
 type NamedFile = Pick<api.FileReference, 'sha256' | 'size'>;
 
-/** The write fails if the record changes before the commit. */
+/**
+ * Returns a write of a file's record, which fails if the record changes before the commit. A null value deletes the
+ * record.
+ */
 export function fileWrite(
   { store }: FileState,
   sha256: string,
@@ -23,7 +26,10 @@ export function fileWrite(
   return { namespace: FILES_NAMESPACE, key: sha256, expectedVersion, value: value && STORED.encode(value) };
 }
 
-/** The namespace of a file's markers. A namespace has at most 63 characters, which leaves 240 bits of the checksum. */
+/**
+ * Returns the namespace of a file's markers. A namespace has at most 63 characters, which leaves 240 bits of the
+ * checksum.
+ */
 export function markerNamespace(sha256: string): string {
   return `f-${sha256.slice(0, 60)}`;
 }

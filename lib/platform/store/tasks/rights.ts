@@ -29,13 +29,13 @@ export function readableFile(state: StateMachine, caller: FileCaller, sha256: st
     if (file !== null && inputs.some((one) => one.sha256 === sha256)) return file;
   } else {
     if (!access.allows('upload.write')) access.check('sandbox.read');
-    // Whoever may read every sandbox can read every input and output there.
+    // A caller who may read every sandbox could read every input and output there anyway.
     if (file !== null && (isHeldBy(access, file) || access.allowsAll('sandbox.read'))) return file;
   }
   throw unknownFile(sha256);
 }
 
-/** Returns what `find` reads from the spec of a task that the calling agent runs. */
+/** Returns what `find` reads from a task's spec, or throws unless the calling agent runs that task. */
 function readOwnTask<T>(
   { agents, tasks }: StateMachine,
   { access, certificate, nameAgent }: FileCaller,

@@ -25,17 +25,17 @@ import { readableFile, writerTeam, type AgentNamer } from './rights.js';
 export const FILES_DIRECTORY = 'files';
 const SMALL_BYTES = 64 << 10;
 const COMPARISON_MS = 3_600_000;
-/** A call returns after this long, although the file is not yet verified or copied. The sender then asks again. */
+/** A call returns after this long, even if the file is not yet on a majority. The sender then asks again. */
 const ANSWER_MS = 5_000;
 const MOST_ARRIVALS_PER_TEAM = 1000;
-/** A lease is written this much longer than promised, so that repeated uploads need no commit. */
+/** A lease is stored longer than promised by this factor, so that repeated uploads need no commit. */
 const LEASE_FACTOR = 1.1;
 
 interface TeamFile extends IncomingFile {
   readonly sender: string;
 }
 
-/** The inputs, outputs and values of schedulers' tasks, and the large uploads of `tepui run`. */
+/** Stores the inputs, outputs and values of schedulers' tasks, and the large uploads of `tepui run`. */
 export class TaskFileStore {
   readonly mirror: StoreMirror;
   private readonly context: MasterContext;
@@ -43,7 +43,7 @@ export class TaskFileStore {
   private readonly peers: StorePeers;
   private readonly ledger: FileLedger;
   private readonly copier: MajorityCopier;
-  /** By the name of the partial file, the copies to a majority that are under way. */
+  /** The copies to a majority that are under way, by the name of the partial file. */
   private readonly copying: Map<string, Promise<void>> = new Map();
 
   constructor(context: MasterContext, dataDir: string, config: FilesConfig, peers: StorePeers) {
@@ -73,7 +73,7 @@ export class TaskFileStore {
     this.copier = new MajorityCopier(replica, peers);
   }
 
-  /** Returns what stops it. */
+  /** Starts the store, and returns a function that stops it. */
   start(): () => void {
     const stops = [this.mirror.start(), this.ledger.start()];
     return () => stops.forEach((stop) => stop());
@@ -86,7 +86,8 @@ export class TaskFileStore {
         const sender = await this.decide((state) =>
           writerTeam(state, { access, certificate, attempt, nameAgent }),
         );
-        // A task's result names its outputs as soon as the task ends.
+        // An agent's upload needs only a short lease, since a task's result references its outputs as soon as the task
+        // ends.
         const leaseMs = attempt === undefined ? this.config.leaseMs : this.config.graceMs;
         return this.write({ sha256, size, sender }, request, leaseMs);
       },
@@ -127,7 +128,10 @@ export class TaskFileStore {
     return this.read(sha256, file, 0);
   }
 
-  /** A refusal counts only if it is based on the latest state, since the file or the task may be new. */
+  /**
+   * Runs a check on the state. If the file or task is unknown, it may be new, so the check is repeated on the latest
+   * state.
+   */
   private async decide<T>(decision: (state: StateMachine) => T): Promise<T> {
     const { replica } = this.context;
     try {
@@ -168,7 +172,8 @@ export class TaskFileStore {
       if (reply.complete) arrivals.close(arrival);
       return reply;
     } catch (error) {
-      // After the loss of a leader or of a peer, the sender need not send the bytes again.
+      // Keep the transfer after a passing failure, such as the loss of a leader, so that the sender need not send the
+      // bytes again.
       const isPassing = error instanceof TepuiError && error.code !== 'FILES_FULL';
       if (!isPassing || (await this.mirror.disk.stat(sha256)) === null) arrivals.close(arrival);
       throw error;
@@ -212,7 +217,7 @@ export class TaskFileStore {
     return isHeld;
   }
 
-  /** Resolves with whether this master has a good copy, which then stays until its record can exist. */
+  /** Resolves with whether this master has a good copy, and keeps that copy until its record can be committed. */
   private async keepsCopy({ sha256, size }: IncomingFile): Promise<boolean> {
     const { disk } = this.mirror;
     return (
