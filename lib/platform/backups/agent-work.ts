@@ -14,7 +14,7 @@ interface AgentWork {
   readonly progress?: (progress: api.BackupProgress) => Promise<unknown>;
 }
 
-/** Throws BACKUP_FAILED if it is gone or unreachable. */
+/** Returns the agent that is to make a backup. Throws BACKUP_FAILED if it was removed or is unreachable. */
 export function workingAgent({ replica }: VolumeParts, agentId: string): AgentView {
   const agent = replica.stateMachine.agents.get(agentId as AgentId);
   if (agent === null || agent.status.kind === 'removed')
@@ -30,7 +30,10 @@ export function workingAgent({ replica }: VolumeParts, agentId: string): AgentVi
   return agent;
 }
 
-/** Never rejects: an agent that misses the call ends the work when nobody has asked about it for ten minutes. */
+/**
+ * Tells an agent to cancel a backup. Never rejects: an agent that misses the call stops after ten minutes without a
+ * poll.
+ */
 export async function cancelAgentWork(
   parts: VolumeParts,
   agentId: string | undefined,
@@ -41,7 +44,9 @@ export async function cancelAgentWork(
     await callVolumes(parts, agent, { verb: 'BACK_UP', backup: { id, cancel: true } }).catch(() => {});
 }
 
-/** Repeats the call until the agent is done. An agent that was restarted meanwhile begins again. */
+/**
+ * Starts a backup or probe on an agent, and polls until it is done. An agent that was restarted meanwhile begins again.
+ */
 export async function awaitAgentWork(parts: VolumeParts, work: AgentWork): Promise<api.BackupProgress> {
   const { clock, timers } = parts;
   const { verb, call, signal } = work;

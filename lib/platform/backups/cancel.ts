@@ -1,4 +1,4 @@
-// A cancellation ends the run in the records. The leader sees that and stops, and ignores a late result.
+// Cancels backups by ending their runs in the records. The leader sees that and stops, and ignores a late result.
 import type { Access } from '../../protocol/auth/index.js';
 import { TepuiError } from '../../base/primitives/index.js';
 import { currentState } from '../../consensus/replica/index.js';
@@ -9,7 +9,7 @@ import type { BackupParts } from './parts.js';
 import { findSubjects } from './status.js';
 import { activeSettings, dueMs, listSubjects, type BackupItem } from '../orchestrator/volumes/index.js';
 
-/** Ends the backups of this name that are running or waiting to begin, with the volumes that are in the same runs. */
+/** Cancels the named volumes' running and due backups, and those of all volumes that are in the same runs. */
 export async function cancelBackups(
   parts: BackupParts,
   access: Access,
@@ -37,7 +37,7 @@ export async function cancelBackups(
   const index = await updateHistories(parts.replica, open, (history, subject) =>
     history && isOpen({ ...subject, history }) ? cancelled(history, nowMs) : history,
   );
-  // A new leader would not know of these runs.
+  // Tell the agents directly, since a new leader would not know of these runs.
   await Promise.all([...agentByRun].map(([id, agentId]) => cancelAgentWork(parts, agentId, id)));
   return { index, names: open.map((one) => one.name) };
 }

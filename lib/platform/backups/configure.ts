@@ -36,7 +36,7 @@ interface Pending {
   readonly hasBackups: Promise<boolean>;
 }
 
-/** Serves ConfigureBackups. The check of a storage spans several calls, and only the last one changes the cluster. */
+/** Serves ConfigureBackups. Checking a storage can span several calls, and only the last one changes the settings. */
 export class BackupConfigurer {
   private readonly parts: CheckParts;
   private pending: Pending | null = null;
@@ -64,7 +64,8 @@ export class BackupConfigurer {
       new Promise<void>((resolve) => timers.after(LIMITS.callMs, resolve)),
     ]);
     if (hasBackups !== undefined) {
-      // Everything is saved at once. The records must not claim backups that this storage does not have.
+      // Request a backup of everything now. If the storage is empty, also clear the recorded results, which it does not
+      // have.
       const nowMs = clock.wallMs();
       const restart: HistoryChange = (before, subject) => {
         const history = hasBackups ? before : withoutResults(before);
@@ -72,7 +73,8 @@ export class BackupConfigurer {
         return { ...(history ?? newHistory(subject, nowMs)), running: undefined, requested: true };
       };
       const subjects = await listSubjects(this.parts);
-      // In one commit, so that a call through another master cannot pair its secret with these settings.
+      // Store the secret and the settings in one commit, so that a call through another master cannot pair its secret
+      // with these settings.
       await repositories.store(access, principal, (stateMachine) => [
         backupsWrite(stateMachine, SETTINGS_KEY, settle()),
         ...historyWrites(stateMachine, subjects.slice(0, WRITES_PER_COMMIT), restart),
@@ -113,7 +115,7 @@ function checkAccess(storage: api.BackupStorage, password: string): void {
     );
 }
 
-/** Throws INVALID_ARGUMENT. */
+/** Returns the stored settings with the request's changes. Throws INVALID_ARGUMENT. */
 function mergeSettings(
   before: BackupSettings | undefined,
   request: api.ConfigureBackupsRequest,

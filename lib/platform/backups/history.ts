@@ -1,4 +1,5 @@
-// How runs change a subject's record.
+// Updates the backup record of a subject (a volume, the cluster's state, or a repository's maintenance) as runs begin
+// and end.
 import { updateRecords, type Replica } from '../../consensus/replica/index.js';
 import type { StateMachine, RecordWrite } from '../../consensus/state/index.js';
 import {
@@ -13,11 +14,11 @@ import {
 export const WRITES_PER_COMMIT = 500;
 const LONGEST_MESSAGE = 1_000;
 
-/** Both are present if the files were saved and the dump was not. */
+/** The result of one run. It has both `saved` and `failure` if the files were saved and the dump was not. */
 export interface BackupOutcome {
   readonly saved?: Omit<Completed, 'startedMs'> | undefined;
   readonly failure?: string | undefined;
-  /** The failure is that of a master's restic, which found a lock. */
+  /** Whether the run failed because a master's restic found the repository locked. */
   readonly isLocked?: boolean;
 }
 
@@ -25,14 +26,19 @@ export function newHistory({ name, role }: BackupItem, nowMs: number): BackupHis
   return { name, role, sinceMs: nowMs };
 }
 
-/** What is left of a record when its backups are gone. */
+/**
+ * Returns a record without its results, for when its backups are gone. Only the record of an opted-out volume is kept.
+ */
 export function withoutResults(history: BackupHistory | undefined): BackupHistory | undefined {
   return (
     history?.optedOut && { name: history.name, role: history.role, sinceMs: history.sinceMs, optedOut: true }
   );
 }
 
-/** A request that came after a run began waits for the next one. */
+/**
+ * Returns the record with this run marked as running. If it is marked already, a request that came since waits for the
+ * next run.
+ */
 export function begun(history: BackupHistory, { id, startedMs }: Running): BackupHistory {
   if (history.running?.id === id) return history;
   const requested = history.requested ?? history.running?.requested;
@@ -74,7 +80,7 @@ export function cancelled(history: BackupHistory, nowMs: number): BackupHistory 
   };
 }
 
-/** It returns undefined to delete a record, or its argument to leave it. */
+/** Computes a subject's new record. It returns undefined to delete the record, or its argument to leave it unchanged. */
 export type HistoryChange = (
   history: BackupHistory | undefined,
   subject: BackupItem,
@@ -92,7 +98,9 @@ export function historyWrites(
   });
 }
 
-/** With a `term`, only that term's leader can commit. */
+/**
+ * Commits `change` for each subject, and resolves with the revision. With a `term`, only that term's leader can commit.
+ */
 export async function updateHistories(
   replica: Replica,
   subjects: readonly BackupItem[],

@@ -6,7 +6,7 @@ import { BACKUP_KINDS, CLUSTER_SUBJECT, type Repository } from '../../workloads/
 import type { BackupHistory, Retention } from '../orchestrator/volumes/index.js';
 
 const WEEK_MS = 7 * 24 * 3_600_000;
-/** Each weekly check reads one part of the data. */
+/** The number of parts into which a repository's data is divided. Each weekly check reads one part. */
 const CHECK_PARTS = 8;
 
 export interface StateBackup {
@@ -16,7 +16,7 @@ export interface StateBackup {
   readonly writeFiles: (directory: string) => Promise<unknown>;
 }
 
-/** Resolves with the size. */
+/** Backs up the cluster's state, and resolves with its size in bytes. */
 export async function saveState(
   repository: Repository,
   { run, lineage, workDir, writeFiles }: StateBackup,
@@ -32,7 +32,7 @@ export async function saveState(
       run,
       lineage,
       from,
-      // A new hard link changes the ctime of a package's archive, which restic would then read again.
+      // Ignore ctime: a new hard link changes it on a package's archive, which restic would then read again.
       flags: ['--ignore-ctime'],
     });
     if (unread === null) return bytes;
@@ -46,7 +46,10 @@ export async function saveState(
   }
 }
 
-/** The rules count backups and not their age, and each kind by itself. So only a newer backup of its own kind displaces one. */
+/**
+ * Deletes the backups that `keep` does not retain, except `bases`. The rules count backups, not their age, and apply to
+ * each kind separately, so only a newer backup of the same kind displaces one.
+ */
 export async function prune(
   repository: Repository,
   keep: Retention & { readonly hourly?: number },
@@ -57,7 +60,7 @@ export async function prune(
     const forget = ['forget', '--group-by=host', `--tag=${kind}`, ...rules];
     if (bases === undefined || kind !== 'consistent') await repository.run(forget);
     else {
-      // An archive needs its bases, whatever the rules say.
+      // Keep the base backups that archives need, whatever the rules say.
       const groups = await repository.query<{ remove: { id: string }[] | null }>([...forget, '--dry-run']);
       await repository.forget(
         groups.flatMap(({ remove }) => remove ?? []).flatMap(({ id }) => (bases.has(id) ? [] : id)),
@@ -67,7 +70,10 @@ export async function prune(
   await repository.run(['prune']);
 }
 
-/** After a failure it reads everything, since another part could pass while the damage stays. */
+/**
+ * Checks a repository, reading one part of its data. It reads all data on request, and after a failure, since another
+ * part could pass while the damage stays.
+ */
 export async function check(
   repository: Repository,
   history: BackupHistory,

@@ -1,7 +1,10 @@
 import type { World } from '../orchestrator/engine/index.js';
 import { liveSpec, volumeOwner } from '../orchestrator/volumes/index.js';
 
-/** Whether a name that a user gave means this volume: its own name, or that of its instance, service or group. */
+/**
+ * Returns whether a name that a user gave refers to this volume: its own name, or that of its instance, service or
+ * group.
+ */
 export function coversVolume(given: string, volumeName: string): boolean {
   const name = plainName(given);
   return volumeName === name || volumeName.startsWith(`${name}/`) || volumeName.startsWith(`${name}:`);
@@ -11,7 +14,10 @@ export function plainName(text: string): string {
   return text.replaceAll(/^\/|\/$/g, '');
 }
 
-/** A service's name also stands for the shared volumes that it writes. */
+/**
+ * Returns a test for the volumes that a user's name refers to. A service's name also covers the shared volumes that it
+ * writes.
+ */
 export function nameMatcher(world: World, given: string): (volumeName: string) => boolean {
   const spec = given.includes('#') ? null : liveSpec(world, volumeOwner(plainName(given)));
   const written = spec?.sharedVolumes.filter(({ readOnly }) => !readOnly) ?? [];

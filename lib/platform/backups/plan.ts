@@ -1,29 +1,37 @@
 // Chooses which of the due backups and maintenance runs begin now.
 import { isMaintenance, type BackupItem } from '../orchestrator/volumes/index.js';
 
-/** How long a volume's backup may keep the state, or a role that has no backup running, from beginning. */
+/**
+ * The length of a turn: how long volume backups may delay the backup of the state, or of a role that has none running.
+ */
 export const TURN_MS = 20_000;
 
-/** `usual` does not count the runs whose turn is over against a role that has none. The other two count every run. */
+/**
+ * The limits on concurrent volume backups. For a role with none running, `usual` ignores runs older than a turn. The
+ * other two count every run.
+ */
 const MOST_AT_ONCE = {
   usual: { inCluster: 8, onAgent: 2 },
   ofTeam: { inCluster: 12, onAgent: 3 },
   all: { inCluster: 32, onAgent: 8 },
 } as const;
 
-/** One subject, or volumes of one agent and role that are saved as of one moment. */
+/** The subjects of one run: a single one, or volumes of one agent and role that are saved at the same point in time. */
 export type BackupBatch = readonly [BackupItem, ...BackupItem[]];
 
 export interface BackupTurns {
   /** The keys of the subjects that have run for longer than a turn. */
   readonly slow: ReadonlySet<string>;
-  /** The backup of the state has been due for longer than a turn. */
+  /** Whether the backup of the cluster's state has been due for longer than a turn. */
   readonly isStateLate: boolean;
   /** All subjects, whose records say when each team last had a turn. */
   readonly subjects: readonly BackupItem[];
 }
 
-/** `due` has the most urgent first. `companions` names the volumes that are mounted together with one, and that one. */
+/**
+ * Returns the runs to begin now. `due` has the most urgent first. `companions` names a volume and all that are mounted
+ * with it.
+ */
 export function chooseBatches(
   due: readonly BackupItem[],
   running: readonly BackupBatch[],
@@ -33,7 +41,7 @@ export function chooseBatches(
   const all = [...running];
   const taken = new Set(running.flat().map(({ key }) => key));
   const waiting = due.filter(({ key }) => !taken.has(key));
-  // Otherwise frequent backups could keep a repository's maintenance waiting for ever.
+  // A role whose maintenance is next begins no further backups, which could otherwise keep it waiting forever.
   const closedRoles = new Set<string>();
   for (const subject of inTurns(waiting, running, turns)) {
     if (taken.has(subject.key) || closedRoles.has(subject.role)) continue;
@@ -48,7 +56,10 @@ export function chooseBatches(
   return all.slice(running.length);
 }
 
-/** One subject of each team in each round. A team's running backups are its first rounds, and the team that was served last goes last. */
+/**
+ * Orders the waiting subjects round-robin by team. A team's running backups count as its first rounds, and the team
+ * that was served last goes last.
+ */
 function inTurns(
   waiting: readonly BackupItem[],
   running: readonly BackupBatch[],
@@ -80,10 +91,10 @@ function mayBegin(
   turns: BackupTurns,
 ): boolean {
   const inRepository = running.filter(({ role }) => role === subject.role);
-  // restic needs the repository to itself for these.
+  // Maintenance runs alone in its repository, since restic needs an exclusive lock for it.
   if (isMaintenance(subject)) return inRepository.length === 0 && !running.some(isMaintenance);
   if (inRepository.some(isMaintenance)) return false;
-  // A state that is saved after the volumes knows of their backups.
+  // A requested backup of the state waits for requested volume backups, so that the saved state knows of them.
   if (subject.kind === 'cluster')
     return (
       turns.isStateLate ||
@@ -105,17 +116,19 @@ function mayBegin(
   );
 }
 
-/** The top-level role, since a team can make any number of roles below its own. */
+/** Returns the subject's team: its top-level role, since a team can create any number of roles below its own. */
 function teamOf({ role }: BackupItem): string {
   return role.split('/', 1)[0]!;
 }
 
-/** A former leader began it, so its agent is at work already. */
+/** Returns whether a former leader began this volume's backup, so that its agent is already working on it. */
 function isResumed({ kind, history }: BackupItem): boolean {
   return kind === 'volume' && history?.running !== undefined;
 }
 
-/** A run that a former leader began goes on with the volumes that it had. */
+/**
+ * Returns whether two volumes can share a run. A run that a former leader began continues with the volumes that it had.
+ */
 function isSameRun(a: BackupItem, b: BackupItem): boolean {
   return a.role === b.role && agentOf(a) === agentOf(b) && a.history?.running?.id === b.history?.running?.id;
 }

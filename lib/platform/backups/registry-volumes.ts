@@ -1,4 +1,5 @@
-// A rebuild needs the images that the saved specs name, so a registry's volume cannot wait for its daily backup.
+// Finds registry volumes that need an early backup. A rebuild needs the images that the saved specs name, so the daily
+// one is too late.
 import { containersOf, type Spec } from '../../workloads/spec/index.js';
 import type { api } from '../../protocol/wire/index.js';
 import type { Desired, World } from '../orchestrator/engine/index.js';
@@ -6,7 +7,7 @@ import { isWanted, volumeOwner, type BackupItem } from '../orchestrator/volumes/
 
 type Registry = Pick<api.RegistryInfo, 'address' | 'manager'>;
 
-/** The registry whose images the subject's volume holds. */
+/** Returns the registry whose images the subject's volume holds, if any. */
 export function registryOf(
   world: World,
   { volume }: BackupItem,
@@ -16,7 +17,10 @@ export function registryOf(
   return registries.find(({ manager }) => manager !== '' && manager === desired?.manager);
 }
 
-/** Whether it is a registry's volume whose last backup is older than the state's, and than a spec with one of its images. */
+/**
+ * Returns whether the subject is a registry's volume whose last backup predates both the state's, and a spec that uses
+ * one of its images.
+ */
 export function lacksDeployedImages(
   world: World,
   subject: BackupItem,
@@ -32,7 +36,7 @@ export function lacksDeployedImages(
   )
     return false;
   const { startedMs } = history.last;
-  // A time in the future would cause one backup after another.
+  // Ignore times in the future, which would cause one backup after another.
   const isLater = (timeMs: number): boolean => timeMs > startedMs && timeMs <= nowMs;
   const desiredOf = (owner: string): Desired<Spec> | undefined => world.record<Desired<Spec>>(owner)?.value;
   const registry = registryOf(world, subject, registries);

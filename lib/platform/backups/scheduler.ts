@@ -33,7 +33,10 @@ import { backUpVolumes, mountedTogether, type VolumeBackupRun } from './volume-r
 import { lacksDeployedImages, registryOf } from './registry-volumes.js';
 import type { api } from '../../protocol/wire/index.js';
 
-/** `idleMs` is how soon a new volume, a changed spec or secret, or the end of a move is noticed. */
+/**
+ * The delays until the next review. `idleMs` is how soon a new volume, a changed spec or secret, or the end of a move
+ * is noticed.
+ */
 const DELAYS = { changeMs: 20, errorMs: 5_000, idleMs: 20_000 } as const;
 
 export interface SchedulerParts extends BackupParts {
@@ -50,14 +53,17 @@ interface LeaderTermState {
 }
 
 interface Attempt {
-  /** By the monotonic clock. */
+  /** When the attempt began, on the monotonic clock. */
   readonly sinceMs: number;
   readonly cancelled: AbortController;
-  /** Set once the records have the run. */
+  /** The run's id. It is set once the run is recorded. */
   id?: string;
 }
 
-/** On the leader, begins the backups and the maintenance that are due. Each run is recorded first, so the next leader goes on with it. */
+/**
+ * Begins the due backups and maintenance on the leader. Each run is recorded first, so that the next leader can
+ * continue it.
+ */
 export class BackupScheduler {
   private readonly parts: SchedulerParts;
   private readonly drills: DrillRunner;
@@ -78,7 +84,7 @@ export class BackupScheduler {
     this.drills = new DrillRunner(parts, (delayMs) => this.reviewIn(delayMs));
   }
 
-  /** Returns its stop. */
+  /** Starts the scheduler, and returns a function that stops it. */
   start(): () => void {
     const changed = (): void => this.reviewIn(DELAYS.changeMs);
     const stopListening = this.parts.replica.listen({
@@ -138,10 +144,11 @@ export class BackupScheduler {
     const { leaderTerm } = this;
     const archives = this.directArchives();
     const mayDrill = kind === 'leading' && (await this.drills.sweep(term));
-    // Tasks must learn that backups are off.
+    // Even without backups, the agents must be directed, so that tasks learn that archiving is off.
     if (settings === undefined || leaderTerm === null)
       return archives?.follow(await listSubjects(this.parts));
-    // One that ends during this review still counts, since its subjects may have been read before that.
+    // List the runs now. One that ends during this review must still count, since its subjects may have been read
+    // before it ended.
     const running = [...this.running.keys()];
     for (const [batch, { id, cancelled }] of this.running)
       if (
@@ -178,7 +185,10 @@ export class BackupScheduler {
     if (mayDrill) await this.drills.beginNext(subjects, [...this.running.keys()].flat(), leaderTerm);
   }
 
-  /** It also interrupts a backup of the state, which stays due. Maintenance goes on, since it may have run for hours. */
+  /**
+   * Leaves out the runs that a `ShutdownPause` delays, and interrupts a running backup of the state, which stays due.
+   * Running maintenance continues, since it may have taken hours.
+   */
   private withoutPaused(due: BackupItem[]): BackupItem[] {
     const waiting = due.filter(canWait);
     if (waiting.length === 0) this.pause.noteNothingDue();
@@ -197,7 +207,7 @@ export class BackupScheduler {
     if (isNeeded && this.archives?.term === term) return this.archives;
     this.archives?.stop();
     this.archives = isNeeded ? new ArchiveDirector(this.parts, term) : undefined;
-    // A rehearsal shares the repositories with the cluster that it was rebuilt from.
+    // A rehearsal must not remove locks, since it shares the repositories with the cluster that it was rebuilt from.
     if (activeSettings(replica.stateMachine) !== undefined) this.archives?.start();
     return this.archives;
   }
@@ -205,7 +215,7 @@ export class BackupScheduler {
   private turns(subjects: readonly BackupItem[]): BackupTurns {
     const overMs = this.parts.clock.monotonicMs() - TURN_MS;
     const slow = [...this.running].flatMap(([[{ key }], { sinceMs }]) => (sinceMs <= overMs ? key : []));
-    // A run of the state that a former leader began has waited already.
+    // Without `stateDueMs` the state counts as late: a run that a former leader began has waited already.
     return { subjects, slow: new Set(slow), isStateLate: (this.stateDueMs ?? -Infinity) <= overMs };
   }
 
@@ -218,7 +228,7 @@ export class BackupScheduler {
     const { kind, role, history, volume } = subject;
     const atMs = dueMs(subject, settings);
     if (volume?.lastMove !== undefined && isUnderWay(volume.lastMove)) return Infinity;
-    // A restore takes no lock, so a prune could delete what it reads.
+    // Do not prune during a restore, which takes no lock on what it reads.
     if (
       kind === 'prune' &&
       all.some(
@@ -228,10 +238,11 @@ export class BackupScheduler {
       return Infinity;
     if (kind === 'prune' && this.drills.role === role) return Infinity;
     if (kind === 'prune' && isRebuilding(this.parts.replica.stateMachine)) return Infinity;
-    // A request fails instead, so that nobody waits for ever.
+    // Skip a volume that awaits the rebuild. A requested backup is not skipped but fails, so that its caller does not
+    // wait forever.
     if (volume && !history?.requested && awaitsRebuild(this.parts.replica.stateMachine, volume.holder))
       return Infinity;
-    // An older backup may be all that is whole.
+    // Skip a scheduled prune after a failed check, since an older backup may be the only intact one.
     if (
       kind === 'prune' &&
       atMs > 0 &&
@@ -242,7 +253,8 @@ export class BackupScheduler {
     if (lacksDeployedImages(this.parts.view.world(), subject, registries, times))
       return Math.min(atMs, times.stateSavedMs);
     if (kind !== 'cluster' || history?.last === undefined || history.failure !== undefined) return atMs;
-    // A rebuild finds a new volume's backup only if the saved state has that volume.
+    // Save the state again after a new volume's first backup: a rebuild finds that backup only if the saved state has
+    // the volume.
     const savedMs = history.last.startedMs;
     const isNew = ({ volume: one, history: its }: BackupItem): boolean =>
       one !== undefined &&
@@ -281,7 +293,7 @@ export class BackupScheduler {
     await updateHistories(replica, gone, (history) => (hasBackups(history) ? history : undefined), term);
   }
 
-  /** Never rejects. */
+  /** Runs one batch and records its outcome. Never rejects. */
   private async begin(
     batch: BackupBatch,
     settings: BackupSettings,
@@ -309,7 +321,7 @@ export class BackupScheduler {
   ): Promise<void> {
     const { replica, clock, random, logger } = this.parts;
     const [first] = batch;
-    // An agent's work outlives the leader that asked for it.
+    // Resume a volume's recorded run, since an agent's work outlives the leader that asked for it.
     const resumed = first.kind === 'volume' ? first.history!.running : undefined;
     const { id, startedMs } = resumed ?? { id: randomHex(random, 8), startedMs: clock.wallMs() };
     await updateHistories(replica, batch, (history) => history && begun(history, { id, startedMs }), term);
@@ -334,7 +346,7 @@ export class BackupScheduler {
       const isLocked = resticCause(error) === 'locked';
       return batch.map((): BackupOutcome => ({ failure: (error as Error).message, isLocked }));
     });
-    // The call that cancelled it may have reached the agent before the work did.
+    // Cancel on the agent again, since the first cancellation may have arrived before the work did.
     if (attempt.cancelled.signal.aborted)
       return cancelAgentWork(this.parts, first.volume?.place?.agentId, id);
     const endedMs = clock.wallMs();
@@ -365,7 +377,7 @@ export class BackupScheduler {
       return [
         {
           saved: {
-            // It is taken first, so a change during the backup causes another one.
+            // The digest is taken first, so that a change during the backup causes another one.
             digest: this.changes.digest(this.parts.replica.stateMachine),
             bytes: await saveState(repository, {
               run: run.id,
@@ -378,19 +390,20 @@ export class BackupScheduler {
       ];
     const inRepository = (await listSubjects(this.parts)).filter((one) => one.role === role);
     const archived = inRepository.filter(hasArchive);
-    // A deposed leader has aborted the run, so it cannot prune without the bases.
+    // `archives` is missing only on a deposed leader, which has aborted the run, so no prune ignores the archives'
+    // bases.
     const maintenance = archived.length > 0 ? this.archives?.maintenance : undefined;
     if (kind === 'prune') {
       const registries = await this.parts.listRegistries().catch(() => []);
       const followsChanges = inRepository.some(
         (one) => one.kind === 'cluster' || registryOf(this.parts.view.world(), one, registries) !== undefined,
       );
-      // Otherwise a few deployments would displace the backups of the hours before them.
+      // Keep hourly backups too, or a few deployments would displace the backups of the hours before them.
       const rules = followsChanges ? { ...keep, hourly: keep.last } : keep;
       await prune(repository, rules, await maintenance?.expire(role, archived));
     } else {
       await check(repository, history!, clock.wallMs());
-      // A lock would keep the agents from archiving.
+      // Check the archives without a lock, which would keep the agents from archiving.
       await maintenance?.inTurn(
         role,
         async (one) => (await one.exists()) && check(one, history!, clock.wallMs(), ['--no-lock']),

@@ -1,25 +1,25 @@
-// When the leader's own restic waits. It has the master's CPU weight, so it would slow the agent and the tasks that
-// take over from a host that shuts down.
+// Delays the leader's own restic runs while a host shuts down. restic has the master's CPU weight, so it would slow the
+// agent and the tasks that take over.
 import type { Clock } from '../../base/primitives/index.js';
 import type { EngineAgent } from '../orchestrator/engine/index.js';
 import type { BackupItem } from '../orchestrator/volumes/index.js';
 
 const PAUSES = {
-  /** A leader transfers its leadership just before its agent announces the shutdown. */
+  /** The pause after an election: a leader transfers its leadership just before its agent announces the shutdown. */
   afterElectionMs: 5_000,
   afterShutdownMs: 45_000,
-  /** Hosts that reboot one after another must not keep the state from being saved. */
+  /** The longest total wait, so that hosts that reboot one after another do not keep the state from being saved. */
   longestMs: 5 * 60_000,
 } as const;
 
-/** Whether the leader itself runs it, and nobody waits for it. */
+/** Returns whether a run may be delayed: the leader itself runs it, and nobody has requested it. */
 export function canWait({ kind, history }: Pick<BackupItem, 'kind' | 'history'>): boolean {
   return kind !== 'volume' && (history?.requested ?? history?.running?.requested) !== true;
 }
 
 export class ShutdownPause {
   private readonly clock: Clock;
-  /** The times are by the monotonic clock. */
+  /** The term in which this master leads, and since when. All times here are on the monotonic clock. */
   private led: { readonly term: number; readonly sinceMs: number } | undefined;
   private waitingSinceMs: number | undefined;
 
@@ -31,7 +31,7 @@ export class ShutdownPause {
     if (this.led?.term !== term) this.led = { term, sinceMs: this.clock.monotonicMs() };
   }
 
-  /** How long a run that is due must still wait. */
+  /** Returns how long a due run must still wait. */
   remainingMs(agents: readonly Pick<EngineAgent, 'shutdown'>[]): number {
     const [nowMs, wallMs] = [this.clock.monotonicMs(), this.clock.wallMs()];
     const pauseMs = agents.reduce(

@@ -20,7 +20,10 @@ import { nameMatcher } from './names.js';
 
 type Parts = Pick<ApiParts, 'replica' | 'view' | 'clock'>;
 
-/** Those that the caller may see. Throws UNKNOWN_VOLUME for a name that means none. */
+/**
+ * Returns the subjects that the name refers to and the caller may see. Throws UNKNOWN_VOLUME if a given name matches
+ * none.
+ */
 export async function findSubjects(parts: Parts, access: Access, name: string): Promise<BackupItem[]> {
   const visible = (await listSubjects(parts)).filter((one) => sees(access, one));
   if (name === '') return visible;
@@ -33,7 +36,7 @@ export async function findSubjects(parts: Parts, access: Access, name: string): 
   );
 }
 
-/** From this master's own state, so the doctor needs no leader for it. */
+/** Returns the status of backups from this master's own state, so `tepui doctor` needs no leader for it. */
 export async function backupStatus(parts: Parts, access: Access, name = ''): Promise<api.BackupStatus> {
   const subjects = await findSubjects(parts, access, name);
   const settings = readSettings(parts.replica.stateMachine);
@@ -69,7 +72,7 @@ export function stateSavedMs({ stateMachine }: Parts['replica']): number | undef
   return readHistory(stateMachine, CLUSTER_KEY)?.last?.startedMs;
 }
 
-/** The output may quote the volume's data. */
+/** Adds a failed drill's output to the status, if the caller may export the volume: the output may quote its data. */
 function withDrillOutput(
   status: api.BackupSubject,
   { role, name, drill }: BackupItem,

@@ -24,7 +24,10 @@ interface Host {
   readonly probe: (probe: StorageProbe) => Promise<unknown>;
 }
 
-/** The cluster's id at first, so that a cluster still knows its backups after it has restored a state from before them. */
+/**
+ * Returns the id that marks this cluster's backups. It is the cluster's first id, so that the backups still count as
+ * its own after a restore of the state.
+ */
 export function lineageOf(replica: BackupParts['replica']): string {
   return readSettings(replica.stateMachine)?.lineage ?? replica.stateMachine.cluster.clusterId!;
 }
@@ -40,7 +43,10 @@ export class StorageCheck {
     this.parts = parts;
   }
 
-  /** Creates the cluster's repository last, so that a failure fixes no password. Resolves with whether it has backups. */
+  /**
+   * Checks the storage from the masters and agents, and resolves with whether it has backups. The cluster's repository
+   * is created last, so that a failed check does not commit it to a password.
+   */
   async run(access: api.RepositoryAccess, id: string): Promise<boolean> {
     const { repositories, replica } = this.parts;
     const cluster = new Repository(access, repositories.workDir, this.signal);

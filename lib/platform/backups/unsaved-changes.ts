@@ -5,7 +5,10 @@ import { NAMESPACE } from '../orchestrator/engine/index.js';
 import { DRILL_JOB_PREFIX } from './drills/job.js';
 import type { Completed } from '../orchestrator/volumes/index.js';
 
-/** The changes of one command share a backup, and constant changes cause one backup a minute. */
+/**
+ * The delays before a change is backed up. The changes of one command share a backup, and constant changes cause one a
+ * minute.
+ */
 const DELAYS = { afterChangeMs: 10_000, afterBackupMs: 60_000 } as const;
 
 type Records = { readonly store: Pick<StateMachine['store'], 'get' | 'list'> };
@@ -24,7 +27,10 @@ export class UnsavedChanges {
     this.cached = undefined;
   }
 
-  /** A backup records it, so the next leader also knows what is unsaved. */
+  /**
+   * Returns a digest of the versions of all secrets and specs. Each backup records it, so the next leader also knows
+   * what is unsaved.
+   */
   digest({ store }: Records): string {
     this.cached ??= [...store.list(SECRETS_NAMESPACE), ...store.list(NAMESPACE)]
       .filter(isWatched)
@@ -33,7 +39,7 @@ export class UnsavedChanges {
     return this.cached;
   }
 
-  /** Infinity if `last` has everything. */
+  /** Returns when the state must be saved because of a change, or Infinity if the backup `last` has everything. */
   dueMs(stateMachine: Records, last: Completed, nowMs: number): number {
     if (last.digest === this.digest(stateMachine)) return Infinity;
     if (this.noticed?.savedMs !== last.startedMs) this.noticed = { savedMs: last.startedMs, atMs: nowMs };

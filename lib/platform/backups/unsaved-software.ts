@@ -4,7 +4,7 @@ import type { World } from '../orchestrator/engine/index.js';
 import { softwareNamedBy } from '../orchestrator/launch/index.js';
 import { ServiceRecords, serviceNames } from '../orchestrator/services/index.js';
 
-/** An installation applies its services within this time of sending their software. */
+/** How long after uploading its software an installation may still apply its services. */
 const INSTALL_MS = 3_600_000;
 
 /** Whether a package with software was installed or upgraded after the last backup of the state, which was at `savedMs`. */

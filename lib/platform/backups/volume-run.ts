@@ -1,4 +1,4 @@
-// One backup of volumes, as the leader asks their agent for it.
+// Has an agent back up some volumes, on behalf of the leader.
 import { TepuiError } from '../../base/primitives/index.js';
 import type { AgentView, StateMachine } from '../../consensus/state/index.js';
 import type { api } from '../../protocol/wire/index.js';
@@ -42,7 +42,7 @@ export function mountedTogether(world: World, { role, holder }: WorkloadVolume):
   );
 }
 
-/** The volumes have one agent and one role. Returns an outcome for each. */
+/** Backs up volumes that share one agent and one role, and returns an outcome for each. */
 export async function backUpVolumes(
   parts: BackupParts,
   volumes: readonly WorkloadVolume[],
@@ -111,7 +111,7 @@ function plan(world: World, stateMachine: StateMachine, agent: AgentView, volume
       },
       dumpFault: undefined,
     };
-  // The files of a volume that nothing uses are as good as a dump.
+  // A missing dump is no failure if nothing uses the volume, since its files are then as good as a dump.
   const isIdle = files && runningTasks(world, stateMachine, volume).length === 0;
   return {
     source,
@@ -122,7 +122,10 @@ function plan(world: World, stateMachine: StateMachine, agent: AgentView, volume
   };
 }
 
-/** 0, for a spec that release 0.3.0 stored, asks for the longest time that a spec can set. */
+/**
+ * Returns the dump's timeout. It is 0 for a spec that release 0.3.0 stored, which the agent reads as the longest
+ * allowed time.
+ */
 export function dumpTimeoutMs(world: World, { backup, holder }: WorkloadVolume): number {
   if (backup && backup.dumpTimeout !== undefined) return Math.ceil(backup.dumpTimeout * 1000);
   return new ServiceRecords(world, holder.name).desired()?.limitsDumps ? DUMP_TIMEOUT_MS : 0;

@@ -24,12 +24,17 @@ import type { BackupParts } from '../parts.js';
 import { ArchiveInspector } from './inspector.js';
 import { ArchiveMaintenance } from './maintenance.js';
 
-/** It is also how long an agent that has restarted may wait for its spools. */
+/**
+ * How often agents are told which spools to archive. An agent that has restarted may wait this long before it resumes.
+ */
 const ROUND_MS = 5_000;
 
 type Parts = BackupParts & { readonly logger: Logger };
 
-/** For one term of a leader, tells the agents which spools to save, and records what they report. */
+/**
+ * Tells the agents which spools of database logs to archive, and records what they report. It lasts for one leader's
+ * term.
+ */
 export class ArchiveDirector {
   readonly term: number;
   readonly maintenance: ArchiveMaintenance;
@@ -42,7 +47,10 @@ export class ArchiveDirector {
   > = new Map();
   /** Whether each agent that this leader knows of may be saving a spool. */
   private readonly agents: Map<string, boolean> = new Map();
-  /** By the key of the subject. They change with every report, so they are recorded only when the agent is lost. */
+  /**
+   * Until when each volume's database was idle, by subject key. This changes with every report, so it is recorded only
+   * when the agent is lost.
+   */
   private readonly idleMarks: Map<string, IdleMark> = new Map();
   private readonly busy: Set<string> = new Set();
   private holders: readonly string[] = [];
@@ -146,7 +154,10 @@ export class ArchiveDirector {
     return (await callVolumes(this.parts, agent, { verb: 'ARCHIVE', archive: { sources } })).archives;
   }
 
-  /** Deriving the password is slow. */
+  /**
+   * Returns the access to a role's archive repository. It is cached until the settings change, since deriving the
+   * password is slow.
+   */
   private async accessOf(role: string): Promise<api.RepositoryAccess> {
     const { replica, repositories } = this.parts;
     const version = replica.stateMachine.store.get(BACKUPS_NAMESPACE, SETTINGS_KEY)?.version ?? 0;
@@ -184,7 +195,7 @@ export class ArchiveDirector {
     await updateHistories(replica, changing, apply, this.term);
   }
 
-  /** Begins the work, unless that of the same name is still under way. */
+  /** Starts `work` in the background, unless work with the same `step` name is still running. */
   private once(step: string, work: () => Promise<unknown>): void {
     if (this.busy.has(step)) return;
     this.busy.add(step);

@@ -3,10 +3,13 @@ import type { BackupParts } from '../parts.js';
 import type { BackupItem } from '../../orchestrator/volumes/index.js';
 import type { ArchiveMaintenance } from './maintenance.js';
 
-/** A file may be on its way, so a new gap counts only if it is still there after `confirmMs`. */
+/**
+ * The delays until the next inspection. A file may be in transit, so a new gap counts only if it is still there after
+ * `confirmMs`.
+ */
 const DELAYS = { activeMs: 3_600_000, confirmMs: 15_000, errorMs: 300_000 } as const;
 
-/** Checks the chains of one role's archives after each backup, and every hour in which files have arrived. */
+/** Looks for gaps in one role's archives: after each backup, and hourly while new files arrive. */
 export class ArchiveInspector {
   private readonly parts: BackupParts;
   private readonly maintenance: ArchiveMaintenance;

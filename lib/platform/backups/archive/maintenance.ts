@@ -16,11 +16,14 @@ import {
 import type { BackupParts } from '../parts.js';
 
 const DEFAULT_KEEP_SECONDS = 7 * 86_400;
-/** It merges the index files, which every upload reads. Files expire in the order of their packs, so none is rewritten. */
+/**
+ * The prune command. It merges the index files, which every upload reads. Files expire in the order of their packs, so
+ * no pack is rewritten.
+ */
 const PRUNE = ['prune', '--max-unused=unlimited'];
-/** Its records mark the roles whose archives a leader may have locked. */
+/** The key prefix of the records that mark the roles whose archive repository a leader may have locked. */
 const LOCK_PREFIX = 'archive-lock/';
-/** `lockedMs` limits each command that keeps the agents out. */
+/** The limits of maintenance. `lockedMs` is the timeout of each command that locks the agents out. */
 const LIMITS = {
   fewestToCompact: 30,
   attempts: 8,
@@ -28,10 +31,15 @@ const LIMITS = {
   lockedMs: 300_000,
   idsPerCommand: 500,
 } as const;
-/** A deposed leader has ended its restic after `waitMs`. Removing all locks also unprotects uploads for `settleMs`. */
+/**
+ * A new leader waits `waitMs` for its predecessor's restic to end, and then removes all locks. That also unprotects
+ * running uploads, so it deletes nothing for `settleMs`.
+ */
 const TAKEOVER = { waitMs: 20_000, settleMs: 900_000 } as const;
 
-/** What one leader does to the repositories of archives. The work on each repository runs in sequence. */
+/**
+ * Compacts, expires and unlocks the archive repositories for one leader. The work on each repository runs in sequence.
+ */
 export class ArchiveMaintenance {
   /** The roles whose agents must pause, since their uploads keep the repository locked. */
   readonly contended: Set<string> = new Set();
@@ -47,7 +55,7 @@ export class ArchiveMaintenance {
     this.signal = signal;
   }
 
-  /** restic itself would respect the lock of a dead leader for 30 minutes. */
+  /** Removes the locks that a former leader may have left, which restic would otherwise respect for 30 minutes. */
   async removeFormerLocks(): Promise<void> {
     const { replica, timers, clock } = this.parts;
     const roles = replica.stateMachine.store
@@ -67,7 +75,10 @@ export class ArchiveMaintenance {
     if (ids.length >= LIMITS.fewestToCompact) await this.remove(role, ids);
   }
 
-  /** Removes the files that are too old. Resolves with the ids of the backups that the others need. */
+  /**
+   * Removes the archived files that are too old. Resolves with the ids of the base backups that the remaining files
+   * need.
+   */
   async expire(role: string, subjects: readonly BackupItem[]): Promise<Set<string>> {
     const { repositories, clock } = this.parts;
     const [backups, batches] = await Promise.all([repositories.list(role), repositories.listBatches(role)]);
@@ -119,7 +130,9 @@ export class ArchiveMaintenance {
     });
   }
 
-  /** A download takes no lock. */
+  /**
+   * Returns whether deleting must wait: locks were removed recently, or a restore is downloading, which takes no lock.
+   */
   private mustWait(role: string): boolean {
     const { view, clock } = this.parts;
     return (
@@ -134,7 +147,8 @@ export class ArchiveMaintenance {
     try {
       for (let attempt = 1; ; attempt++) {
         try {
-          // Until the agents have paused, restic could remove the lock of an upload together with a dead one.
+          // Keep existing locks until the last attempt: before the agents have paused, restic could remove an upload's
+          // lock along with a stale one.
           const keepsLocks = attempt < LIMITS.attempts;
           return void (await repository.run(args, { timeoutMs: LIMITS.lockedMs, keepsLocks }));
         } catch (error) {

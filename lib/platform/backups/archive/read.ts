@@ -18,7 +18,10 @@ import {
 } from '../../orchestrator/volumes/index.js';
 import type { BackupParts } from '../parts.js';
 
-/** The archives that these volumes of the role have, by their specs or by `backups`. */
+/**
+ * Reads the archives of these volumes of the role. A volume has one if its spec says so, or `backups` has a base for
+ * it.
+ */
 export async function readArchives(
   parts: BackupParts,
   role: string,

@@ -1,4 +1,5 @@
-// A recovery is a restore in which every instance gets the same base, and the archived files that follow it.
+// Plans a point-in-time recovery: a restore in which every instance gets the same base backup, and the archived files
+// that follow it.
 import { TepuiError } from '../../../base/primitives/index.js';
 import {
   archiveName,
@@ -21,7 +22,10 @@ import { readArchives } from './read.js';
 
 const SPANS_SHOWN = 5;
 
-/** Keeps the volumes of the services that have an archive. A copy under a new name gets only the first instance. */
+/**
+ * Narrows the selections to the services that have an archive, and chooses their base backups. A copy under a new name
+ * gets only the first instance.
+ */
 export async function selectRecovery(
   parts: BackupParts,
   selections: readonly BackupSelection[],

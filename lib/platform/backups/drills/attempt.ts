@@ -1,4 +1,5 @@
-// One drill, as the leader runs it.
+// Runs one drill on the leader. A drill restores a volume's newest backup in a one-off job, and runs `backup.verify` on
+// it.
 import { TepuiError, formatDuration, type AgentId } from '../../../base/primitives/index.js';
 import { updateRecords } from '../../../consensus/replica/index.js';
 import type { StoredBackup } from '../../../workloads/restic/index.js';
@@ -50,7 +51,10 @@ interface Plan {
   readonly backup: StoredBackup;
 }
 
-/** Rejects if the drill cannot run. The caller removes the job. `currentVolume` reads the spec as it is now. */
+/**
+ * Creates the drill's job and resolves with its outcome, or rejects if the drill cannot run. The caller removes the
+ * job. `currentVolume` reads the latest spec.
+ */
 export async function attemptDrill(
   parts: BackupParts,
   currentVolume: () => WorkloadVolume,
@@ -61,7 +65,8 @@ export async function attemptDrill(
   const stored = await parts.repositories.list(role);
   const repository = await parts.repositories.access(role);
   run.signal.throwIfAborted();
-  // restic leaves a damaged snapshot out of its listing, and the drill would prove an older one.
+  // Check that the newest backup is listed: restic omits a damaged snapshot, and the drill would then verify an older
+  // one.
   const earliestMs = last === undefined || last.empty ? 0 : last.startedMs - LIMITS.clockSkewMs;
   if (!stored.some((one) => one.name === name && one.timeMs >= earliestMs))
     return {

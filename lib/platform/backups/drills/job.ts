@@ -1,4 +1,5 @@
-// The one-off job of a drill. As a task, it is placed, limited and given its secrets and its image like any other.
+// Builds the one-off job of a drill. As an ordinary task, it is placed, limited, and given its secrets and image like
+// any other.
 import { UNRESTRICTED } from '../../../protocol/auth/index.js';
 import { TepuiError } from '../../../base/primitives/index.js';
 import { parseSpec, type JobSpec, type ServiceSpec } from '../../../workloads/spec/index.js';
@@ -15,7 +16,10 @@ const RESTORE_SECONDS = 12 * 3600;
 const VERIFY_SECONDS = 3600;
 const FIRST_PORT = 31_000;
 
-/** A key that is missing here, such as a later one, cannot lead to production. */
+/**
+ * The keys that a drill inherits from its service. It is an allow list, so that a key added later cannot expose
+ * production.
+ */
 // prettier-ignore
 const INHERITED = [
   'image', 'user', 'imageUser', 'extraGroups', 'workingDir', 'env', 'envTemplates', 'secrets', 'secretFiles',
@@ -30,12 +34,15 @@ export interface DrillJobOptions {
   readonly nowMs: number;
 }
 
-/** 0 without a command. */
+/** Returns the timeout of the volume's `backup.verify` command, or 0 if it has none. */
 export function verifySeconds({ backup }: WorkloadVolume): number {
   return backup && backup.verify !== undefined ? (backup.verifyTimeout ?? VERIFY_SECONDS) : 0;
 }
 
-/** The service as which the command runs; it may be stopped. Null without a command. Throws BACKUP_FAILED. */
+/**
+ * Returns the service, running or not, whose settings `backup.verify` runs with. Null if there is no command. Throws
+ * BACKUP_FAILED.
+ */
 export function verifyingService(world: World, volume: WorkloadVolume): ServiceSpec | null {
   const { verify, service } = volume.backup || {};
   if (verify === undefined) return null;
@@ -58,7 +65,7 @@ export function verifyingService(world: World, volume: WorkloadVolume): ServiceS
   );
 }
 
-/** Throws BACKUP_FAILED if the command's author may not run it as the service. */
+/** Returns the drill's job. Throws BACKUP_FAILED if the author of `backup.verify` may not run it as the service. */
 export function drillJob(
   world: World,
   volume: WorkloadVolume,
@@ -115,10 +122,10 @@ function commandKeys(world: World, { backup }: WorkloadVolume, service: ServiceS
   const mayGrow = verifyMem === undefined && (memLimit === 'unlimited' || memLimit > mem);
   return {
     ...Object.fromEntries(INHERITED.map((key) => [key, service[key]])),
-    // Without an image, the agent makes the namespaces.
+    // Only a drill with an image needs these keys. Without one, the agent isolates the command in namespaces itself.
     ...(image !== undefined && { image, network: 'none', oomScoreAdj: 1000 }),
     command: typeof verify === 'string' ? ['/bin/sh', '-ec', verify] : verify,
-    // Even a read-only host path may have a socket of production.
+    // Leave out host paths: even a read-only one may contain a production socket.
     mounts: service.mounts.filter(({ source }) => !source.startsWith('/')),
     cpus: Math.min(service.cpus, 0.1),
     mem,

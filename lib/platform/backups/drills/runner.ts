@@ -35,9 +35,11 @@ interface LeaderTermState {
   readonly over: AbortController;
 }
 
-/** On the leader, runs the drills that are due, one at a time. A new leader removes its predecessor's drill, and begins it again. */
+/**
+ * Runs the due drills on the leader, one at a time. A new leader removes its predecessor's drill, and begins it again.
+ */
 export class DrillRunner {
-  /** That of the drill that runs. A drill takes no lock, so a prune could delete what it reads. */
+  /** The role of the running drill. Its repository must not be pruned, since a drill takes no lock on what it reads. */
   role: string | undefined;
   private readonly parts: RunnerParts;
   private readonly reviewIn: (delayMs: number) => void;
@@ -67,7 +69,10 @@ export class DrillRunner {
     return false;
   }
 
-  /** `subjects` must have been read after `sweep` allowed it. `busy` has those that are being saved or maintained. */
+  /**
+   * Starts the next due drill, and creates and deletes drill records. `subjects` must have been read after `sweep`
+   * returned true. `busy` has those that are being saved or maintained.
+   */
   async beginNext(
     subjects: readonly BackupItem[],
     busy: readonly BackupItem[],
@@ -76,7 +81,7 @@ export class DrillRunner {
     const { replica, clock } = this.parts;
     const lastMs = ({ drill }: BackupItem): number =>
       (drill?.obstacle ?? drill?.failure ?? drill?.proof)?.atMs ?? 0;
-    // A rebuild has yet to start the production for which the hosts are needed.
+    // During a rebuild, hold back scheduled drills: production has yet to start, and needs the hosts.
     const latestMs = isRebuilding(replica.stateMachine) ? 0 : clock.wallMs();
     const [next] = subjects
       .filter((one) => drillDueMs(one) <= latestMs)
@@ -102,7 +107,7 @@ export class DrillRunner {
       .filter(({ value }) => value.drill !== undefined);
   }
 
-  /** Never rejects. */
+  /** Runs one drill and records its outcome. Never rejects. */
   private async run(subject: BackupItem, { term, over: { signal } }: LeaderTermState): Promise<void> {
     const { parts } = this;
     const { name, role, volume, drill } = subject;

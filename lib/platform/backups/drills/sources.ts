@@ -8,12 +8,15 @@ const DUMP_PATH = '.tepui-dump';
 
 export interface DrillSources {
   readonly newest: StoredBackup;
-  /** One without a backup is an empty directory. */
+  /** The directories to mount for the command. One without a backup is empty. */
   readonly directories: readonly { readonly path: string; readonly backup: StoredBackup | undefined }[];
   readonly pathVariables: Readonly<Record<string, string>>;
 }
 
-/** The service's other volumes are restored too if they were saved in the same run. `stored` has the newest first. Throws BACKUP_FAILED. */
+/**
+ * Chooses the volume's newest backup and dump, and the backups of the service's other volumes from the same run.
+ * `stored` has the newest first. Throws BACKUP_FAILED.
+ */
 export function chooseSources(
   volume: WorkloadVolume,
   service: ServiceSpec | null,
@@ -21,7 +24,8 @@ export function chooseSources(
 ): DrillSources {
   const own = stored.filter(({ name }) => name === volume.name);
   const { files: savesFiles = true, dump: command } = volume.backup || {};
-  // The newest run may lack one of the two: it is under way, or no instance ran for the dump.
+  // Look for files and dump separately. The newest run may lack one: it is still running, or no instance ran for the
+  // dump.
   const files = savesFiles ? own.find(({ kind }) => kind !== 'dump') : undefined;
   const dump = command === undefined ? undefined : own.find(({ kind }) => kind === 'dump');
   const newest = files ?? dump;

@@ -11,7 +11,10 @@ import {
   type BackupItem,
 } from '../../orchestrator/volumes/index.js';
 
-/** Creates the records that are missing. With a `term`, only that term's leader can commit. */
+/**
+ * Applies `change` to the subjects' drill records, creating any that are missing. With a `term`, only that term's
+ * leader can commit.
+ */
 export async function updateDrills(
   { replica, clock }: BackupParts,
   subjects: readonly BackupItem[],
@@ -30,7 +33,7 @@ export async function updateDrills(
     });
 }
 
-/** One commit's worth. That commit brings the review which deletes more. */
+/** Deletes as many drill records as fit into one commit. That commit triggers another review, which deletes more. */
 export async function deleteDrills(replica: Replica, keys: readonly string[]): Promise<void> {
   if (keys.length > 0)
     await updateRecords(replica, (stateMachine) =>

@@ -1,4 +1,4 @@
-// Addresses and names of the old hosts in specs.
+// Finds and replaces the old hosts' addresses and names in specs.
 import type { Spec } from '../../../workloads/spec/index.js';
 import type { Write } from '../../orchestrator/engine/index.js';
 import type { ServiceRecords } from '../../orchestrator/services/index.js';
@@ -6,19 +6,19 @@ import type { MasterAddresses } from './records.js';
 
 const LISTENERS = ['grpc', 'zk'] as const;
 
-/** Matches the text, but not as a part of a longer name or address. */
+/** Returns a pattern that matches the text, but not as a part of a longer name or address. */
 export function wholeName(text: string): RegExp {
   return new RegExp(String.raw`(?<![\w.-])${text.replaceAll(/[^\w]/g, '\\$&')}(?![\w-]|\.\d)`, 'g');
 }
 
-/** The lists that a spec is to have in place of `before`. Null if it has them. */
+/** Returns `before` updated to the present masters' addresses, or null if nothing changes. */
 export function changedMasters(before: MasterAddresses, present: MasterAddresses): MasterAddresses | null {
   const changed = LISTENERS.filter((one) => before[one] && present[one] && before[one] !== present[one]);
   if (changed.length === 0) return null;
   return { ...before, ...Object.fromEntries(changed.map((one) => [one, present[one]])) };
 }
 
-/** Only keys with free text change, so the spec needs no rights that it did not need before. */
+/** Returns the spec with the masters' addresses replaced. Only free-text keys change, so the spec needs no new rights. */
 export function withMasters<T extends Spec>(spec: T, before: MasterAddresses, after: MasterAddresses): T {
   const { command, args, env, files, annotations } = spec;
   const replaced = (text: string): string =>
@@ -34,7 +34,10 @@ export function withMasters<T extends Spec>(spec: T, before: MasterAddresses, af
   return { ...spec, ...changed };
 }
 
-/** Every version changes, so that no rollback leads to the old masters. The hashes stay: the service has no instance. */
+/**
+ * Returns the writes that replace the masters' addresses in every version of a service, so that no rollback leads to
+ * the old masters. The hashes can stay, since the service has no instance.
+ */
 export function readdress(records: ServiceRecords, before: MasterAddresses, after: MasterAddresses): Write[] {
   return records.versions().map((version) => ({
     key: version === records.desired() ? records.key : records.keyOf('version', version.version),

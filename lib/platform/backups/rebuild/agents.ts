@@ -10,8 +10,9 @@ export function nameOfAgent({ attributes, hostname }: EngineAgent): string {
 }
 
 /**
- * Null while more agents are awaited. Keeping the old layout keeps together what was mounted together, and spreads the
- * volumes: the placer alone would see idle agents that are all alike, since the volumes' users are stopped.
+ * Maps each old agent's id to a new agent's, by name if possible. Returns null while more agents are awaited. Keeping
+ * the old layout spreads the volumes, and keeps together those mounted together. The placer alone would see identical
+ * idle agents, since the volumes' users are stopped.
  */
 export function chooseSuccessors(
   { oldAgents }: Rebuild,

@@ -18,14 +18,14 @@ import {
 
 export interface Beginning extends Pick<Rebuild, 'backupMs' | 'registries'> {
   readonly lost: readonly Lost[];
-  /** What packages have written into the specs of services. */
+  /** The masters' addresses that packages have written into each service's spec. */
   readonly masters: ReadonlyMap<Owner, MasterAddresses>;
   /** A rebuild that was under way when the state was saved. */
   readonly earlier: RebuildState | null;
   readonly nowMs: number;
 }
 
-/** `world` still has the old agents. */
+/** Returns the writes that stop all services and jobs, and record the rebuild. `world` must still have the old agents. */
 export function beginRebuild(world: World, beginning: Beginning): RebuildCommit {
   const { backupMs, registries, lost, masters, earlier, nowMs } = beginning;
   const main: Rebuild = { backupMs, registries, oldAgents: oldAgents(world, beginning) };
@@ -72,7 +72,7 @@ function pauseJob(world: World, name: string, nowMs: number): Halted {
   return { writes: draft.writes(), wasActive };
 }
 
-/** An agent that was lost before the backup counts only if it had volumes. */
+/** Lists the old agents that need a successor. An agent that was lost before the backup counts only if it had volumes. */
 function oldAgents(world: World, { lost, earlier }: Beginning): Rebuild['oldAgents'] {
   if (earlier !== null && earlier.successors === undefined) return earlier.oldAgents;
   const withVolumes = new Set(lost.map(({ oldAgentId }) => oldAgentId));

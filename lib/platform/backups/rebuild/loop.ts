@@ -8,7 +8,7 @@ import { stepRebuild } from './step.js';
 const STEP_MS = 1_000;
 const CHANGES_PER_STEP = 100;
 
-/** Carries out a rebuild on the leader. Without one, it has no timer. */
+/** Drives a rebuild on the leader. It has no timer unless a rebuild is under way. */
 export class RebuildLoop {
   private readonly parts: RegistryParts;
   private readonly logger: Logger;
@@ -21,7 +21,7 @@ export class RebuildLoop {
     this.timer = new LeaderTimer(parts, (term) => this.tick(term));
   }
 
-  /** Returns its stop. */
+  /** Starts the loop, and returns a function that stops it. */
   start(): () => void {
     const review = (): void => this.review();
     const forget = this.parts.replica.listen({ reset: review });

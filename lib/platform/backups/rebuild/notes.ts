@@ -1,4 +1,4 @@
-// What a rebuild cannot put right by itself.
+// Writes notes for the operator about what a rebuild cannot fix by itself.
 import { containersOf, type Spec } from '../../../workloads/spec/index.js';
 import type { Desired, World } from '../../orchestrator/engine/index.js';
 import { runsOf } from '../../orchestrator/jobs/index.js';
@@ -6,14 +6,17 @@ import { declarationOf, nameSome } from '../../orchestrator/volumes/index.js';
 import { wholeName, withMasters } from './addresses.js';
 import type { Beginning } from './begin.js';
 
-/** `world` still has the old agents. */
+/**
+ * Returns notes on specs that name old hosts, have constraints, or had a job running. `world` must still have the old
+ * agents.
+ */
 export function specNotes(
   world: World,
   { masters, registries }: Beginning,
   masterHosts: readonly string[],
 ): string[] {
   const agents = world.agents();
-  // A short host name, such as `db`, is too often something else.
+  // Search only for addresses and dotted names. A short host name, such as `db`, is too often something else.
   const addresses = [
     ...new Set([...masterHosts, ...agents.flatMap(({ ip, hostname }) => [ip, hostname])]),
   ].filter((one) => /[.:]/.test(one) && !/^(127\.|::1$)/.test(one));
@@ -58,7 +61,7 @@ function addressNotes(found: readonly string[], manager: string): string[] {
   return [`names an old host (${nameSome(found)}). ${remedy}, unless a new host has that address.`];
 }
 
-/** Without the images that agents pull from a registry's new address. */
+/** Returns a spec's strings as one text, without the images whose pulls agents redirect to a registry's new address. */
 function searchableText(spec: Spec, redirected: readonly string[]): string {
   const images = containersOf(spec).flatMap(({ image }) => image ?? []);
   const handled = images.filter((image) => redirected.includes(image.split('/')[0]!));

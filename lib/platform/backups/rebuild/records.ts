@@ -13,7 +13,7 @@ export const MAIN_KEY = 'main';
 export interface Rebuild {
   /** When the state was saved. */
   readonly backupMs: number;
-  /** Those with volumes come first. */
+  /** The agents of the lost cluster. Those with volumes come first. */
   readonly oldAgents: readonly { readonly id: string; readonly name: string }[];
   /** From the id of each old agent to that of the new one that gets its volumes. Absent while agents are awaited. */
   readonly successors?: Readonly<Record<string, string>>;
@@ -30,13 +30,16 @@ export interface PackagedRegistry {
   readonly secrets: Readonly<Record<'cert' | 'key' | 'users', string>>;
 }
 
-/** Comma-separated, as a package writes them into its specs. */
+/** The masters' addresses for each listener, comma-separated, as a package writes them into its specs. */
 export type MasterAddresses = Readonly<Partial<Record<'grpc' | 'zk', string | undefined>>>;
 
-/** A service or job that is to run again, or a service whose spec has the masters' addresses. */
+/**
+ * A service or job that the rebuild has yet to restart, or a service in whose spec it must replace the masters'
+ * addresses.
+ */
 export interface Held {
   readonly owner: Owner;
-  /** False if it was stopped before the backup. */
+  /** Whether the rebuild starts it. False if it was stopped before the backup. */
   readonly resumes: boolean;
   readonly masters?: MasterAddresses | undefined;
 }
@@ -45,20 +48,23 @@ export interface LostVolume {
   readonly name: string;
   readonly path: string;
   readonly sizeMb: number;
-  /** With `missing` and `dump-only`, it stays lost until the operator decides. */
+  /**
+   * Where the volume's files come from. With `missing` and `dump-only`, the volume stays lost until the operator
+   * decides.
+   */
   readonly source: 'backup' | 'opted-out' | 'was-empty' | 'missing' | 'dump-only';
   readonly backup: StoredBackup | undefined;
 }
 
-/** The volumes of a holder whose slot is still on an old agent. */
+/** The volumes of one holder (a service's instance or a shared volume) that are still placed on an old agent. */
 export interface Lost {
   readonly holder: HolderRef;
-  /** What commands call all its volumes. */
+  /** The name by which commands refer to all these volumes. */
   readonly name: string;
   readonly volumes: readonly LostVolume[];
   readonly role: string;
   readonly isShared: boolean;
-  /** Otherwise no spec asks for them, and they are only kept. */
+  /** Whether a spec asks for the volumes. If not, they are restored only to keep their data. */
   readonly isDeclared: boolean;
   readonly oldAgentId: string;
 }
@@ -69,7 +75,7 @@ export interface RebuildState extends Rebuild {
   readonly lost: readonly Lost[];
 }
 
-/** One commit. */
+/** The writes of one commit, to the rebuild's records and to the orchestrator's. */
 export interface RebuildCommit {
   readonly rebuild: readonly Write[];
   readonly orchestrator?: readonly Write[];
@@ -97,7 +103,7 @@ export function awaitsRebuild({ store }: Records, holder: HolderRef): boolean {
   return store.get(REBUILD_NAMESPACE, lostKey(holder)) !== null;
 }
 
-/** Null unless a rebuild is under way. */
+/** Reads the rebuild's records, or returns null if no rebuild is under way. */
 export function readRebuild(stateMachine: Records): RebuildState | null {
   const values = (prefix: string): unknown[] =>
     stateMachine.store
@@ -113,7 +119,7 @@ export function readRebuild(stateMachine: Records): RebuildState | null {
   };
 }
 
-/** They replace the records as they are now. */
+/** Converts a commit to record writes, each conditional on its record's present version. */
 export function changeWrites(
   { store }: Records,
   { rebuild, orchestrator = [] }: RebuildCommit,

@@ -16,8 +16,8 @@ export interface RegistryParts extends ApiParts {
 }
 
 /**
- * The certificate is made before the server starts. A stopped service gives up its ports, so the login follows the
- * port afterwards. Resolves with whether the registry's users need wait no longer.
+ * Gives a registry a certificate for its new host before it starts, and updates its login once its port is known, since
+ * a stopped service gives up its ports. Resolves with whether the specs that pull from it may start.
  */
 export async function relocateRegistry(parts: RegistryParts, registry: PackagedRegistry): Promise<boolean> {
   const { registries, view } = parts;
@@ -25,7 +25,7 @@ export async function relocateRegistry(parts: RegistryParts, registry: PackagedR
   const trusted = (await registries.list()).filter((one) => one.manager === manager);
   const world = view.world();
   const records = new ServiceRecords(world, service);
-  // The operator has uninstalled or upgraded it.
+  // Nothing is left to do if the operator has uninstalled or upgraded the registry.
   if (liveSpec(world, records.key) === null || trusted.some(({ updated_by }) => updated_by !== PRINCIPAL))
     return true;
   const slot = [...records.slots(), lastMoveOf(world, { name: service, ordinal: 0 })?.target].find(

@@ -19,7 +19,7 @@ import { fitsNoAgent } from './volumes.js';
 
 export interface RebuildReleaseContext {
   readonly masters: MasterAddresses;
-  /** Those from which agents cannot pull yet. */
+  /** The registries from which agents cannot pull yet. */
   readonly awaitedRegistries: readonly PackagedRegistry[];
   readonly nowMs: number;
 }
@@ -50,7 +50,10 @@ export function stepHeld(
   });
 }
 
-/** A spec waits for all volumes of its group, since an application often needs its database without saying so. */
+/**
+ * Returns a test of whether a spec must still wait for volumes, dependencies or a registry. It waits for all volumes of
+ * its group, since an application often needs its database without saying so.
+ */
 function waitingTest(
   { held, lost }: RebuildState,
   world: World,
@@ -73,7 +76,10 @@ function waitingTest(
   };
 }
 
-/** As after the loss of a host, the instances that have an agent run without those that fit on none. */
+/**
+ * Returns whether the service may start without these volumes: they fit on no agent, but another instance has one. The
+ * same rule applies after the loss of a host.
+ */
 function mayFollowLater(lost: Lost, world: World): boolean {
   return (
     fitsNoAgent(lost, world) &&
@@ -81,7 +87,7 @@ function mayFollowLater(lost: Lost, world: World): boolean {
   );
 }
 
-/** A name without a slash is a group of its own. */
+/** Returns a service's group. A name without a slash is a group of its own. */
 function groupOf(name: string): string {
   return name.replace(/\/[^/]*$/, '');
 }
@@ -98,7 +104,10 @@ function pullsFrom(spec: Spec, { formerAddresses }: PackagedRegistry): boolean {
   );
 }
 
-/** A start keeps the order of dependencies only if the core has carried out the stop. */
+/**
+ * Returns whether the orchestrator has yet to finish stopping the service. An earlier start would ignore the order of
+ * dependencies.
+ */
 function isStopping(records: ServiceRecords): boolean {
   const desired = records.desired()!;
   return (

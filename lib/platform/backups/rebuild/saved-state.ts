@@ -1,4 +1,4 @@
-// Turns the state of a lost cluster into that with which its rebuild begins.
+// Turns the saved state of a lost cluster into the state with which its rebuild begins.
 import { MAINTENANCE_NAMESPACE } from '../../../cluster/master/maintenance/index.js';
 import { memberRecords } from '../../network/index.js';
 import { parseAddress } from '../../../protocol/net/index.js';
@@ -30,7 +30,7 @@ export interface RebuildOptions
     Pick<Beginning, 'backupMs' | 'registries' | 'masters' | 'nowMs'>,
     Pick<SavedBackups, 'backups' | 'recoveries'> {
   readonly keys: KeySet;
-  /** The storage may have another address or other credentials than at the backup. */
+  /** The present access to the storage, whose address or credentials may have changed since the backup. */
   readonly access: api.RepositoryAccess;
   readonly takeOver: boolean;
 }
@@ -39,18 +39,21 @@ export interface RebuildPlan {
   readonly commands: readonly Command[];
   readonly writes: readonly RecordWrite[];
   readonly volumes: readonly LostVolume[];
-  /** What the operator has to see to. */
+  /** Messages about what the operator must do by hand. */
   readonly notes: readonly string[];
 }
 
-/** Like a master's view, it has no agents if there is no service or job. */
+/**
+ * Returns the orchestrator's view of a saved state. Like a master's view, it has no agents if there is no service or
+ * job.
+ */
 export function savedWorld(stateMachine: StateMachine): World {
   const mirror = new Mirror();
   if (isInUse(stateMachine)) mirror.apply(new ChangeFeed(stateMachine).take(stateMachine, Infinity));
   return mirror;
 }
 
-/** Those whose repositories may have backups. */
+/** Returns the roles whose repositories may have backups. */
 export function savedRoles(stateMachine: StateMachine, world: World): string[] {
   const specs = world.owners().flatMap((owner) => liveSpec(world, owner) ?? []);
   return [...new Set([...specs, ...volumeHistories(stateMachine)].map(({ role }) => role))];
@@ -83,7 +86,10 @@ export function planRebuild(stateMachine: StateMachine, world: World, options: R
   };
 }
 
-/** Maintenance goes by host names and addresses, which new hosts may have too. */
+/**
+ * Returns the writes that lock out the old hosts and delete their records. Maintenance records match by host name and
+ * address, which new hosts may reuse.
+ */
 function forgetHosts(stateMachine: StateMachine): RecordWrite[] {
   const records = [...memberRecords(stateMachine), ...stateMachine.store.list(MAINTENANCE_NAMESPACE)];
   return [
@@ -97,7 +103,10 @@ function forgetHosts(stateMachine: StateMachine): RecordWrite[] {
   ];
 }
 
-/** They were those of the old hosts, and the storage has just answered. */
+/**
+ * Returns the writes that clear recorded backup failures. They were the old hosts' failures, and the storage has just
+ * answered.
+ */
 export function forgetFailures(stateMachine: Pick<StateMachine, 'store'>): RecordWrite[] {
   return [CLUSTER_KEY, ...volumeHistories(stateMachine).map(volumeKey)].flatMap((key) => {
     const { failure, archive, ...rest }: Partial<BackupHistory> = readHistory(stateMachine, key) ?? {};

@@ -15,14 +15,14 @@ import type { Lost, LostVolume } from './records.js';
 export interface SavedBackups {
   /** When the state was saved. */
   readonly backupMs: number;
-  /** By role, newest first. They may be newer than the state. */
+  /** The backups by role, newest first. They may be newer than the saved state. */
   readonly backups: ReadonlyMap<string, readonly StoredBackup[]>;
   /** By role: the base of each archive, with its `replay`. */
   readonly recoveries?: ReadonlyMap<string, readonly StoredBackup[]>;
   readonly historyOf: (volume: WorkloadVolume) => BackupHistory | undefined;
 }
 
-/** Volumes that are mounted together get the backups of one run. */
+/** Chooses a backup for each volume of the saved state. Volumes that are mounted together get the backups of one run. */
 export function chooseSources(world: World, saved: SavedBackups): { lost: Lost[]; notes: string[] } {
   const byName = new Map<string, Lost>();
   const notes: string[] = [];
@@ -60,7 +60,7 @@ function add(
   const name = isShared ? volume.name : instanceVolumeName(holder);
   const before = byName.get(name);
   const source = backup === undefined ? sourceWithoutBackup(volume, saved) : 'backup';
-  // It may have grown after the state was saved.
+  // The volume may have been enlarged after the state was saved.
   const sizeMb = Math.max(volume.sizeMb, backup?.sizeMb ?? 0);
   byName.set(name, {
     holder,
@@ -73,7 +73,10 @@ function add(
   });
 }
 
-/** An empty volume leaves no snapshot. Older ones have files that were deleted, or those of an earlier volume of its name. */
+/**
+ * Returns the backups that may restore the volume: only those since it was last empty. An empty volume leaves no
+ * snapshot, and older ones have deleted files, or those of an earlier volume of its name.
+ */
 function usableBackups(volume: WorkloadVolume, saved: SavedBackups): StoredBackup[] {
   if (volume.backup === false || volume.backup?.files === false) return [];
   const sinceMs = lastEmptyMs(volume, saved) ?? 0;
@@ -93,7 +96,7 @@ function sourceWithoutBackup(volume: WorkloadVolume, saved: SavedBackups): LostV
   return volume.backup?.files === false ? 'dump-only' : 'missing';
 }
 
-/** Null unless the volume is known to have had no files. */
+/** Returns when the volume was last known to be empty, or null if it may have had files at the backup. */
 function lastEmptyMs(volume: WorkloadVolume, { historyOf, backupMs }: SavedBackups): number | null {
   const last = historyOf(volume)?.last;
   if (last === undefined) return volume.wasUsed || volume.lastMove !== undefined ? null : backupMs;

@@ -5,7 +5,10 @@ import { MAIN_KEY, type RebuildCommit, type RebuildState } from './records.js';
 import { stepHeld, type RebuildReleaseContext } from './release.js';
 import { stepLost } from './volumes.js';
 
-/** The core of a rebuild. Its changes are independent of each other, and any of them may be left for the next step. */
+/**
+ * Computes the rebuild's next commits, without side effects. They are independent, and any of them may be left for the
+ * next step.
+ */
 export function stepRebuild(
   state: RebuildState,
   world: World,

@@ -8,7 +8,7 @@ import { JOIN_TIMEOUT_MS } from './agents.js';
 import { isRestorable, readRebuild, type Lost, type RebuildState } from './records.js';
 import { fitsNoAgent } from './volumes.js';
 
-/** What the rebuild waits for. It has no names, since every caller may read it. */
+/** Describes what the rebuild waits for. The text has no names, since every caller may read it. */
 export function describeProgress(state: RebuildState, world: World): string {
   const { oldAgents, successors, lost, held } = state;
   if (successors === undefined) {
@@ -21,7 +21,7 @@ export function describeProgress(state: RebuildState, world: World): string {
   return `services and jobs that wait for the registry or a dependency: ${held.length}`;
 }
 
-/** Only the leader has one, so that `tepui status` shows it once. */
+/** Returns the warning that a rebuild is under way. Only the leader returns it, so that `tepui status` shows it once. */
 export function rebuildWarnings({ replica, view }: ApiParts): string[] {
   const state = replica.leadership().kind === 'leading' ? readRebuild(replica.stateMachine) : null;
   if (state === null) return [];
@@ -33,7 +33,7 @@ export function rebuildWarnings({ replica, view }: ApiParts): string[] {
   ];
 }
 
-/** Why the holder's volumes do not come back by themselves. Null while all goes well. */
+/** Returns why the holder's volumes cannot be restored automatically, with the remedy, or null if nothing is wrong. */
 export function restoreObstacle(lost: Lost, world: World): { cause: string; remedy: Remedy } | null {
   const move = lastMoveOf(world, lost.holder);
   const manager = new ServiceRecords(world, lost.holder.name).desired()?.manager ?? '';

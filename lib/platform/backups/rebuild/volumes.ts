@@ -1,4 +1,4 @@
-// Begins the restore of each set of volumes that are mounted together. The core of volumes does the rest.
+// Begins the restore of each set of volumes that are mounted together. The orchestrator does the rest.
 import {
   companionHolders,
   isUnderWay,
@@ -11,7 +11,7 @@ import { WAITING_PART, ownerOf, partKey, takesTasks, type World } from '../../or
 import { isRestorable, lostKey, type RebuildCommit, type Lost, type RebuildState } from './records.js';
 
 const ID_PREFIX = 'rebuild-';
-/** Volumes that their old agent's successor has not taken by then may go to any agent. */
+/** How long volumes wait for their old agent's successor to take them. After that, they may go to any agent. */
 const SUCCESSOR_TIMEOUT_MS = 20_000;
 
 export function stepLost(state: RebuildState, world: World, nowMs: number): RebuildCommit[] {
@@ -44,7 +44,10 @@ export function fitsNoAgent({ holder }: Lost, world: World): boolean {
   return move?.state === 'placing' && move.to === undefined && waiting !== null;
 }
 
-/** It was restored, replaced or removed. A holder without a spec has no slot until its restore begins. */
+/**
+ * Returns whether the volumes were restored, replaced or removed. A holder without a spec has no slot until its restore
+ * begins.
+ */
 function isSettled({ holder, isDeclared }: Lost, world: World): boolean {
   const [slot, move] = [slotOf(world, holder), lastMoveOf(world, holder)];
   if (slot !== null && world.agent(slot.agentId) !== null) return true;

@@ -4,14 +4,15 @@ import type { StoredBackup } from '../../../workloads/restic/index.js';
 import { nameSome } from '../../orchestrator/volumes/index.js';
 
 export interface Chosen {
-  /** At most one of each volume. */
+  /** The chosen backups, at most one for each volume. */
   readonly backups: readonly StoredBackup[];
   readonly warnings: readonly string[];
 }
 
 /**
- * The latest run that has all these volumes, and a consistent one if there is any. `candidates` are their backups of files,
- * newest first. `isEmpty`: whether a volume had no files at its last backup, and so is missing from the latest runs.
+ * Chooses the latest run that has all these volumes, preferring a consistent one, or else each volume's best backup.
+ * `candidates` are their backups of files, newest first. `isEmpty` says whether a volume had no files at its last
+ * backup, and so is missing from the latest runs.
  */
 export function chooseBackups(
   candidates: readonly StoredBackup[],
@@ -27,7 +28,8 @@ export function chooseBackups(
     .map((run) => bestOfEach([...run]))
     .filter((run) => needed.every((name) => run.some((one) => one.name === name)));
   const best = bestOfEach(candidates);
-  // Volumes with different schedules may have had only their first run in common.
+  // Use a common run only if it is recent: volumes with different schedules may have had only their first run in
+  // common.
   const isRecent = complete[0]?.some((one) =>
     best.some(({ name, timeMs }) => name === one.name && timeMs <= one.timeMs),
   );

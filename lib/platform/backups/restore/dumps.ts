@@ -9,7 +9,10 @@ import type { BackupParts } from '../parts.js';
 import { invalid, noBackup, select } from './named.js';
 import { backupView } from './status.js';
 
-/** Each reader is a restic process. A client whose reader was closed gets a new one, which skips what it has. */
+/**
+ * The limits of readers, each of which is a restic process. A client whose reader was closed gets a new one, which
+ * skips to its offset.
+ */
 const LIMITS = { readers: 4, idleMs: 60_000, chunkBytes: 512 << 10, callMs: 5_000 } as const;
 
 interface Reader {
@@ -17,9 +20,9 @@ interface Reader {
   readonly id: string;
   readonly chunks: AsyncIterator<Buffer, undefined>;
   readonly closed: AbortController;
-  /** How much restic has given. */
+  /** How many bytes have been read from restic. */
   position: number;
-  /** The offset of its client's next call. Null during a call. */
+  /** The offset that the client's next call will ask for. Null during a call. */
   next: number | null;
   timer?: TimerHandle;
 }
@@ -95,7 +98,7 @@ export class DumpReaders {
     const closed = new AbortController();
     const { signal } = closed;
     const output = new PassThrough().on('error', () => {});
-    // Only restic's exit code says that the dump is whole.
+    // End the output only after restic has succeeded, since only its exit code says that the dump is whole.
     this.parts.repositories
       .open(role, signal)
       .then((repository) =>

@@ -1,4 +1,5 @@
-// The calls that begin, cancel and list restores. They only write the records that the core and the leader then follow.
+// The calls that begin, cancel and list restores. They only write records, which the orchestrator and the leader then
+// act on.
 import { randomUUID } from 'node:crypto';
 import type { Caller, Handlers } from '../../../protocol/net/index.js';
 import { currentState } from '../../../consensus/replica/index.js';
@@ -67,7 +68,8 @@ async function begin(
   const demand = resources && { cpus: resources.cpus, mem: resources.mem_mb };
   if (demand && !Object.values(demand).every((one) => one >= 0 && one <= LARGEST_DEMAND))
     invalid(`the CPUs and the memory of copy_resources must be between 0 and ${LARGEST_DEMAND}`);
-  // The error for a time that an archive lacks names the later times too.
+  // A recovery selects backups of all times, since the error for a time that an archive lacks names the later times
+  // too.
   const named = await select(
     parts,
     caller.access,
@@ -81,7 +83,7 @@ async function begin(
     reply = { restores: listRestores(world, access).filter((one) => one.id === id), warnings: [] };
     if (reply.restores.length > 0) return [];
     const { units, warnings } = plan(parts, situation, request, selections);
-    // Such a caller could make the same files with a task.
+    // Keep set-uid bits only for a caller who could create the same files with a privileged task.
     const privileged = units.every(({ role }) =>
       access.allows('task.launch', { role, user: 'root', privileged: true }),
     );
@@ -160,7 +162,10 @@ function restoredFiles({ role, holders }: RestoreUnit): OwnFiles[] {
   );
 }
 
-/** One commit marks all that began together, so none of them swaps its files afterwards. */
+/**
+ * Returns the writes that cancel a restore. One commit marks all volumes that began together, so none of them swaps its
+ * files afterwards.
+ */
 function cancelWrites({ world, access }: ApplyContext, name: string): Write[] {
   if (name === '') invalid('name a volume, a service or a group');
   const named = findRestores(world, access, name).filter(({ move }) => move.state !== 'done');

@@ -14,14 +14,14 @@ import {
 import { nameMatcher, plainName } from '../names.js';
 import type { BackupParts } from '../parts.js';
 
-/** What a choice means in one role. */
+/** The volumes and backups that a user's `BackupChoice` selects in one role. */
 export interface BackupSelection {
-  /** The user has named a backup, so `backups` has only those of its run. */
+  /** Whether the user has named a backup, so that `backups` has only those of its run. */
   readonly isOneRun?: boolean;
   readonly role: string;
-  /** Of the volumes that exist or have backups. */
+  /** The names of the selected volumes, which exist or have backups. */
   readonly names: readonly string[];
-  /** Of all volumes of the role, newest first, without those that the choice's time or id rules out. */
+  /** The backups of all the role's volumes, newest first, without those that the choice's time or id rules out. */
   readonly backups: readonly StoredBackup[];
 }
 
@@ -34,7 +34,10 @@ export function seesVolume(access: Access, { role, name }: Pick<WorkloadVolume, 
   return access.allows('service.read', target) || access.allows('service.write', target);
 }
 
-/** Throws UNKNOWN_VOLUME if the name means nothing to this caller. */
+/**
+ * Resolves a user's choice to volumes and backups, by role. Throws UNKNOWN_VOLUME if the name matches nothing that the
+ * caller may see.
+ */
 export async function select(
   parts: BackupParts,
   access: Access,
@@ -82,7 +85,7 @@ export async function select(
   return selections;
 }
 
-/** `what`: such as "dump". */
+/** Returns the error for a choice that matches no backup. `what` is the missing kind, such as "dump". */
 export function noBackup({ name, at_ms: atMs, backup_id: id }: api.BackupChoice, what: string): TepuiError {
   const when = atMs === undefined ? '' : ' from that time or earlier';
   return new TepuiError(

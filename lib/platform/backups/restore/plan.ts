@@ -1,4 +1,4 @@
-// From a request to the volumes that get files, their backups and their agents. It checks no rights.
+// Plans a restore: which volumes get files, from which backups, and on which agents. It checks no rights.
 import { TepuiError } from '../../../base/primitives/index.js';
 import type { StoredBackup } from '../../../workloads/restic/index.js';
 import { isHeard, isLost, takesTasks, type World } from '../../orchestrator/engine/index.js';
@@ -20,7 +20,7 @@ import { chooseBackups } from './choose.js';
 import { invalid, type BackupSelection } from './named.js';
 import { checkHolder, namedTargets, targetsOf, type VolumeRestoreTarget } from './targets.js';
 
-/** For a backup that does not say what its volume had reserved. */
+/** The size of a restored volume whose backup does not record one. */
 const DEFAULT_SIZE_MB = 100;
 
 export interface Wish {
@@ -66,13 +66,16 @@ export class RestorePlanner {
     return this.selection.backups.some(({ replay }) => replay !== undefined);
   }
 
-  /** A copy gets only its first instance, which must not join the members of another database. */
+  /**
+   * Throws if the name of a recovered copy is in use. A copy gets only its first instance, which must not join another
+   * database's members.
+   */
   private checkIsNew({ holder: { name } }: VolumeRestoreTarget): void {
     if (volumesUnder(this.world, name).some((one) => one.isDeclared || one.holder.ordinal > 0))
       invalid(`${name} exists; remove it with its volumes, or choose another name with --as`);
   }
 
-  /** Those that are mounted together, or were when they were last saved. */
+  /** Groups the targets that are mounted together, or were when they were last saved. */
   private partition(targets: readonly VolumeRestoreTarget[]): VolumeRestoreTarget[][] {
     let sets: { readonly keys: string[]; readonly targets: VolumeRestoreTarget[] }[] = [];
     for (const target of targets) {
@@ -152,7 +155,10 @@ export class RestorePlanner {
     return { role, to, holders };
   }
 
-  /** Undefined leaves it to the placer. */
+  /**
+   * Returns the agent to restore on: the one that the user named, or the volumes' present one. Undefined leaves the
+   * choice to the placer.
+   */
   private chooseAgent(named: readonly VolumeRestoreTarget[]): string | undefined {
     const { world } = this;
     const agentIds = [

@@ -28,7 +28,7 @@ export interface HeldRestore {
   readonly move: RestoreMove;
 }
 
-/** The last restore of each holder that the name means, or without a name of all. */
+/** Returns the last restore of each volume holder that the name refers to. An empty name matches all. */
 export function findRestores(world: World, access: Access, name = ''): HeldRestore[] {
   const matches = nameMatcher(world, name);
   const isMeant = (own: string): boolean =>

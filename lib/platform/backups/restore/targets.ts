@@ -18,12 +18,12 @@ import {
 import { coversVolume, plainName } from '../names.js';
 import { invalid, type BackupSelection } from './named.js';
 
-/** The record of each names all the others. */
+/** The most volumes in one restore, since the record of each names all the others. */
 const MOST_VOLUMES = 64;
 const SHARED_PATH = 'data';
 
 export interface VolumeRestoreTarget extends Pick<WorkloadVolume, 'name' | 'holder' | 'path' | 'isShared'> {
-  /** The name of its backups. */
+  /** The name under which the volume's backups are stored. */
   readonly source: string;
   readonly volume: WorkloadVolume | undefined;
 }
@@ -33,7 +33,10 @@ interface Naming {
   readonly newName: string | undefined;
 }
 
-/** While a service or group has volumes, it does not get back those that were `removed`. */
+/**
+ * Returns the volumes to restore. If any selected volume still exists, those that no longer do are left out, and listed
+ * in `removed`.
+ */
 export function namedTargets(
   world: World,
   { names }: BackupSelection,
@@ -66,7 +69,7 @@ function findVolume(world: World, text: string): WorkloadVolume | undefined {
   return volumesOf(world, { name, ordinal }).find((one) => one.name === text);
 }
 
-/** The name may come from a repository. */
+/** Builds the target for a volume's name. The name is validated, since it may come from a repository. */
 function parseTarget(world: World, text: string, source: string): VolumeRestoreTarget {
   const { name, ordinal, path = ordinal === undefined ? SHARED_PATH : '' } = parseVolumeName(text);
   const volume = findVolume(world, text);
