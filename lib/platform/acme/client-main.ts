@@ -1,4 +1,4 @@
-// The thread that makes one request of `client.ts`.
+// The worker thread that makes one request to the CA for `client.ts`.
 import { X509Certificate, createHash, createPrivateKey } from 'node:crypto';
 import { once } from 'node:events';
 import { Agent } from 'node:https';
@@ -12,7 +12,7 @@ const POLL_MS = { least: 1000, most: 60_000 } as const;
 const REQUEST_MS = 20_000;
 const LARGEST_REPLY_BYTES = 64 * 1024;
 
-/** The library's errors have neither the type of a problem nor Retry-After, so the last response is kept. */
+/** The CA's last response. It is kept because the library's errors have neither the problem's type nor Retry-After. */
 let last = { status: 0, body: undefined as unknown, retryAfterMs: 0 };
 let challengeError: unknown;
 let isUnplaced = true;
@@ -23,7 +23,7 @@ function configureHttp(ca: string): void {
   defaults.maxContentLength = LARGEST_REPLY_BYTES;
   defaults.maxRedirects = 0;
   defaults.httpsAgent = new Agent({ keepAlive: true, ...(ca !== '' && { ca }) });
-  // The library's own interceptors retry in memory, where the next leader would not know of it.
+  // Remove the library's interceptors. They retry in memory, where the next leader would not know of the attempts.
   interceptors.request.clear();
   interceptors.response.clear();
   interceptors.response.use((response) => {

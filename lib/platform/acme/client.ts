@@ -10,7 +10,7 @@ const HEAP_MB = 128;
 export interface AcmeRegistration {
   readonly kind: 'register';
   readonly settings: AcmeSettings;
-  /** In PEM. Without it, a new key is made. */
+  /** The account's key, as PEM. Without it, a new key is generated. */
   readonly key: string | undefined;
 }
 
@@ -30,7 +30,10 @@ export interface Results {
 
 export type AcmeReply<Result> = Result | { readonly problem: AcmeProblem };
 
-/** For DNS-01, the thread sends the value of the TXT record, and waits until `publish` has resolved. The deadline then starts again. */
+/**
+ * Registers an account or orders a certificate in a worker thread. For DNS-01, the thread sends the TXT record's value
+ * and waits until `publish` has resolved. The deadline then starts again.
+ */
 export async function askCa<Request extends AcmeRegistration | AcmeOrder>(
   request: Request,
   publish?: (value: string) => Promise<void>,

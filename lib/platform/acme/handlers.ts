@@ -25,7 +25,7 @@ import { mergeSettings } from './settings.js';
 import { hostStatuses, readRoutedHosts, readSituation, type AcmeParts } from './status.js';
 
 const WRITES_PER_COMMIT = 200;
-/** Let's Encrypt issues five certificates a week for the same name. */
+/** The number of certificates a week for one name at which manual renewals are refused. Let's Encrypt allows five. */
 const CERTIFICATES_PER_WEEK = 3;
 
 export function acmeHandlers(parts: AcmeParts): Handlers<AcmeMethods> {
@@ -56,7 +56,10 @@ export function acmeHandlers(parts: AcmeParts): Handlers<AcmeMethods> {
   };
 }
 
-/** The key stays the same at another CA, so the load balancers' answers stay right during a switch. */
+/**
+ * Registers the account at the CA and stores it. The key stays the same at another CA, so the load balancers' challenge
+ * answers stay right during a switch.
+ */
 async function configure(
   parts: AcmeParts,
   request: api.ConfigureAcmeRequest,
@@ -121,7 +124,10 @@ async function renew(parts: AcmeParts, access: Access, host: string): Promise<ap
   return { index };
 }
 
-/** It ignores a host that no route has, and one whose certificate the caller could not serve. */
+/**
+ * Records that a load balancer serves these hosts, so that their certificates can be ordered. Ignores a host that no
+ * route has, or whose certificate the caller may not serve.
+ */
 async function announce(parts: AcmeParts, access: Access, hosts: readonly string[]): Promise<api.AcmeChange> {
   const { replica, clock } = parts;
   await currentState(replica);

@@ -39,11 +39,14 @@ export class Issuer {
   private readonly parts: AcmeParts;
   /** The team of each host whose order is under way. */
   private readonly running: Map<string, string> = new Map();
-  /** A zone has one order or removal at a time, since hosts can share a TXT name, and a command may replace all its values. */
+  /**
+   * The zones with an order or removal under way. Each has one at a time, since hosts can share a TXT name, and a
+   * command may replace all its values.
+   */
   private readonly busyZones: Set<string> = new Set();
   private readonly publisher: TxtPublisher;
   private readonly timer: LeaderTimer;
-  /** On the monotonic clock. */
+  /** When the next step is due, on the monotonic clock. */
   private nextStepMs = 0;
   private hasChanged = false;
 
@@ -53,7 +56,7 @@ export class Issuer {
     this.timer = new LeaderTimer(parts, (term) => this.tick(term));
   }
 
-  /** Returns what stops it. */
+  /** Starts the issuer, and returns a function that stops it. */
   start(): () => void {
     const forget = this.parts.replica.listen({
       applied: (events) => {
@@ -90,7 +93,10 @@ export class Issuer {
     this.nextStepMs = clock.monotonicMs() + pauseMs;
   }
 
-  /** Begins at most one order, so that the next step counts it. Resolves with the time until another is due. */
+  /**
+   * Plans all hosts and begins at most one order, so that the next step counts it. Resolves with the time until another
+   * is due.
+   */
   private async step(term: number): Promise<number> {
     const hosts = await readRoutedHosts(this.parts);
     const situation = await readSituation(this.parts);
@@ -117,7 +123,10 @@ export class Issuer {
       .reduce((pauseMs, dueMs) => Math.min(pauseMs, dueMs - nowMs), LONGEST_PAUSE_MS);
   }
 
-  /** Begins to remove what a former leader or a failed command has left. Returns when each record is due. */
+  /**
+   * Starts to remove the TXT records that a former leader or a failed command has left. Returns when each is due for
+   * removal.
+   */
   private removeLeftRecords({ zones, nowMs }: AcmeContext): number[] {
     const dueTimes: number[] = [];
     for (const record of readTxtRecords(this.parts.replica.stateMachine)) {
@@ -146,7 +155,10 @@ export class Issuer {
     this.busyZones.delete(zone.name);
   }
 
-  /** A name's holder outlasts its service, so that a later claim can tell whose certificate it finds. */
+  /**
+   * Records which service has each host name. The record outlasts the service, so that a later claim can tell whose
+   * certificate it finds.
+   */
   private async recordHolders(
     term: number,
     hosts: readonly RoutedHost[],
@@ -172,7 +184,7 @@ export class Issuer {
   ): Promise<void> {
     const [account, before] = [situation.account!, situation.records.get(host)!];
     const begun = withAttempt(before, account.directory, team, situation.nowMs);
-    // An order may have ended while the step was reading.
+    // Begin only if the host's record is unchanged, since an order may have ended while the step was reading.
     let isCurrent = false as boolean;
     await this.commit(term, (stateMachine) => {
       isCurrent = isDeepStrictEqual(readHost(stateMachine, host), before);
@@ -184,7 +196,8 @@ export class Issuer {
     const created: TxtRecord[] = [];
     const publish = zone && ((value: string) => this.publisher.publish(term, zone, host, value, created));
     void this.order(account, host, situation.nowMs, publish).finally(() => {
-      // The next leader may be using the same value for the same challenge, so it removes a former leader's records.
+      // A deposed leader leaves its TXT records to the next leader, which may be using the same value for the same
+      // challenge.
       const view = this.parts.replica.leadership();
       if (zone !== undefined)
         void this.releaseZone(zone, view.kind === 'leading' && view.term === term ? created : []);
@@ -193,7 +206,10 @@ export class Issuer {
     });
   }
 
-  /** The result is stored even if this master no longer leads, since the CA has counted it. */
+  /**
+   * Orders a certificate and stores the result, even if this master no longer leads, since the CA has counted the
+   * order.
+   */
   private async order(
     account: Account,
     host: string,

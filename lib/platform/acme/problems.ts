@@ -4,17 +4,20 @@ import { WEEK_MS } from '../orchestrator/acme/index.js';
 const LONGEST_DETAIL = 400;
 
 export interface AcmeProblem {
-  /** The CA could not validate the name, it refused a request, it gave no usable answer, or the TXT record is not there. */
+  /**
+   * What failed. `challenge`: the CA could not validate the name. `refusal`: it refused a request. `exchange`: it gave
+   * no usable answer. `record`: the TXT record could not be published.
+   */
   readonly stage: 'challenge' | 'refusal' | 'exchange' | 'record';
   /** The last part of an error type of RFC 8555, section 6.7. Empty without one. */
   readonly type: string;
   readonly detail: string;
   readonly retryAfterMs: number;
-  /** The CA has not confirmed an order, so it has validated nothing. */
+  /** Whether the CA never confirmed an order, and so attempted no validation. */
   readonly isUnplaced?: boolean;
 }
 
-/** From a problem document, or from whatever a proxy has sent in its place. */
+/** Extracts the type and detail from an ACME problem document. It tolerates whatever a proxy has sent in its place. */
 export function readProblem(document: unknown): Pick<AcmeProblem, 'type' | 'detail'> {
   const { type, detail } = (document ?? {}) as Record<string, unknown>;
   return {
@@ -23,7 +26,10 @@ export function readProblem(document: unknown): Pick<AcmeProblem, 'type' | 'deta
   };
 }
 
-/** The header has seconds or a date. The wait is at most a week, so that one wrong header cannot end a name's renewals. */
+/**
+ * Parses Retry-After (seconds or a date) into milliseconds. The wait is at most a week, so that one wrong header cannot
+ * end a name's renewals.
+ */
 export function parseRetryAfter(header: string, nowMs: number): number {
   const waitMs = /^\d+$/.test(header) ? Number(header) * 1000 : Date.parse(header) - nowMs;
   return waitMs > 0 ? Math.min(waitMs, WEEK_MS) : 0;
@@ -44,7 +50,7 @@ export function explainProblem({ stage, type, detail: raw }: AcmeProblem, usesDn
   if (type === 'dns') return `the CA found no address for the name (${detail}). ${remedy}`;
   if (type === 'connection')
     return `the CA reached no load balancer at the name's address (${detail}). ${remedy}, and open port 80`;
-  // The CA quotes the server's answer, and a private CA may reach servers that the service's owner cannot.
+  // Drop the server's answer that the CA quotes, since a private CA may reach servers that the service's owner cannot.
   if (type === 'unauthorized' || type === 'incorrectResponse')
     return `another server answered the CA's challenge (${detail.split('"')[0]!.trim()}). ${remedy}`;
   return `the CA could not validate the name (${detail}). ${remedy}`;

@@ -12,12 +12,12 @@ import {
   type Zone,
 } from '../orchestrator/acme/index.js';
 
-/** For the other load balancers to load what the first has announced. */
+/** The delay before a first order, in which the other load balancers load the host that one has announced. */
 const SETTLE_MS = 5000;
 const RENEW_AT_SHARE = 2 / 3;
 const BACK_OFF = { firstMs: 60_000, factor: 4, maxMs: 6 * HOUR_MS, shareOfLifetime: 1 / 24 } as const;
 const FAILURES_PER_HOUR = 4;
-/** In `ORDER_WINDOW_MS`. First orders stop earlier, so that they cannot keep a certificate from being renewed. */
+/** The most orders within `ORDER_WINDOW_MS`. First orders have lower limits, so that they cannot block renewals. */
 const ORDERS = { first: { team: 60, account: 200 }, renewal: { team: 120, account: 290 } } as const;
 const AT_ONCE = { team: 2, account: 3 } as const;
 
@@ -31,21 +31,21 @@ export interface AcmeContext {
 
 export interface WantedCertificate {
   readonly host: string;
-  /** A top-level role, since whoever has a role can often use any number of roles below it. */
+  /** The top-level role that orders count against, since a team can often use any number of roles below its own. */
   readonly team: string;
-  /** Of the services that have the host. */
+  /** The roles of the services that route the host. */
   readonly roles: readonly string[];
 }
 
 export interface PlannedCertificate extends Omit<WantedCertificate, 'roles'> {
-  /** With one, the challenge is DNS-01. */
+  /** The host's DNS zone. With one, the challenge is DNS-01, and otherwise HTTP-01. */
   readonly zone?: Zone | undefined;
   readonly state:
     'valid' | 'ordering' | 'failing' | 'limited' | 'no-account' | 'no-balancer' | 'no-zone' | 'suspended';
   readonly reason: string;
-  /** Infinity if no order is planned. */
+  /** When the next order is due, or Infinity if none is planned. */
   readonly orderMs: number;
-  /** Of the orders that are due, the lowest goes first. */
+  /** The order's priority. Of the orders that are due, the lowest rank goes first. */
   readonly rank: number;
 }
 
@@ -98,7 +98,7 @@ export class Schedule {
     }
     const { tries, failure } = ordersAt(record, account.directory);
     const zone = findZone(zones, host);
-    // An admin who corrects a zone does not wait for the failures before that.
+    // Failures from before the zone's last change do not count, so an admin who corrects a zone need not wait.
     const correctedMs = zone?.updatedMs ?? -Infinity;
     const dueMs = dueTime(record, account.directory, correctedMs);
     const limit = this.longestLimit(record, team, account, correctedMs);
@@ -153,7 +153,7 @@ export class Schedule {
   }
 }
 
-/** Why the zones allow none of the host's roles a certificate, or null. */
+/** Returns why the DNS zones allow none of the host's roles a certificate, or null if one may have it. */
 export function orderFault(zones: readonly Zone[], { host, roles }: WantedCertificate): string | null {
   const faults = roles.map((role) => zoneFault(zones, host, role, 'acme'));
   return faults.includes(null) ? null : faults[0]!;
@@ -173,7 +173,10 @@ export function nextOrder(
     .sort((a, b) => a.rank - b.rank || a.orderMs - b.orderMs)[0];
 }
 
-/** The lifetime counts from when the certificate arrived, so one that the CA has backdated is not due at once. */
+/**
+ * Returns when the host's next order is due, before rate limits. A certificate's lifetime counts from its arrival, so
+ * one that the CA has backdated is not due at once.
+ */
 function dueTime(record: HostRecord, directory: string, correctedMs: number): number {
   const { certificate, requested } = record;
   const { tries, attempts } = ordersAt(record, directory);

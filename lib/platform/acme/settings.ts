@@ -5,7 +5,10 @@ import type { AcmeSettings } from '../orchestrator/acme/index.js';
 import type { api } from '../../protocol/wire/index.js';
 import type { AcmeContext } from './schedule.js';
 
-/** Let's Encrypt issues 50 new certificates a week for a registered domain, which teams may share. */
+/**
+ * The default limit on a team's new host names. Let's Encrypt issues 50 a week for a registered domain, which teams may
+ * share.
+ */
 const HOSTS_PER_WEEK = 30;
 const LONGEST = { email: 254, directory: 500, ca: 64 * 1024 } as const;
 

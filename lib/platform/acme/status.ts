@@ -19,12 +19,12 @@ import { Schedule, type AcmeContext, type WantedCertificate } from './schedule.j
 export interface AcmeParts extends Pick<MasterContext, 'replica' | 'clock' | 'timers' | 'logger'> {
   readonly directory: ServiceDirectory;
   readonly secrets: SecretStore;
-  /** Otherwise every caller counts as an admin. */
+  /** Whether the cluster enforces access control. If not, every caller counts as an admin. */
   readonly enforcesAccess: boolean;
 }
 
 export interface RoutedHost extends WantedCertificate {
-  /** Oldest first. Orders count against the role of the first. */
+  /** The services that route the host, oldest first. Orders count against the role of the first. */
   readonly services: api.DiscoveredService[];
   readonly roles: string[];
 }
@@ -59,7 +59,10 @@ export async function readSituation({ replica: { stateMachine }, clock }: AcmePa
   };
 }
 
-/** Of the services that the caller may read, or of those among them that `only` names. */
+/**
+ * Returns the certificate status of each host whose service the caller may read. A non-empty `only` limits it to those
+ * services.
+ */
 export async function hostStatuses(
   parts: AcmeParts,
   access: Access,

@@ -14,7 +14,10 @@ export interface DnsProvider {
   readonly secret: string;
 }
 
-/** No user can name it, so `secret.write` gives no say in what a master runs. */
+/**
+ * Returns the name of the secret with a zone's provider. No user can name it, so `secret.write` cannot change what a
+ * master runs.
+ */
 export function zoneSecret(zone: string): string {
   return `@acme/zones/${zone}`;
 }
@@ -23,7 +26,10 @@ export async function readProvider(secrets: SecretStore, zone: string): Promise<
   return JSON.parse((await secrets.valueOf(zoneSecret(zone))).toString()) as DnsProvider;
 }
 
-/** Resolves with how it failed, without the secret, or with null. The arguments are those of lego's `exec` provider. */
+/**
+ * Runs the zone's command, with the arguments of lego's `exec` provider. Resolves with null, or with a failure message
+ * without the secret.
+ */
 export async function runDnsCommand(
   { command, rfc2136, secret }: DnsProvider,
   action: 'present' | 'cleanup',
@@ -60,7 +66,10 @@ export async function runDnsCommand(
   }
 }
 
-/** A secret may hold several values, of which a program prints one, perhaps encoded for a URL or a header. */
+/**
+ * Masks the secret in a command's output. It also masks the secret's parts, and their URL and base64 encodings, which a
+ * program may print.
+ */
 function redact(output: string, secret: string): string {
   if (secret === '') return output;
   const parts = new Set([secret, ...(secret.match(/[^\s"'=:;,]{6,}/g) ?? [])]);

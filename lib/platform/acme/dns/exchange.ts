@@ -8,7 +8,7 @@ const TIMEOUT_MS = 5000;
 export const RCODE = { mask: 15, noError: 0, noSuchName: 3 } as const;
 export const DNS_NAME: RegExp = /^(?=.{1,253}$)\w[\w-]{0,62}(?:\.\w[\w-]{0,62})*$/;
 
-/** `HOST`, `HOST:PORT` or `[IPV6]:PORT`. Null for anything else. */
+/** Parses `HOST`, `HOST:PORT` or `[IPV6]:PORT`. Returns null for anything else. */
 export function parseServer(text: string): { readonly host: string; readonly port: number } | null {
   if (isIP(text) !== 0) return { host: text, port: 53 };
   const [, bracketed, plain = '', digits = '53'] = /^(?:\[(.+)\]|([^:]+))(?::(\d{1,5}))?$/.exec(text) ?? [];
@@ -41,7 +41,7 @@ export async function exchange(server: string, message: Buffer): Promise<Decoded
   throw new Error(`${server} closed the connection without an answer`);
 }
 
-/** Rejects if the server refuses the question or fails. */
+/** Sends one query to a server. Rejects if the server refuses it or fails; a name that does not exist is no failure. */
 export async function query(server: string, name: string, type: 'TXT' | 'SOA'): Promise<DecodedPacket> {
   const [id, flags] = [randomInt(65_536), dnsPacket.RECURSION_DESIRED];
   const reply = await exchange(

@@ -16,7 +16,7 @@ interface NameServer {
 }
 
 export interface Location {
-  /** At the end of any CNAME records. */
+  /** The TXT record's name, after following any CNAME records. */
   readonly name: string;
   readonly servers: readonly NameServer[];
 }
@@ -41,7 +41,7 @@ export async function locateChallenge(
     if (!DNS_NAME.test(name))
       throw new Error(`${JSON.stringify(name)} is too long or no valid name for a TXT record`);
     const servers = given.length > 0 ? given : await findServers(resolver, parentName(name));
-    // A firewall may let the masters reach only their resolvers.
+    // Fall back on the resolvers, since a firewall may let the masters reach nothing else.
     const ask = (asked: string): Promise<DecodedPacket> =>
       firstReply(
         servers.flatMap(({ addresses }) => addresses),
@@ -52,7 +52,8 @@ export async function locateChallenge(
       });
     const reply = await ask(name);
     const target = aliasTarget(reply, name);
-    // A CNAME that any sibling has too comes from a wildcard record, and the TXT record will take its place.
+    // Ask for a random sibling too. If it has the same CNAME, that comes from a wildcard record, which the TXT record
+    // will override.
     const sibling = `_${randomUUID().slice(0, 8)}.${parentName(name)}`;
     if (target === undefined || target === aliasTarget(await ask(sibling), sibling)) {
       const delegated = given.length > 0 ? [] : referral(reply);
@@ -84,7 +85,7 @@ async function findServers(resolver: Resolver, name: string): Promise<NameServer
     throw new Error(`the look-up of the name servers of ${name} failed with ${code}. ${VIEW_REMEDY}`);
   };
   for (let rest = name; rest !== ''; rest = parentName(rest)) {
-    // For an alias, a resolver would give the servers of its target.
+    // Skip a name that is an alias, since a resolver would give the name servers of its target.
     if ((await resolver.resolveCname(rest).catch(orNone)).length > 0) continue;
     const names = await resolver.resolveNs(rest).catch(orNone);
     if (names.length > 0) return withAddresses(resolver, names);

@@ -16,7 +16,10 @@ const POLL_MS = 1000;
 const RETRY_MS = { least: 60_000, most: 6 * HOUR_MS } as const;
 const LONGEST_CACHE_WAIT_MS = 60_000;
 
-/** When to remove a record that no order of this leader uses. A former leader's command may run until its timeout. */
+/**
+ * Returns when to remove a TXT record that none of this leader's orders uses. A former leader's command may run until
+ * its timeout.
+ */
 export function removalTime({ createdMs, failure }: TxtRecord, zone: Zone): number {
   if (failure === undefined) return createdMs + zone.commandTimeoutMs;
   if (zone.updatedMs > failure.atMs) return 0;
@@ -27,24 +30,28 @@ export function removalTime({ createdMs, failure }: TxtRecord, zone: Zone): numb
 export class TxtPublisher {
   private readonly parts: AcmeParts;
   private readonly stopping: AbortController = new AbortController();
-  /** When each name last lost a value, on the monotonic clock. */
+  /** When a value was last removed from each TXT name, on the monotonic clock. */
   private readonly removedMs: Map<string, number> = new Map();
 
   constructor(parts: AcmeParts) {
     this.parts = parts;
   }
 
-  /** Kills the commands that run. The next leader removes their records. */
+  /** Kills the running commands. The next leader removes their TXT records. */
   stop(): void {
     this.stopping.abort(new Error('the leader was stopped during the order'));
   }
 
-  /** Resolves when the CA can find the value. It adds to `created` what the caller must remove, even after a failure. */
+  /**
+   * Creates the TXT record, and resolves when the CA can find it. It adds to `created` what the caller must remove,
+   * even after a failure.
+   */
   async publish(term: number, zone: Zone, host: string, value: string, created: TxtRecord[]): Promise<void> {
     const { replica, clock } = this.parts;
     const location = await locateChallenge(zone, host);
     const { name } = location;
-    // A CA may repeat an unfinished challenge, and a provider may refuse a value that it has.
+    // Remove a leftover with the same value first: a CA may repeat an unfinished challenge, and a provider may refuse a
+    // duplicate.
     const left = readTxtRecords(replica.stateMachine).find((one) => one.name === name && one.value === value);
     if (left !== undefined) await this.remove(zone, left);
     const record = { zone: zone.name, host, name, value, createdMs: clock.wallMs() };
@@ -57,12 +64,13 @@ export class TxtPublisher {
     const failure = await this.run(zone, 'present', record);
     if (failure !== null) throw new Error(failure);
     const ttlMs = await this.awaitPropagation(zone, location, value);
-    // A wildcard and its parent share a name, and the CA's resolver may still have the other's value.
+    // Wait out the TTL of a value that was just removed. A wildcard and its parent share a TXT name, and the CA's
+    // resolver may have cached it.
     const cachedUntilMs = (this.removedMs.get(name) ?? -Infinity) + Math.min(ttlMs, LONGEST_CACHE_WAIT_MS);
     while (clock.monotonicMs() < cachedUntilMs) await this.pause();
   }
 
-  /** A failure is recorded for another attempt, for up to a week. */
+  /** Removes a TXT record. A failure is recorded, so that the removal is retried for up to a week. */
   async remove(zone: Zone, record: TxtRecord): Promise<void> {
     const { replica, clock, logger } = this.parts;
     const atMs = clock.wallMs();
@@ -93,7 +101,10 @@ export class TxtPublisher {
     );
   }
 
-  /** Resolves with the record's TTL. A server that is down delays the order but does not fail it, since the CA asks another. */
+  /**
+   * Waits until the name servers have the value, and resolves with its TTL. A server that is down delays the order but
+   * does not fail it, since the CA asks another.
+   */
   private async awaitPropagation(zone: Zone, location: Location, value: string): Promise<number> {
     const { clock } = this.parts;
     const deadlineMs = clock.monotonicMs() + zone.propagationTimeoutMs;

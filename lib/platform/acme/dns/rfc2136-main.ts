@@ -6,7 +6,7 @@ import { encodeName, encodeRecord, parseTsigKey, sign } from './tsig.js';
 
 const OPCODE_UPDATE = 5 << 11;
 const TYPE = { soa: 6, txt: 16 } as const;
-/** An update in the class NONE deletes one value, and leaves the name's others. */
+/** The DNS classes. An update in the class NONE deletes one value, and leaves the name's others. */
 const CLASS = { internet: 1, none: 254 } as const;
 const TTL_SECONDS = 1;
 const REFUSALS: Readonly<Record<number, string>> = {
@@ -16,7 +16,10 @@ const REFUSALS: Readonly<Record<number, string>> = {
   9: "NOTAUTH; check the TSIG key, what it may update, and the server's clock",
 };
 
-/** An answer with a CNAME has the SOA record of its target, so the search goes on above such a name. */
+/**
+ * Returns the apex of the zone that contains `name`. An answer with a CNAME has the SOA of its target, so the search
+ * continues above such a name.
+ */
 async function findApex(server: string, name: string): Promise<string> {
   for (let rest = name; rest !== ''; rest = rest.replace(/^[^.]*\.?/, '')) {
     const { answers = [], authorities = [] } = await query(server, rest, 'SOA');

@@ -50,7 +50,7 @@ export function encodeRecord(
   ]);
 }
 
-/** The message must have no additional records. */
+/** Returns the message with a TSIG record appended. The message must have no additional records. */
 export function sign(message: Buffer, { algorithm, name, secret }: TsigKey, nowMs: number): Buffer {
   const head = [encodeName(algorithm), uint(6, Math.floor(nowMs / 1000)), uint(2, FUDGE_SECONDS)];
   const [id, noErrorOrOtherData] = [message.subarray(0, 2), Buffer.alloc(4)];

@@ -103,7 +103,10 @@ export async function listDnsZones(
   return { zones: await Promise.all(zones) };
 }
 
-/** Without access control, anyone who reaches a master would count as an admin. */
+/**
+ * Throws if a zone's command arrives from another host while access control is off, when any caller would count as an
+ * admin.
+ */
 export function checkCommandSource(enforcesAccess: boolean, peer: string): void {
   if (!enforcesAccess && !/^\[?(?:(?:::ffff:)?127\.|::1(?:\]|:\d+$|$))/.test(peer))
     throw new TepuiError(
@@ -112,7 +115,10 @@ export function checkCommandSource(enforcesAccess: boolean, peer: string): void 
     );
 }
 
-/** A command on a master can read the cluster's keys. A new action would not do, since a stored pattern such as `acme.*` would gain it. */
+/**
+ * Returns whether the caller has every action. Zones need that, since a command on a master can read the cluster's
+ * keys. A new action would not do, since a stored pattern such as `acme.*` would gain it.
+ */
 function isAdmin(access: Access): boolean {
   return ACTION_NAMES.every((action) => access.allows(action, {}));
 }

@@ -51,7 +51,10 @@ export function mergeZone(before: Zone | undefined, request: api.AddDnsZoneReque
   };
 }
 
-/** Throws INVALID_ARGUMENT, and never quotes the command or the secret. */
+/**
+ * Returns the stored provider with the request's changes. Throws INVALID_ARGUMENT, and never quotes the command or the
+ * secret.
+ */
 export function mergeProvider(before: DnsProvider | undefined, request: api.AddDnsZoneRequest): DnsProvider {
   const { command, rfc2136 } = request.command + request.rfc2136 === '' ? (before ?? request) : request;
   const secret = request.secret || (before?.secret ?? '');
