@@ -1,6 +1,6 @@
 // The processor time that specs cost in each process.
 import { addAccessRules } from '../../lib/agent/network/names/access-rules.js';
-import { scriptFor, type Ruleset } from '../../lib/agent/network/names/ruleset.js';
+import { nftUpdateScript, type Ruleset } from '../../lib/agent/network/names/ruleset.js';
 import { ShortNames } from '../../lib/agent/network/names/short-names.js';
 import { clusterServices } from '../../lib/agent/network/names/view.js';
 import { FULL_ACCESS } from '../../lib/protocol/auth/index.js';
@@ -130,5 +130,5 @@ function buildNetworkView(catalogue: Catalogue): { names: ShortNames; script: st
   const services = clusterServices(catalogue, tasks, RANGES);
   const ruleset: Ruleset = { sets: new Map(), chains: new Map() };
   addAccessRules(ruleset, services, tasks, { range: '10.208.0.0/16', subnetPrefix: 24 });
-  return { names: new ShortNames(services), script: scriptFor(null, ruleset, 'ip names') };
+  return { names: new ShortNames(services), script: nftUpdateScript(null, ruleset, 'ip names') };
 }

@@ -4,7 +4,7 @@ import path from 'node:path';
 import { Command } from 'commander';
 import { runInBox, raiseBoxCpuWeight } from '../../chaos/hosts/box.js';
 import { CONTAINER_SETTINGS } from '../../lib/agent/common/container-settings.js';
-import { sourceOf } from '../../lib/agent/images/store/source.js';
+import { imageSourceOf } from '../../lib/agent/images/store/source.js';
 import { ImageStore } from '../../lib/agent/images/store/store.js';
 import { table, wholeNumber } from '../../lib/interfaces/cli/index.js';
 import { runTool } from '../../lib/base/tools/index.js';
@@ -53,7 +53,7 @@ function tepui(directory: string, rig: AgentRig): System {
     name: 'tepui',
     directory,
     pull: (image) =>
-      store.acquire('pull', sourceOf(parseContainerSpec(container(image)), settings), true, signal),
+      store.acquire('pull', imageSourceOf(parseContainerSpec(container(image)), settings), true, signal),
     async start(image) {
       const id = `t${++starts}`;
       const task = {

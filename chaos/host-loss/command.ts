@@ -1,6 +1,6 @@
 import { existsSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { findObstacle } from '../../lib/agent/data/copies/obstacle.js';
+import { findCopiesObstacle } from '../../lib/agent/data/copies/obstacle.js';
 import { TepuiError } from '../../lib/base/primitives/index.js';
 import type { CliIo } from '../../lib/interfaces/cli/index.js';
 import type { ChaosFlags } from '../../lib/programs/main/chaos-commands.js';
@@ -38,7 +38,7 @@ export async function runHostLoss(flags: ChaosFlags, io: CliIo): Promise<number>
   const cases = chosenCases(flags);
   checkHost('host-loss', HOST_PACKAGES);
   const hasDatabases = DATABASE_CASES.some((name) => cases.includes(name));
-  const obstacle = hasDatabases ? await findObstacle(tmpdir()) : '';
+  const obstacle = hasDatabases ? await findCopiesObstacle(tmpdir()) : '';
   if (obstacle !== '')
     throw new TepuiError(
       'USAGE',

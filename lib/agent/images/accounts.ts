@@ -1,4 +1,4 @@
-import { rowsOf } from './user.js';
+import { readAccountFile } from './user.js';
 
 /**
  * The uids of service accounts. `daemon` and `bin` are below the range. Above it are `nobody` and the host's people and
@@ -10,7 +10,7 @@ const MAX_ACCOUNTS = 64;
 /** Returns the uids of an image's service accounts, such as `nginx`, to which its entry point may switch. */
 export function serviceAccounts(rootfs: string): number[] {
   try {
-    const uids = rowsOf(rootfs, '/etc/passwd').map(([, , uid]) => Number(uid));
+    const uids = readAccountFile(rootfs, '/etc/passwd').map(([, , uid]) => Number(uid));
     return uids
       .filter((uid) => Number.isInteger(uid) && uid >= FIRST_UID && uid <= LAST_UID)
       .slice(-MAX_ACCOUNTS);

@@ -2,7 +2,7 @@ import path from 'node:path';
 import { parseContainerSpec, type api } from '../../protocol/wire/index.js';
 import { unlessAborted } from '../common/abort.js';
 import type { ContainerSettings } from '../common/container-settings.js';
-import { sourceOf } from './store/source.js';
+import { imageSourceOf } from './store/source.js';
 import type { ImageStore } from './store/store.js';
 import { imageObstacle } from './tools.js';
 
@@ -41,7 +41,11 @@ export class DeclaredVolumes {
     const late = new AbortController();
     const timer = setTimeout(() => late.abort(), LIMITS.lookupMs);
     try {
-      const source = sourceOf(parseContainerSpec({ type: 'DOCKER', docker: { image } }), this.settings, role);
+      const source = imageSourceOf(
+        parseContainerSpec({ type: 'DOCKER', docker: { image } }),
+        this.settings,
+        role,
+      );
       const { volumes = [], healthcheck } = await this.store.describe(source, late.signal);
       const paths = [...new Set(volumes.map((one) => path.posix.resolve('/', one)))];
       const usable = paths.filter((one) => one !== '/' && one.length <= LIMITS.characters);

@@ -3,7 +3,7 @@ import { TepuiError, type Timers } from '../../base/primitives/index.js';
 import { parseContainerSpec, type api } from '../../protocol/wire/index.js';
 import { unlessAborted } from '../common/abort.js';
 import type { ContainerSettings } from '../common/container-settings.js';
-import { sourceOf } from './store/source.js';
+import { imageSourceOf } from './store/source.js';
 import type { ImageStore } from './store/store.js';
 
 /** A pull is dropped if the masters have not asked about it for this long. Its image may then be pruned. */
@@ -52,7 +52,11 @@ export class EarlyPulls {
   private start(key: string, { image, role, force }: api.RewriteCallPull): EarlyPull {
     const [user, abort] = [randomUUID(), new AbortController()];
     const acquire = async (): Promise<true> => {
-      const source = sourceOf(parseContainerSpec({ type: 'DOCKER', docker: { image } }), this.settings, role);
+      const source = imageSourceOf(
+        parseContainerSpec({ type: 'DOCKER', docker: { image } }),
+        this.settings,
+        role,
+      );
       await this.store.acquire(user, source, force, abort.signal);
       return true;
     };

@@ -20,7 +20,7 @@ import { checkPrivileges } from './runtime/capabilities.js';
 import { findInit } from './runtime/options.js';
 import type { ContainerSettings } from '../common/container-settings.js';
 import { architectureWarning } from './store/architecture.js';
-import { sourceOf } from './store/source.js';
+import { imageSourceOf } from './store/source.js';
 import type { Image, ImageStore } from './store/store.js';
 import { imageObstacle } from './tools.js';
 import { imageUser } from './user.js';
@@ -65,14 +65,16 @@ export class ImageIsolator implements Isolator {
 
   recover(containers: readonly Container[]): void {
     const used = containers.flatMap((container) => {
-      const rootfs = hasImage(infoOf(container)) ? imageOfBundle(this.bundleOf(container)) : undefined;
+      const rootfs = hasImage(containerInfoOf(container))
+        ? imageOfBundle(this.bundleOf(container))
+        : undefined;
       return rootfs === undefined ? [] : [[container.id, rootfs] as const];
     });
     this.store.recover(used);
   }
 
   async prepare(container: Container, order: SpawnOrder, signal: AbortSignal): Promise<SpawnOrder> {
-    const info = infoOf(container);
+    const info = containerInfoOf(container);
     if (info === undefined || !hasImage(info)) return order;
     const spec = parseContainerSpec(info);
     const command = must((container.task ?? container.executor)?.command, 'what is started has a command');
@@ -94,7 +96,7 @@ export class ImageIsolator implements Isolator {
     const auths = config === undefined ? spec.auths : registryAuthsOf(config, 'the secret of docker.config');
     const image = await this.store.acquire(
       container.id,
-      sourceOf({ ...spec, auths }, this.settings, container.role),
+      imageSourceOf({ ...spec, auths }, this.settings, container.role),
       spec.forcePull,
       signal,
     );
@@ -107,7 +109,7 @@ export class ImageIsolator implements Isolator {
   }
 
   imageDigest(container: Container): string | undefined {
-    if (!hasImage(infoOf(container))) return undefined;
+    if (!hasImage(containerInfoOf(container))) return undefined;
     return this.provisions.get(container)?.image.digest ?? readRecord(this.bundleOf(container))?.digest;
   }
 
@@ -116,11 +118,15 @@ export class ImageIsolator implements Isolator {
   }
 
   unkeptVolumes(container: Container): readonly string[] | undefined {
-    return hasImage(infoOf(container)) ? readRecord(this.bundleOf(container))?.unkeptVolumes : undefined;
+    return hasImage(containerInfoOf(container))
+      ? readRecord(this.bundleOf(container))?.unkeptVolumes
+      : undefined;
   }
 
   imageHealthcheck(container: Container): ImageHealthcheck | undefined {
-    return hasImage(infoOf(container)) ? readRecord(this.bundleOf(container))?.healthcheck : undefined;
+    return hasImage(containerInfoOf(container))
+      ? readRecord(this.bundleOf(container))?.healthcheck
+      : undefined;
   }
 
   imageObstacle(): string | undefined {
@@ -149,6 +155,6 @@ export class ImageIsolator implements Isolator {
   }
 }
 
-export function infoOf({ task, executor }: Container): mesos.ContainerInfo | undefined {
+export function containerInfoOf({ task, executor }: Container): mesos.ContainerInfo | undefined {
   return (task ?? executor)?.container;
 }

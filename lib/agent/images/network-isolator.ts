@@ -17,7 +17,7 @@ import type { Container, Isolator } from '../tasks/isolation/types.js';
 import type { ClusterNetwork } from '../network/cluster-network.js';
 import type { HostFirewall } from '../network/firewall/host-firewall.js';
 import type { Bundles } from './bundles.js';
-import { infoOf } from './image-isolator.js';
+import { containerInfoOf } from './image-isolator.js';
 import {
   addressesOf,
   attach,
@@ -77,7 +77,7 @@ export class NetworkIsolator implements Isolator {
   }
 
   async prepare(container: Container, given: SpawnOrder): Promise<SpawnOrder> {
-    const info = infoOf(container);
+    const info = containerInfoOf(container);
     if (info === undefined) return this.withPodResolver(container, given);
     const wanted = parseContainerNetwork(info, 'container');
     if (wanted.kind !== 'host') checkReach(container, given, wanted.kind);
@@ -152,7 +152,7 @@ export class NetworkIsolator implements Isolator {
       netns: path.join(bundle, 'net'),
       network: { ...shared.network, plugins: [] },
       ports: [],
-      ownerHostname: infoOf(owner)?.hostname ?? ownHostname(owner),
+      ownerHostname: containerInfoOf(owner)?.hostname ?? ownHostname(owner),
     };
     const order = await this.bundles.open(container, given);
     writeAttachment(bundle, attachment);
@@ -187,7 +187,7 @@ export class NetworkIsolator implements Isolator {
    * its executor's resolv.conf. A container with an image gets these files from the OCI runtime.
    */
   nameMountsOf(container: Container): BindMount[] {
-    if (hasImage(infoOf(container))) return [];
+    if (hasImage(containerInfoOf(container))) return [];
     if (this.attachmentOf(container) !== undefined) return nameMounts(this.bundles.pathOf(container));
     const pod = this.podAttachmentOf(container);
     if (pod === undefined) return [];

@@ -10,7 +10,7 @@ type Environment = Readonly<Record<string, string>>;
 const DEFAULT_PATH = '/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin';
 const HOST_VARIABLES = new Set(['PATH', 'HOME', 'LANG', 'USER', 'LOGNAME', 'TEPUI_PROGRAM']);
 
-export function argsOf(
+export function containerArgs(
   type: ValidatedContainer['type'],
   command: mesos.CommandInfo,
   image: ImageConfig,
@@ -42,7 +42,11 @@ export function hostVariables(env: Environment, command: mesos.CommandInfo): Env
  * Merges the image's and the order's variables into `NAME=value` entries. The order's win, except those in `ofHost`.
  * The runtime adds HOME.
  */
-export function environmentOf(image: readonly string[], order: Environment, ofHost: Environment): string[] {
+export function containerEnvironment(
+  image: readonly string[],
+  order: Environment,
+  ofHost: Environment,
+): string[] {
   const all = new Map([['PATH', DEFAULT_PATH]]);
   for (const entry of image) {
     const equals = entry.indexOf('=');

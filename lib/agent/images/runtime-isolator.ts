@@ -10,13 +10,19 @@ import { runtimeCgroup } from '../tasks/isolation/cgroups/inner.js';
 import { limitOf } from '../tasks/isolation/demand.js';
 import type { Container, Isolator } from '../tasks/isolation/types.js';
 import type { Bundles } from './bundles.js';
-import type { Edits } from './cdi/specs.js';
-import { infoOf, type Provision } from './image-isolator.js';
+import type { CdiEdits } from './cdi/specs.js';
+import { containerInfoOf, type Provision } from './image-isolator.js';
 import type { KeptLayers } from './kept-layers.js';
 import type { CniAttachment } from '../network/containers/cni.js';
 import { addExtraHosts, nameMounts, ownHostname, writeNameFiles } from '../network/containers/name-files.js';
-import { argsOf, environmentOf, hostVariables, replacedVariables, workingDirOf } from './process.js';
-import { bindsOf, giveFetchedFiles, hasFixedSources, parentsFirst } from './runtime/binds.js';
+import {
+  containerArgs,
+  containerEnvironment,
+  hostVariables,
+  replacedVariables,
+  workingDirOf,
+} from './process.js';
+import { prepareBindMounts, chownFetchedFiles, hasFixedSources, parentsFirst } from './runtime/binds.js';
 import {
   keepInMemory,
   makeLayers,
@@ -41,8 +47,8 @@ import {
   idleArgs,
   isRestricted,
   shmMbOf,
-  stopOf,
-  tmpfsData,
+  stopSignalRule,
+  tmpfsMountOptions,
 } from './runtime/options.js';
 import { checkProgram } from './runtime/program.js';
 import { prepareStart } from './runtime/start.js';
@@ -59,7 +65,7 @@ export interface RuntimeOptions {
   readonly podAttachmentOf: (container: Container) => CniAttachment | undefined;
   readonly podExecutorOf: (container: Container) => Container | undefined;
   readonly devicesOf: (container: Container) => readonly string[];
-  readonly cdiEditsOf: (container: Container) => Edits;
+  readonly cdiEditsOf: (container: Container) => CdiEdits;
   /** Returns the container's in-memory directory, which exists only if the container has secrets. */
   readonly memoryOf: (container: Container) => string | undefined;
 }
@@ -87,8 +93,14 @@ export class RuntimeIsolator implements Isolator {
     const owner = { uid: given.uid ?? 0, gid: given.gid ?? 0 };
     const cdi = withNamedDevices(this.options.cdiEditsOf(container), launch.devices, settings.devices);
     makeRoot(given.sandbox);
-    const binds = bindsOf(provision.spec, given, owner, settings, container.launch.by_admin === true);
-    await giveFetchedFiles(binds, given.sandbox, owner, given.workingDir);
+    const binds = prepareBindMounts(
+      provision.spec,
+      given,
+      owner,
+      settings,
+      container.launch.by_admin === true,
+    );
+    await chownFetchedFiles(binds, given.sandbox, owner, given.workingDir);
     const filesId = launch.restart?.files_id;
     const keptLayer = filesId && this.options.keptLayers.pathOf(filesId, provision.image.digest ?? '');
     const record = {
@@ -109,7 +121,7 @@ export class RuntimeIsolator implements Isolator {
     makeLayers(bundle, provision.image.lower, record.dockerFiles);
     const process = { ...record.process, terminal: record.input === 'terminal' };
     this.writeConfig(container, order, { spec: provision.spec, process, binds, hooks, cdi });
-    const stop = stopOf(
+    const stop = stopSignalRule(
       container,
       provision.spec,
       provision.image.config.stopSignal,
@@ -119,7 +131,7 @@ export class RuntimeIsolator implements Isolator {
   }
 
   async restart(container: Container, order: SpawnOrder): Promise<SpawnOrder> {
-    if (!hasImage(infoOf(container))) return order;
+    if (!hasImage(containerInfoOf(container))) return order;
     const bundle = this.options.bundles.pathOf(container);
     await resetBundle(bundle, container.launch.restart?.keep_files === true);
     return { ...order, ...prepareStart(bundle, must(readRecord(bundle), 'the bundle has its record')) };
@@ -130,21 +142,23 @@ export class RuntimeIsolator implements Isolator {
    * time. The runtime writes the pid file once the program has started.
    */
   isSettingUp(container: Container): boolean {
-    if (container.launch.service === undefined || !hasImage(infoOf(container))) return false;
+    if (container.launch.service === undefined || !hasImage(containerInfoOf(container))) return false;
     return !fs.existsSync(path.join(this.options.bundles.pathOf(container), 'pid'));
   }
 
   programPid(container: Container): number | undefined {
-    return hasImage(infoOf(container)) ? readPid(this.options.bundles.pathOf(container), 'pid') : undefined;
+    return hasImage(containerInfoOf(container))
+      ? readPid(this.options.bundles.pathOf(container), 'pid')
+      : undefined;
   }
 
   enter(container: Container, order: SpawnOrder): SpawnOrder {
-    if (!hasImage(infoOf(container))) return order;
+    if (!hasImage(containerInfoOf(container))) return order;
     const bundle = this.options.bundles.pathOf(container);
     const record = readRecord(bundle);
     if (record === undefined)
       throw new TepuiError('UNKNOWN_TASK', `container ${container.id} is not running`);
-    const env = environmentOf(record.imageEnv, order.env, record.hostVariables);
+    const env = containerEnvironment(record.imageEnv, order.env, record.hostVariables);
     const process = {
       ...record.process,
       args: [...(record.entrypoint ?? []), order.file, ...order.argv.slice(1)],
@@ -155,15 +169,17 @@ export class RuntimeIsolator implements Isolator {
   }
 
   reviewCommand(container: Container, pid: number): void {
-    if (hasImage(infoOf(container))) releaseExec(this.options.bundles.pathOf(container), pid);
+    if (hasImage(containerInfoOf(container))) releaseExec(this.options.bundles.pathOf(container), pid);
   }
 
   signalCommand(container: Container, pid: number, signal: number): boolean {
-    return hasImage(infoOf(container)) && signalExec(this.options.bundles.pathOf(container), pid, signal);
+    return (
+      hasImage(containerInfoOf(container)) && signalExec(this.options.bundles.pathOf(container), pid, signal)
+    );
   }
 
   finishCommand(container: Container, pid: number): void {
-    if (hasImage(infoOf(container))) finishExec(this.options.bundles.pathOf(container), pid);
+    if (hasImage(containerInfoOf(container))) finishExec(this.options.bundles.pathOf(container), pid);
   }
 
   replacedVariables(container: Container): readonly string[] | undefined {
@@ -176,15 +192,15 @@ export class RuntimeIsolator implements Isolator {
     order: SpawnOrder,
     { spec, command, image: { config, digest, rootfs } }: Provision,
     binds: readonly BindMount[],
-    cdi: Edits,
+    cdi: CdiEdits,
   ): BundleRecord {
     const ofHost = hostVariables(order.env, command);
     const imageEnv = [`HOSTNAME=${containerHostname(container, order, spec)}`, ...config.env, ...cdi.env];
     const isIdle = container.launch.idle === true;
     const { tty, stdin_open: isInputOpen } = container.launch;
     const program = {
-      args: isIdle ? idleArgs() : argsOf(spec.type, command, config),
-      env: environmentOf(tty ? ['TERM=xterm', ...imageEnv] : imageEnv, order.env, ofHost),
+      args: isIdle ? idleArgs() : containerArgs(spec.type, command, config),
+      env: containerEnvironment(tty ? ['TERM=xterm', ...imageEnv] : imageEnv, order.env, ofHost),
       cwd: workingDirOf(spec.type, order.workingDir ?? config.workingDir),
     };
     const mountPoints = [
@@ -198,7 +214,7 @@ export class RuntimeIsolator implements Isolator {
       ...runtimeCall(runtime, this.options.bundles.pathOf(container), order),
       sources: binds.map(({ source }) => source),
       hasFixedSources: hasFixedSources(binds, order),
-      tmpfs: spec.tmpfs.map((one) => tmpfsData(one, limitOf(container, 'mem'))),
+      tmpfs: spec.tmpfs.map((one) => tmpfsMountOptions(one, limitOf(container, 'mem'))),
       digest,
       ...(spec.type === 'DOCKER' && { dockerFiles: planDockerFiles(rootfs) }),
       input: tty ? 'terminal' : isInputOpen ? 'pipe' : undefined,

@@ -13,7 +13,7 @@ const MOST_FILE_BYTES = 1 << 20;
 /** Looks up an image's `USER`, which is `name`, `uid`, or either with `:group` or `:gid`, in the image's own files. */
 export function imageUser(rootfs: string, written: string, extra: readonly string[] = []): ImageUser {
   const user = ownIds(rootfs, written);
-  const all = extra.length === 0 ? [] : rowsOf(rootfs, '/etc/group');
+  const all = extra.length === 0 ? [] : readAccountFile(rootfs, '/etc/group');
   return { ...user, groups: [...new Set([...user.groups, ...extra.map((group) => groupId(all, group))])] };
 }
 
@@ -23,9 +23,9 @@ function groupId(rows: readonly string[][], group: string): number {
 
 function ownIds(rootfs: string, written: string): ImageUser {
   const [user = '', group] = written.split(':');
-  const account = rowsOf(rootfs, '/etc/passwd').find(([name, , id]) => user === name || user === id);
+  const account = readAccountFile(rootfs, '/etc/passwd').find(([name, , id]) => user === name || user === id);
   const uid = idOf(account?.[2] ?? user, `user ${JSON.stringify(user)}`);
-  const all = rowsOf(rootfs, '/etc/group');
+  const all = readAccountFile(rootfs, '/etc/group');
   if (group !== undefined) {
     const gid = groupId(all, group);
     return { uid, gid, groups: [gid] };
@@ -47,8 +47,8 @@ function idOf(text: string, what: string): number {
   return Number(text);
 }
 
-export function rowsOf(rootfs: string, name: string): string[][] {
-  const file = resolveIn(rootfs, name);
+export function readAccountFile(rootfs: string, name: string): string[][] {
+  const file = resolveInImage(rootfs, name);
   const stats = fs.lstatSync(file, { throwIfNoEntry: false });
   if (stats?.isFile() !== true || stats.size > MOST_FILE_BYTES) return [];
   return fs
@@ -59,7 +59,7 @@ export function rowsOf(rootfs: string, name: string): string[][] {
 }
 
 /** Resolves a path in the image, following symlinks as the container would, so that none leads to a file of the host. */
-export function resolveIn(rootfs: string, name: string): string {
+export function resolveInImage(rootfs: string, name: string): string {
   const parts = name.split('/');
   let inside = '/';
   for (let links = 0; parts.length > 0;) {

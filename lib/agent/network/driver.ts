@@ -9,7 +9,14 @@ import type { NetworkLink, NetworkNamespace, KernelRoute, RouterNamespace } from
 import { TUNNEL, type NetworkLayout } from './layout.js';
 import { HOST_LISTINGS, Listings, type ListingTool } from './listings.js';
 import { removeReturnPath } from './return-path.js';
-import { ROUTER_TABLE, hostRules, iptablesRules, routerRules, tasksTable, withoutTable } from './rules.js';
+import {
+  ROUTER_TABLE,
+  hostRules,
+  iptablesRules,
+  routerRules,
+  tasksTable,
+  deleteTableScript,
+} from './rules.js';
 
 type Place = 'host' | 'router';
 
@@ -123,7 +130,12 @@ export class NetworkDriver {
       await this.batch('router', 'ip', [`link delete ${TUNNEL}`]);
     await this.batch('host', 'ip', hostRemovals(this.name, await this.read('host')));
     await this.setIptables([]);
-    await this.run('host', 'nft', ['-f', '-'], withoutTable(this.name) + withoutTable(tasksTable(this.name)));
+    await this.run(
+      'host',
+      'nft',
+      ['-f', '-'],
+      deleteTableScript(this.name) + deleteTableScript(tasksTable(this.name)),
+    );
     this.tables.clear();
     this.release();
     unmountNamespace(this.routerFile);

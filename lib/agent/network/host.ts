@@ -34,7 +34,7 @@ export interface RouterNamespace extends NetworkNamespace {
   readonly forwarding: readonly { readonly mac: string; readonly dst?: string }[];
 }
 
-export function linkWith({ links }: NetworkNamespace, address: string): NetworkLink | undefined {
+export function findLinkWithAddress({ links }: NetworkNamespace, address: string): NetworkLink | undefined {
   return links.find(
     (link) => link.ifname !== WIREGUARD_DEVICE && link.addr_info.some(({ local }) => local === address),
   );

@@ -2,7 +2,7 @@
 import { createHash } from 'node:crypto';
 import { numberToIpv4, parseSubnet, subnetHas } from '../../base/primitives/index.js';
 import type { api } from '../../protocol/wire/index.js';
-import { linkWith, type NetworkLink, type NetworkNamespace, type KernelRoute } from './host.js';
+import { findLinkWithAddress, type NetworkLink, type NetworkNamespace, type KernelRoute } from './host.js';
 
 /** The router's devices. */
 export const UPLINK = 'uplink';
@@ -83,7 +83,7 @@ export function isLoopback(address: string): boolean {
   return address.startsWith('127.');
 }
 
-export function memberOf({ agent_id: agentId, address, subnet }: api.NetworkMember): NetworkAgent {
+export function toNetworkAgent({ agent_id: agentId, address, subnet }: api.NetworkMember): NetworkAgent {
   const { first } = parseSubnet(subnet);
   const bytes = numberToIpv4(first).split('.');
   return {
@@ -103,17 +103,18 @@ export function layoutOf(
   { name, clusterId, settings, ...site }: NetworkLayoutInput,
   host: NetworkNamespace,
 ): NetworkLayout {
-  const own = memberOf(site.own);
+  const own = toNetworkAgent(site.own);
   const peers = site.members
     .filter(({ agent_id }) => agent_id !== own.agentId)
     .filter(({ address }) => isLoopback(address) === isLoopback(own.address))
-    .map(memberOf);
+    .map(toNetworkAgent);
   // Peers on this host are routed through the host: the kernel's shortcut between two local VXLAN devices loses packets
   // that change namespaces.
-  const remote = peers.filter(({ address }) => linkWith(host, address) === undefined);
+  const remote = peers.filter(({ address }) => findLinkWithAddress(host, address) === undefined);
   const siblings = peers.filter((peer) => !remote.includes(peer));
   const outwards = (dst: string): KernelRoute => ({ dst, gateway: own.hostAddress, dev: UPLINK });
-  const plainMtu = carriedBy(linkWith(host, own.address)!) - (settings.mode === 'vxlan' ? VXLAN_BYTES : 0);
+  const plainMtu =
+    carriedBy(findLinkWithAddress(host, own.address)!) - (settings.mode === 'vxlan' ? VXLAN_BYTES : 0);
   const uplinkMtu = site.mtu ?? plainMtu;
   const overhead = site.isEncrypted === true ? WIREGUARD_BYTES : 0;
   const metric = routeMetric(name);

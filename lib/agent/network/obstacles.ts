@@ -3,7 +3,7 @@ import { isIPv4 } from 'node:net';
 import { parseSubnet, subnetsOverlap } from '../../base/primitives/index.js';
 import { findTool } from '../../base/tools/index.js';
 import type { api } from '../../protocol/wire/index.js';
-import { linkWith, type NetworkNamespace } from './host.js';
+import { findLinkWithAddress, type NetworkNamespace } from './host.js';
 import { DEVICE_PREFIX, isLoopback, routeMetric } from './layout.js';
 
 const PACKAGES = { ip: 'iproute2', bridge: 'iproute2', nft: 'nftables', nsenter: 'util-linux' };
@@ -34,7 +34,7 @@ export function addressObstacle(
   host: NetworkNamespace,
 ): string | undefined {
   const remedy = "set `network.address` in the agent's configuration";
-  if (!isIPv4(address) || linkWith(host, address) === undefined)
+  if (!isIPv4(address) || findLinkWithAddress(host, address) === undefined)
     return `${address} is not an IPv4 address of its host; ${remedy}`;
   if (isLoopback(address) && members.some((one) => one.agent_id !== own && !isLoopback(one.address)))
     return `other hosts cannot reach ${address}; ${remedy}`;

@@ -2,7 +2,7 @@
 import fs from 'node:fs';
 import { returnPathFile, runTool } from '../../base/tools/index.js';
 import { NETLINK, subscribe, watchMessages } from '../common/platform/netlink.js';
-import { withoutTable } from './rules.js';
+import { deleteTableScript } from './rules.js';
 
 export const REPLY_MARK = '0x800';
 
@@ -15,7 +15,7 @@ export function replyTable(device: string): string {
 }
 
 export function replyRules(device: string): string {
-  return `${withoutTable(replyTable(device))}table ip ${replyTable(device)} {
+  return `${deleteTableScript(replyTable(device))}table ip ${replyTable(device)} {
   chain prerouting {
     type filter hook prerouting priority filter;
     iifname "${device}" socket transparent 1 socket wildcard 0 meta mark set meta mark | ${REPLY_MARK}

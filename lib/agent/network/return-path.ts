@@ -5,7 +5,7 @@ import { returnPathFile, type ReturnPath } from '../../base/tools/index.js';
 import { removeTree } from '../common/confined/index.js';
 import { routeMetric, type NetworkLayout } from './layout.js';
 import { REPLY_MARK, replyRules, replyTable } from './reply-table.js';
-import { withoutTable } from './rules.js';
+import { deleteTableScript } from './rules.js';
 
 /** The part of `NetworkDriver` that is needed here. */
 interface HostCommands {
@@ -60,5 +60,5 @@ export async function removeReturnPath(driver: HostCommands): Promise<void> {
   await removeTree(returnPathFile(name));
   if (await hasPolicyRule(driver).catch(() => false))
     await driver.batch('host', 'ip', [`rule del ${policyRule(name)}`]);
-  await driver.run('host', 'nft', ['-f', '-'], withoutTable(replyTable(name)));
+  await driver.run('host', 'nft', ['-f', '-'], deleteTableScript(replyTable(name)));
 }

@@ -10,7 +10,7 @@ export function tasksTable(name: string): string {
 }
 
 /** An nftables script that removes the table if it exists. */
-export function withoutTable(name: string): string {
+export function deleteTableScript(name: string): string {
   return `add table ip ${name}\ndelete table ip ${name}\n`;
 }
 
@@ -18,7 +18,7 @@ export function hostRules({ name, settings, own, peers }: NetworkLayout): string
   const { range, port, mode } = settings;
   const agents = [...new Set([own, ...peers].map(({ address }) => address))].sort();
   const ofTunnel = (rule: string): string => (mode === 'vxlan' ? rule : '');
-  return `${withoutTable(name)}table ip ${name} {
+  return `${deleteTableScript(name)}table ip ${name} {
   set agents { type ipv4_addr; elements = { ${agents.join(', ')} }; }
   chain input {
     type filter hook input priority filter - 1;
@@ -52,7 +52,7 @@ export function hostRules({ name, settings, own, peers }: NetworkLayout): string
 }
 
 export function routerRules({ own }: NetworkLayout): string {
-  return `${withoutTable(ROUTER_TABLE)}table ip ${ROUTER_TABLE} {
+  return `${deleteTableScript(ROUTER_TABLE)}table ip ${ROUTER_TABLE} {
   chain sources {
     type filter hook prerouting priority raw;
     iifname != "lo" fib saddr . iif oif missing drop

@@ -24,7 +24,7 @@ export interface Router {
 }
 
 /** A command task or a pod's executor, with its address. */
-export interface Attached {
+export interface AttachedContainer {
   readonly container: Container;
   readonly address: string;
 }
@@ -35,7 +35,7 @@ export interface Attached {
  */
 export interface NetworkUser {
   /** Called at the agent's start, and whenever the router is new. The agent has not joined until this succeeds. */
-  up(router: Router, attached: readonly Attached[]): Promise<void>;
+  up(router: Router, attached: readonly AttachedContainer[]): Promise<void>;
   /** Called before the router is removed or replaced, and when the agent process ends. */
   down(): void | Promise<void>;
   /** Called after `down` if the agent no longer needs a router, even if `up` was never called in this process. */

@@ -10,14 +10,14 @@ import { serviceAccounts } from '../images/accounts.js';
 import { Bundles } from '../images/bundles.js';
 import { gpuEdits } from '../images/cdi/gpus.js';
 import { HostPathDisks } from '../images/host-path-disks.js';
-import { ImageIsolator, infoOf } from '../images/image-isolator.js';
+import { ImageIsolator, containerInfoOf } from '../images/image-isolator.js';
 import { NetworkIsolator } from '../images/network-isolator.js';
 import { NameRemounter } from '../network/containers/name-remounter.js';
 import { bridgeObstacle } from '../network/containers/networks.js';
 import { RuntimeIsolator } from '../images/runtime-isolator.js';
 import { CONTAINER_SETTINGS } from '../common/container-settings.js';
 import { imageObstacle } from '../images/tools.js';
-import { resolveIn } from '../images/user.js';
+import { resolveInImage } from '../images/user.js';
 import type { WiringContext } from './context.js';
 import type { AgentVolumeParts } from './data.js';
 import type { ImageCache } from './images.js';
@@ -105,10 +105,10 @@ export function imageIsolators(
     },
     directoryOf: (container, inside) => {
       const rootfs = image.provisionOf(container)?.image.rootfs;
-      const found = rootfs && resolveIn(rootfs, path.resolve(SANDBOX, inside));
+      const found = rootfs && resolveInImage(rootfs, path.resolve(SANDBOX, inside));
       return found && fs.existsSync(found) && fs.lstatSync(found).isDirectory() ? found : undefined;
     },
     layersOf: (container) =>
-      hasImage(infoOf(container)) ? [path.join(bundles.pathOf(container), 'upper')] : [],
+      hasImage(containerInfoOf(container)) ? [path.join(bundles.pathOf(container), 'upper')] : [],
   };
 }

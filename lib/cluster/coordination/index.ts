@@ -1,6 +1,6 @@
 export {
   digestIdentities,
-  sameText,
+  constantTimeEquals,
   SUPER_IDENTITY,
   DigestMd5Exchange,
   addressIdentity,
@@ -28,7 +28,7 @@ export {
 } from './locks/index.js';
 export {
   CoordinationService,
-  answerOf,
+  toCoordinationResult,
   type CoordinationResult,
   type OpenedSession,
   type RefusedRequest,

@@ -54,7 +54,7 @@ export class CoordinationService {
     const agreed = Math.min(sessionTimeoutMaxMs, Math.max(sessionTimeoutMinMs, asked));
     const command = encodeCommand({ kind: 'session-open', session, timeoutMs: agreed });
     this.replica.propose(command, (outcome) => {
-      done(answerOf(outcome, (index) => ({ session, timeoutMs: agreed, index })));
+      done(toCoordinationResult(outcome, (index) => ({ session, timeoutMs: agreed, index })));
     });
   }
 
@@ -65,7 +65,7 @@ export class CoordinationService {
     const fault = sessionIdFault(session);
     if (fault !== null) return done(refusedBy(fault));
     const command = encodeCommand({ kind: 'session-close', session });
-    this.replica.propose(command, (outcome) => done(answerOf(outcome, (index) => ({ index }))));
+    this.replica.propose(command, (outcome) => done(toCoordinationResult(outcome, (index) => ({ index }))));
   }
 }
 
@@ -77,7 +77,7 @@ export function refusedBy({ code, message }: Refusal): RefusedRequest {
  * Converts a proposal's outcome to the client's answer. An error from the state machine is as definite as a success,
  * unless the error catalogue marks its code as unknown.
  */
-export function answerOf<T>(
+export function toCoordinationResult<T>(
   outcome: ProposalOutcome,
   value: (index: number, term: number) => T,
 ): CoordinationResult<T> {

@@ -5,7 +5,7 @@ import { Agent } from 'node:https';
 import { setTimeout as delay } from 'node:timers/promises';
 import { parentPort, workerData } from 'node:worker_threads';
 import acme from 'acme-client';
-import type { AcmeOrder, AcmeRegistration, Results } from './client.js';
+import type { AcmeOrder, AcmeRegistration, AcmeResults } from './client.js';
 import { parseRetryAfter, readProblem, type AcmeProblem } from './problems.js';
 
 const POLL_MS = { least: 1000, most: 60_000 } as const;
@@ -33,7 +33,7 @@ function configureHttp(ca: string): void {
   });
 }
 
-async function register({ settings, key: stored }: AcmeRegistration): Promise<Results['register']> {
+async function register({ settings, key: stored }: AcmeRegistration): Promise<AcmeResults['register']> {
   const key = stored ?? (await acme.crypto.createPrivateEcdsaKey()).toString();
   const client = new acme.Client({ directoryUrl: settings.directory, accountKey: key });
   await client.createAccount({ termsOfServiceAgreed: true, contact: [`mailto:${settings.email}`] });
@@ -49,7 +49,7 @@ async function order({
   accountUrl,
   host,
   challengeType,
-}: AcmeOrder): Promise<Results['order']> {
+}: AcmeOrder): Promise<AcmeResults['order']> {
   const client = new acme.Client({ directoryUrl: settings.directory, accountKey, accountUrl });
   const created = await client.createOrder({ identifiers: [{ type: 'dns', value: host }] });
   isUnplaced = false;

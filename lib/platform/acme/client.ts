@@ -23,7 +23,7 @@ export interface AcmeOrder {
   readonly challengeType: 'http-01' | 'dns-01';
 }
 
-export interface Results {
+export interface AcmeResults {
   readonly register: { readonly key: string; readonly url: string; readonly thumbprint: string };
   readonly order: { readonly pem: string; readonly expiresMs: number };
 }
@@ -37,7 +37,7 @@ export type AcmeReply<Result> = Result | { readonly problem: AcmeProblem };
 export async function askCa<Request extends AcmeRegistration | AcmeOrder>(
   request: Request,
   publish?: (value: string) => Promise<void>,
-): Promise<AcmeReply<Results[Request['kind']]>> {
+): Promise<AcmeReply<AcmeResults[Request['kind']]>> {
   const deadlineMs = DEADLINE_MS[request.kind];
   let signal = AbortSignal.timeout(deadlineMs);
   const worker = new Worker(new URL('./client-main.js', import.meta.url), {
@@ -47,7 +47,7 @@ export async function askCa<Request extends AcmeRegistration | AcmeOrder>(
   try {
     for (;;) {
       const [reply] = (await once(worker, 'message', { signal })) as [
-        AcmeReply<Results[Request['kind']]> | string,
+        AcmeReply<AcmeResults[Request['kind']]> | string,
       ];
       if (typeof reply !== 'string') return reply;
       const detail = await publish!(reply).then(

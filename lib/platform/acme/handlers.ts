@@ -22,7 +22,7 @@ import { addDnsZone, listDnsZones, removeDnsZone } from './dns/zone-handlers.js'
 import { explainProblem } from './problems.js';
 import { Schedule } from './schedule.js';
 import { mergeSettings } from './settings.js';
-import { hostStatuses, readRoutedHosts, readSituation, type AcmeParts } from './status.js';
+import { hostStatuses, readRoutedHosts, readAcmeContext, type AcmeParts } from './status.js';
 
 const WRITES_PER_COMMIT = 200;
 /** The number of certificates a week for one name at which manual renewals are refused. Let's Encrypt allows five. */
@@ -67,7 +67,7 @@ async function configure(
 ): Promise<api.AcmeAccount> {
   const { replica, secrets, clock } = parts;
   await currentState(replica);
-  const situation = await readSituation(parts);
+  const situation = await readAcmeContext(parts);
   const settings = mergeSettings(situation, request);
   if (situation.isRehearsal)
     throw new TepuiError(
@@ -106,7 +106,7 @@ async function renew(parts: AcmeParts, access: Access, host: string): Promise<ap
         `no route with lb.acme has the host ${JSON.stringify(host.slice(0, 253))}; \`tepui acme status\` lists the hosts`,
       );
     access.check('service.write', { role: service.role, name: service.name });
-    const situation = await readSituation(parts);
+    const situation = await readAcmeContext(parts);
     const { orderMs, reason } = new Schedule(situation).plan(routed);
     const record = readHost(stateMachine, host);
     if (orderMs === Infinity || record === undefined) throw new TepuiError('ACME_FAILED', reason);

@@ -22,11 +22,11 @@ import {
 import { mapInSlices } from '../../base/offload/index.js';
 import { updateRecords } from '../../consensus/replica/index.js';
 import type { StateMachine, RecordWrite, StateEvent } from '../../consensus/state/index.js';
-import { askCa, type AcmeReply, type Results } from './client.js';
+import { askCa, type AcmeReply, type AcmeResults } from './client.js';
 import { TxtPublisher, removalTime } from './dns/publisher.js';
 import { explainProblem } from './problems.js';
 import { Schedule, nextOrder, type PlannedCertificate, type AcmeContext } from './schedule.js';
-import { readRoutedHosts, readSituation, type AcmeParts, type RoutedHost } from './status.js';
+import { readRoutedHosts, readAcmeContext, type AcmeParts, type RoutedHost } from './status.js';
 
 const TICK_MS = 500;
 const LONGEST_PAUSE_MS = 60_000;
@@ -99,7 +99,7 @@ export class Issuer {
    */
   private async step(term: number): Promise<number> {
     const hosts = await readRoutedHosts(this.parts);
-    const situation = await readSituation(this.parts);
+    const situation = await readAcmeContext(this.parts);
     const { records, nowMs } = situation;
     const schedule = new Schedule(situation);
     const plans = await mapInSlices([...hosts.values()], (host) => schedule.plan(host));
@@ -250,7 +250,7 @@ export class Issuer {
     { directory }: Account,
     host: string,
     atMs: number,
-    reply: AcmeReply<Results['order']>,
+    reply: AcmeReply<AcmeResults['order']>,
     usesDns: boolean,
   ): Promise<void> {
     const { replica, secrets, clock, logger } = this.parts;

@@ -44,7 +44,7 @@ export async function readRoutedHosts({ directory }: AcmeParts): Promise<Map<str
   return hosts;
 }
 
-export async function readSituation({ replica: { stateMachine }, clock }: AcmeParts): Promise<AcmeContext> {
+export async function readAcmeContext({ replica: { stateMachine }, clock }: AcmeParts): Promise<AcmeContext> {
   const records = new Map<string, HostRecord>();
   await eachInSlices(recordedHosts(stateMachine), (host) => {
     const record = readHost(stateMachine, host);
@@ -69,7 +69,7 @@ export async function hostStatuses(
   only: ReadonlySet<string> = new Set(),
 ): Promise<api.AcmeHost[]> {
   const hosts = await readRoutedHosts(parts);
-  const situation = await readSituation(parts);
+  const situation = await readAcmeContext(parts);
   const schedule = new Schedule(situation);
   const cleanupFailures = new Map(
     readTxtRecords(parts.replica.stateMachine).flatMap(({ host, failure }) =>

@@ -15,7 +15,7 @@ interface AgentWork {
 }
 
 /** Returns the agent that is to make a backup. Throws BACKUP_FAILED if it was removed or is unreachable. */
-export function workingAgent({ replica }: VolumeParts, agentId: string): AgentView {
+export function requireReachableAgent({ replica }: VolumeParts, agentId: string): AgentView {
   const agent = replica.stateMachine.agents.get(agentId as AgentId);
   if (agent === null || agent.status.kind === 'removed')
     throw new TepuiError(
@@ -54,7 +54,7 @@ export async function awaitAgentWork(parts: VolumeParts, work: AgentWork): Promi
   let advanced = { atMs: heardMs, bytes: 0 };
   for (;;) {
     signal.throwIfAborted();
-    const agent = workingAgent(parts, work.agentId);
+    const agent = requireReachableAgent(parts, work.agentId);
     const failed = (why: string): TepuiError =>
       new TepuiError('BACKUP_FAILED', `agent ${agentName(agent)}: ${why}`);
     const answer = await callVolumes(parts, agent, { verb, backup: call }).catch(asTepuiError);

@@ -4,7 +4,7 @@ import { TepuiError } from '../../base/primitives/index.js';
 import { currentState } from '../../consensus/replica/index.js';
 import type { api } from '../../protocol/wire/index.js';
 import { cancelAgentWork } from './agent-work.js';
-import { cancelled, updateHistories } from './history.js';
+import { withRunCancelled, updateHistories } from './history.js';
 import type { BackupParts } from './parts.js';
 import { findSubjects } from './status.js';
 import { activeSettings, dueMs, listSubjects, type BackupItem } from '../orchestrator/volumes/index.js';
@@ -35,7 +35,7 @@ export async function cancelBackups(
     (one) => (keys.has(one.key) || agentByRun.has(one.history?.running?.id ?? '')) && isOpen(one),
   );
   const index = await updateHistories(parts.replica, open, (history, subject) =>
-    history && isOpen({ ...subject, history }) ? cancelled(history, nowMs) : history,
+    history && isOpen({ ...subject, history }) ? withRunCancelled(history, nowMs) : history,
   );
   // Tell the agents directly, since a new leader would not know of these runs.
   await Promise.all([...agentByRun].map(([id, agentId]) => cancelAgentWork(parts, agentId, id)));

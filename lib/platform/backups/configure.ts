@@ -21,7 +21,7 @@ import {
   readSettings,
   type BackupSettings,
 } from '../orchestrator/volumes/index.js';
-import { StorageCheck, lineageOf, type CheckParts } from './storage-check.js';
+import { StorageCheck, lineageOf, type StorageCheckParts } from './storage-check.js';
 
 const DEFAULTS = {
   schedule: '0 3 * * *',
@@ -38,10 +38,10 @@ interface Pending {
 
 /** Serves ConfigureBackups. Checking a storage can span several calls, and only the last one changes the settings. */
 export class BackupConfigurer {
-  private readonly parts: CheckParts;
+  private readonly parts: StorageCheckParts;
   private pending: Pending | null = null;
 
-  constructor(parts: CheckParts) {
+  constructor(parts: StorageCheckParts) {
     this.parts = parts;
   }
 

@@ -26,9 +26,9 @@ import { requestDrills } from './drills/request.js';
 import { newHistory, updateHistories, withoutResults } from './history.js';
 import type { BackupParts } from './parts.js';
 import { backupStatus, findSubjects } from './status.js';
-import type { CheckParts } from './storage-check.js';
+import type { StorageCheckParts } from './storage-check.js';
 
-export function backupsHandlers(parts: CheckParts): Handlers<BackupsMethods> {
+export function backupsHandlers(parts: StorageCheckParts): Handlers<BackupsMethods> {
   const { replica } = parts;
   const configurer = new BackupConfigurer(parts);
   return {

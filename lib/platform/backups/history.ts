@@ -39,13 +39,13 @@ export function withoutResults(history: BackupHistory | undefined): BackupHistor
  * Returns the record with this run marked as running. If it is marked already, a request that came since waits for the
  * next run.
  */
-export function begun(history: BackupHistory, { id, startedMs }: Running): BackupHistory {
+export function withRunBegun(history: BackupHistory, { id, startedMs }: Running): BackupHistory {
   if (history.running?.id === id) return history;
   const requested = history.requested ?? history.running?.requested;
   return { ...history, requested: undefined, running: { id, startedMs, requested } };
 }
 
-export function ended(
+export function withRunEnded(
   { running, ...history }: BackupHistory,
   { saved, failure, isLocked }: BackupOutcome,
   nowMs: number,
@@ -69,7 +69,7 @@ export function ended(
   };
 }
 
-export function cancelled(history: BackupHistory, nowMs: number): BackupHistory {
+export function withRunCancelled(history: BackupHistory, nowMs: number): BackupHistory {
   const message = `it was cancelled. Wait for its schedule, or run \`tepui backups run ${history.name}\``;
   const count = (history.failure?.count ?? 0) + 1;
   return {

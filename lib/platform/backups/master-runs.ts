@@ -50,7 +50,7 @@ export async function saveState(
  * Deletes the backups that `keep` does not retain, except `bases`. The rules count backups, not their age, and apply to
  * each kind separately, so only a newer backup of the same kind displaces one.
  */
-export async function prune(
+export async function pruneRepository(
   repository: Repository,
   keep: Retention & { readonly hourly?: number },
   bases?: ReadonlySet<string>,
@@ -74,7 +74,7 @@ export async function prune(
  * Checks a repository, reading one part of its data. It reads all data on request, and after a failure, since another
  * part could pass while the damage stays.
  */
-export async function check(
+export async function checkRepository(
   repository: Repository,
   history: BackupHistory,
   nowMs: number,

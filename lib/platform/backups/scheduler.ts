@@ -22,11 +22,11 @@ import { awaitsRebuild, isRebuilding } from './rebuild/records.js';
 import { cancelAgentWork } from './agent-work.js';
 import { ArchiveDirector } from './archive/director.js';
 import { DrillRunner } from './drills/runner.js';
-import { begun, ended, newHistory, updateHistories, type BackupOutcome } from './history.js';
-import { check, prune, saveState } from './master-runs.js';
+import { withRunBegun, withRunEnded, newHistory, updateHistories, type BackupOutcome } from './history.js';
+import { checkRepository, pruneRepository, saveState } from './master-runs.js';
 import type { BackupParts } from './parts.js';
 import { TURN_MS, chooseBatches, type BackupBatch, type BackupTurns } from './plan.js';
-import { ShutdownPause, canWait } from './shutdown-pause.js';
+import { ShutdownPause, mayBeDelayed } from './shutdown-pause.js';
 import { UnsavedChanges } from './unsaved-changes.js';
 import { hasUnsavedSoftware } from './unsaved-software.js';
 import { backUpVolumes, mountedTogether, type VolumeBackupRun } from './volume-run.js';
@@ -190,14 +190,14 @@ export class BackupScheduler {
    * Running maintenance continues, since it may have taken hours.
    */
   private withoutPaused(due: BackupItem[]): BackupItem[] {
-    const waiting = due.filter(canWait);
+    const waiting = due.filter(mayBeDelayed);
     if (waiting.length === 0) this.pause.noteNothingDue();
     const pauseMs = waiting.length === 0 ? 0 : this.pause.remainingMs(this.parts.view.world().agents());
     if (pauseMs === 0) return due;
     for (const [[{ kind, key }], { cancelled }] of this.running)
       if (kind === 'cluster' && waiting.some((one) => one.key === key)) cancelled.abort();
     this.reviewIn(pauseMs);
-    return due.filter((one) => !canWait(one));
+    return due.filter((one) => !mayBeDelayed(one));
   }
 
   private directArchives(): ArchiveDirector | undefined {
@@ -324,7 +324,12 @@ export class BackupScheduler {
     // Resume a volume's recorded run, since an agent's work outlives the leader that asked for it.
     const resumed = first.kind === 'volume' ? first.history!.running : undefined;
     const { id, startedMs } = resumed ?? { id: randomHex(random, 8), startedMs: clock.wallMs() };
-    await updateHistories(replica, batch, (history) => history && begun(history, { id, startedMs }), term);
+    await updateHistories(
+      replica,
+      batch,
+      (history) => history && withRunBegun(history, { id, startedMs }),
+      term,
+    );
     const attempt = this.running.get(batch)!;
     attempt.id = id;
     const signal = AbortSignal.any([over.signal, attempt.cancelled.signal]);
@@ -350,7 +355,7 @@ export class BackupScheduler {
     if (attempt.cancelled.signal.aborted)
       return cancelAgentWork(this.parts, first.volume?.place?.agentId, id);
     const endedMs = clock.wallMs();
-    await update((history, subject) => ended(history, outcomes[batch.indexOf(subject)]!, endedMs));
+    await update((history, subject) => withRunEnded(history, outcomes[batch.indexOf(subject)]!, endedMs));
     for (const [i, { failure }] of outcomes.entries())
       if (failure !== undefined)
         logger.warn({ name: batch[i]!.name, role: first.role, why: failure }, 'a backup failed');
@@ -400,13 +405,13 @@ export class BackupScheduler {
       );
       // Keep hourly backups too, or a few deployments would displace the backups of the hours before them.
       const rules = followsChanges ? { ...keep, hourly: keep.last } : keep;
-      await prune(repository, rules, await maintenance?.expire(role, archived));
+      await pruneRepository(repository, rules, await maintenance?.expire(role, archived));
     } else {
-      await check(repository, history!, clock.wallMs());
+      await checkRepository(repository, history!, clock.wallMs());
       // Check the archives without a lock, which would keep the agents from archiving.
       await maintenance?.inTurn(
         role,
-        async (one) => (await one.exists()) && check(one, history!, clock.wallMs(), ['--no-lock']),
+        async (one) => (await one.exists()) && checkRepository(one, history!, clock.wallMs(), ['--no-lock']),
       );
     }
     return [{ saved: { bytes: 0 } }];

@@ -13,7 +13,7 @@ const PAUSES = {
 } as const;
 
 /** Returns whether a run may be delayed: the leader itself runs it, and nobody has requested it. */
-export function canWait({ kind, history }: Pick<BackupItem, 'kind' | 'history'>): boolean {
+export function mayBeDelayed({ kind, history }: Pick<BackupItem, 'kind' | 'history'>): boolean {
   return kind !== 'volume' && (history?.requested ?? history?.running?.requested) !== true;
 }
 

@@ -14,7 +14,7 @@ export interface StorageProbe {
   readonly repository: api.RepositoryAccess;
 }
 
-export interface CheckParts extends BackupParts {
+export interface StorageCheckParts extends BackupParts {
   /** Has a master, which may be this one, write to a repository. */
   readonly probeFrom: (member: MemberId, probe: StorageProbe) => Promise<unknown>;
 }
@@ -35,11 +35,11 @@ export function lineageOf(replica: BackupParts['replica']): string {
 export class StorageCheck {
   readonly checked: string[] = [];
   readonly warnings: string[] = [];
-  private readonly parts: CheckParts;
+  private readonly parts: StorageCheckParts;
   private readonly cancelled: AbortController = new AbortController();
   private readonly signal: AbortSignal = this.cancelled.signal;
 
-  constructor(parts: CheckParts) {
+  constructor(parts: StorageCheckParts) {
     this.parts = parts;
   }
 

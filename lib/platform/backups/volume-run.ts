@@ -13,7 +13,7 @@ import {
   volumesOf,
   type WorkloadVolume,
 } from '../orchestrator/volumes/index.js';
-import { awaitAgentWork, workingAgent } from './agent-work.js';
+import { awaitAgentWork, requireReachableAgent } from './agent-work.js';
 import type { BackupOutcome } from './history.js';
 import type { BackupParts } from './parts.js';
 import { dumpCommand } from './dump-command.js';
@@ -49,7 +49,7 @@ export async function backUpVolumes(
   run: VolumeBackupRun,
 ): Promise<BackupOutcome[]> {
   const { role, place } = volumes[0]!;
-  const agent = workingAgent(parts, place!.agentId);
+  const agent = requireReachableAgent(parts, place!.agentId);
   const planned = volumes.map((volume) =>
     plan(parts.view.world(), parts.replica.stateMachine, agent, volume),
   );

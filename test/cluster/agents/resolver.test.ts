@@ -8,7 +8,7 @@ import { connect } from 'node:net';
 import path from 'node:path';
 import packets from 'dns-packet';
 import { AgentCatalogue } from '../../../lib/agent/network/dns/catalogue.js';
-import { Lifetime } from '../../../lib/agent/network/dns/resolver/lifetime.js';
+import { DetachedProcessLifetime } from '../../../lib/agent/network/dns/resolver/lifetime.js';
 import { resolverFile } from '../../../lib/agent/network/dns/resolver/protocol.js';
 import { Resolver } from '../../../lib/agent/network/dns/resolver/resolver.js';
 import { acquireLock, lockOwner } from '../../../lib/agent/common/lock.js';
@@ -160,7 +160,7 @@ describe("an agent's resolver", function () {
   });
 
   it('stays without an agent only while a task supervisor runs, no older agent does, and its directory exists', () => {
-    const lifetime = new Lifetime(directory, platform);
+    const lifetime = new DetachedProcessLifetime(directory, platform);
     const afterAMinute = (hasAgent: boolean) =>
       Array.from({ length: 12 }, () => lifetime.review(hasAgent)).at(-1);
     assert.deepEqual(

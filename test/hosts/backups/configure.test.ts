@@ -4,7 +4,7 @@ import { FULL_ACCESS } from '../../../lib/protocol/auth/index.js';
 import { SecretStore } from '../../../lib/cluster/master/secrets/index.js';
 import type { Caller } from '../../../lib/protocol/net/index.js';
 import { readSettings } from '../../../lib/platform/orchestrator/volumes/backups/records.js';
-import type { CheckParts } from '../../../lib/platform/backups/storage-check.js';
+import type { StorageCheckParts } from '../../../lib/platform/backups/storage-check.js';
 import { OrchestratorView, Repositories } from '../../../lib/platform/orchestrator/index.js';
 import { backupsHandlers } from '../../../lib/platform/backups/handlers.js';
 import { KeyFile, KeyRing } from '../../../lib/cluster/pki/index.js';
@@ -21,7 +21,7 @@ const ADMIN = { access: FULL_ACCESS } as Caller;
 describe('changes of the settings of backups', () => {
   let directory: ReturnType<typeof tempDirectory>;
   let ticks: NodeJS.Timeout;
-  let parts: CheckParts;
+  let parts: StorageCheckParts;
 
   before(async () => {
     debianPackages('restic');

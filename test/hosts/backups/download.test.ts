@@ -4,7 +4,7 @@ import { randomBytes } from 'node:crypto';
 import fs from 'node:fs';
 import path from 'node:path';
 import { RestoreDownload } from '../../../lib/agent/data/restores/download.js';
-import { confinementTo } from '../../../lib/agent/data/restores/untrusted-tree.js';
+import { restoreWrapper } from '../../../lib/agent/data/restores/untrusted-tree.js';
 import { Repository, clusterAccess } from '../../../lib/workloads/restic/index.js';
 import { tempDirectory } from '../../support/temp-directory.js';
 import { installTools } from './support/tools.js';
@@ -56,7 +56,7 @@ describe("an agent's download of a backup", function () {
     const [inside, outside] = [newDirectory(), newDirectory()];
     fs.symlinkSync(outside, path.join(inside, 'link'));
     const [program, ...args] = [
-      ...(await confinementTo(inside)),
+      ...(await restoreWrapper(inside)),
       'touch',
       `${inside}/plain`,
       `${inside}/link/file`,

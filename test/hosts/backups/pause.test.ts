@@ -3,7 +3,7 @@ import { spawn, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import fs from 'node:fs';
 import path from 'node:path';
-import { VolumeCapture, type Captured } from '../../../lib/agent/data/backups/capture.js';
+import { VolumeCapture, type CapturedVolume } from '../../../lib/agent/data/backups/capture.js';
 import { pauseContainers, type BackupPause } from '../../../lib/agent/data/backups/pause/pause.js';
 import { KeptCopies } from '../../../lib/agent/data/backups/staging/kept-copies.js';
 import { freezerOf } from '../../../lib/agent/tasks/isolation/cgroups/freezer.js';
@@ -46,7 +46,7 @@ for (const [, mountPoint] of MOUNTS)
       directory.remove();
     });
 
-    async function capture(beforeFinalPass: (pause: BackupPause) => unknown): Promise<Captured> {
+    async function capture(beforeFinalPass: (pause: BackupPause) => unknown): Promise<CapturedVolume> {
       const whilePaused = async (_: unknown, work: (pause: BackupPause) => Promise<void>): Promise<void> => {
         const pause = await pauseContainers([target]);
         await beforeFinalPass(pause);

@@ -5,7 +5,7 @@ import fs from 'node:fs';
 import { getPriority } from 'node:os';
 import path from 'node:path';
 import { Readable } from 'node:stream';
-import { prune } from '../../../lib/platform/backups/master-runs.js';
+import { pruneRepository } from '../../../lib/platform/backups/master-runs.js';
 import { Repository, clusterAccess, type BackupKind } from '../../../lib/workloads/restic/index.js';
 import type { api } from '../../../lib/protocol/wire/index.js';
 import { tempDirectory } from '../../support/temp-directory.js';
@@ -49,7 +49,7 @@ for (const release of ['0.14', '0.18'])
       await save('db', 'consistent', 'old');
       await save('db', 'consistent', 'good');
       await save('db', 'inconsistent', 'torn');
-      await prune(open(), { last: 1, daily: 0, weekly: 0, monthly: 0 });
+      await pruneRepository(open(), { last: 1, daily: 0, weekly: 0, monthly: 0 });
       assert.deepEqual(
         (await open().list()).map(({ run }) => run),
         ['torn', 'good', 'only'],

@@ -5,7 +5,7 @@ import path from 'node:path';
 import { Readable } from 'node:stream';
 import { TreeReader, admit } from '../../../lib/agent/common/confined/index.js';
 import { VolumeExport } from '../../../lib/agent/data/volumes/export.js';
-import { Import, type VolumeImportOptions } from '../../../lib/agent/data/volumes/import.js';
+import { VolumeImport, type VolumeImportOptions } from '../../../lib/agent/data/volumes/import.js';
 import { packTar } from '../../../lib/agent/data/volumes/tar.js';
 import { Operator } from '../../../lib/client/index.js';
 import { RELAY_CHUNK_BYTES, authService, type api } from '../../../lib/protocol/wire/index.js';
@@ -58,7 +58,12 @@ async function unpack(
   write: Partial<api.VolumeCall>,
   options: Partial<VolumeImportOptions> = {},
 ): Promise<string> {
-  const work = new Import(directory, { exact: false, privileged: true, maxBytes: Infinity, ...options });
+  const work = new VolumeImport(directory, {
+    exact: false,
+    privileged: true,
+    maxBytes: Infinity,
+    ...options,
+  });
   const call = { offset: 0, last: true, digest: '', privileged: true, ...write } as api.VolumeCall;
   return (await work.write(call, new AbortController().signal)).warnings!.join('\n');
 }

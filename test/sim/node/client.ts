@@ -7,7 +7,7 @@ import {
   type Random,
   type SessionId,
 } from '../../../lib/base/primitives/index.js';
-import { answerOf, type CoordinationResult } from '../../../lib/cluster/coordination/index.js';
+import { toCoordinationResult, type CoordinationResult } from '../../../lib/cluster/coordination/index.js';
 import { encodeCommand, type TreeCommand, type ZnodeView } from '../../../lib/consensus/state/index.js';
 import type { Calls, Reply } from './calls.js';
 import type { NodeHistory } from './history.js';
@@ -136,7 +136,7 @@ export class SimClient {
         replica.propose(write, (outcome) => {
           const value = outcome.kind === 'applied' && outcome.result.ok ? outcome.result.value : null;
           done(
-            answerOf(outcome, (index) => ({
+            toCoordinationResult(outcome, (index) => ({
               index,
               version: value?.kind === 'node' ? value.stat.version : 0,
             })),

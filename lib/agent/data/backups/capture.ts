@@ -3,10 +3,10 @@ import type { Clock, Logger } from '../../../base/primitives/index.js';
 import { makeRoot, measureTrees } from '../../common/confined/index.js';
 import type { BackupPause } from './pause/pause.js';
 import type { Writers } from './pause/writers.js';
-import { findInSnapshot, markUnsettled, subvolumeOf, takeSnapshot } from './staging/btrfs.js';
+import { findInSnapshot, touchRecentFiles, subvolumeOf, takeSnapshot } from './staging/btrfs.js';
 import { Copier, type CopyRequest } from './staging/copier.js';
 import type { KeptCopies } from './staging/kept-copies.js';
-import { reserveOf, spaceShortage, type Reserve, type SpaceSettings } from './staging/space.js';
+import { diskReserve, spaceShortage, type Reserve, type SpaceSettings } from './staging/space.js';
 import { removeWorkspace, workspaceOf } from './staging/workspace.js';
 
 /** If the first copy pass takes longer than this, a second pass catches up before the tasks are paused. */
@@ -26,7 +26,7 @@ export interface CaptureParts {
   readonly logger: Logger;
 }
 
-export interface Captured {
+export interface CapturedVolume {
   /** The path of a snapshot or staging copy that no task can change, or null if none could be made. */
   readonly copy: string | null;
   /** Why the copy is not point-in-time, with the remedy in the last sentence. Empty if it is consistent. */
@@ -39,7 +39,7 @@ export class VolumeCapture {
   private readonly signal: AbortSignal;
   private readonly tag: string;
   private readonly copier: Copier;
-  private readonly results: Map<string, Captured> = new Map();
+  private readonly results: Map<string, CapturedVolume> = new Map();
   /** The volumes that have a staging copy, with the duration of the last pass. */
   private readonly passMs: Map<string, number> = new Map();
   /** The volumes on btrfs, by their subvolume. A subvolume's snapshot is in the workspace of its first volume. */
@@ -54,7 +54,7 @@ export class VolumeCapture {
   }
 
   /** Captures the volumes at these directories, and returns a result for each. */
-  async take(directories: readonly string[]): Promise<ReadonlyMap<string, Captured>> {
+  async take(directories: readonly string[]): Promise<ReadonlyMap<string, CapturedVolume>> {
     const startMs = this.parts.clock.wallMs();
     try {
       for (const directory of directories) {
@@ -69,7 +69,7 @@ export class VolumeCapture {
       for (const directory of this.passMs.keys())
         await this.ask({ verb: 'build', directory, target: workspaceOf(directory, this.tag).files });
       for (const directory of [...this.subvolumes.values()].flat())
-        await markUnsettled(this.results.get(directory)!.copy!, startMs);
+        await touchRecentFiles(this.results.get(directory)!.copy!, startMs);
       return this.results;
     } finally {
       await this.copier.close();
@@ -96,7 +96,7 @@ export class VolumeCapture {
 
   private async stage(directory: string): Promise<void> {
     if (process.platform !== 'linux') return this.giveUp(directory, NOT_LINUX);
-    const reserve = reserveOf(directory, this.parts.settings);
+    const reserve = diskReserve(directory, this.parts.settings);
     const { top, pool, files } = workspaceOf(directory, this.tag);
     const shortage = fs.existsSync(files) ? null : await this.makeSpace(directory, reserve);
     if (shortage !== null) return this.giveUp(directory, shortage);

@@ -9,13 +9,13 @@ const MAIN = fileURLToPath(new URL('./confine-main.js', import.meta.url));
  * Returns the wrapper for a command that reads a live volume. An agent without root needs none: it can read no more
  * than its tasks.
  */
-export function confinement(directory: string, mountPoint: string): string[] {
+export function noSymlinksWrapper(directory: string, mountPoint: string): string[] {
   return process.getuid?.() === 0 ? [process.execPath, MAIN, directory, mountPoint] : [];
 }
 
-/** Returns why `confinement` does not work on this host, or null if it works. */
+/** Returns why `noSymlinksWrapper` does not work on this host, or null if it works. */
 export async function confinementObstacle(directory: string): Promise<string | null> {
-  const [program, ...args] = confinement(directory, directory);
+  const [program, ...args] = noSymlinksWrapper(directory, directory);
   try {
     if (program !== undefined) await runTool(program, [...args, 'true'], { cleanEnv: true });
     return null;

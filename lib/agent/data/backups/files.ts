@@ -15,13 +15,13 @@ import { hasEntries } from '../volumes/first-content.js';
 import type { VolumeStore } from '../volumes/store.js';
 import type { VolumeDirectoryUsers } from '../volumes/users.js';
 import { Spool } from './archive/spool.js';
-import { VolumeCapture, type CaptureParts, type Captured } from './capture.js';
-import { confinement, confinementObstacle } from './confine.js';
-import { reserveOf, spaceShortage } from './staging/space.js';
+import { VolumeCapture, type CaptureParts, type CapturedVolume } from './capture.js';
+import { noSymlinksWrapper, confinementObstacle } from './confine.js';
+import { diskReserve, spaceShortage } from './staging/space.js';
 import { removeWorkspace, workspaceOf } from './staging/workspace.js';
 
 const SPACE_LOOK_MS = 250;
-const IDLE: Captured = { copy: null, inconsistency: '' };
+const IDLE: CapturedVolume = { copy: null, inconsistency: '' };
 
 export interface FilesParts extends CaptureParts {
   readonly store: VolumeStore;
@@ -187,7 +187,7 @@ export class FilesBackup {
   private watchSpace(subject: Subject, interruption: AbortController): () => void {
     // For a member of a copy set, watch the host's disk, from which the set's file system grows.
     const disk = findMemberPlaces(subject.directory)?.host ?? subject.directory;
-    const reserve = reserveOf(disk, this.parts.settings);
+    const reserve = diskReserve(disk, this.parts.settings);
     const timer = repeat(this.parts.timers, SPACE_LOOK_MS, () => {
       // Interrupt for one volume at a time: without its copy, there may be space for the others.
       if (interruption.signal.aborted || !fs.existsSync(subject.directory)) return;
@@ -201,7 +201,7 @@ export class FilesBackup {
 
   private async upload(
     { source, directory, position }: Subject,
-    { copy, inconsistency }: Captured,
+    { copy, inconsistency }: CapturedVolume,
     signal: AbortSignal,
   ): Promise<BackupFilesResult> {
     const from = copy ?? directory;
@@ -214,7 +214,8 @@ export class FilesBackup {
     // restic skips a file whose inode and times are those in the last snapshot of the same path. That is sound only if
     // nothing wrote during either backup. A copy has no writer, and the volume's own path is used only while it has none.
     const isIdle = copy === null && inconsistency === '';
-    const wrapper = copy === null ? confinement(directory, isIdle ? directory : path.dirname(directory)) : [];
+    const wrapper =
+      copy === null ? noSymlinksWrapper(directory, isIdle ? directory : path.dirname(directory)) : [];
     const repository = this.run.repository(signal);
     const { id, bytes, unread } = await repository.save({
       name: source.name,

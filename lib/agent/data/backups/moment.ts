@@ -6,7 +6,7 @@ import type { TreeReader } from '../../common/confined/index.js';
 import { findMemberPlaces } from '../copies/store/layout.js';
 import { VolumeCapture } from './capture.js';
 import type { FilesParts } from './files.js';
-import { reserveOf, spaceShortage } from './staging/space.js';
+import { diskReserve, spaceShortage } from './staging/space.js';
 import { newExportTag, removeWorkspace } from './staging/workspace.js';
 
 const SPACE_LOOK_MS = 250;
@@ -53,7 +53,7 @@ function captured(parts: FilesParts, directory: string): VolumeMoment {
   const { settings, timers, logger } = parts;
   const [tag, ended] = [newExportTag(), new AbortController()];
   const disk = findMemberPlaces(directory)?.host ?? directory;
-  const reserve = reserveOf(disk, settings);
+  const reserve = diskReserve(disk, settings);
   const files = new VolumeCapture(parts, ended.signal, tag).take([directory]).then((results) => {
     const { copy, inconsistency } = results.get(directory)!;
     if (inconsistency !== '') throw refusal(withoutRemedy(inconsistency));

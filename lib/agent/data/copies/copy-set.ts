@@ -14,7 +14,7 @@ import { removeTree } from '../../common/confined/index.js';
 import { directoriesIn } from '../../common/names.js';
 import { Chore } from './chore.js';
 import { Members } from './members.js';
-import { createPrimary, demote, promote, stopTasks, unpack } from './roles.js';
+import { createPrimary, demote, promote, stopTasks, unpackLastSnapshot } from './roles.js';
 import { Serial } from './serial.js';
 import { SetShutdown } from './shutdown.js';
 import { MEGABYTE, SetDisk, type SpaceNeed } from './store/disk.js';
@@ -270,7 +270,7 @@ export class LocalCopySet {
         // Restart the expiry timer, since a copy that waits for disk space to unpack must not expire.
         this.plannedAtMs = this.parts.clock.monotonicMs();
         await this.open();
-        await unpack(this.parts, this.members, members, this.receiver.last);
+        await unpackLastSnapshot(this.parts, this.members, members, this.receiver.last);
       }
       return this.delete();
     });

@@ -7,7 +7,7 @@ import { makeRoot } from '../../common/confined/index.js';
 import { directoriesIn } from '../../common/names.js';
 import type { Questions } from '../../common/questions.js';
 import { LocalCopySet } from './copy-set.js';
-import { findObstacle } from './obstacle.js';
+import { findCopiesObstacle } from './obstacle.js';
 import { Serial } from './serial.js';
 import { COPIES } from './store/layout.js';
 import { STATE_FILE, type LocalSetMember } from './store/state.js';
@@ -256,7 +256,7 @@ export class CopySets {
     return (this.report = this.inspections.run(async () => {
       const host = { fault: '', port: 0, key: '' };
       try {
-        host.fault = await findObstacle(dataDir);
+        host.fault = await findCopiesObstacle(dataDir);
         if (host.fault === '' && this.isRunning) {
           makeRoot(this.directory);
           host.key = this.identity.fingerprint();

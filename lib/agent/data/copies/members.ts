@@ -10,7 +10,7 @@ import {
   openToAll,
   removeTree,
 } from '../../common/confined/index.js';
-import { reserveOf } from '../backups/staging/space.js';
+import { diskReserve } from '../backups/staging/space.js';
 import { directoriesIn } from '../../common/names.js';
 import {
   endFreshness,
@@ -18,7 +18,7 @@ import {
   hasEntries,
   isFresh,
   markFresh,
-  stagingOf,
+  newStagingPath,
   untilAborted,
 } from '../volumes/first-content.js';
 import { findGate, withoutGate } from '../volumes/gates.js';
@@ -95,7 +95,7 @@ export class Members {
     if (this.parts.store.open(volume) !== plain || hasEntries(plain)) return;
     const shortage = await this.findShortage(files, plain);
     if (shortage !== null) throw new Error(shortage);
-    const staging = stagingOf(withoutGate(plain));
+    const staging = newStagingPath(withoutGate(plain));
     try {
       makeRoot(staging);
       await this.copyTree(files, path.join(staging, 'data'));
@@ -137,7 +137,7 @@ export class Members {
     const files = path.join(disk.mount, entry.files);
     if (!disk.isMounted) return;
     if (fs.existsSync(files) && hasEntries(files) && (cause === 'failover' || store.trash.keepMs > 0)) {
-      const staging = stagingOf(withoutGate(plain));
+      const staging = newStagingPath(withoutGate(plain));
       try {
         const shortage = await this.findShortage(files, plain);
         if (shortage === null) {
@@ -220,7 +220,7 @@ export class Members {
   /** Returns why the disk of `plain` cannot take a copy of `files`, or null if it can. */
   private async findShortage(files: string, plain: string): Promise<string | null> {
     const root = path.resolve(withoutGate(plain), '../../..');
-    const reserve = reserveOf(root, { ...this.parts.settings, volumes: { trashMinFreeMb: 0 } });
+    const reserve = diskReserve(root, { ...this.parts.settings, volumes: { trashMinFreeMb: 0 } });
     const { bavail, bsize } = fs.statfsSync(root);
     const missingMb = Math.ceil(((await this.measure(files)) + reserve.bytes - bavail * bsize) / MEGABYTE);
     return missingMb > 0 ? `the agent's disk is too full. Free ${missingMb} MB in ${root}` : null;

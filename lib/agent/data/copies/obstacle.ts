@@ -12,7 +12,7 @@ const CAP_SYS_ADMIN = 1n << 21n;
 let lackingIndexMs: number | undefined;
 
 /** Why this agent cannot hold copy sets, with the remedy. Empty if it can. */
-export async function findObstacle(dataDir: string): Promise<string> {
+export async function findCopiesObstacle(dataDir: string): Promise<string> {
   if (process.platform !== 'linux') return 'copies need an agent on Linux';
   if (process.getuid?.() !== 0) return 'it does not run as root. Run the agent as root';
   const [, capabilities = '0'] = /^CapEff:\s*(\w+)/m.exec(fs.readFileSync('/proc/self/status', 'utf8')) ?? [];

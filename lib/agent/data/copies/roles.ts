@@ -81,7 +81,7 @@ function leftFiles({ disk, store }: SetParts, live: string, name: string): Outgo
 }
 
 /** Copies the last snapshot into those of the volumes that are empty. Throws while the disk lacks the space. */
-export async function unpack(
+export async function unpackLastSnapshot(
   { snapshots }: SetParts,
   members: Members,
   volumes: readonly api.CopyMember[],

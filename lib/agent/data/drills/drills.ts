@@ -10,7 +10,7 @@ import { requestOf } from '../../tasks/isolation/demand.js';
 import type { Container, Isolator } from '../../tasks/isolation/types.js';
 import type { AgentDirectory } from '../../common/names.js';
 import { unlessAborted } from '../../common/abort.js';
-import { canEnclose, enclosedOrder, withScratchVolumes } from './order.js';
+import { canIsolateDrill, isolatedDrillOrder, withScratchVolumes } from './order.js';
 import { fillScratch, noteSandbox, readLastOutput, removeScratch } from './scratch.js';
 import { shortageFinder, type ShortageFinder } from './shortage.js';
 
@@ -112,7 +112,7 @@ export class AgentDrills implements Isolator {
     const inImage = hasImage(container.task?.container);
     const mounted = withScratchVolumes(order, call, directories, inImage);
     if (inImage) return mounted;
-    return enclosedOrder(mounted, {
+    return isolatedDrillOrder(mounted, {
       hidden: [...disks, path.join(directory.root, 'volumes'), directory.root],
       // The user records stay visible, so that a team's user can look up its name. It cannot write to them.
       kept: [
@@ -130,7 +130,7 @@ export class AgentDrills implements Isolator {
   private async admit(container: Container, drill: Drill, call: api.DrillCall): Promise<void> {
     const findShortage = shortageFinder(this.directory, this.parts.settings);
     drill.report.obstacle =
-      call.timeout_ms > 0 && !canEnclose()
+      call.timeout_ms > 0 && !canIsolateDrill()
         ? 'it cannot isolate `backup.verify`. Run the agent as root on Linux, with util-linux'
         : ((await findShortage(call.bytes, requestOf(container, 'mem') * 2 ** 20)) ?? '');
     if (drill.report.obstacle !== '') throw new Error(drill.report.obstacle);

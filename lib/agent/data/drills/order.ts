@@ -30,7 +30,7 @@ export function withScratchVolumes(
   return { ...order, env, maxRunMs, mounts: [...(order.mounts ?? []), ...mounts] };
 }
 
-export function canEnclose(): boolean {
+export function canIsolateDrill(): boolean {
   return process.platform === 'linux' && process.getuid?.() === 0 && findTool('unshare') !== undefined;
 }
 
@@ -38,7 +38,7 @@ export function canEnclose(): boolean {
  * Runs a command without an image in its own namespaces. A shell is process 1, which reaps orphans and kills them when
  * it exits.
  */
-export function enclosedOrder(order: SpawnOrder, enclosure: Enclosure): SpawnOrder {
+export function isolatedDrillOrder(order: SpawnOrder, enclosure: Enclosure): SpawnOrder {
   const argv = ['sh', '-c', '"$@"; exit', 'sh', order.file, ...order.argv.slice(1)];
   const helped = withOwnHelper({ ...order, file: '/bin/sh', argv, noNewPrivs: true }, enclosure);
   return { ...helped, file: findTool('unshare')!, argv: ['unshare', ...NAMESPACES, ...helped.argv] };

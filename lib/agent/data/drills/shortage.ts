@@ -1,6 +1,6 @@
 // Finds shortages that stop a drill, well before the agent would evict a task, refuse a launch or empty the trash.
 import { formatSize } from '../../../base/primitives/index.js';
-import { reserveOf, spaceShortage, type SpaceSettings } from '../backups/staging/space.js';
+import { diskReserve, spaceShortage, type SpaceSettings } from '../backups/staging/space.js';
 import { memoryGauges } from '../../tasks/eviction/memory.js';
 
 const MEMORY_MARGIN = 1.5;
@@ -9,7 +9,7 @@ const MEMORY_MARGIN = 1.5;
 export type ShortageFinder = (diskBytes?: number, memoryBytes?: number) => Promise<string | null>;
 
 export function shortageFinder(directory: string, settings: SpaceSettings): ShortageFinder {
-  const reserve = reserveOf(directory, settings);
+  const reserve = diskReserve(directory, settings);
   const minFreeMemMb = settings.eviction?.minFreeMemMb || undefined;
   const gauges = process.platform === 'linux' ? memoryGauges({ enabled: true, minFreeMemMb }, () => []) : [];
   return async (diskBytes = 0, memoryBytes = 0) => {

@@ -7,7 +7,7 @@ import { raiseCpuPriority } from '../../../base/tools/index.js';
 import { raisePriority } from '../backups/pause/priority.js';
 import { COPIES } from '../copies/store/layout.js';
 import { CopyConnection } from '../copies/stream/connection.js';
-import { LOOK_MS, Lifetime } from '../../network/dns/resolver/lifetime.js';
+import { LOOK_MS, DetachedProcessLifetime } from '../../network/dns/resolver/lifetime.js';
 import { lineLogger } from '../../tasks/supervisor/line-logger.js';
 import { lifelineFd, watchLifeline } from '../../common/lifeline.js';
 import { acquireLock, lockOwner } from '../../common/lock.js';
@@ -44,7 +44,7 @@ renew();
 setInterval(renew, RENEW_MS);
 new LeaseEnforcer(files, platform, lineLogger()).watch();
 
-const lifetime = new Lifetime(directory, platform);
+const lifetime = new DetachedProcessLifetime(directory, platform);
 const hasAgent = (): boolean => lockOwner(directory.agentLock, platform) !== undefined;
 setInterval(() => lifetime.review(hasAgent()) === 'exit' && process.exit(0), LOOK_MS);
 process.on('SIGHUP', () => {});

@@ -9,7 +9,7 @@ import { makeRoot, measureTrees, removeTree } from '../../common/confined/index.
 import { copyFailure } from '../volumes/waiting.js';
 import { checkListing } from './listing.js';
 import { stageReplay } from './replay.js';
-import { confinementTo, sanitizeTree, setRoot } from './untrusted-tree.js';
+import { restoreWrapper, sanitizeTree, setRootOwnerAndMode } from './untrusted-tree.js';
 
 /**
  * The limits of downloads. After measuring a download's size, the agent rests for `restFactor` times as long as that
@@ -81,7 +81,7 @@ export class RestoreDownload {
       read: async (listing) => void (this.totalBytes = await checkListing(listing)),
     });
     makeRoot(this.staging);
-    const wrapper = await confinementTo(this.enclosure);
+    const wrapper = await restoreWrapper(this.enclosure);
     const restored = new AbortController();
     const watching = this.watchSize(restored.signal);
     await repository
@@ -93,7 +93,7 @@ export class RestoreDownload {
     const marker = path.join(this.staging, EMPTY_MARKER);
     if (fs.lstatSync(marker, { throwIfNoEntry: false })?.isFile() === true) fs.unlinkSync(marker);
     this.warnings = await sanitizeTree(this.staging, privileged, signal);
-    setRoot(this.staging, files.root);
+    setRootOwnerAndMode(this.staging, files.root);
     await syncFileSystem(this.enclosure, signal);
     this.offset = this.totalBytes;
     this.state = 'staged';

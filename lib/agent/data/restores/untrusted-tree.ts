@@ -12,7 +12,7 @@ const MOUNT = 'mount --bind "$0" "$0" && mount -o remount,bind,nodev,nosuid,nosy
  * Returns a command wrapper under which the kernel follows no symlink and opens no device below `directory`. It is
  * empty for an agent that cannot mount. `nosymfollow` needs Linux 5.10.
  */
-export async function confinementTo(directory: string): Promise<string[]> {
+export async function restoreWrapper(directory: string): Promise<string[]> {
   const args = ['--mount', 'sh', '-c', MOUNT, directory];
   return runTool('unshare', [...args, 'true']).then(
     () => ['unshare', ...args],
@@ -51,7 +51,7 @@ export async function sanitizeTree(
 }
 
 /** Sets the owner and mode of the volume's top directory, which restic does not save. */
-export function setRoot(directory: string, root: api.BackupFilesRoot | undefined): void {
+export function setRootOwnerAndMode(directory: string, root: api.BackupFilesRoot | undefined): void {
   giveRoot(directory, root ?? {});
   // Without root, keep the directory writable by its owner, or the agent could not move it to another parent.
   const needed = process.geteuid?.() === 0 ? 0 : 0o200;

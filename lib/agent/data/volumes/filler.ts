@@ -4,7 +4,7 @@ import type { SpawnOrder } from '../../tasks/supervisor/port.js';
 import type { VolumeLimit } from '../../tasks/isolation/disk.js';
 import type { Container, Isolator } from '../../tasks/isolation/types.js';
 import { isSamePath } from '../../common/names.js';
-import { endFreshness, fill, finishFill, hasEntries, isFresh } from './first-content.js';
+import { endFreshness, fillVolume, finishFill, hasEntries, isFresh } from './first-content.js';
 import { findGate } from './gates.js';
 
 export interface FillerOptions {
@@ -49,7 +49,7 @@ export class VolumeFiller implements Isolator {
       try {
         await this.inTurn(directory, async () => {
           if (isFresh(directory))
-            await fill(directory, source, { maxBytes: limitMb * 2 ** 20, isPrivate, signal });
+            await fillVolume(directory, source, { maxBytes: limitMb * 2 ** 20, isPrivate, signal });
         });
       } catch (cause) {
         const what = `cannot fill the volume ${mount.source} from ${mount.path} of the image`;

@@ -32,7 +32,7 @@ export interface FillOptions {
 }
 
 /** Returns a new path for a temporary directory beside the volume. The next agent process deletes any that is left. */
-export function stagingOf(volume: string): string {
+export function newStagingPath(volume: string): string {
   return `${volume}.import-${randomBytes(4).toString('hex')}`;
 }
 
@@ -53,9 +53,9 @@ export function endFreshness(volume: string): void {
 }
 
 /** Copies `source`, which no task can change, into a fresh volume. Tasks of a pod may be using the volume already. */
-export async function fill(volume: string, source: string, options: FillOptions): Promise<void> {
+export async function fillVolume(volume: string, source: string, options: FillOptions): Promise<void> {
   const { maxBytes, isPrivate, signal } = options;
-  const staging = stagingOf(volume);
+  const staging = newStagingPath(volume);
   makeRoot(staging);
   makeRoot(path.join(staging, TOP));
   try {
@@ -82,7 +82,7 @@ export async function finishFill(volume: string): Promise<void> {
     // As in Docker, the volume stays fresh after an empty directory, so that the next image with files there fills it.
     if (hasEntries(volume)) endFreshness(volume);
   }
-  const rest = stagingOf(volume);
+  const rest = newStagingPath(volume);
   fs.renameSync(volume + COPIED, rest);
   await removeTree(rest);
 }

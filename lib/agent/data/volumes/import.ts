@@ -16,7 +16,7 @@ export interface VolumeImportOptions extends Pick<api.VolumeCall, 'exact' | 'pri
 }
 
 /** One unpacking of a tar file into a staging directory beside its volume. */
-export class Import {
+export class VolumeImport {
   readonly staging: string;
   state: 'receiving' | 'ended' | 'staged' | 'committed' = 'receiving';
   offset = 0;

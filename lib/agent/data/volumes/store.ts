@@ -12,7 +12,7 @@ import { closeToOthers, makeRoot, openToAll, removeTree } from '../../common/con
 import type { AgentMessage } from '../../common/link.js';
 import { agentDirectory, fileName, directoriesIn } from '../../common/names.js';
 import { VolumeDescriptions } from './descriptions.js';
-import { COPIED, endFreshness, finishFill, hasEntries, markFresh, stagingOf } from './first-content.js';
+import { COPIED, endFreshness, finishFill, hasEntries, markFresh, newStagingPath } from './first-content.js';
 import { behindGate, findGate, isGate, withoutGate } from './gates.js';
 import type { SetMemberFiles, SetMembers } from './set-members.js';
 import type { VolumeSettings } from './settings.js';
@@ -149,7 +149,7 @@ export class VolumeStore {
 
   /** Creates a staging directory beside the volume, and the volume itself if it is missing. Returns the staging path. */
   stage(volume: VolumeDirectory): string {
-    const staging = stagingOf(this.open(volume));
+    const staging = newStagingPath(this.open(volume));
     makeRoot(staging);
     if (isSharedVolumeId(volume.id)) openToAll(staging);
     return staging;
@@ -159,7 +159,7 @@ export class VolumeStore {
   stageBeside(volume: VolumeDirectory): string {
     this.checkRoot(volume);
     const directory = this.pathOf(volume);
-    const staging = stagingOf(directory);
+    const staging = newStagingPath(directory);
     for (const one of [path.dirname(withoutGate(directory)), findGate(directory) ?? [], staging].flat())
       makeRoot(one);
     return staging;
@@ -196,7 +196,7 @@ export class VolumeStore {
     try {
       this.keepInTrash(directory, directory + REPLACED, cause);
       if (!fs.existsSync(directory + REPLACED)) return;
-      const rest = stagingOf(directory);
+      const rest = newStagingPath(directory);
       fs.renameSync(directory + REPLACED, rest);
       removeTree(rest).catch(warn);
     } catch (error) {

@@ -4,7 +4,7 @@ import type { VolumeMoment } from '../backups/moment.js';
 import { RestoreDownload, DownloadQueue } from '../restores/download.js';
 import { VolumeExport } from './export.js';
 import type { VolumeGuard } from '../../tasks/volume-guard.js';
-import { Import } from './import.js';
+import { VolumeImport } from './import.js';
 import { VolumeMeter } from './meter.js';
 import type { VolumeStore } from './store.js';
 import { TrashSource } from './trash-source.js';
@@ -17,7 +17,7 @@ const LIMITS = { transfers: 16, idleMs: 60_000 } as const;
 const MEGABYTE = 2 ** 20;
 
 interface Transfer {
-  readonly work: VolumeExport | Import | TrashSource | RestoreDownload;
+  readonly work: VolumeExport | VolumeImport | TrashSource | RestoreDownload;
   /** Releases the transfer's hold on the volume, so that tasks can use it again. */
   release: () => void;
   readonly isRestore?: true;
@@ -115,7 +115,7 @@ export class VolumeTransfers {
     if (verb === 'START_RESTORE')
       return { offset: work.offset, done: work.state === 'staged' || work.state === 'committed' };
     if (verb === 'HOLD') return work.state === 'committed' ? {} : this.hold(transfer, directory);
-    if (verb === 'WRITE' && work instanceof Import) return work.write(call, signal);
+    if (verb === 'WRITE' && work instanceof VolumeImport) return work.write(call, signal);
     if (verb !== 'COMMIT') return lost(volume);
     if (work.state !== 'committed') this.commit(work, volume, transfer.isRestore ? 'restore' : 'import');
     this.meter.forget(directory);
@@ -173,10 +173,10 @@ export class VolumeTransfers {
     return { work: this.startImport(call, volume), release: users.hold(directory, 'replace') };
   }
 
-  private startImport(call: api.VolumeCall, volume: VolumeDirectory): Import {
+  private startImport(call: api.VolumeCall, volume: VolumeDirectory): VolumeImport {
     const { store, enforcesSize } = this.parts;
     const maxBytes = enforcesSize ? call.size_mb * MEGABYTE : Infinity;
-    return new Import(store.stage(volume), {
+    return new VolumeImport(store.stage(volume), {
       exact: call.exact,
       privileged: call.privileged,
       maxBytes,
@@ -195,7 +195,7 @@ export class VolumeTransfers {
   }
 
   private commit(
-    work: Import | TrashSource | RestoreDownload,
+    work: VolumeImport | TrashSource | RestoreDownload,
     volume: VolumeDirectory,
     cause: TrashCause,
   ): void {

@@ -1,12 +1,12 @@
 import fs from 'node:fs';
 import path from 'node:path';
 import type { GivenGpus } from '../../tasks/isolation/devices.js';
-import { readSpecs, type CdiDevice, type CdiSpecs, type Edits } from './specs.js';
+import { readSpecs, type CdiDevice, type CdiSpecs, type CdiEdits } from './specs.js';
 
 const GENERATE = 'for NVIDIA, with `nvidia-ctk cdi generate --output=/etc/cdi/nvidia.yaml`';
 
 /** Returns what the host's CDI specs add to a container with these GPUs. Throws if the container could not use a GPU. */
-export function gpuEdits({ own, others, hasFiles }: GivenGpus, directories: readonly string[]): Edits {
+export function gpuEdits({ own, others, hasFiles }: GivenGpus, directories: readonly string[]): CdiEdits {
   const specs = readSpecs(own.length === 0 ? [] : directories);
   const devices = own.flatMap((gpu) => {
     const device = path.isAbsolute(gpu) ? byFile(specs, gpu, others) : byNumber(specs, gpu);
@@ -64,6 +64,6 @@ function checked(device: CdiDevice): CdiDevice {
   );
 }
 
-function deviceFiles({ deviceNodes }: Edits): string[] {
+function deviceFiles({ deviceNodes }: CdiEdits): string[] {
   return deviceNodes.map((node) => node.hostPath ?? node.path);
 }

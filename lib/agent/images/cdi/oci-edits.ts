@@ -2,13 +2,13 @@
 import { toolPath } from '../../../base/tools/index.js';
 import type { BindMount, ProcessUser } from '../../tasks/supervisor/port.js';
 import { deviceOf, type OciDevice } from '../runtime/devices.js';
-import type { Edits } from './specs.js';
+import type { CdiEdits } from './specs.js';
 
 /**
  * Adds the CDI hooks to the container's own. Each hook gets an environment, because runc would otherwise run it as root
  * with the container's variables, such as LD_PRELOAD.
  */
-export function withCdiHooks(own: Readonly<Record<string, readonly object[]>>, { hooks }: Edits): object {
+export function withCdiHooks(own: Readonly<Record<string, readonly object[]>>, { hooks }: CdiEdits): object {
   const all = { ...own };
   for (const { hookName, path, args, env, timeout } of hooks) {
     const hook = {
@@ -23,7 +23,7 @@ export function withCdiHooks(own: Readonly<Record<string, readonly object[]>>, {
 }
 
 /** Returns the CDI mounts, parents first, except those at a path where the container has its own mount. */
-export function cdiMounts({ mounts }: Edits, binds: readonly BindMount[]): object[] {
+export function cdiMounts({ mounts }: CdiEdits, binds: readonly BindMount[]): object[] {
   return mounts
     .filter(({ containerPath }) => !binds.some(({ target }) => target === containerPath))
     .sort((a, b) => a.containerPath.length - b.containerPath.length)
@@ -38,7 +38,7 @@ export function cdiMounts({ mounts }: Edits, binds: readonly BindMount[]): objec
 /** Adds the CDI devices. As in Docker, a device file belongs to the container's user unless the spec names an owner. */
 export function withCdiDevices(
   own: readonly OciDevice[],
-  { deviceNodes }: Edits,
+  { deviceNodes }: CdiEdits,
   user: ProcessUser,
 ): OciDevice[] {
   const added = deviceNodes.map(

@@ -15,7 +15,7 @@ export interface DeviceNode {
 }
 
 /** A spec's `containerEdits`: what to add to a container's configuration. */
-export interface Edits {
+export interface CdiEdits {
   readonly env: readonly string[];
   readonly deviceNodes: readonly DeviceNode[];
   readonly mounts: readonly {
@@ -39,9 +39,9 @@ export interface CdiDevice {
   /** The vendor and class, such as `nvidia.com/gpu`. */
   readonly kind: string;
   readonly name: string;
-  readonly own: Edits;
+  readonly own: CdiEdits;
   /** The edits that apply to all devices of the spec file. Those devices share this object. */
-  readonly shared: Edits;
+  readonly shared: CdiEdits;
 }
 
 export interface CdiSpecs {

@@ -12,7 +12,7 @@ import type { ContainerSettings } from '../../common/container-settings.js';
  * Returns a container's bind mounts: its sandbox, the mounts of other isolators, and its volumes. Each source is a host
  * path without symlinks, and each target is a path in the container. Parents come before what is mounted in them.
  */
-export function bindsOf(
+export function prepareBindMounts(
   spec: ValidatedContainer,
   order: SpawnOrder,
   owner: ProcessUser,
@@ -50,7 +50,7 @@ export function hasFixedSources(binds: readonly BindMount[], { sandbox, mounts =
  * Makes the container's user the owner of fetched files, which were fetched before the image's user was known. This is
  * safe because no process has run in the sandbox yet, and `chown -h` follows no symlink.
  */
-export async function giveFetchedFiles(
+export async function chownFetchedFiles(
   binds: readonly BindMount[],
   sandbox: string,
   owner: ProcessUser,

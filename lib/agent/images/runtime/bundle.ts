@@ -59,7 +59,7 @@ const DELETE_LIMIT_MS = 20_000;
 export const NOT_STARTED = 125;
 export const CANNOT_START = 'Cannot start the container';
 
-export function runWords(bundle: string, { runtime, runOptions, id }: BundleRecord): string[] {
+export function runtimeRunArgs(bundle: string, { runtime, runOptions, id }: BundleRecord): string[] {
   return [...runtime, 'run', ...runOptions, `--pid-file=${bundle}/pid`, id];
 }
 

@@ -2,7 +2,7 @@ import fs from 'node:fs';
 import path from 'node:path';
 import { isPathWithin } from '../../../base/primitives/index.js';
 import type { api } from '../../../protocol/wire/index.js';
-import type { Edits } from '../cdi/specs.js';
+import type { CdiEdits } from '../cdi/specs.js';
 
 export interface OciDevice {
   readonly path: string;
@@ -42,10 +42,10 @@ export function deviceOf(file: string): OciDevice[] {
 
 /** Adds the devices that a spec names. As under Docker, they keep their owners and modes. */
 export function withNamedDevices(
-  edits: Edits,
+  edits: CdiEdits,
   named: readonly api.TaskLaunchDevice[],
   allowed: readonly string[],
-): Edits {
+): CdiEdits {
   const nodes = named.flatMap(({ source, path: target, permissions }) => {
     if (!allowed.some((one) => isPathWithin(one, source)))
       throw new Error(`the device ${source} is not under containers.devices of the agent's configuration`);

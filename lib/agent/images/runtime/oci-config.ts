@@ -3,7 +3,7 @@ import type { ValidatedContainer } from '../../../protocol/wire/index.js';
 import type { BindMount, SpawnOrder } from '../../tasks/supervisor/port.js';
 import type { Rlimit } from '../../common/platform/rlimits.js';
 import { cdiMounts, withCdiDevices, withCdiHooks } from '../cdi/oci-edits.js';
-import type { Edits } from '../cdi/specs.js';
+import type { CdiEdits } from '../cdi/specs.js';
 import type { Capabilities } from './capabilities.js';
 import { deviceOf, hostDevices } from './devices.js';
 import type { OciHook } from './hooks.js';
@@ -34,7 +34,7 @@ export interface OciInput {
   /** Files of namespaces to join, by OCI type. */
   readonly joined: Readonly<Partial<Record<string, string>>>;
   readonly devices: readonly string[];
-  readonly cdi: Edits;
+  readonly cdi: CdiEdits;
   readonly cgroupsPath: string;
   readonly oomScoreAdj?: number | undefined;
 }

@@ -84,7 +84,7 @@ export function checkSysctls(
  * process 1 gets the signal, unless it is a shell, which would not pass it on. Frameworks' shell commands and MESOS
  * containers keep Mesos's rule, by which the whole process tree gets the signal.
  */
-export function stopOf(
+export function stopSignalRule(
   { frameworkId }: Container,
   spec: ValidatedContainer,
   ofImage: string | undefined,
@@ -104,7 +104,7 @@ export function stopOf(
 }
 
 /** Returns a tmpfs's mount options. Its size is capped at the memory limit, since its files count towards that limit. */
-export function tmpfsData({ bytes = Infinity, options }: Tmpfs, memoryMb: number): string {
+export function tmpfsMountOptions({ bytes = Infinity, options }: Tmpfs, memoryMb: number): string {
   const size = Math.min(bytes, Math.max(1, Math.ceil(memoryMb)) * MEGABYTE);
   return ['mode=1777', ...options, ...(Number.isSafeInteger(size) ? [`size=${size}`] : [])].join();
 }

@@ -1,6 +1,6 @@
 import fs from 'node:fs';
 import path from 'node:path';
-import { resolveIn } from '../user.js';
+import { resolveInImage } from '../user.js';
 import type { OciProcess } from './oci-config.js';
 
 const RUNTIME_MOUNTS = ['/dev', '/proc'];
@@ -24,7 +24,7 @@ export function checkProgram(
   const mounted = [...RUNTIME_MOUNTS, ...mountPoints];
   if (
     !mayBeMounted(rootfs, cwd, mounted) &&
-    fs.statSync(resolveIn(rootfs, cwd), { throwIfNoEntry: false })?.isFile()
+    fs.statSync(resolveInImage(rootfs, cwd), { throwIfNoEntry: false })?.isFile()
   )
     throw new Error(`the working directory ${JSON.stringify(cwd)} is a file in the image; name a directory`);
   const found = candidates
@@ -40,7 +40,9 @@ export function checkProgram(
 
 function checkInterpreter(rootfs: string, file: string, mountPoints: readonly string[]): void {
   if (mayBeMounted(rootfs, file, mountPoints)) return;
-  const interpreter = /^#![ \t]*(\/[!-~\r]+)[ \t\n]/.exec(headOfExecutable(resolveIn(rootfs, file)))?.[1];
+  const interpreter = /^#![ \t]*(\/[!-~\r]+)[ \t\n]/.exec(
+    headOfExecutable(resolveInImage(rootfs, file)),
+  )?.[1];
   if (interpreter === undefined || mayExist(rootfs, interpreter, mountPoints)) return;
   throw new Error(
     interpreter.endsWith('\r')
@@ -66,15 +68,17 @@ function headOfExecutable(file: string): string {
 }
 
 function mayExist(rootfs: string, file: string, mountPoints: readonly string[]): boolean {
-  return mayBeMounted(rootfs, file, mountPoints) || fs.existsSync(resolveIn(rootfs, file));
+  return mayBeMounted(rootfs, file, mountPoints) || fs.existsSync(resolveInImage(rootfs, file));
 }
 
 function mayBeMounted(rootfs: string, file: string, mountPoints: readonly string[]): boolean {
   try {
-    const mounted = mountPoints.map((one) => path.join(resolveIn(rootfs, one), '/'));
+    const mounted = mountPoints.map((one) => path.join(resolveInImage(rootfs, one), '/'));
     // A mount hides the image's links below it, so each directory on the way counts.
     const names = file.split('/');
-    const steps = names.map((_, i) => path.join(resolveIn(rootfs, names.slice(0, i + 1).join('/')), '/'));
+    const steps = names.map((_, i) =>
+      path.join(resolveInImage(rootfs, names.slice(0, i + 1).join('/')), '/'),
+    );
     return steps.some((step) => mounted.some((one) => step.startsWith(one)));
   } catch {
     // The path has a symlink loop, or a file in place of a directory. A mount may hide either.

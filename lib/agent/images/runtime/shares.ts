@@ -6,7 +6,7 @@ import { DISK_WORK, ToolError, findTool, runTool } from '../../../base/tools/ind
 import type { api } from '../../../protocol/wire/index.js';
 import { mountFrom } from '../../common/confined/index.js';
 import type { SpawnOrder } from '../../tasks/supervisor/port.js';
-import { resolveIn } from '../user.js';
+import { resolveInImage } from '../user.js';
 
 export interface ShareMount extends api.TaskLaunchNetworkShare {
   /** The file with the share's password, in the container's directory of secrets. */
@@ -49,7 +49,7 @@ export async function mountShare(share: ShareMount, mountPoint: string, rootfs: 
   fs.mkdirSync(top);
   await runMount(share, top);
   if (top !== mountPoint) mountSubpath(share, top, mountPoint);
-  if (!share.read_only && !share.no_copy) await fillIfEmpty(mountPoint, resolveIn(rootfs, share.path));
+  if (!share.read_only && !share.no_copy) await fillIfEmpty(mountPoint, resolveInImage(rootfs, share.path));
 }
 
 async function runMount(

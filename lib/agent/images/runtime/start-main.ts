@@ -4,7 +4,7 @@ import path from 'node:path';
 import { enterOwnMountNamespace, mountFrom } from '../../common/confined/index.js';
 import { closeOnExec, libc } from '../../common/platform/libc.js';
 import { mountWritable } from '../overlay.js';
-import { CANNOT_START, NOT_STARTED, readRecord, runWords } from './bundle.js';
+import { CANNOT_START, NOT_STARTED, readRecord, runtimeRunArgs } from './bundle.js';
 import { mountShare } from './shares.js';
 import { startFailureFile } from './start-failure.js';
 
@@ -40,7 +40,7 @@ async function start(bundle: string): Promise<void> {
   // Node ignores these signals and closes the standard streams on exec. Undo both for the runtime.
   for (const name of ['SIGPIPE', 'SIGXFSZ'] as const) libc('signal', constants.signals[name], SIG_DFL);
   for (const fd of [0, 1, 2]) closeOnExec(fd, false);
-  libc('execvp', runtime[0], [...runWords(bundle, record), null]);
+  libc('execvp', runtime[0], [...runtimeRunArgs(bundle, record), null]);
 }
 
 start(process.argv[2]!).catch((error: unknown) => {

@@ -7,7 +7,7 @@ import type { ProcessCommand } from '../../tasks/supervisor/port.js';
 import { libc } from '../../common/platform/libc.js';
 import { SYSTEM_PATH, hasSystemTools } from '../../common/platform/system-tools.js';
 import { OVERLAY_REMEDY, writableOptions } from '../overlay.js';
-import { CANNOT_START, NOT_STARTED, runWords, type BundleRecord } from './bundle.js';
+import { CANNOT_START, NOT_STARTED, runtimeRunArgs, type BundleRecord } from './bundle.js';
 import { nodeCommand, runtimeEnv } from './commands.js';
 import { startFailureFile } from './start-failure.js';
 
@@ -69,7 +69,7 @@ function prepareMountScript(bundle: string, record: BundleRecord): Omit<ProcessC
       return mount('cannot mount a tmpfs', '-t', 'tmpfs', '-o', `nodev,${options}`, 'tmpfs', target);
     }),
     `PATH=${shellWord(env['PATH']!)}`,
-    `exec ${shellLine(runWords(bundle, record))}`,
+    `exec ${shellLine(runtimeRunArgs(bundle, record))}`,
   ];
   // The script goes into a file, since an argument holds only 128 KiB.
   const script = path.join(bundle, 'start.sh');

@@ -20,7 +20,7 @@ export async function syncAndMark(directories: readonly string[]): Promise<void>
     fs.renameSync(path.join(directory, pending), path.join(directory, 'synced'));
 }
 
-export function unmark(directory: string): void {
+export function removeSyncMarks(directory: string): void {
   for (const name of fs.existsSync(directory) ? fs.readdirSync(directory) : [])
     if (name.startsWith('sync')) fs.unlinkSync(path.join(directory, name));
 }

@@ -144,6 +144,6 @@ export function factsFile(directory: string): string {
   return path.join(directory, 'facts.json');
 }
 
-export function factsOf(directory: string): ImageFacts {
+export function readImageFacts(directory: string): ImageFacts {
   return JSON.parse(fs.readFileSync(factsFile(directory), 'utf8')) as ImageFacts;
 }

@@ -3,7 +3,7 @@ import path from 'node:path';
 import type { Logger } from '../../../base/primitives/index.js';
 import { runTool } from '../../../base/tools/index.js';
 import { removeTree } from '../../common/confined/index.js';
-import { isSynced, syncAndMark, unmark } from './durable.js';
+import { isSynced, syncAndMark, removeSyncMarks } from './durable.js';
 import { sha256 } from './source.js';
 import { StorageIndex, writePlaceholder, type Layer } from './storage-files.js';
 
@@ -132,7 +132,7 @@ export class LayerStorage {
   }
 
   private async empty(layers: readonly Layer[]): Promise<void> {
-    for (const layer of layers) unmark(this.directoryOf(layer));
+    for (const layer of layers) removeSyncMarks(this.directoryOf(layer));
     for (const layer of layers) {
       await removeTree(this.filesOf(layer));
       // If a power failure has emptied this file, skopeo would delete the links of all layers.

@@ -10,7 +10,7 @@ import {
 import { STANDBY_IMAGES, parseContainerSpec, imageKey } from '../../../protocol/wire/index.js';
 import type { Questions } from '../../common/questions.js';
 import type { ContainerSettings } from '../../common/container-settings.js';
-import { sourceOf, type ImageSource } from './source.js';
+import { imageSourceOf, type ImageSource } from './source.js';
 import type { ImageStore } from './store.js';
 
 export interface PrefetcherOptions {
@@ -159,6 +159,6 @@ function sourceEntry(
   role: string | undefined,
 ): [string, ImageSource][] {
   return orElse([], () => [
-    [image, sourceOf(parseContainerSpec({ type: 'DOCKER', docker: { image } }), settings, role)],
+    [image, imageSourceOf(parseContainerSpec({ type: 'DOCKER', docker: { image } }), settings, role)],
   ]);
 }

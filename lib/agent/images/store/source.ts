@@ -42,7 +42,7 @@ export interface ImageSource {
 
 const DOCKER_HUB = 'docker.io';
 
-export function sourceOf(
+export function imageSourceOf(
   { image, auths }: ValidatedContainer,
   settings: ContainerSettings,
   role?: string,

@@ -6,7 +6,7 @@ import type { ContainerSettings } from '../../common/container-settings.js';
 import { architectureWarning } from './architecture.js';
 import { isSynced } from './durable.js';
 import { excessImages, totalBytes, type CachedImage } from './eviction.js';
-import { ImageDirectories, factsFile, factsOf } from './image-directories.js';
+import { ImageDirectories, factsFile, readImageFacts } from './image-directories.js';
 import type { RegistryLogins } from './logins.js';
 import { PullQueue } from './pull-queue.js';
 import { PullProgress } from './progress.js';
@@ -91,7 +91,7 @@ export class ImageStore {
     const source = await this.forRole(wanted, signal);
     let directory = force ? undefined : this.findAllowed(source, wanted);
     if (directory === undefined) directory = await this.awaitPull(containerId, source, signal);
-    else if (factsOf(directory).digest === undefined && !this.askedAbout.has(directory)) {
+    else if (readImageFacts(directory).digest === undefined && !this.askedAbout.has(directory)) {
       // An earlier release stored the image without digest and stop signal. Ask the registry, and do without them if
       // that fails.
       const known = directory;
@@ -103,7 +103,7 @@ export class ImageStore {
     this.used.set(containerId, directory);
     markUse(directory);
     return {
-      ...factsOf(directory),
+      ...readImageFacts(directory),
       rootfs: this.directories.filesOf(directory),
       lower: path.join(directory, 'rootfs'),
     };
@@ -113,7 +113,7 @@ export class ImageStore {
   async describe(wanted: ImageSource, signal: AbortSignal): Promise<ImageConfig> {
     const source = await this.forRole(wanted, signal);
     const directory = this.findAllowed(source, wanted);
-    const facts = directory === undefined ? undefined : factsOf(directory);
+    const facts = directory === undefined ? undefined : readImageFacts(directory);
     if (facts?.digest !== undefined) return facts.config;
     const scratch = this.directories.makeScratch();
     try {
@@ -287,10 +287,10 @@ export class ImageStore {
     if (!fs.existsSync(directory)) {
       const storage = this.directories.storage(pull.scope);
       await storage.use(() => pull.store(digest, storage, directory));
-      const warning = architectureWarning(factsOf(directory).config.architecture);
+      const warning = architectureWarning(readImageFacts(directory).config.architecture);
       this.logger[warning ? 'warn' : 'info']({ image: source.name, digest, warning }, 'pulled an image');
-    } else if (factsOf(directory).digest === undefined) {
-      const facts = { ...factsOf(directory), config: await pull.describe(digest), digest };
+    } else if (readImageFacts(directory).digest === undefined) {
+      const facts = { ...readImageFacts(directory), config: await pull.describe(digest), digest };
       fs.writeFileSync(factsFile(scratch), JSON.stringify(facts), { flush: true });
       fs.renameSync(factsFile(scratch), factsFile(directory));
     }
@@ -332,7 +332,7 @@ export class ImageStore {
       .all()
       .map((directory) => ({
         directory,
-        facts: factsOf(directory),
+        facts: readImageFacts(directory),
         usedMs: fs.statSync(factsFile(directory)).mtimeMs,
         isUsed: this.isUsed(directory),
         isKept: kept.has(directory),

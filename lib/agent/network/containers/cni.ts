@@ -102,7 +102,7 @@ function detachMark(netns: string): string {
 }
 
 /** Calls one of the plug-ins that only add or delete the host's rules. May be repeated. */
-export async function callAgain(
+export async function rerunPlugin(
   command: 'ADD' | 'DEL',
   type: 'firewall' | 'portmap',
   attachment: CniAttachment,

@@ -7,7 +7,10 @@ import type { AgentDnsOptions } from './settings.js';
 /** The only port that containers can use, since resolv.conf cannot name a port. */
 const DNS_PORT = 53;
 
-export function admitter({ allow }: AgentDnsOptions, bridgeSubnet: string): (address: string) => boolean {
+export function dnsClientFilter(
+  { allow }: AgentDnsOptions,
+  bridgeSubnet: string,
+): (address: string) => boolean {
   const isAllowed = subnetMatcher([bridgeSubnet, ...allow]);
   return (address) => isAllowed(address) || isOwnAddress(address);
 }
@@ -24,7 +27,7 @@ export function nameserverFor(
   if (dns === undefined) return undefined;
   const { host, port } = parseAddress(dns.listen);
   if (port !== DNS_PORT || subnetMatcher(['127.0.0.0/8', '::1'])(host)) return undefined;
-  const admits = admitter(dns, bridgeSubnet);
+  const admits = dnsClientFilter(dns, bridgeSubnet);
   const isEverywhere = subnetMatcher(['0.0.0.0', '::'])(host);
   const usable = ips.filter(
     ({ address }) =>

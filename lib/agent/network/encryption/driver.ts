@@ -3,7 +3,7 @@ import { findTool } from '../../../base/tools/index.js';
 import { NetworkDriver } from '../driver.js';
 import { toolOutput } from '../firewall/tools.js';
 import { WIREGUARD_DEVICE, type NetworkLink, type NetworkNamespace, type KernelRoute } from '../host.js';
-import { withoutTable } from '../rules.js';
+import { deleteTableScript } from '../rules.js';
 import { userspaceObstacle } from './obstacles.js';
 import { changedConfiguration, parseDump, type DeviceState } from './peers.js';
 import { ruleChanges, tableChanges, type PolicyRule, type EncryptedTunnel } from './routing.js';
@@ -85,7 +85,8 @@ export class TunnelDriver {
   async remove(): Promise<void> {
     if (findTool('ip') === undefined) return;
     await this.route(null, false);
-    if (findTool('nft') !== undefined) await toolOutput('nft', ['-f', '-'], withoutTable(WIREGUARD_DEVICE));
+    if (findTool('nft') !== undefined)
+      await toolOutput('nft', ['-f', '-'], deleteTableScript(WIREGUARD_DEVICE));
     await this.commands.setIptables([], isVxlanRule);
     if (deviceIn(await this.readHost()) !== undefined)
       await toolOutput('ip', ['link', 'delete', WIREGUARD_DEVICE]);

@@ -2,7 +2,7 @@ import { isIPv4 } from 'node:net';
 import { isDeepStrictEqual } from 'node:util';
 import type { Clock, Logger } from '../../../base/primitives/index.js';
 import type { api } from '../../../protocol/wire/index.js';
-import { linkWith } from '../host.js';
+import { findLinkWithAddress } from '../host.js';
 import { deviceName, isLoopback, wireguardMtu } from '../layout.js';
 import type { AgentNetworkSettings } from '../settings.js';
 import { TunnelDriver } from './driver.js';
@@ -66,11 +66,13 @@ export class HostEncryption {
       );
     share.take(clusterId, address);
     const host = await driver.readHost().catch(blameMissingPackage);
-    const peers = hosts.filter((one) => one.address !== address && linkWith(host, one.address) === undefined);
+    const peers = hosts.filter(
+      (one) => one.address !== address && findLinkWithAddress(host, one.address) === undefined,
+    );
     const tunnel = { ...plan, peers };
     await driver.guard(tunnel, host).catch(blameMissingPackage);
     throwIf(packageObstacle() ?? endpointObstacle(address, options.address, host));
-    const link = linkWith(host, address)!;
+    const link = findLinkWithAddress(host, address)!;
     driver.validateWithMarks(link);
     const device = await driver.device(host, options.wireguardGo === true);
     const state = await driver.connect(

@@ -2,7 +2,7 @@
 import { isIPv4 } from 'node:net';
 import { findTool } from '../../../base/tools/index.js';
 import { toolOutput } from '../firewall/tools.js';
-import { WIREGUARD_DEVICE, linkWith, type NetworkNamespace } from '../host.js';
+import { WIREGUARD_DEVICE, findLinkWithAddress, type NetworkNamespace } from '../host.js';
 
 const PACKAGES = { ip: 'iproute2', nft: 'nftables', wg: 'wireguard-tools' };
 
@@ -53,7 +53,7 @@ export function endpointObstacle(
   configured: string | undefined,
   host: NetworkNamespace,
 ): string | undefined {
-  if (!isIPv4(address) || linkWith(host, address) === undefined)
+  if (!isIPv4(address) || findLinkWithAddress(host, address) === undefined)
     return `the masters see it at ${address}, which is not an IPv4 address of its host; connect the hosts without NAT`;
   if (configured === undefined || configured === address) return undefined;
   return `its \`network.address\` is ${configured}, but it connects to the masters from ${address}; use one address for both`;

@@ -1,6 +1,6 @@
 // The firewall rules that refuse plain traffic between agents' hosts. They hold even if the policy routing is deleted.
 import { WIREGUARD_DEVICE } from '../host.js';
-import { withoutTable } from '../rules.js';
+import { deleteTableScript } from '../rules.js';
 import { DIRECT_MARK, PROTOCOLS, type EncryptedTunnel } from './routing.js';
 
 export function guardRules({
@@ -14,7 +14,7 @@ export function guardRules({
   const direct = `{ ${direct_ports.join(', ')} }`;
   const bypass = `meta mark set meta mark | ${DIRECT_MARK}`;
   const replyFromOtherAddress = `ip daddr @peers ct direction reply ct original ip daddr != ${address} ${bypass}`;
-  return `${withoutTable(WIREGUARD_DEVICE)}table ip ${WIREGUARD_DEVICE} {
+  return `${deleteTableScript(WIREGUARD_DEVICE)}table ip ${WIREGUARD_DEVICE} {
   set peers { type ipv4_addr; ${elements} }
   chain plain {
     udp dport ${port} accept

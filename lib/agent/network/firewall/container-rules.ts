@@ -1,6 +1,6 @@
 // The iptables rules that CNI plug-ins make for one container, and that a firewall's reload removes.
 import { createHash } from 'node:crypto';
-import { addressesOf, callAgain, type CniAttachment } from '../containers/cni.js';
+import { addressesOf, rerunPlugin, type CniAttachment } from '../containers/cni.js';
 import { isOnBridge } from '../containers/networks.js';
 import { iptables, toolOutput } from './tools.js';
 
@@ -23,8 +23,8 @@ export function ruleGroupsOf(attachment: CniAttachment): RuleGroup[] {
 
 function byPlugin(type: 'firewall' | 'portmap', attachment: CniAttachment): Omit<RuleGroup, 'isIn'> {
   return {
-    restore: () => callAgain('ADD', type, attachment),
-    remove: () => callAgain('DEL', type, attachment),
+    restore: () => rerunPlugin('ADD', type, attachment),
+    remove: () => rerunPlugin('DEL', type, attachment),
   };
 }
 

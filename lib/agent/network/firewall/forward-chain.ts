@@ -1,7 +1,7 @@
 // Opens iptables' FORWARD chain for the bridge's published ports. Docker and ufw make that chain drop by default, and
 // the plug-in `firewall` admits no new connection to a container.
 import { BRIDGE_DEVICE } from '../containers/networks.js';
-import { iptables, listing } from './tools.js';
+import { iptables, cachedToolOutput } from './tools.js';
 
 /**
  * The rule that admits published ports, as `iptables -S` prints it. Its comment tells it from an equal rule of the
@@ -28,7 +28,7 @@ export function closesBridgePorts(listed: string): boolean {
  * go first. Like the bridge, it outlasts the containers.
  */
 export async function setBridgePortsOpen(isOpen: boolean): Promise<void> {
-  const listed = await listing('iptables', '-w', '-S', 'FORWARD');
+  const listed = await cachedToolOutput('iptables', '-w', '-S', 'FORWARD');
   if (listed.includes(RULE) === isOpen) return;
   if (!isOpen) return void (await iptables('-D', 'FORWARD', ...RULE.split(' ')));
   if (!refusesByDefault(listed)) return;

@@ -7,7 +7,7 @@ import { BRIDGE_DEVICE, isOnBridge } from '../containers/networks.js';
 import { ruleGroupsOf, type RuleGroup } from './container-rules.js';
 import { closesBridgePorts, setBridgePortsOpen } from './forward-chain.js';
 import { droppingChains, trustInFirewalld } from './other-tables.js';
-import { listing, turnOnForwarding } from './tools.js';
+import { cachedToolOutput, turnOnForwarding } from './tools.js';
 
 export interface HostFirewallOptions {
   /** Whether the agent may overrule the defaults of the host's firewall. */
@@ -104,7 +104,8 @@ export class HostFirewall {
     if (all.length === 0) return NOTHING;
     turnOnForwarding();
     const listed =
-      (await listing('iptables', '-w', '-S')) + (await listing('iptables', '-w', '-t', 'nat', '-S'));
+      (await cachedToolOutput('iptables', '-w', '-S')) +
+      (await cachedToolOutput('iptables', '-w', '-t', 'nat', '-S'));
     const failures: Error[] = [];
     for (const one of all) await this.restore(one, listed).catch((error: Error) => failures.push(error));
     const bridged = all.filter(({ attachment }) => isOnBridge(attachment));

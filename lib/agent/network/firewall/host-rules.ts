@@ -4,7 +4,7 @@ import type { Logger, Timers } from '../../../base/primitives/index.js';
 import { isLoopbackAddress } from '../../../protocol/net/index.js';
 import type { api } from '../../../protocol/wire/index.js';
 import { SS_FLAGS, isSshServer, listeningInodes, parseSockets, type Socket } from './listeners.js';
-import { listing, toolOutput } from './tools.js';
+import { cachedToolOutput, toolOutput } from './tools.js';
 
 export const RULES_FILE = '/etc/tepui/firewall.nft';
 export const RULES_TABLE = 'inet tepui-firewall';
@@ -78,7 +78,7 @@ export class HostRules {
 
   private async repair(): Promise<void> {
     const setName = `${RULES_TABLE} ${LISTENING_SET}`;
-    const listSet = (): Promise<string> => listing('nft', `list set ${setName}`);
+    const listSet = (): Promise<string> => cachedToolOutput('nft', `list set ${setName}`);
     const set = await listSet().catch(() => null);
     if (set === null) {
       await toolOutput('nft', ['-f', RULES_FILE]);

@@ -1,6 +1,6 @@
 // Inspects the nftables tables of other software, since no rule in Tepui's tables can override their drops.
 import { findTool } from '../../../base/tools/index.js';
-import { listing, toolOutput } from './tools.js';
+import { cachedToolOutput, toolOutput } from './tools.js';
 
 type Statement = Readonly<Record<string, unknown>> & {
   readonly match?: { readonly op: string; readonly left: unknown; readonly right: unknown };
@@ -98,6 +98,7 @@ async function rulesIn(family: string, table: string): Promise<Rule[]> {
 }
 
 async function list(...what: string[]): Promise<Entry[]> {
-  return (JSON.parse(await listing('nft', '--json', '--terse', 'list', ...what)) as { nftables: Entry[] })
-    .nftables;
+  return (
+    JSON.parse(await cachedToolOutput('nft', '--json', '--terse', 'list', ...what)) as { nftables: Entry[] }
+  ).nftables;
 }

@@ -10,7 +10,7 @@ export async function toolOutput(tool: string, args: readonly string[], input: s
 }
 
 /** Runs a read-only command on the host, or returns its cached output if nothing has changed. */
-export function listing(tool: ListingTool, ...args: string[]): Promise<string> {
+export function cachedToolOutput(tool: ListingTool, ...args: string[]): Promise<string> {
   return HOST_LISTINGS.read(tool, args, () => toolOutput(tool, args));
 }
 

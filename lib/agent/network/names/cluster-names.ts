@@ -6,7 +6,7 @@ import type { AgentCatalogue } from '../dns/catalogue.js';
 import type { Resolver } from '../dns/resolver/resolver.js';
 import type { ResolverSettings } from '../dns/settings.js';
 import type { Container } from '../../tasks/isolation/types.js';
-import type { Attached, NetworkUser, Router } from '../types.js';
+import type { AttachedContainer, NetworkUser, Router } from '../types.js';
 import { HostTable } from './host-table.js';
 import { HostTasks, type HostTasksOptions } from './host-tasks.js';
 import { localTask } from './local-task.js';
@@ -66,7 +66,7 @@ export class AgentClusterNames implements NetworkUser {
     this.logger = logger;
   }
 
-  async up(router: Router, members: readonly Attached[]): Promise<void> {
+  async up(router: Router, members: readonly AttachedContainer[]): Promise<void> {
     await this.down();
     for (const { container, address } of members) this.tasks.set(address, localTask(container, address));
     await this.catalogue.load();

@@ -7,7 +7,7 @@ import { directoryIn, type Hierarchy } from '../../tasks/isolation/cgroups/hiera
 import type { Container, Isolator } from '../../tasks/isolation/types.js';
 import { readControl, removeCgroup } from '../../common/platform/cgroup-files.js';
 import { CGROUP_LEVELS, type HostTask } from './host-rules.js';
-import { identityOf } from './local-task.js';
+import { taskNameIdentity } from './local-task.js';
 
 /** The directory below which nft looks for cgroups. */
 const CGROUP_ROOT = '/sys/fs/cgroup';
@@ -49,7 +49,9 @@ export class HostTasks implements Isolator {
   list(): HostTask[] {
     return [...this.containers].flatMap(([container, directory]) => {
       const inode = directory && fs.statSync(directory, { throwIfNoEntry: false })?.ino;
-      return inode ? { ...identityOf(container), cgroup: path.relative(CGROUP_ROOT, directory), inode } : [];
+      return inode
+        ? { ...taskNameIdentity(container), cgroup: path.relative(CGROUP_ROOT, directory), inode }
+        : [];
     });
   }
 

@@ -1,4 +1,4 @@
-import { scriptFor, type Ruleset } from './ruleset.js';
+import { nftUpdateScript, type Ruleset } from './ruleset.js';
 
 /** Keeps an nftables table equal to a ruleset. One transaction runs at a time. */
 export abstract class KeptTable {
@@ -42,13 +42,13 @@ export abstract class KeptTable {
 
   protected async write(ruleset: Ruleset): Promise<void> {
     const { applied, name } = this;
-    const script = scriptFor(applied, ruleset, name);
+    const script = nftUpdateScript(applied, ruleset, name);
     this.applied = null;
     // If the incremental script fails, another program may have changed the table, so replace the whole table.
     if (script !== '')
       await this.nft(`${script}\n`).catch((error: unknown) => {
         if (applied === null) throw error;
-        return this.nft(`${scriptFor(null, ruleset, name)}\n`);
+        return this.nft(`${nftUpdateScript(null, ruleset, name)}\n`);
       });
     this.applied = ruleset;
   }

@@ -7,7 +7,7 @@ import type { TaskNameIdentity, LocalTask } from './view.js';
  * Returns a container's role and service name. Only the orchestrator's task info is trusted: another framework's task
  * has no name, and only the role that the masters sent.
  */
-export function identityOf(container: Container): TaskNameIdentity {
+export function taskNameIdentity(container: Container): TaskNameIdentity {
   if (container.frameworkId !== ORCHESTRATOR_ID) return { role: container.role ?? '', name: '' };
   const info = container.task ?? container.executor;
   const role = container.role ?? info?.resources?.[0]?.allocation_info?.role ?? '';
@@ -20,7 +20,7 @@ export function localTask(container: Container, address: string): LocalTask {
   return {
     id: container.executorId,
     address,
-    ...identityOf(container),
+    ...taskNameIdentity(container),
     ...(isInternal && { isInternal }),
     ...(mpi && { mpi }),
   };

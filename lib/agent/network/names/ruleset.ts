@@ -25,7 +25,7 @@ const EMPTY: Ruleset = { sets: new Map(), chains: new Map() };
  * Returns the `nft -f` script that turns `before` into `after` in one transaction, or '' if they are equal. Without
  * `before`, it replaces the table.
  */
-export function scriptFor(before: Ruleset | null, after: Ruleset, table: string): string {
+export function nftUpdateScript(before: Ruleset | null, after: Ruleset, table: string): string {
   const { sets, chains } = before ?? EMPTY;
   const newChains = missingFrom(chains, after.chains);
   const oldChains = missingFrom(after.chains, chains).reverse();

@@ -1,5 +1,5 @@
 import { createHash } from 'node:crypto';
-import { sameText } from './digest.js';
+import { constantTimeEquals } from './digest.js';
 import { MalformedError } from '../../../base/primitives/index.js';
 import { readDirectives } from './directives.js';
 
@@ -84,7 +84,7 @@ export class DigestMd5Exchange {
       md5Hex(
         `${secret}:${this.nonce}:${FIRST_USE}:${sent.get('cnonce') ?? ''}:${QOP}:${md5Hex(`${prefix}:${uri}`)}`,
       );
-    const right = sameText(proof('AUTHENTICATE'), sent.get('response') ?? '');
+    const right = constantTimeEquals(proof('AUTHENTICATE'), sent.get('response') ?? '');
     if (!right || password === undefined) return failed('wrong user or password');
     return { kind: 'done', token: Buffer.from(`rspauth=${proof('')}`), user };
   }

@@ -24,11 +24,13 @@ export function digestIdentities(
 ): readonly AclIdentity[] {
   const id = digestId(credentials);
   const identity: AclIdentity = { scheme: 'digest', id };
-  return superDigest !== null && sameText(id, superDigest) ? [SUPER_IDENTITY, identity] : [identity];
+  return superDigest !== null && constantTimeEquals(id, superDigest)
+    ? [SUPER_IDENTITY, identity]
+    : [identity];
 }
 
 /** Compares two secrets in constant time. */
-export function sameText(a: string, b: string): boolean {
+export function constantTimeEquals(a: string, b: string): boolean {
   const left = createHash('sha256').update(a).digest();
   const right = createHash('sha256').update(b).digest();
   return timingSafeEqual(left, right);

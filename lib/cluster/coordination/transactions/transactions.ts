@@ -19,7 +19,7 @@ import { aclBytes } from '../acl.js';
 import type { ZnodeCaller } from '../caller.js';
 import { extraWorkBytes } from '../connections/index.js';
 import { lockPathOf } from '../locks/index.js';
-import { answerOf, refusedBy, type RefusedRequest } from '../service.js';
+import { toCoordinationResult, refusedBy, type RefusedRequest } from '../service.js';
 import { sessionIdFault, SessionUsage, type SessionUse } from '../session-usage.js';
 import { ancestorCount, authorizeTransaction } from './authorize.js';
 import { deleteAllWorkBytes } from './delete-all.js';
@@ -130,7 +130,7 @@ export class Transactions {
 }
 
 function transactionAnswer(outcome: ProposalOutcome, wanted: api.Transaction): TransactionAnswer {
-  const answer = answerOf(outcome, (index, term) => ({ index, term }));
+  const answer = toCoordinationResult(outcome, (index, term) => ({ index, term }));
   const result = outcome.kind === 'applied' ? outcome.result : null;
   if (answer.kind === 'refused')
     return refusedAnswer(answer, result?.ok === false ? (result.operation ?? null) : null, wanted);

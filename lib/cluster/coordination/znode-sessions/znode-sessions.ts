@@ -10,7 +10,7 @@ import {
 import type { api } from '../../../protocol/wire/index.js';
 import type { ZnodeCaller } from '../caller.js';
 import { drawSessionKey } from '../connections/index.js';
-import { answerOf, refusedBy, type CoordinationResult } from '../service.js';
+import { toCoordinationResult, refusedBy, type CoordinationResult } from '../service.js';
 import type { ReplySink } from '../sink.js';
 import type { StreamMonitor } from '../stream-monitor.js';
 import { KeepAliveStream, renewalTimes, type KeepAliveHost } from './keep-alive.js';
@@ -87,7 +87,7 @@ export class ZnodeSessions {
       ...renewalTimes(timeoutMs),
     };
     const command = encodeCommand({ kind: 'coordination-open', ...proof, timeoutMs, identities, member });
-    replica.propose(command, (outcome) => done(answerOf(outcome, () => reply)));
+    replica.propose(command, (outcome) => done(toCoordinationResult(outcome, () => reply)));
   }
 
   /** Serves a stream of renewals. Throws if this master cannot serve streams. */
@@ -125,7 +125,7 @@ export class ZnodeSessions {
       const code = outcome.kind === 'applied' && !outcome.result.ok ? outcome.result.code : null;
       // The session has ended meanwhile, or a ZooKeeper client with its password has attached it.
       if (code === 'SESSION_EXPIRED' || code === 'SESSION_MOVED') this.closeIfOpen(proof, true, done);
-      else done(answerOf(outcome, (index) => ({ index })));
+      else done(toCoordinationResult(outcome, (index) => ({ index })));
     });
   }
 

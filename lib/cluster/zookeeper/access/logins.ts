@@ -1,6 +1,6 @@
 import type { AclIdentity } from '../../../consensus/state/index.js';
 import { OP, type ZkRequest } from '../../../protocol/wire/zookeeper/index.js';
-import { SUPER_IDENTITY, sameText } from '../../coordination/index.js';
+import { SUPER_IDENTITY, constantTimeEquals } from '../../coordination/index.js';
 
 const SUPER_PRINCIPAL = 'zookeeper:super';
 
@@ -25,7 +25,9 @@ export function digestPrincipal(
   const id = identities.find(({ scheme }) => scheme === 'digest')?.id;
   if (id === undefined) return null;
   const user = id.slice(0, id.indexOf(':'));
-  const isListed = digestUsers.some((listed) => listed.startsWith(`${user}:`) && sameText(listed, id));
+  const isListed = digestUsers.some(
+    (listed) => listed.startsWith(`${user}:`) && constantTimeEquals(listed, id),
+  );
   return isListed ? `digest:${user}` : null;
 }
 

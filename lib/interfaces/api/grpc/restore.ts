@@ -1,5 +1,5 @@
 import { LEVEL_OF, TepuiError, type ClusterId } from '../../../base/primitives/index.js';
-import { answerOf } from '../../../cluster/coordination/index.js';
+import { toCoordinationResult } from '../../../cluster/coordination/index.js';
 import type { Replica } from '../../../consensus/replica/index.js';
 import {
   clockRevision,
@@ -29,7 +29,7 @@ export async function restoreStep(
   }
   return await new Promise((resolve, reject) => {
     replica.propose(command, (outcome) => {
-      const answer = answerOf(outcome, (index) => ({ index }));
+      const answer = toCoordinationResult(outcome, (index) => ({ index }));
       if (answer.kind === 'refused') {
         const code = answer.unknown ? 'OUTCOME_UNKNOWN' : answer.code;
         return reject(new TepuiError(code, answer.message));

@@ -15,7 +15,7 @@ interface NameServer {
   readonly addresses: readonly string[];
 }
 
-export interface Location {
+export interface ChallengeLocation {
   /** The TXT record's name, after following any CNAME records. */
   readonly name: string;
   readonly servers: readonly NameServer[];
@@ -32,7 +32,7 @@ export interface Propagation {
 export async function locateChallenge(
   zone: Pick<Zone, 'resolvers' | 'nameServers'>,
   host: string,
-): Promise<Location> {
+): Promise<ChallengeLocation> {
   const resolver = new Resolver({ timeout: 2000, tries: 2 });
   if (zone.resolvers.length > 0) resolver.setServers(zone.resolvers);
   const given = zone.nameServers.map((name) => ({ name, addresses: [name] }));
@@ -64,7 +64,10 @@ export async function locateChallenge(
   throw new Error(`the CNAME records at ${name} form a loop, or a chain of more than ${MOST.aliases}`);
 }
 
-export async function checkPropagation({ name, servers }: Location, value: string): Promise<Propagation> {
+export async function checkPropagation(
+  { name, servers }: ChallengeLocation,
+  value: string,
+): Promise<Propagation> {
   const found = { lacking: [] as string[], silent: [] as string[], ttlMs: 0 };
   const check = async (server: NameServer): Promise<void> => {
     const replies = await successes(server.addresses.map((address) => query(address, name, 'TXT')));

@@ -10,7 +10,7 @@ import {
 import { updateRecords } from '../../../consensus/replica/index.js';
 import type { AcmeParts } from '../status.js';
 import { readProvider, runDnsCommand } from './command.js';
-import { VIEW_REMEDY, checkPropagation, locateChallenge, type Location } from './name-servers.js';
+import { VIEW_REMEDY, checkPropagation, locateChallenge, type ChallengeLocation } from './name-servers.js';
 
 const POLL_MS = 1000;
 const RETRY_MS = { least: 60_000, most: 6 * HOUR_MS } as const;
@@ -105,7 +105,7 @@ export class TxtPublisher {
    * Waits until the name servers have the value, and resolves with its TTL. A server that is down delays the order but
    * does not fail it, since the CA asks another.
    */
-  private async awaitPropagation(zone: Zone, location: Location, value: string): Promise<number> {
+  private async awaitPropagation(zone: Zone, location: ChallengeLocation, value: string): Promise<number> {
     const { clock } = this.parts;
     const deadlineMs = clock.monotonicMs() + zone.propagationTimeoutMs;
     for (;;) {

@@ -17,7 +17,7 @@ import {
   volumesUnder,
 } from '../../orchestrator/volumes/index.js';
 import type { BackupParts } from '../parts.js';
-import { invalid, type BackupSelection } from '../restore/named.js';
+import { throwInvalidArgument, type BackupSelection } from '../restore/named.js';
 import { readArchives } from './read.js';
 
 const SPANS_SHOWN = 5;
@@ -32,9 +32,9 @@ export async function selectRecovery(
   { choice, new_name: newName, copy_resources: resources }: api.RestoreBackupsRequest,
 ): Promise<BackupSelection[]> {
   const { name: given, at_ms: atMs, backup_id: id } = choice!;
-  if (id !== '') invalid('a recovery chooses its backup by the time; leave out the id');
+  if (id !== '') throwInvalidArgument('a recovery chooses its backup by the time; leave out the id');
   if (given.includes(':'))
-    invalid(`all instances are recovered together; name the service ${given.split(':', 1)[0]}`);
+    throwInvalidArgument(`all instances are recovered together; name the service ${given.split(':', 1)[0]}`);
   const chosen: BackupSelection[] = [];
   for (const { role, names: all, backups } of selections) {
     if (atMs === undefined) await drainSpools(parts, spoolingVolumes(parts, role, all));
@@ -101,7 +101,7 @@ function chooseBase(
     .spans()
     .slice(-SPANS_SHOWN)
     .map(({ fromMs, untilMs }) => `from ${iso(fromMs)} to ${iso(untilMs)}`);
-  return invalid(
+  return throwInvalidArgument(
     `the archive of ${given} does not cover ${iso(atMs)}; ${spans.length === 0 ? '' : `give a time ${spans.join(' or ')}, or `}leave out --at for its latest state`,
   );
 }

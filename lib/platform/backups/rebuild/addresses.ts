@@ -7,7 +7,7 @@ import type { MasterAddresses } from './records.js';
 const LISTENERS = ['grpc', 'zk'] as const;
 
 /** Returns a pattern that matches the text, but not as a part of a longer name or address. */
-export function wholeName(text: string): RegExp {
+export function wholeNamePattern(text: string): RegExp {
   return new RegExp(String.raw`(?<![\w.-])${text.replaceAll(/[^\w]/g, '\\$&')}(?![\w-]|\.\d)`, 'g');
 }
 
@@ -24,7 +24,7 @@ export function withMasters<T extends Spec>(spec: T, before: MasterAddresses, af
   const replaced = (text: string): string =>
     LISTENERS.reduce(
       (result, one) =>
-        before[one] ? result.replaceAll(wholeName(before[one]), () => after[one] ?? '') : result,
+        before[one] ? result.replaceAll(wholeNamePattern(before[one]), () => after[one] ?? '') : result,
       text,
     );
   const changed = JSON.parse(
@@ -38,7 +38,11 @@ export function withMasters<T extends Spec>(spec: T, before: MasterAddresses, af
  * Returns the writes that replace the masters' addresses in every version of a service, so that no rollback leads to
  * the old masters. The hashes can stay, since the service has no instance.
  */
-export function readdress(records: ServiceRecords, before: MasterAddresses, after: MasterAddresses): Write[] {
+export function masterAddressWrites(
+  records: ServiceRecords,
+  before: MasterAddresses,
+  after: MasterAddresses,
+): Write[] {
   return records.versions().map((version) => ({
     key: version === records.desired() ? records.key : records.keyOf('version', version.version),
     value: { ...version, spec: withMasters(version.spec, before, after) },

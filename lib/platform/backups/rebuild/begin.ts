@@ -9,15 +9,15 @@ import {
   heldKey,
   lostKey,
   type RebuildCommit,
-  type Held,
-  type Lost,
+  type HeldWorkload,
+  type LostHolder,
   type MasterAddresses,
   type Rebuild,
   type RebuildState,
 } from './records.js';
 
-export interface Beginning extends Pick<Rebuild, 'backupMs' | 'registries'> {
-  readonly lost: readonly Lost[];
+export interface RebuildStart extends Pick<Rebuild, 'backupMs' | 'registries'> {
+  readonly lost: readonly LostHolder[];
   /** The masters' addresses that packages have written into each service's spec. */
   readonly masters: ReadonlyMap<Owner, MasterAddresses>;
   /** A rebuild that was under way when the state was saved. */
@@ -26,7 +26,7 @@ export interface Beginning extends Pick<Rebuild, 'backupMs' | 'registries'> {
 }
 
 /** Returns the writes that stop all services and jobs, and record the rebuild. `world` must still have the old agents. */
-export function beginRebuild(world: World, beginning: Beginning): RebuildCommit {
+export function beginRebuild(world: World, beginning: RebuildStart): RebuildCommit {
   const { backupMs, registries, lost, masters, earlier, nowMs } = beginning;
   const main: Rebuild = { backupMs, registries, oldAgents: oldAgents(world, beginning) };
   const rebuild: Write[] = [
@@ -41,7 +41,11 @@ export function beginRebuild(world: World, beginning: Beginning): RebuildCommit 
     if (liveSpec(world, owner) === null) continue;
     const { writes, wasActive } = (kind === 'job' ? pauseJob : stopService)(world, name, nowMs);
     orchestrator.push(...writes);
-    const held: Held = { owner, resumes: wasActive || stillHeld.has(owner), masters: masters.get(owner) };
+    const held: HeldWorkload = {
+      owner,
+      resumes: wasActive || stillHeld.has(owner),
+      masters: masters.get(owner),
+    };
     if (held.resumes || held.masters !== undefined) rebuild.push({ key: heldKey(owner), value: held });
   }
   return { rebuild, orchestrator };
@@ -73,7 +77,7 @@ function pauseJob(world: World, name: string, nowMs: number): Halted {
 }
 
 /** Lists the old agents that need a successor. An agent that was lost before the backup counts only if it had volumes. */
-function oldAgents(world: World, { lost, earlier }: Beginning): Rebuild['oldAgents'] {
+function oldAgents(world: World, { lost, earlier }: RebuildStart): Rebuild['oldAgents'] {
   if (earlier !== null && earlier.successors === undefined) return earlier.oldAgents;
   const withVolumes = new Set(lost.map(({ oldAgentId }) => oldAgentId));
   return world

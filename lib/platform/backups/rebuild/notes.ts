@@ -3,8 +3,8 @@ import { containersOf, type Spec } from '../../../workloads/spec/index.js';
 import type { Desired, World } from '../../orchestrator/engine/index.js';
 import { runsOf } from '../../orchestrator/jobs/index.js';
 import { declarationOf, nameSome } from '../../orchestrator/volumes/index.js';
-import { wholeName, withMasters } from './addresses.js';
-import type { Beginning } from './begin.js';
+import { wholeNamePattern, withMasters } from './addresses.js';
+import type { RebuildStart } from './begin.js';
 
 /**
  * Returns notes on specs that name old hosts, have constraints, or had a job running. `world` must still have the old
@@ -12,7 +12,7 @@ import type { Beginning } from './begin.js';
  */
 export function specNotes(
   world: World,
-  { masters, registries }: Beginning,
+  { masters, registries }: RebuildStart,
   masterHosts: readonly string[],
 ): string[] {
   const agents = world.agents();
@@ -33,7 +33,7 @@ export function specNotes(
       return [
         ...constraintNotes(spec),
         ...addressNotes(
-          addresses.filter((one) => text.includes(one) && wholeName(one).test(text)),
+          addresses.filter((one) => text.includes(one) && wholeNamePattern(one).test(text)),
           manager,
         ),
         ...(spec.kind === 'job' && runsOf(world, spec.name).some(({ outcome }) => outcome === null)

@@ -37,7 +37,7 @@ export type MasterAddresses = Readonly<Partial<Record<'grpc' | 'zk', string | un
  * A service or job that the rebuild has yet to restart, or a service in whose spec it must replace the masters'
  * addresses.
  */
-export interface Held {
+export interface HeldWorkload {
   readonly owner: Owner;
   /** Whether the rebuild starts it. False if it was stopped before the backup. */
   readonly resumes: boolean;
@@ -57,7 +57,7 @@ export interface LostVolume {
 }
 
 /** The volumes of one holder (a service's instance or a shared volume) that are still placed on an old agent. */
-export interface Lost {
+export interface LostHolder {
   readonly holder: HolderRef;
   /** The name by which commands refer to all these volumes. */
   readonly name: string;
@@ -71,8 +71,8 @@ export interface Lost {
 
 export interface RebuildState extends Rebuild {
   readonly isRehearsal: boolean;
-  readonly held: readonly Held[];
-  readonly lost: readonly Lost[];
+  readonly held: readonly HeldWorkload[];
+  readonly lost: readonly LostHolder[];
 }
 
 /** The writes of one commit, to the rebuild's records and to the orchestrator's. */
@@ -91,7 +91,7 @@ export function lostKey(holder: HolderRef): string {
   return LOST_PREFIX + instanceVolumeName(holder);
 }
 
-export function isRestorable({ volumes }: Lost): boolean {
+export function isRestorable({ volumes }: LostHolder): boolean {
   return volumes.every(({ source }) => source !== 'missing' && source !== 'dump-only');
 }
 
@@ -114,8 +114,8 @@ export function readRebuild(stateMachine: Records): RebuildState | null {
   return {
     ...main,
     isRehearsal: isRehearsal(stateMachine),
-    held: values(HELD_PREFIX) as Held[],
-    lost: values(LOST_PREFIX) as Lost[],
+    held: values(HELD_PREFIX) as HeldWorkload[],
+    lost: values(LOST_PREFIX) as LostHolder[],
   };
 }
 

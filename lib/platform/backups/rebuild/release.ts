@@ -5,12 +5,12 @@ import { ownerOf, type Owner, type World, type Write } from '../../orchestrator/
 import { JobDraft, dependenciesOf, desiredOf, setPaused } from '../../orchestrator/jobs/index.js';
 import { ServiceRecords, isOf } from '../../orchestrator/services/index.js';
 import { liveSpec } from '../../orchestrator/volumes/index.js';
-import { changedMasters, readdress } from './addresses.js';
+import { changedMasters, masterAddressWrites } from './addresses.js';
 import {
   heldKey,
   isRestorable,
   type RebuildCommit,
-  type Lost,
+  type LostHolder,
   type MasterAddresses,
   type PackagedRegistry,
   type RebuildState,
@@ -24,7 +24,7 @@ export interface RebuildReleaseContext {
   readonly nowMs: number;
 }
 
-export function stepHeld(
+export function releaseHeldWorkloads(
   state: RebuildState,
   world: World,
   surroundings: RebuildReleaseContext,
@@ -39,7 +39,7 @@ export function stepHeld(
     if (masters && records.instances().length === 0)
       return {
         rebuild: [{ key, value: { ...held, masters } }],
-        orchestrator: readdress(records, held.masters, masters),
+        orchestrator: masterAddressWrites(records, held.masters, masters),
       };
     if (state.isRehearsal || state.successors === undefined) return [];
     if (!held.resumes) return { rebuild: [{ key, value: null }] };
@@ -80,7 +80,7 @@ function waitingTest(
  * Returns whether the service may start without these volumes: they fit on no agent, but another instance has one. The
  * same rule applies after the loss of a host.
  */
-function mayFollowLater(lost: Lost, world: World): boolean {
+function mayFollowLater(lost: LostHolder, world: World): boolean {
   return (
     fitsNoAgent(lost, world) &&
     new ServiceRecords(world, lost.holder.name).slots().some(({ agentId }) => world.agent(agentId) !== null)

@@ -20,14 +20,14 @@ import {
 } from '../../orchestrator/volumes/index.js';
 import { Mirror, type World } from '../../orchestrator/engine/index.js';
 import { ChangeFeed, isInUse } from '../../orchestrator/index.js';
-import { beginRebuild, type Beginning } from './begin.js';
+import { beginRebuild, type RebuildStart } from './begin.js';
 import { specNotes } from './notes.js';
 import { changeWrites, readRebuild, type LostVolume } from './records.js';
 import { chooseSources, type SavedBackups } from './sources.js';
 
 export interface RebuildOptions
   extends
-    Pick<Beginning, 'backupMs' | 'registries' | 'masters' | 'nowMs'>,
+    Pick<RebuildStart, 'backupMs' | 'registries' | 'masters' | 'nowMs'>,
     Pick<SavedBackups, 'backups' | 'recoveries'> {
   readonly keys: KeySet;
   /** The present access to the storage, whose address or credentials may have changed since the backup. */

@@ -10,7 +10,7 @@ import {
 } from '../../orchestrator/volumes/index.js';
 import { chooseBackups } from '../restore/choose.js';
 import type { World } from '../../orchestrator/engine/index.js';
-import type { Lost, LostVolume } from './records.js';
+import type { LostHolder, LostVolume } from './records.js';
 
 export interface SavedBackups {
   /** When the state was saved. */
@@ -23,8 +23,8 @@ export interface SavedBackups {
 }
 
 /** Chooses a backup for each volume of the saved state. Volumes that are mounted together get the backups of one run. */
-export function chooseSources(world: World, saved: SavedBackups): { lost: Lost[]; notes: string[] } {
-  const byName = new Map<string, Lost>();
+export function chooseSources(world: World, saved: SavedBackups): { lost: LostHolder[]; notes: string[] } {
+  const byName = new Map<string, LostHolder>();
   const notes: string[] = [];
   const left = new Map(allVolumes(world).flatMap((one) => (one.place === null ? [] : [[one.name, one]])));
   for (const first of left.values()) {
@@ -51,7 +51,7 @@ export function chooseSources(world: World, saved: SavedBackups): { lost: Lost[]
 }
 
 function add(
-  byName: Map<string, Lost>,
+  byName: Map<string, LostHolder>,
   volume: WorkloadVolume,
   backup: StoredBackup | undefined,
   saved: SavedBackups,

@@ -2,8 +2,8 @@ import type { World } from '../../orchestrator/engine/index.js';
 import { ServiceRecords } from '../../orchestrator/services/index.js';
 import { chooseSuccessors } from './agents.js';
 import { MAIN_KEY, type RebuildCommit, type RebuildState } from './records.js';
-import { stepHeld, type RebuildReleaseContext } from './release.js';
-import { stepLost } from './volumes.js';
+import { releaseHeldWorkloads, type RebuildReleaseContext } from './release.js';
+import { restoreLostVolumes } from './volumes.js';
 
 /**
  * Computes the rebuild's next commits, without side effects. They are independent, and any of them may be left for the
@@ -15,7 +15,7 @@ export function stepRebuild(
   surroundings: RebuildReleaseContext & { readonly sinceLastJoinMs: number },
 ): RebuildCommit[] {
   const { isRehearsal, held, lost, ...main } = state;
-  const changes = stepHeld(state, world, surroundings);
+  const changes = releaseHeldWorkloads(state, world, surroundings);
   if (main.successors === undefined) {
     const successors = chooseSuccessors(main, world, surroundings.sinceLastJoinMs);
     return successors === null ? changes : [{ rebuild: [{ key: MAIN_KEY, value: { ...main, successors } }] }];
@@ -25,5 +25,5 @@ export function stepRebuild(
   );
   if (!isRehearsal && held.length + lost.length + starting.length === 0)
     return [{ rebuild: [{ key: MAIN_KEY, value: null }] }];
-  return [...stepLost(state, world, surroundings.nowMs), ...changes];
+  return [...restoreLostVolumes(state, world, surroundings.nowMs), ...changes];
 }

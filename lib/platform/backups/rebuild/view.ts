@@ -5,7 +5,7 @@ import { ServiceRecords } from '../../orchestrator/services/index.js';
 import { isUnderWay, lastMoveOf } from '../../orchestrator/volumes/index.js';
 import { manualOption, option, optionGiven, type Remedy } from '../../orchestrator/index.js';
 import { JOIN_TIMEOUT_MS } from './agents.js';
-import { isRestorable, readRebuild, type Lost, type RebuildState } from './records.js';
+import { isRestorable, readRebuild, type LostHolder, type RebuildState } from './records.js';
 import { fitsNoAgent } from './volumes.js';
 
 /** Describes what the rebuild waits for. The text has no names, since every caller may read it. */
@@ -34,7 +34,7 @@ export function rebuildWarnings({ replica, view }: ApiParts): string[] {
 }
 
 /** Returns why the holder's volumes cannot be restored automatically, with the remedy, or null if nothing is wrong. */
-export function restoreObstacle(lost: Lost, world: World): { cause: string; remedy: Remedy } | null {
+export function restoreObstacle(lost: LostHolder, world: World): { cause: string; remedy: Remedy } | null {
   const move = lastMoveOf(world, lost.holder);
   const manager = new ServiceRecords(world, lost.holder.name).desired()?.manager ?? '';
   const installation = /^package:([\w-]+)$/.exec(manager)?.[1];

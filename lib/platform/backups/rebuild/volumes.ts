@@ -8,15 +8,15 @@ import {
   slotOf,
 } from '../../orchestrator/volumes/index.js';
 import { WAITING_PART, ownerOf, partKey, takesTasks, type World } from '../../orchestrator/engine/index.js';
-import { isRestorable, lostKey, type RebuildCommit, type Lost, type RebuildState } from './records.js';
+import { isRestorable, lostKey, type RebuildCommit, type LostHolder, type RebuildState } from './records.js';
 
 const ID_PREFIX = 'rebuild-';
 /** How long volumes wait for their old agent's successor to take them. After that, they may go to any agent. */
 const SUCCESSOR_TIMEOUT_MS = 20_000;
 
-export function stepLost(state: RebuildState, world: World, nowMs: number): RebuildCommit[] {
+export function restoreLostVolumes(state: RebuildState, world: World, nowMs: number): RebuildCommit[] {
   const changes: RebuildCommit[] = [];
-  const unbegun = new Map<string, Lost>();
+  const unbegun = new Map<string, LostHolder>();
   for (const lost of state.lost) {
     const { holder } = lost;
     const move = lastMoveOf(world, holder);
@@ -38,7 +38,7 @@ export function stepLost(state: RebuildState, world: World, nowMs: number): Rebu
   return changes;
 }
 
-export function fitsNoAgent({ holder }: Lost, world: World): boolean {
+export function fitsNoAgent({ holder }: LostHolder, world: World): boolean {
   const move = lastMoveOf(world, holder);
   const waiting = world.record(partKey(ownerOf('service', holder.name), WAITING_PART));
   return move?.state === 'placing' && move.to === undefined && waiting !== null;
@@ -48,7 +48,7 @@ export function fitsNoAgent({ holder }: Lost, world: World): boolean {
  * Returns whether the volumes were restored, replaced or removed. A holder without a spec has no slot until its restore
  * begins.
  */
-function isSettled({ holder, isDeclared }: Lost, world: World): boolean {
+function isSettled({ holder, isDeclared }: LostHolder, world: World): boolean {
   const [slot, move] = [slotOf(world, holder), lastMoveOf(world, holder)];
   if (slot !== null && world.agent(slot.agentId) !== null) return true;
   return isDeclared ? slot === null : move !== undefined && !isUnderWay(move);

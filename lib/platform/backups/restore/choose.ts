@@ -3,7 +3,7 @@ import { index } from '../../../base/primitives/index.js';
 import type { StoredBackup } from '../../../workloads/restic/index.js';
 import { nameSome } from '../../orchestrator/volumes/index.js';
 
-export interface Chosen {
+export interface ChosenBackups {
   /** The chosen backups, at most one for each volume. */
   readonly backups: readonly StoredBackup[];
   readonly warnings: readonly string[];
@@ -17,7 +17,7 @@ export interface Chosen {
 export function chooseBackups(
   candidates: readonly StoredBackup[],
   isEmpty: (name: string) => boolean,
-): Chosen {
+): ChosenBackups {
   const [byRun, byName] = [new Map<string, Set<StoredBackup>>(), new Map<string, Set<StoredBackup>>()];
   for (const backup of candidates) {
     index(byRun, backup.run, backup);

@@ -6,7 +6,7 @@ import { TepuiError, type TimerHandle } from '../../../base/primitives/index.js'
 import type { api } from '../../../protocol/wire/index.js';
 import { nameSome } from '../../orchestrator/volumes/index.js';
 import type { BackupParts } from '../parts.js';
-import { invalid, noBackup, select } from './named.js';
+import { throwInvalidArgument, noBackupError, selectBackups } from './named.js';
 import { backupView } from './status.js';
 
 /**
@@ -36,7 +36,7 @@ export class DumpReaders {
   }
 
   async find(access: Access, choice: api.BackupChoice): Promise<api.Backup> {
-    const dumps = (await select(this.parts, access, 'volume.export', choice)).flatMap(
+    const dumps = (await selectBackups(this.parts, access, 'volume.export', choice)).flatMap(
       ({ role, names, backups }) =>
         backups
           .filter(({ kind, name }) => kind === 'dump' && names.includes(name))
@@ -46,16 +46,19 @@ export class DumpReaders {
       choice.backup_id === '' ? undefined : dumps.find(({ id }) => id.startsWith(choice.backup_id));
     if (exact !== undefined) return exact;
     const [newest] = dumps;
-    if (newest === undefined) throw noBackup(choice, 'dump');
+    if (newest === undefined) throw noBackupError(choice, 'dump');
     if (dumps.some(({ role }) => role !== newest.role))
-      invalid(`several roles have dumps of ${choice.name}; add --role`);
+      throwInvalidArgument(`several roles have dumps of ${choice.name}; add --role`);
     if (dumps.some(({ name }) => name !== newest.name))
-      invalid(`several volumes have dumps; name one of ${nameSome(dumps.map(({ name }) => name))}`);
+      throwInvalidArgument(
+        `several volumes have dumps; name one of ${nameSome(dumps.map(({ name }) => name))}`,
+      );
     return newest;
   }
 
   async read(access: Access, { role, id, offset }: api.ReadDumpRequest): Promise<api.DumpChunk> {
-    if (role === '' || !/^[\da-f]{64}$/.test(id)) invalid("give the role and the id of FindDump's reply");
+    if (role === '' || !/^[\da-f]{64}$/.test(id))
+      throwInvalidArgument("give the role and the id of FindDump's reply");
     if (!access.allows('volume.export', { role })) access.check('volume.export', { role });
     const reader =
       [...this.readers].find((one) => one.role === role && one.id === id && one.next === offset) ??

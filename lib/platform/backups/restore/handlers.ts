@@ -29,7 +29,7 @@ import {
 import { selectRecovery } from '../archive/recovery.js';
 import type { BackupParts } from '../parts.js';
 import { DumpReaders } from './dumps.js';
-import { invalid, noBackup, select, type BackupSelection } from './named.js';
+import { throwInvalidArgument, noBackupError, selectBackups, type BackupSelection } from './named.js';
 import { RestorePlanner } from './plan.js';
 import { findRestores, listRestores, restoreStatus } from './status.js';
 
@@ -62,15 +62,15 @@ async function begin(
   isRecovery = false,
 ): Promise<api.RestoreBackupsReply> {
   const id = request.id || randomUUID();
-  if (id.length > LONGEST_ID) invalid(`id must have at most ${LONGEST_ID} characters`);
+  if (id.length > LONGEST_ID) throwInvalidArgument(`id must have at most ${LONGEST_ID} characters`);
   const choice = required(request.choice, 'choice');
   const { copy_resources: resources } = request;
   const demand = resources && { cpus: resources.cpus, mem: resources.mem_mb };
   if (demand && !Object.values(demand).every((one) => one >= 0 && one <= LARGEST_DEMAND))
-    invalid(`the CPUs and the memory of copy_resources must be between 0 and ${LARGEST_DEMAND}`);
+    throwInvalidArgument(`the CPUs and the memory of copy_resources must be between 0 and ${LARGEST_DEMAND}`);
   // A recovery selects backups of all times, since the error for a time that an archive lacks names the later times
   // too.
-  const named = await select(
+  const named = await selectBackups(
     parts,
     caller.access,
     'volume.import',
@@ -118,14 +118,14 @@ function plan(
   };
   const planners = selections.map((selection) => new RestorePlanner(world, selection, wish));
   const units = planners.flatMap((planner) => planner.plan());
-  if (units.length === 0) throw noBackup(choice, 'backup of its files');
+  if (units.length === 0) throw noBackupError(choice, 'backup of its files');
   const roles = new Map<string, string>();
   for (const { role, holders } of units) {
     if (wish.newName !== undefined) access.check('volume.export', { role });
     for (const { name } of holders.map(({ holder }) => holder)) {
       access.check('service.write', { role, name });
       if ((roles.get(name) ?? role) !== role)
-        invalid(
+        throwInvalidArgument(
           `the roles ${roles.get(name)} and ${role} both have backups of ${name}; choose one with \`tepui backups restore --role\``,
         );
       roles.set(name, role);
@@ -167,9 +167,9 @@ function restoredFiles({ role, holders }: RestoreUnit): OwnFiles[] {
  * files afterwards.
  */
 function cancelWrites({ world, access }: ApplyContext, name: string): Write[] {
-  if (name === '') invalid('name a volume, a service or a group');
+  if (name === '') throwInvalidArgument('name a volume, a service or a group');
   const named = findRestores(world, access, name).filter(({ move }) => move.state !== 'done');
-  if (named.length === 0) invalid(`${name} has no restore under way`);
+  if (named.length === 0) throwInvalidArgument(`${name} has no restore under way`);
   const writes = new Map<string, Write>();
   for (const first of named) {
     access.check('service.write', { role: first.move.from.role, name: first.holder.name });
@@ -179,7 +179,7 @@ function cancelWrites({ world, access }: ApplyContext, name: string): Write[] {
     });
     const isSwapping = together.every(({ move }) => hasReachedSwap(move));
     if (isSwapping && together.every(({ move }) => move.restore.failure === undefined))
-      invalid(
+      throwInvalidArgument(
         'the files are already being swapped, which cannot be cancelled; `tepui volumes restore` brings the old ones back afterwards',
       );
     const abort = isSwapping

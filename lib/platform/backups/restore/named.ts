@@ -25,7 +25,7 @@ export interface BackupSelection {
   readonly backups: readonly StoredBackup[];
 }
 
-export function invalid(message: string): never {
+export function throwInvalidArgument(message: string): never {
   throw new TepuiError('INVALID_ARGUMENT', message);
 }
 
@@ -38,17 +38,18 @@ export function seesVolume(access: Access, { role, name }: Pick<WorkloadVolume, 
  * Resolves a user's choice to volumes and backups, by role. Throws UNKNOWN_VOLUME if the name matches nothing that the
  * caller may see.
  */
-export async function select(
+export async function selectBackups(
   parts: BackupParts,
   access: Access,
   action: 'volume.import' | 'volume.export',
   choice: api.BackupChoice,
 ): Promise<BackupSelection[]> {
   const { name, at_ms: atMs = Infinity, backup_id: id } = choice;
-  if (plainName(name) === '') invalid('name a volume, a service or a group');
-  if (name.startsWith('@')) invalid("the cluster's state is restored with `tepui init --from-backup`");
+  if (plainName(name) === '') throwInvalidArgument('name a volume, a service or a group');
+  if (name.startsWith('@'))
+    throwInvalidArgument("the cluster's state is restored with `tepui init --from-backup`");
   if (!/^(?:[\da-f]{8,64})?$/.test(id))
-    invalid("a backup's id has 8 to 64 hexadecimal digits; see `tepui backups list NAME`");
+    throwInvalidArgument("a backup's id has 8 to 64 hexadecimal digits; see `tepui backups list NAME`");
   const histories = volumeHistories(await currentState(parts.replica));
   const world = parts.view.world();
   const matches = nameMatcher(world, name);
@@ -86,7 +87,10 @@ export async function select(
 }
 
 /** Returns the error for a choice that matches no backup. `what` is the missing kind, such as "dump". */
-export function noBackup({ name, at_ms: atMs, backup_id: id }: api.BackupChoice, what: string): TepuiError {
+export function noBackupError(
+  { name, at_ms: atMs, backup_id: id }: api.BackupChoice,
+  what: string,
+): TepuiError {
   const when = atMs === undefined ? '' : ' from that time or earlier';
   return new TepuiError(
     'BACKUP_FAILED',

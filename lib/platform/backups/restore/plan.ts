@@ -17,13 +17,13 @@ import {
   type RestoreUnit,
 } from '../../orchestrator/volumes/index.js';
 import { chooseBackups } from './choose.js';
-import { invalid, type BackupSelection } from './named.js';
+import { throwInvalidArgument, type BackupSelection } from './named.js';
 import { checkHolder, namedTargets, targetsOf, type VolumeRestoreTarget } from './targets.js';
 
 /** The size of a restored volume whose backup does not record one. */
 const DEFAULT_SIZE_MB = 100;
 
-export interface Wish {
+export interface RestoreWish {
   readonly name: string;
   readonly newName: string | undefined;
   readonly to: string | undefined;
@@ -37,9 +37,9 @@ export class RestorePlanner {
   readonly warnings: string[] = [];
   private readonly world: World;
   private readonly selection: BackupSelection;
-  private readonly wish: Wish;
+  private readonly wish: RestoreWish;
 
-  constructor(world: World, selection: BackupSelection, wish: Wish) {
+  constructor(world: World, selection: BackupSelection, wish: RestoreWish) {
     this.world = world;
     this.selection = { ...selection, backups: selection.backups.filter(({ kind }) => kind !== 'dump') };
     this.wish = wish;
@@ -72,7 +72,7 @@ export class RestorePlanner {
    */
   private checkIsNew({ holder: { name } }: VolumeRestoreTarget): void {
     if (volumesUnder(this.world, name).some((one) => one.isDeclared || one.holder.ordinal > 0))
-      invalid(`${name} exists; remove it with its volumes, or choose another name with --as`);
+      throwInvalidArgument(`${name} exists; remove it with its volumes, or choose another name with --as`);
   }
 
   /** Groups the targets that are mounted together, or were when they were last saved. */
@@ -185,7 +185,7 @@ export class RestorePlanner {
       throw new TepuiError('UNKNOWN_AGENT', `no agent has the id ${JSON.stringify(id.slice(0, 200))}`);
     const name = agentName(this.world, id);
     if (!(inPlace ? isHeard(agent) : takesTasks(agent)))
-      invalid(
+      throwInvalidArgument(
         `cannot restore on agent ${name}, ${whyUnusable(agent)}; wait for it, or name another agent with \`tepui backups restore --to\``,
       );
   }
@@ -193,7 +193,7 @@ export class RestorePlanner {
   private checkMayBeEmpty({ name, source, volume }: VolumeRestoreTarget): void {
     const { allowEmpty, isEmpty } = this.wish;
     if (!allowEmpty && volume?.wasUsed === true && !isEmpty(this.selection.role, source))
-      invalid(
+      throwInvalidArgument(
         `${name} must be restored with the others, and has no such backup of its files; \`tepui backups restore --allow-empty\` lets it start empty`,
       );
     this.warnings.push(`${name} has no backup of its files, and starts empty`);

@@ -16,7 +16,7 @@ import {
   type WorkloadVolume,
 } from '../../orchestrator/volumes/index.js';
 import { coversVolume, plainName } from '../names.js';
-import { invalid, type BackupSelection } from './named.js';
+import { throwInvalidArgument, type BackupSelection } from './named.js';
 
 /** The most volumes in one restore, since the record of each names all the others. */
 const MOST_VOLUMES = 64;
@@ -45,7 +45,9 @@ export function namedTargets(
   const present = names.filter((name) => findVolume(world, name) !== undefined);
   const sources = present.length > 0 ? present : names;
   if (sources.length > MOST_VOLUMES)
-    invalid(`${naming.name} has ${sources.length} volumes; restore at most ${MOST_VOLUMES} at a time`);
+    throwInvalidArgument(
+      `${naming.name} has ${sources.length} volumes; restore at most ${MOST_VOLUMES} at a time`,
+    );
   return {
     targets: sources.map((source) => parseTarget(world, renamed(source, naming), source)),
     removed: names.filter((name) => !sources.includes(name)),
@@ -59,7 +61,7 @@ export function targetsOf(world: World, holder: HolderRef): VolumeRestoreTarget[
 function renamed(source: string, { name, newName }: Naming): string {
   if (newName === undefined) return source;
   if (coversVolume(name, source)) return plainName(newName) + source.slice(plainName(name).length);
-  return invalid(
+  return throwInvalidArgument(
     `${name} keeps its files in the shared volume ${source}, which a service named ${newName} would not use; with --as, name that volume or its group`,
   );
 }
@@ -77,7 +79,7 @@ function parseTarget(world: World, text: string, source: string): VolumeRestoreT
     volume === undefined &&
     !(serviceName.safeParse(name).data === name && sandboxPath.safeParse(path).success)
   )
-    invalid(
+    throwInvalidArgument(
       `${JSON.stringify(text.slice(0, 200))} is not the name of a volume, such as shop/uploads or db:0/data; choose another with --as`,
     );
   return {
@@ -99,15 +101,15 @@ export function checkHolder(
   const records = new ServiceRecords(world, holder.name);
   const desired = records.desired();
   if (desired?.deleted === true)
-    invalid(`${holder.name} is being deleted; try again when its tasks have stopped`);
+    throwInvalidArgument(`${holder.name} is being deleted; try again when its tasks have stopped`);
   const owners = [desired?.spec ?? [], records.slots()].flat();
   const isOtherKind = owners.length > 0 && (sharedVolume(world, holder.name) !== null) !== isShared;
   if (isOtherKind || owners.some((one) => one.role !== role))
-    invalid(
+    throwInvalidArgument(
       `cannot restore ${name}: the name ${holder.name} belongs to something else; choose another with \`tepui backups restore --as\``,
     );
   if (volume === undefined && (desired !== null || volumesOf(world, holder).length > 0))
-    invalid(
+    throwInvalidArgument(
       `${holder.name} has no volume ${path}; add it to the spec, or choose another name with \`tepui backups restore --as\``,
     );
   const lastMove = lastMoveOf(world, holder);

@@ -9,7 +9,7 @@ import {
 } from '../../../../lib/agent/common/container-settings.js';
 import { Questions } from '../../../../lib/agent/common/questions.js';
 import { RegistryLogins } from '../../../../lib/agent/images/store/logins.js';
-import { sourceOf, type ImageSource } from '../../../../lib/agent/images/store/source.js';
+import { imageSourceOf, type ImageSource } from '../../../../lib/agent/images/store/source.js';
 import { ImageStore } from '../../../../lib/agent/images/store/store.js';
 import { directoriesIn } from '../../../../lib/agent/common/names.js';
 import { ownCodec, parseContainerSpec, type api } from '../../../../lib/protocol/wire/index.js';
@@ -45,7 +45,7 @@ describe('an image store', () => {
   }
 
   function source(name: string, host = PROXY, auths = {}): ImageSource {
-    return sourceOf(
+    return imageSourceOf(
       { ...parseContainerSpec({ type: 'DOCKER', docker: { image: `${host}/${name}:1` } }), auths },
       settings,
     );

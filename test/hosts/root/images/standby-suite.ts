@@ -3,7 +3,7 @@ import fs from 'node:fs';
 import path from 'node:path';
 import { stringify } from 'yaml';
 import { CONTAINER_SETTINGS } from '../../../../lib/agent/common/container-settings.js';
-import { sourceOf } from '../../../../lib/agent/images/store/source.js';
+import { imageSourceOf } from '../../../../lib/agent/images/store/source.js';
 import { ImageStore } from '../../../../lib/agent/images/store/store.js';
 import { directoriesIn } from '../../../../lib/agent/common/names.js';
 import { parseContainerSpec, registriesService } from '../../../../lib/protocol/wire/index.js';
@@ -65,7 +65,7 @@ describe('images that are fetched beforehand', function () {
   it('stay in a full cache, and go last when the disk is low', async () => {
     const settings = { ...CONTAINER_SETTINGS, ...containers, imageCacheMb: 1 };
     const source = (name: string) =>
-      sourceOf(parseContainerSpec({ type: 'DOCKER', docker: { image: registry.push(name) } }), settings);
+      imageSourceOf(parseContainerSpec({ type: 'DOCKER', docker: { image: registry.push(name) } }), settings);
     const [kept, other] = [source('kept'), source('other')];
     const store = new ImageStore(at('cache'), settings, quiet);
     const { signal } = new AbortController();

@@ -1,7 +1,7 @@
 // Stands in for the agent's helpers for files. Simulated files have no owners, sizes or first content, and need no sync.
 import { copy, get } from './files.js';
 
-export { COPIED, stagingOf } from '../../../../lib/agent/data/volumes/first-content.js';
+export { COPIED, newStagingPath } from '../../../../lib/agent/data/volumes/first-content.js';
 export { mkdir as makeRoot, put as replaceFile, rm as removeTree } from './files.js';
 export {
   nothing as endFreshness,

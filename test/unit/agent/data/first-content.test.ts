@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import path from 'node:path';
-import { fill, isFresh } from '../../../../lib/agent/data/volumes/first-content.js';
+import { fillVolume, isFresh } from '../../../../lib/agent/data/volumes/first-content.js';
 import { VOLUME_SETTINGS } from '../../../../lib/agent/data/volumes/settings.js';
 import { VolumeStore } from '../../../../lib/agent/data/volumes/store.js';
 import type { AgentId } from '../../../../lib/base/primitives/index.js';
@@ -40,7 +40,7 @@ describe('the first content of a volume', () => {
     const image = path.join(scratch.path, 'image');
     write(`${image}/large`, 'x'.repeat(10_000));
     const options = { maxBytes: 5000, isPrivate: true, signal: new AbortController().signal };
-    await assert.rejects(fill(volume, image, options), /make it larger/);
+    await assert.rejects(fillVolume(volume, image, options), /make it larger/);
     assert.deepEqual([fs.readdirSync(volume), beside()], [[], ['v@1', 'v@1.fresh']]);
   });
 

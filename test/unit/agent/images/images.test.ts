@@ -1,11 +1,11 @@
 import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import path from 'node:path';
-import { argsOf, environmentOf, hostVariables } from '../../../../lib/agent/images/process.js';
-import { bindsOf } from '../../../../lib/agent/images/runtime/binds.js';
+import { containerArgs, containerEnvironment, hostVariables } from '../../../../lib/agent/images/process.js';
+import { prepareBindMounts } from '../../../../lib/agent/images/runtime/binds.js';
 import { CONTAINER_SETTINGS } from '../../../../lib/agent/common/container-settings.js';
 import { SharedWork } from '../../../../lib/agent/images/store/shared-work.js';
-import { sourceOf } from '../../../../lib/agent/images/store/source.js';
+import { imageSourceOf } from '../../../../lib/agent/images/store/source.js';
 import { imageUser } from '../../../../lib/agent/images/user.js';
 import type { SpawnOrder } from '../../../../lib/agent/tasks/supervisor/port.js';
 import {
@@ -29,13 +29,16 @@ describe('the command of a container', () => {
   });
   const images = [image([], ['c0', 'c1']), image(['e0', 'e1'], []), image(['e0', 'e1'], ['c0', 'c1'])];
   const row = (type: ValidatedContainer['type'], command: mesos.CommandInfo): string[] =>
-    images.map((one) => argsOf(type, { shell: false, ...command }, one).join(' '));
+    images.map((one) => containerArgs(type, { shell: false, ...command }, one).join(' '));
 
   it("follows the table of Mesos's containerizer with type MESOS", () => {
     assert.deepEqual(row('MESOS', {}), ['c0 c1', 'e0 e1', 'e0 e1 c0 c1']);
     assert.deepEqual(row('MESOS', { arguments: ['a'] }), ['c0 a', 'e0 e1 a', 'e0 e1 a']);
     assert.deepEqual(row('MESOS', { value: 'v', arguments: ['name', 'a'] }), ['v a', 'v a', 'v a']);
-    assert.throws(() => argsOf('MESOS', { shell: false, arguments: ['a'] }, image([], [])), /no entrypoint/);
+    assert.throws(
+      () => containerArgs('MESOS', { shell: false, arguments: ['a'] }, image([], [])),
+      /no entrypoint/,
+    );
   });
 
   it('follows docker run with type DOCKER', () => {
@@ -48,7 +51,7 @@ describe('the command of a container', () => {
   it("gets the image's PATH in place of the host's, unless it declares one", () => {
     const env = { PATH: '/order', HOME: '/host', MESOS_SANDBOX: '/host/sandbox' };
     const of = (command: mesos.CommandInfo): string[] =>
-      environmentOf(['PATH=/image'], env, hostVariables(env, command));
+      containerEnvironment(['PATH=/image'], env, hostVariables(env, command));
     assert.deepEqual(of({}), ['PATH=/image', 'MESOS_SANDBOX=/mnt/mesos/sandbox']);
     assert.equal(of({ environment: { variables: [{ name: 'PATH', value: '/order' }] } })[0], 'PATH=/order');
   });
@@ -59,7 +62,7 @@ describe('the source of an image', () => {
     const digest = `sha256:${'a'.repeat(64)}`;
     const names = ['redis', 'dir:etc', 'team/app:1', 'localhost/a', `r.example:5000/a:1@${digest}`];
     assert.deepEqual(
-      names.map((name) => sourceOf(specOf(name), CONTAINER_SETTINGS).name),
+      names.map((name) => imageSourceOf(specOf(name), CONTAINER_SETTINGS).name),
       [
         'docker.io/library/redis:latest',
         'docker.io/library/dir:etc',
@@ -76,7 +79,7 @@ describe('the source of an image', () => {
       registries: [{ host: 'r.example', username: 'u', password: 'p', insecure: true }],
     };
     const sources = ['r.example/a', 'r.example:1/a', 'r.example.org/a'].map((name) =>
-      sourceOf(specOf(name), settings),
+      imageSourceOf(specOf(name), settings),
     );
     assert.deepEqual(
       sources.map(({ auth, insecure }) => [auth, insecure]),
@@ -157,7 +160,7 @@ describe('the files of an image and its sandbox', () => {
     const spec = specOf('a', { volumes: [{ host_path: 'link/made', container_path: '/x', mode: 'RW' }] });
     const order = { sandbox: at('sandbox') } as SpawnOrder;
     assert.throws(
-      () => bindsOf(spec, order, fs.statSync(at('sandbox')), CONTAINER_SETTINGS, false),
+      () => prepareBindMounts(spec, order, fs.statSync(at('sandbox')), CONTAINER_SETTINGS, false),
       /leads through a link/,
     );
     assert.deepEqual(fs.readdirSync(at('outside')), ['file']);

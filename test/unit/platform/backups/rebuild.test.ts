@@ -4,7 +4,7 @@ import { camel } from '../../../../lib/client/operator/camel.js';
 import { planStop } from '../../../../lib/platform/orchestrator/api/stop-start.js';
 import type { BackupHistory } from '../../../../lib/platform/orchestrator/volumes/backups/records.js';
 import { JOIN_TIMEOUT_MS } from '../../../../lib/platform/backups/rebuild/agents.js';
-import { beginRebuild, type Beginning } from '../../../../lib/platform/backups/rebuild/begin.js';
+import { beginRebuild, type RebuildStart } from '../../../../lib/platform/backups/rebuild/begin.js';
 import { specNotes } from '../../../../lib/platform/backups/rebuild/notes.js';
 import {
   MAIN_KEY,
@@ -81,7 +81,7 @@ describe('the rebuild of a cluster', () => {
     }
   }
 
-  function plan(backups: StoredBackup[], history?: Pick<BackupHistory, 'last'>): Beginning {
+  function plan(backups: StoredBackup[], history?: Pick<BackupHistory, 'last'>): RebuildStart {
     const role = allVolumes(cluster.truth)[0]?.role ?? '';
     const historyOf = (): BackupHistory => ({ name: '', role, sinceMs: 0, ...history });
     const { lost } = chooseSources(cluster.truth, {
@@ -99,7 +99,7 @@ describe('the rebuild of a cluster', () => {
     };
   }
 
-  function destroy(beginning: Beginning): void {
+  function destroy(beginning: RebuildStart): void {
     commit(beginRebuild(cluster.truth, beginning));
     for (const id of cluster.agents.keys()) cluster.removeAgent(id);
     cluster.restore();

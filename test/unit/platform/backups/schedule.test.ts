@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { repositoryFindings } from '../../../../lib/platform/observe/doctor/backups.js';
-import { begun, cancelled, ended } from '../../../../lib/platform/backups/history.js';
+import { withRunBegun, withRunCancelled, withRunEnded } from '../../../../lib/platform/backups/history.js';
 import { chooseBatches, type BackupBatch, type BackupTurns } from '../../../../lib/platform/backups/plan.js';
 import type {
   BackupHistory,
@@ -55,8 +55,8 @@ describe('a prune that fails', () => {
   function isReported(failures: readonly (readonly [minute: number, isLocked: boolean])[]): boolean {
     let history = other('prune', 'a').history!;
     for (const [minute, isLocked] of failures)
-      history = ended(
-        begun(history, { id: 'r', startedMs: 0 }),
+      history = withRunEnded(
+        withRunBegun(history, { id: 'r', startedMs: 0 }),
         { failure: 'no', isLocked },
         minute * 60_000,
       );
@@ -131,8 +131,11 @@ describe("a volume's backup", () => {
   });
 
   it('waits for its schedule after it was cancelled', () => {
-    const running = begun(volume('v', { requested: true }).history!, { id: 'r', startedMs: at('03T03:00') });
-    assert.equal(dueMs(volume('v', cancelled(running, at('03T04:00'))), SETTINGS), at('04T03:00'));
+    const running = withRunBegun(volume('v', { requested: true }).history!, {
+      id: 'r',
+      startedMs: at('03T03:00'),
+    });
+    assert.equal(dueMs(volume('v', withRunCancelled(running, at('03T04:00'))), SETTINGS), at('04T03:00'));
   });
 
   it('is overdue an hour after its time, or twelve hours if it runs', () => {
@@ -146,20 +149,20 @@ describe("a volume's backup", () => {
   });
 
   it('keeps the age of the last consistent one through a failed, an inconsistent and an empty one', () => {
-    const running = begun(volume('v', SAVED).history!, { id: 'r', startedMs: at('03T03:00') });
+    const running = withRunBegun(volume('v', SAVED).history!, { id: 'r', startedMs: at('03T03:00') });
     for (const outcome of [
       { failure: 'full' },
       { saved: { bytes: 1, inconsistency: 'slow' } },
       { saved: { bytes: 0, empty: true as const } },
     ])
-      assert.equal(ended(running, outcome, 0).lastConsistentMs, SAVED.lastConsistentMs);
-    assert.equal(ended(running, { saved: { bytes: 1 } }, 0).lastConsistentMs, at('03T03:00'));
+      assert.equal(withRunEnded(running, outcome, 0).lastConsistentMs, SAVED.lastConsistentMs);
+    assert.equal(withRunEnded(running, { saved: { bytes: 1 } }, 0).lastConsistentMs, at('03T03:00'));
   });
 
   it('does not answer a request that came after it began, also under the next leader', () => {
     const run = { id: 'r', startedMs: 1 };
-    const requested = { ...begun(volume('v').history!, run), requested: true as const };
-    assert.equal(ended(begun(requested, run), { saved: { bytes: 1 } }, 2).requested, true);
+    const requested = { ...withRunBegun(volume('v').history!, run), requested: true as const };
+    assert.equal(withRunEnded(withRunBegun(requested, run), { saved: { bytes: 1 } }, 2).requested, true);
   });
 });
 

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import type { BackupHistory } from '../../../../lib/platform/orchestrator/volumes/backups/records.js';
-import { ShutdownPause, canWait } from '../../../../lib/platform/backups/shutdown-pause.js';
+import { ShutdownPause, mayBeDelayed } from '../../../../lib/platform/backups/shutdown-pause.js';
 import { VirtualTime } from '../../../support/virtual-time.js';
 
 describe("the pause of the leader's own backups", () => {
@@ -38,7 +38,7 @@ describe("the pause of the leader's own backups", () => {
 
   it('does not hold back a volume, or a run that a user has asked for', () => {
     const waits = (kind: 'cluster' | 'prune' | 'volume', history: object): boolean =>
-      canWait({ kind, history: history as BackupHistory });
+      mayBeDelayed({ kind, history: history as BackupHistory });
     assert.deepEqual(
       [
         waits('cluster', {}),

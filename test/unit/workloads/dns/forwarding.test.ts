@@ -5,7 +5,7 @@ import { once } from 'node:events';
 import { writeFileSync } from 'node:fs';
 import path from 'node:path';
 import packets from 'dns-packet';
-import { admitter, nameserverFor } from '../../../../lib/agent/network/dns/clients.js';
+import { dnsClientFilter, nameserverFor } from '../../../../lib/agent/network/dns/clients.js';
 import { Forwarder, upstreamsOf } from '../../../../lib/workloads/dns/index.js';
 import { Responder, type ResponderOptions } from '../../../../lib/workloads/dns/responder.js';
 import { DnsServer } from '../../../../lib/workloads/dns/server.js';
@@ -82,7 +82,7 @@ describe("an agent's DNS listener", () => {
   });
 
   it('answers its host, its bridge and the allowed subnets, and refuses all others', async () => {
-    const guarded = responder('tepui', { ...forwarding([upstream]), admits: admitter(DNS, BRIDGE) });
+    const guarded = responder('tepui', { ...forwarding([upstream]), admits: dnsClientFilter(DNS, BRIDGE) });
     const codes = (from: string) =>
       Promise.all(
         ['www.tepui', 'www.example.test'].map(async (name) => {

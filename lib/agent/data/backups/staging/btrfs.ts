@@ -48,7 +48,7 @@ export async function findInSnapshot(
  * backup. Their ctime could hide a change: a write sets it before it ends, and a second write in the same clock tick
  * keeps it.
  */
-export async function markUnsettled(directory: string, sinceMs: number): Promise<void> {
+export async function touchRecentFiles(directory: string, sinceMs: number): Promise<void> {
   const since = `@${Math.floor((sinceMs - SETTLED_MS) / 1000)}`;
   await run('find', directory, '-type', 'f', '-newerct', since, '-exec', 'touch', '-a', '{}', '+');
 }

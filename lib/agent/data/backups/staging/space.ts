@@ -27,7 +27,7 @@ export interface Reserve {
  * Returns what must stay free on the disk: a margin above the levels at which the agent evicts tasks, refuses launches,
  * or empties the trash.
  */
-export function reserveOf(directory: string, { eviction, diskPressure, volumes }: SpaceSettings): Reserve {
+export function diskReserve(directory: string, { eviction, diskPressure, volumes }: SpaceSettings): Reserve {
   const { blocks, bsize, files } = fs.statfsSync(directory);
   const totalMb = (blocks * bsize) / MEGABYTE;
   const levelMb = Math.max(
@@ -59,7 +59,7 @@ export function spaceShortage(directory: string, reserve: Reserve, bytes: number
 /** Whether a third of the disk and of its inodes is free, and twice the reserve. */
 export function hasSpareSpace(directory: string, settings: SpaceSettings): boolean {
   const { blocks, bfree, bavail, bsize, files, ffree } = fs.statfsSync(directory);
-  const reserve = reserveOf(directory, settings);
+  const reserve = diskReserve(directory, settings);
   return (
     bavail >= Math.max((blocks - bfree) / 2, (2 * reserve.bytes) / bsize) &&
     ffree >= Math.max(files / 3, 2 * reserve.inodes)

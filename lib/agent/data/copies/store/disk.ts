@@ -2,7 +2,7 @@ import fs from 'node:fs';
 import path from 'node:path';
 import { DISK_WORK, runTool, syncDirectorySync } from '../../../../base/tools/index.js';
 import { COPY_STEP_BYTES as STEP_BYTES, copySpaceBytes } from '../../../../protocol/wire/index.js';
-import { reserveOf, type SpaceSettings } from '../../backups/staging/space.js';
+import { diskReserve, type SpaceSettings } from '../../backups/staging/space.js';
 import { makeRoot, openToAll, removeTree } from '../../../common/confined/index.js';
 import { directoriesIn } from '../../../common/names.js';
 import { Serial } from '../serial.js';
@@ -147,11 +147,11 @@ export class SetDisk {
   /** Returns how much space the host can give before it would evict tasks. */
   private spareBytes(): number {
     const { bavail, bsize } = fs.statfsSync(this.directory);
-    return bavail * bsize - reserveOf(this.directory, this.settings).bytes;
+    return bavail * bsize - diskReserve(this.directory, this.settings).bytes;
   }
 
   private describeShortage(bytes: number): string {
-    return `the agent's disk is too full: the volumes and their snapshots need ${inMb(bytes)} more, and ${inMb(reserveOf(this.directory, this.settings).bytes)} must stay free. Free some space in ${path.resolve(this.directory, '../..')}`;
+    return `the agent's disk is too full: the volumes and their snapshots need ${inMb(bytes)} more, and ${inMb(diskReserve(this.directory, this.settings).bytes)} must stay free. Free some space in ${path.resolve(this.directory, '../..')}`;
   }
 }
 

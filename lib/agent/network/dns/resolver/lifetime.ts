@@ -7,7 +7,7 @@ export const LOOK_MS = 5000;
 const TIMEOUT_MS = 60_000;
 
 /** Decides when a resolver that no agent is connected to exits by itself. */
-export class Lifetime {
+export class DetachedProcessLifetime {
   private readonly directory: AgentDirectory;
   private readonly platform: Platform;
   private readonly meta: OwnDirectory;

@@ -13,7 +13,7 @@ import { protectFromOomKiller } from '../../../common/platform/oom-score.js';
 import { AgentLink } from './agent-link.js';
 import { handOver, reportToPredecessor, takeOver } from './handover.js';
 import { spawnResolver } from './launch.js';
-import { LOOK_MS, Lifetime } from './lifetime.js';
+import { LOOK_MS, DetachedProcessLifetime } from './lifetime.js';
 import { ResolverNames } from './names.js';
 import {
   CONFIG_VARIABLE,
@@ -107,7 +107,7 @@ raiseCpuPriority(process.pid);
 fs.rmSync(socketFile, { force: true });
 createServer(serveAgent).listen(socketFile, () => reportToPredecessor('started'));
 
-const lifetime = new Lifetime(directory, thisPlatform());
+const lifetime = new DetachedProcessLifetime(directory, thisPlatform());
 setInterval(() => lifetime.review(agent.isConnected) === 'exit' && process.exit(0), LOOK_MS);
 process.on('SIGHUP', () => {});
 if (lifeline !== undefined)

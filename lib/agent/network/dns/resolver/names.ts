@@ -9,7 +9,7 @@ import {
 import type { api } from '../../../../protocol/wire/index.js';
 import { ShortNames } from '../../names/short-names.js';
 import { clusterServices, type LocalTask } from '../../names/view.js';
-import { admitter } from '../clients.js';
+import { dnsClientFilter } from '../clients.js';
 import type { ResolverListener, Update } from './protocol.js';
 
 const LONG_FORM = '.virtual';
@@ -50,7 +50,7 @@ export class ResolverNames {
       const isOnBridge = subnetMatcher([listener.bridgeSubnet]);
       return {
         ...common,
-        admits: admitter(listener, listener.bridgeSubnet),
+        admits: dnsClientFilter(listener, listener.bridgeSubnet),
         ownsAddress: (address, client) => isOnBridge(address) && isOnBridge(client),
         lookup: (name) => this.lookup(name),
       };
