@@ -1,4 +1,5 @@
-// A container never sees a mount that comes after its start, so it would run on the empty directory of a late disk.
+// Delays a launch until its disks are mounted. A container never sees a mount that comes after its start, so it would
+// run on the empty directory of a late disk.
 import fs from 'node:fs';
 import path from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';

@@ -1,4 +1,4 @@
-// Why a request to the CA failed, and what to do about it.
+// Explains why a request to the CA failed, and what to do about it.
 import { WEEK_MS } from '../orchestrator/acme/index.js';
 
 const LONGEST_DETAIL = 400;

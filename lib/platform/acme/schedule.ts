@@ -1,4 +1,4 @@
-// When each host's next order is due. The limits are below those of Let's Encrypt.
+// Decides when each host's certificate is next ordered. The rate limits are below those of Let's Encrypt.
 import { exactBackoffMs } from '../../base/primitives/index.js';
 import {
   HOUR_MS,

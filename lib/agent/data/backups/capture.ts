@@ -45,7 +45,7 @@ export class VolumeCapture {
   /** The volumes on btrfs, by their subvolume. A subvolume's snapshot is in the workspace of its first volume. */
   private readonly subvolumes: Map<string, string[]> = new Map();
 
-  /** `tag` names the workspaces. */
+  /** An export passes a `tag`, which gives it workspaces apart from those of backups. */
   constructor(parts: CaptureParts, signal: AbortSignal, tag: string = '') {
     this.tag = tag;
     this.parts = parts;

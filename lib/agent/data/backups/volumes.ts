@@ -1,4 +1,4 @@
-// One backup of some volumes: their files, and then their dumps.
+// Backs up some volumes: first their files, and then their dumps.
 import { randomUUID } from 'node:crypto';
 import fs from 'node:fs';
 import { ORCHESTRATOR_ID } from '../../../base/primitives/index.js';

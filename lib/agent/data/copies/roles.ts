@@ -1,4 +1,4 @@
-// How a copy becomes the primary, and the primary a copy.
+// Promotes a copy to the primary, and demotes the primary to a copy.
 import fs from 'node:fs';
 import path from 'node:path';
 import { syncFileSystem } from '../../../base/tools/index.js';

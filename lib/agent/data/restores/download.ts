@@ -50,7 +50,7 @@ export class RestoreDownload {
     this.options = options;
   }
 
-  /** Runs the download. It never rejects: `progress` throws a failure. */
+  /** Runs the download. It never rejects: after a failure, `progress` throws the error. */
   run(): Promise<void> {
     this.work = this.stage().catch(async (error: unknown) => {
       // Delete the files at once, since they may have filled the disk.

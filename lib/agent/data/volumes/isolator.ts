@@ -22,7 +22,7 @@ export class VolumeIsolator implements Isolator {
   private readonly usesOf: (container: Container) => readonly AttachedVolume[];
   private readonly attached: Map<Container, Attached> = new Map();
 
-  /** `usesOf`: the volumes of a container and of its tasks that are not terminal. */
+  /** `usesOf` returns the volumes of a container, and those of its tasks that have not terminated. */
   constructor(store: VolumeStore, usesOf: (container: Container) => readonly AttachedVolume[]) {
     this.store = store;
     this.usesOf = usesOf;

@@ -1,4 +1,4 @@
-// Extended attributes and ACLs as the pax records of `tar --xattrs --acls`. Keys and values are latin1.
+// Encodes extended attributes and ACLs as the pax records of `tar --xattrs --acls`. Keys and values are latin1.
 import type { Xattrs } from '../../common/confined/index.js';
 import {
   ACCESS_ACL,

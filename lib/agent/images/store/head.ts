@@ -1,4 +1,4 @@
-// skopeo can resolve a tag only with a GET of its manifest, which Docker Hub counts as a pull. A HEAD is free.
+// Resolves a tag with a HEAD request, which is free. skopeo can only GET the manifest, which Docker Hub counts as a pull.
 import { once } from 'node:events';
 import fs from 'node:fs';
 import http from 'node:http';

@@ -10,7 +10,7 @@ export interface ImageSource {
   readonly repository: string;
   /** The repository with a tag or a digest. */
   readonly name: string;
-  /** `user:password` as base64. */
+  /** The registry login, as `user:password` in base64. */
   readonly auth: string | undefined;
   /** The role that wants the image. Without one, it gets no login of `tepui registries add`. */
   readonly role?: string | undefined;

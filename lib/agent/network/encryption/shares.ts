@@ -15,7 +15,7 @@ export class TunnelShare {
   private readonly file: string;
   private readonly keyFile: string;
 
-  /** `keyFile` keeps the key across a reboot. */
+  /** `keyFile` is the agent's own copy of the WireGuard key, which survives a reboot. */
   constructor(name: string, keyFile: string) {
     this.file = path.join(USERS_DIR, name);
     this.keyFile = keyFile;

@@ -1,4 +1,5 @@
-// What the host's users and the tasks in the host's network may connect to. Routers see them as the host, so the host decides alone, by their sockets' cgroups.
+// Builds the access rules for the host's users and the tasks in the host's network. Routers see them as the host, so
+// the host decides alone, by their sockets' cgroups.
 import type { api } from '../../../protocol/wire/index.js';
 import { ALREADY_CHECKED, addressSet, clientChain, isRouterOrHost } from './access-rules.js';
 import type { Ruleset } from './ruleset.js';

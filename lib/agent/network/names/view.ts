@@ -1,4 +1,4 @@
-// What the catalogue and the agent's own tasks say about the cluster network.
+// Combines the catalogue and the agent's own tasks into the input for names and access rules.
 import { isIPv4 } from 'node:net';
 import { numberToIpv4, parseSubnet, subnetHas, appendAt } from '../../../base/primitives/index.js';
 import { withDefaultRoles } from '../../../workloads/spec/index.js';

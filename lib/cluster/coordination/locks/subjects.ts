@@ -1,4 +1,4 @@
-// What AwaitLock and WatchLeader report, and to whom.
+// Computes what AwaitLock and WatchLeader report, and checks that the caller may see it.
 import { TepuiError, pathFault } from '../../../base/primitives/index.js';
 import {
   MAX_SEQUENCE_SUFFIX_LENGTH,

@@ -1,4 +1,4 @@
-// One DNS request over TCP, where no answer is truncated.
+// Sends DNS requests over TCP, so that no answer is truncated.
 import { randomInt } from 'node:crypto';
 import { connect, isIP } from 'node:net';
 import { addAbortSignal } from 'node:stream';

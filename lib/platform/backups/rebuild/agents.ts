@@ -1,4 +1,4 @@
-// Which new agent takes the place of which old one.
+// Chooses the new agent that takes the place of each old one in a rebuild.
 import { takesTasks, type EngineAgent, type World } from '../../orchestrator/engine/index.js';
 import type { Rebuild } from './records.js';
 

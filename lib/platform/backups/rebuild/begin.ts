@@ -1,4 +1,4 @@
-// What `tepui init --from-backup` changes in the saved records: nothing runs until `step.ts` lets it.
+// Changes the saved records for `tepui init --from-backup`, so that nothing runs until `step.ts` lets it.
 import { isLost, splitOwner, type Owner, type World, type Write } from '../../orchestrator/engine/index.js';
 import { JobDraft, desiredOf, setPaused } from '../../orchestrator/jobs/index.js';
 import { ServiceRecords } from '../../orchestrator/services/index.js';

@@ -1,4 +1,5 @@
-// What is left to do after `tepui init --from-backup`. Each record is deleted when its work is done, and the main one last.
+// The records of what is left to do after `tepui init --from-backup`. Each is deleted when its work is done, and the
+// main one last.
 import { utf8Decode, utf8Encode } from '../../../base/primitives/index.js';
 import type { StoredBackup } from '../../../workloads/restic/index.js';
 import type { StateMachine, RecordWrite } from '../../../consensus/state/index.js';

@@ -1,4 +1,4 @@
-// What `tepui status` and the doctor show of a rebuild.
+// Describes a rebuild for `tepui status` and `tepui doctor`.
 import type { ApiParts } from '../../orchestrator/api/index.js';
 import { takesTasks, type World } from '../../orchestrator/engine/index.js';
 import { ServiceRecords } from '../../orchestrator/services/index.js';

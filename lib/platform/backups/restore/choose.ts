@@ -1,4 +1,4 @@
-// Which backups a restore uses.
+// Chooses which backups a restore uses.
 import { index } from '../../../base/primitives/index.js';
 import type { StoredBackup } from '../../../workloads/restic/index.js';
 import { nameSome } from '../../orchestrator/volumes/index.js';

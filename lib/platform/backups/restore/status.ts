@@ -1,4 +1,4 @@
-// Restores as clients and the doctor see them.
+// Describes restores for clients and `tepui doctor`.
 import type { Access } from '../../../protocol/auth/index.js';
 import type { StoredBackup } from '../../../workloads/restic/index.js';
 import type { api } from '../../../protocol/wire/index.js';

@@ -1,4 +1,4 @@
-// How much of a disk a staging copy must leave free.
+// Computes how much of a disk a staging copy must leave free.
 import fs from 'node:fs';
 import {
   defaultMinFreeDiskMb,

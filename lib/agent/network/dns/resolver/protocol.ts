@@ -1,4 +1,4 @@
-// What an agent and its resolver say to each other, as lines of JSON. `hello`, `replace` and `ResolverLaunch` pass between releases, so
+// The messages between an agent and its resolver, as lines of JSON. `hello`, `replace` and `ResolverLaunch` pass between releases, so
 // their fields never change. All other messages stay within one release.
 import type { Socket } from 'node:net';
 import path from 'node:path';
