@@ -313,7 +313,7 @@ export const MUTANTS: readonly Mutant[] = [
     'nobody-makes-way',
     "the users of a volume stay down if replicas fill its copy's host",
     `${COPIES}/step`,
-    'seatUsers, ',
+    'findCapacityForUsers, ',
     '',
   ),
   {

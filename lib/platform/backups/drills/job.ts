@@ -5,7 +5,7 @@ import { TepuiError } from '../../../base/primitives/index.js';
 import { parseSpec, type JobSpec, type ServiceSpec } from '../../../workloads/spec/index.js';
 import type { World } from '../../orchestrator/engine/index.js';
 import type { DesiredJob } from '../../orchestrator/jobs/index.js';
-import { pinned } from '../../orchestrator/launch/index.js';
+import { withPinnedImage } from '../../orchestrator/launch/index.js';
 import { drillGrant } from '../../orchestrator/index.js';
 import { ServiceRecords } from '../../orchestrator/services/index.js';
 import { mounts, nameSome, sharersIn, type WorkloadVolume } from '../../orchestrator/volumes/index.js';
@@ -116,7 +116,7 @@ export function drillJob(
 function commandKeys(world: World, { backup }: WorkloadVolume, service: ServiceSpec): Partial<JobSpec> {
   const { verify, verifyMem } = backup || {};
   const records = new ServiceRecords(world, service.name);
-  const { image } = pinned(service, records.status()?.pins?.[records.desired()!.hash] ?? {});
+  const { image } = withPinnedImage(service, records.status()?.pins?.[records.desired()!.hash] ?? {});
   const { cpus = service.cpus, mem: memLimit = 0 } = service.limits;
   const mem = verifyMem ?? Math.max(service.mem, RESTIC_MB);
   const mayGrow = verifyMem === undefined && (memLimit === 'unlimited' || memLimit > mem);

@@ -3,7 +3,7 @@ import { imageReferenceOf } from '../../../base/primitives/index.js';
 import { containersOf, prerequisitesOf, type Spec } from '../../../workloads/spec/index.js';
 import { ownerOf, type Owner, type World, type Write } from '../../orchestrator/engine/index.js';
 import { JobDraft, dependenciesOf, desiredOf, setPaused } from '../../orchestrator/jobs/index.js';
-import { ServiceRecords, isOf } from '../../orchestrator/services/index.js';
+import { ServiceRecords, isDeploymentOf } from '../../orchestrator/services/index.js';
 import { liveSpec } from '../../orchestrator/volumes/index.js';
 import { changedMasters, masterAddressWrites } from './addresses.js';
 import {
@@ -112,7 +112,7 @@ function isStopping(records: ServiceRecords): boolean {
   const desired = records.desired()!;
   return (
     desired.stopped !== undefined &&
-    (!isOf(records.status()?.deployment, desired) || records.instances().length > 0)
+    (!isDeploymentOf(records.status()?.deployment, desired) || records.instances().length > 0)
   );
 }
 

@@ -14,7 +14,7 @@ import {
 } from '../../orchestrator/index.js';
 import {
   drillDoubts,
-  fellowHolders,
+  otherGroupHolders,
   hasReachedSwap,
   isRestore,
   isUnderWay,
@@ -173,7 +173,7 @@ function cancelWrites({ world, access }: ApplyContext, name: string): Write[] {
   const writes = new Map<string, Write>();
   for (const first of named) {
     access.check('service.write', { role: first.move.from.role, name: first.holder.name });
-    const together = [first.holder, ...fellowHolders(first.holder.name, first.move)].flatMap((holder) => {
+    const together = [first.holder, ...otherGroupHolders(first.holder.name, first.move)].flatMap((holder) => {
       const move = lastMoveOf(world, holder);
       return isRestore(move) && move.id === first.move.id ? { holder, move } : [];
     });

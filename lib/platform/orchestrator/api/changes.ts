@@ -11,7 +11,7 @@ import { checkNotExposed, volumeExposureWrites } from '../rights/old-versions.js
 import { jobsDone } from '../services/prerequisites.js';
 import {
   ServiceRecords,
-  isOf,
+  isDeploymentOf,
   type DesiredService,
   type Slot,
   type VersionRecord,
@@ -204,7 +204,7 @@ function checkSecretsExist(situation: ApplyContext, { spec, version }: VersionRe
 function lastGood(records: ServiceRecords, desired: DesiredService): VersionRecord | null {
   const status = records.status();
   const builds = status?.pins?.[desired.hash] ?? {};
-  const isDeployed = isOf(status?.deployment, desired) && status?.deployment.state === 'complete';
+  const isDeployed = isDeploymentOf(status?.deployment, desired) && status?.deployment.state === 'complete';
   const differs = (one: VersionRecord): boolean =>
     encodeSpec(revertedTo(one, desired).spec) !== jsonOf(desired.spec) ||
     Object.entries(status?.pins?.[one.hash] ?? {}).some(
@@ -218,7 +218,7 @@ export function promoteWrites({ world, access }: ApplyContext, { name }: api.Ser
   const { records, desired } = findService(world, access, 'service.write', name);
   if (desired.promoted === true) return [];
   const deployment = records.status()?.deployment;
-  const over = isOf(deployment, desired) && deployment?.finishedMs !== 0;
+  const over = isDeploymentOf(deployment, desired) && deployment?.finishedMs !== 0;
   if (desired.spec.update.strategy === 'rolling' || over)
     invalid(`service ${records.name} has no canary or blue/green deployment under way`);
   return [{ key: records.key, value: { ...desired, promoted: true } }];

@@ -75,7 +75,7 @@ export const DIGEST_SPEC: OffloadTask<string, DigestedSpec> = {
 };
 
 /** Fills this file's caches from a digest, so that its functions answer at once for the spec. Returns that spec. */
-export function adopt({ spec, json, launchFaults, refused, doubts, hash }: DigestedSpec): Spec {
+export function cacheDigest({ spec, json, launchFaults, refused, doubts, hash }: DigestedSpec): Spec {
   jsons.set(spec, json);
   faults.set(spec, launchFaults);
   refusals.set(spec, refused);
@@ -88,7 +88,7 @@ export function adopt({ spec, json, launchFaults, refused, doubts, hash }: Diges
 export const withoutAutoReplacement = remembered((spec: Spec): Spec => {
   if (spec.kind !== 'service' || spec.unreachable.replaceWhenGone !== 'auto') return spec;
   const { replaceWhenGone: _, ...unreachable } = spec.unreachable;
-  return adopt({
+  return cacheDigest({
     spec: { ...spec, unreachable },
     json: jsonOf(spec).replace(canonicalJson(spec.unreachable), canonicalJson(unreachable)),
     launchFaults: launchFaultsOf(spec),

@@ -6,7 +6,7 @@ import { CLUSTER_NETWORK } from '../../../protocol/wire/index.js';
 import type { Spec } from '../../../workloads/spec/index.js';
 import { describeAmounts, describeLimit, describeRules } from '../engine/gangs/entries.js';
 import { openingsOn, packWithMasterPort, type GangShape } from '../engine/gangs/packing.js';
-import { Sites, measure, needOf, scalarsFor, type Supply } from '../engine/gangs/sites.js';
+import { Sites, usableAmount, needOf, scalarsFor, type Supply } from '../engine/gangs/sites.js';
 import type { EngineAgent } from '../engine/world.js';
 import { requestOf } from '../launch/index.js';
 
@@ -30,7 +30,7 @@ export function gangFaultFinder(cluster: Cluster): (spec: Spec, before: Spec | n
     if (empty === undefined) {
       const sites = new Sites(agents);
       const declared = agents.map(({ resources }) => resources.map(asDeclared));
-      empty = { sites, supply: sites.supply((at, role, name) => measure(declared[at]!, role, name)) };
+      empty = { sites, supply: sites.supply((at, role, name) => usableAmount(declared[at]!, role, name)) };
     }
     return sizeFaults(shape, empty.sites, empty.supply);
   };

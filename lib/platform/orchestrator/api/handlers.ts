@@ -32,7 +32,7 @@ import { jsonOf } from './digest.js';
 import { readApplication } from './intake.js';
 import { awaitChange, listServices } from './listing.js';
 import { keptFor, keptNotes } from './queue.js';
-import { RecentApplies, asFirstMade, repeatableId } from './repeats.js';
+import { RecentApplies, withEarlierAttempt, repeatableId } from './repeats.js';
 import { findService } from './rights.js';
 import { shownSpec } from './shown-spec.js';
 import { planStart, planStop, type Switched } from './stop-start.js';
@@ -228,6 +228,6 @@ async function apply(
       requestId,
       planned.map(({ change }) => change),
     )
-    .map((change) => asFirstMade(parts.view, requestId, change));
+    .map((change) => withEarlierAttempt(parts.view, requestId, change));
   return { changes, index, warnings, advice, checked_warnings: true };
 }

@@ -10,7 +10,7 @@ import { ownerOf, type OwnerKind } from '../engine/records.js';
 import type { OrchestratorView } from '../host/view.js';
 import { FAULTS_SHOWN, checkApplyLimits } from './apply-limits.js';
 import type { ApplyInput } from './apply.js';
-import { DIGEST_SPEC, adopt, jsonOf, withoutAutoReplacement, type DigestedSpec } from './digest.js';
+import { DIGEST_SPEC, cacheDigest, jsonOf, withoutAutoReplacement, type DigestedSpec } from './digest.js';
 import { prepareJobEffects } from './job-changes.js';
 import { prepareReferences } from './references.js';
 import { prepareLabels } from './service-ports.js';
@@ -40,7 +40,7 @@ export async function readApplication(
     texts,
   );
   const specs = digests.map((digest, i) => ({
-    spec: adopt(digest),
+    spec: cacheDigest(digest),
     expectedVersion: request.specs[i]!.expected_version,
     expectedChangeId: request.specs[i]!.expected_change_id,
     keepManager: request.specs[i]!.keep_manager,

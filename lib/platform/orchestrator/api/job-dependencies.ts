@@ -8,7 +8,7 @@ import { runKey, type RunRecord } from '../jobs/records.js';
 import { checkApiRights } from '../rights/api-access.js';
 import { codeHash, jobsDone } from '../services/prerequisites.js';
 import {
-  retried,
+  retriedDeployment,
   ServiceRecords,
   isHeld,
   type DesiredService,
@@ -88,7 +88,7 @@ export function retryWrites(records: ServiceRecords, nowMs: number): Write[] {
   const { deployment, prerequisites } = status;
   const value: ServiceStatusRecord = {
     ...status,
-    deployment: retried(deployment, nowMs),
+    deployment: retriedDeployment(deployment, nowMs),
     ...(prerequisites && { prerequisites: { ...prerequisites, version: 0 } }),
   };
   return [{ key: records.statusKey, value }];

@@ -1,9 +1,9 @@
 // What is wrong with a lookup of a service that exists.
 import type { ServiceSpec, Spec } from '../../../workloads/spec/index.js';
 import {
-  awaitedBy,
+  startPrerequisites,
   cycleFinder,
-  movedBy,
+  restartTriggers,
   type CycleFinder,
   type SpecByName,
 } from '../services/lookup-cycles.js';
@@ -21,7 +21,7 @@ export function portFaults(
 }
 
 export function cycleFaultFinder(specOf: SpecByName): (spec: Spec) => string[] {
-  const finders = [awaitedBy, movedBy].map((edgesOf) => cycleFinder(edgesOf, specOf));
+  const finders = [startPrerequisites, restartTriggers].map((edgesOf) => cycleFinder(edgesOf, specOf));
   return (spec) => cycleFaults(spec, finders);
 }
 

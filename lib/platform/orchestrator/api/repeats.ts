@@ -50,7 +50,7 @@ export function repeatableId({ dry_run: isDry, request_id: id = '' }: api.ApplyR
  * Returns the change that an earlier attempt of this request made at another master, as far
  * as the records show it. A job's earlier spec is not kept.
  */
-export function asFirstMade(
+export function withEarlierAttempt(
   view: OrchestratorView,
   id: string | undefined,
   change: api.SpecChange,

@@ -45,7 +45,7 @@ export function rollbackTarget(
  * Returns the next status, with `releasedBelow` set if needed so that released claims stay
  * released when a proven version loses its verdict.
  */
-export function keepingReleases(records: ServiceRecords, next: ServiceStatusRecord): ServiceStatusRecord {
+export function withReleasedClaims(records: ServiceRecords, next: ServiceStatusRecord): ServiceStatusRecord {
   const before = records.status();
   if (before === null || (before.verdicts === next.verdicts && before.stable === next.stable)) return next;
   const floor = releasedBelow(records, before);

@@ -31,7 +31,7 @@ export function portResources(ports: readonly number[]): Resources {
 }
 
 /** Returns a function that takes resources out of `pool`, reserved resources first. */
-export function taker(pool: Resources): PlacementGrant['take'] {
+export function resourceTaker(pool: Resources): PlacementGrant['take'] {
   let left = pool;
   return (wanted) => {
     const rank = (resource: ParsedResource): number => Number(reservedRole(resource) === null);

@@ -108,7 +108,7 @@ export function isUsableBy(role: string, resource: ParsedResource): boolean {
 }
 
 /** Returns why the agent cannot run the request, apart from its resources, or null if it can. */
-export function unsuitable(request: Want['request'], facts: EngineAgent): string | null {
+export function whyUnsuitable(request: Want['request'], facts: EngineAgent): string | null {
   const { needs, clusterNetwork, hostAccess } = request;
   if (needs !== undefined && (facts.protocol ?? 0) < needs.protocol)
     return `needs an upgrade for ${needs.key}`;

@@ -8,10 +8,10 @@ import { Deliveries } from './deliveries.js';
 import { acknowledge, carryOut, type EffectsOutcome, type EffectsPlan } from './effects.js';
 import { Failures, failuresKey } from './failures.js';
 import { Granter, type GrantResults } from './grants.js';
-import { bundle, type Obtained } from './launches.js';
+import { bundleAccepts, type ObtainedLaunch } from './launches.js';
 import type { PlacementMatch } from './matches.js';
 import { LaunchPauses } from './pauses.js';
-import type { Unmet } from './placement.js';
+import type { UnmetWant } from './placement.js';
 import { Planner, type PlannedRound, type QueuedGang } from './planner.js';
 import type { EnginePorts } from './ports.js';
 import { notePreemption } from './preemption.js';
@@ -26,7 +26,7 @@ const BUSY_OWNERS = 256;
 const PENALTY_MS = 5_000;
 
 interface Answered {
-  readonly obtained: Obtained[];
+  readonly obtained: ObtainedLaunch[];
   /** A reason for each want that the allocator refused. */
   readonly refusals: Map<Owner, string[]>;
   /** The run of each gang that was granted. */
@@ -259,7 +259,7 @@ export class Engine {
     const pending = new Set([...plans.keys()].filter((owner) => planner.demandOf(owner) !== undefined));
     await new Promise<void>((resolve) => {
       const versionOf = (key: string): number => versions.get(key) ?? this.versionOf(key);
-      carryOut(this.ports, versionOf, plans, bundle(obtained, this.suspects), (owner, outcome) => {
+      carryOut(this.ports, versionOf, plans, bundleAccepts(obtained, this.suspects), (owner, outcome) => {
         if (!outcome.committed) this.keepUpdates(owner, plans.get(owner)!.updates);
         const message = faults.get(owner);
         const refusal = message === undefined ? outcome.refusal : { message, shared: false };
@@ -339,10 +339,10 @@ export class Engine {
   /** Preempts where that helps. Returns why each owner's unmet wants wait. */
   private review(
     plans: Map<Owner, EffectsPlan>,
-    unmet: readonly Unmet[],
+    unmet: readonly UnmetWant[],
     queued: readonly QueuedGang[],
   ): Map<Owner, WaitingFindings> {
-    const [wants, gangs] = [new Map<Owner, Unmet[]>(), new Map<Owner, QueuedGang[]>()];
+    const [wants, gangs] = [new Map<Owner, UnmetWant[]>(), new Map<Owner, QueuedGang[]>()];
     for (const one of unmet) appendAt(wants, one.request.owner, one);
     for (const one of queued) appendAt(gangs, one.owner, one);
     const findings = new Map<Owner, WaitingFindings>();

@@ -2,7 +2,7 @@
 import { TepuiError, randomHex, errorMessage } from '../../../base/primitives/index.js';
 import { RENDER_LIMIT_MS } from '../../../workloads/spec/index.js';
 import type { PlacementGrant } from './core.js';
-import type { Made, PlacementMatch, PlacementSeat } from './matches.js';
+import type { BuiltLaunch, PlacementMatch, PlacementSeat } from './matches.js';
 import type { EnginePorts } from './ports.js';
 import type { Owner } from './records.js';
 import type { Stopwatch } from './stopwatch.js';
@@ -18,7 +18,7 @@ const GANG_RENDER_MS = 5_000;
 
 export interface GrantResults {
   /** The launch of each match. A match that is missing here is placed again in a later round. */
-  readonly made: ReadonlyMap<PlacementMatch, Made>;
+  readonly made: ReadonlyMap<PlacementMatch, BuiltLaunch>;
   /** Why owners could not make their launch, as when a template fails. */
   readonly faults: ReadonlyMap<Owner, string>;
   /** How long slow owners must wait for their turn. */
@@ -46,7 +46,7 @@ export class Granter {
 
   grant(matches: readonly PlacementMatch[]): GrantResults {
     const { clock, random } = this.ports;
-    const made = new Map<PlacementMatch, Made>();
+    const made = new Map<PlacementMatch, BuiltLaunch>();
     const faults = new Map<Owner, string>();
     const waitsMs = new Map<Owner, number>();
     const spentMs = new Map<string, number>();

@@ -5,7 +5,7 @@ import type { Owner } from './records.js';
 const HOLD_MS = 45_000;
 
 /** Closes an agent to tasks below `priority`. */
-export interface Hold {
+export interface PreemptionHold {
   readonly agentId: string;
   readonly priority: number;
 }
@@ -14,10 +14,11 @@ export interface Hold {
  * Keeps the capacity that a preemption frees for the owner that preempted. Victims end one by one, and their
  * resources are offered some time later, so without a hold their own replacements would often take the capacity.
  */
-export class Holds {
+export class PreemptionHolds {
   private readonly timers: Timers;
   private readonly onEnd: () => void;
-  private readonly byOwner: Map<Owner, { readonly holds: Hold[]; readonly expiry: TimerHandle }> = new Map();
+  private readonly byOwner: Map<Owner, { readonly holds: PreemptionHold[]; readonly expiry: TimerHandle }> =
+    new Map();
 
   constructor(timers: Timers, onEnd: () => void) {
     this.timers = timers;
@@ -35,7 +36,7 @@ export class Holds {
   }
 
   /** Replaces the owner's holds, and restarts their timer. There is one hold for each want that waits for victims. */
-  renew(owner: Owner, holds: Hold[]): void {
+  renew(owner: Owner, holds: PreemptionHold[]): void {
     this.byOwner.get(owner)?.expiry.cancel();
     this.byOwner.set(owner, { holds, expiry: this.timers.after(HOLD_MS, () => this.end(owner)) });
   }

@@ -7,7 +7,7 @@ import type { Owner } from './records.js';
 const PER_ACCEPT = { tasks: 500, conversions: 100, bytes: 1 << 20 } as const;
 
 /** A want's operations, and the offers that the allocator made for it. */
-export interface Obtained {
+export interface ObtainedLaunch {
   readonly owner: Owner;
   readonly agentId: string;
   readonly role: string;
@@ -17,14 +17,17 @@ export interface Obtained {
 
 interface Bundle {
   readonly offerIds: string[];
-  readonly parts: Obtained[];
+  readonly parts: ObtainedLaunch[];
   tasks: number;
   conversions: number;
   bytes: number;
 }
 
 /** Groups operations into ACCEPTs by agent and role. An owner in `alone` shares no ACCEPT with other owners. */
-export function bundle(obtained: readonly Obtained[], alone: ReadonlySet<Owner>): LaunchEffect[] {
+export function bundleAccepts(
+  obtained: readonly ObtainedLaunch[],
+  alone: ReadonlySet<Owner>,
+): LaunchEffect[] {
   const bundles: Bundle[] = [];
   const open = new Map<string, Bundle>();
   for (const part of obtained) {

@@ -11,10 +11,10 @@ export interface PlacementMatch extends ResourceRequest {
   readonly owner: Owner;
   readonly gang?: GangWant;
   /** Hands the grants to the core, and returns the core's writes and operations. */
-  make(complete: (seat: PlacementSeat) => PlacementGrant): Made;
+  make(complete: (seat: PlacementSeat) => PlacementGrant): BuiltLaunch;
 }
 
-export interface Made {
+export interface BuiltLaunch {
   readonly writes: readonly Write[];
   /** The operations for each of the match's `parts`. */
   readonly operations: readonly (readonly mesos.OfferOperation[])[];

@@ -17,20 +17,20 @@ import {
   subtract,
   type Resources,
 } from '../../../base/resources/index.js';
-import { portResources, scalarsOf, taker } from './amounts.js';
+import { portResources, scalarsOf, resourceTaker } from './amounts.js';
 import type { AgentRefusal, Want } from './core.js';
 import { DirectPortUse } from './direct-ports.js';
 import { KeepBarrier, KEPT, QUOTA_KEPT, isOwed, outranks, type KeepClaimant } from './gangs/keeps.js';
 import { matchGang } from './gangs/members.js';
 import { GangQueueRound } from './gangs/queue.js';
-import { measure, needOf } from './gangs/sites.js';
+import { usableAmount, needOf } from './gangs/sites.js';
 import { longestRunMs } from './gangs/tenants.js';
-import type { Hold } from './holds.js';
+import type { PreemptionHold } from './holds.js';
 import type { PlacementMatch } from './matches.js';
 import { AWAITS_NETWORK } from './network-start.js';
 import { splitOwner, type Owner } from './records.js';
 import { agentRefusals } from './refusals.js';
-import { KEPT_FOR_PRIORITY, Pool, unsuitable } from './capacities.js';
+import { KEPT_FOR_PRIORITY, Pool, whyUnsuitable } from './capacities.js';
 import type { RoundCluster, OwnerDemand } from './round.js';
 import { RoleTurns } from './turns.js';
 import type { RecordClaim, TaskFacts, World } from './world.js';
@@ -55,13 +55,13 @@ const PER_ROUND = {
 /** While space is ample an owner gets this many tasks in a row, since each round that serves it costs steps and commits. */
 const TASKS_PER_TURN = 16;
 
-export interface Unmet {
+export interface UnmetWant {
   readonly request: WantRequest;
   readonly reason: string;
   /** The tasks to kill so that the want fits. */
   readonly victims: readonly string[];
   /** The agent to hold for the want, if the want may preempt and will fit there. */
-  readonly hold: Hold | null;
+  readonly hold: PreemptionHold | null;
   /** Set if the want fits once the victims, and the tasks that are stopping, have ended. */
   readonly willFit?: true;
   /** Returns why the agents refuse the want. It examines some agents again, so call it only to write a record. */
@@ -81,7 +81,7 @@ export interface WantRequest extends ExtendedPlacementRequest {
 /** One round of placement. It has no side effects, and the same cluster and demands give the same result. */
 export class PlacementRound {
   readonly matches: PlacementMatch[] = [];
-  readonly unmet: Unmet[] = [];
+  readonly unmet: UnmetWant[] = [];
   /** Whether the round's limits have left wants untried. */
   isPartial = false;
   /** Whether quota keeps a want off some agent. */
@@ -154,14 +154,14 @@ export class PlacementRound {
     const quota: PlacementRule = (_, { agent }) => beyondQuota?.(this.pool(agent.id)!) ?? null;
     let barrier: KeepBarrier | null = null;
     const kept: PlacementRule = (request, { agent }) =>
-      barrier?.bars(agent.id, (name) => measure(this.pool(agent.id)!.left, request.role!, name))
+      barrier?.bars(agent.id, (name) => usableAmount(this.pool(agent.id)!.left, request.role!, name))
         ? KEPT
         : null;
     const placer = new Placer(hosts, { running, rules: [this.rule, quota, kept] });
     const granted = new Map<Owner, number>();
     const { roles } = this;
     /** Why wants have failed, by `failureKey`. Capacity only shrinks in a round, so an equal want would fail too. */
-    const failed = new Map<string, Pick<Unmet, 'reason' | 'keptFor'>>();
+    const failed = new Map<string, Pick<UnmetWant, 'reason' | 'keptFor'>>();
     for (let request = turns.next(); request; request = turns.next()) {
       const { owner, role } = request;
       if (granted.get(owner) === PER_ROUND.grantsOfOwner) continue;
@@ -170,7 +170,7 @@ export class PlacementRound {
         continue;
       }
       let failure = failed.size === 0 ? undefined : failed.get(failureKey(request));
-      let explain: Unmet['explain'];
+      let explain: UnmetWant['explain'];
       if (failure === undefined) {
         const [binding, wide] = [this.barrierFor(request), this.barrierFor(request, true)];
         const isQuotaKept = binding?.barsQuota(role, turns.allowances(role)) === true;
@@ -232,13 +232,15 @@ export class PlacementRound {
 
   private assign(request: WantRequest, pool: Pool, ports: readonly number[]): void {
     const { owner, want, role } = request;
-    const drawn = taker(pool.free(sourceRole(request)))(add(scalarsOf(request), portResources(ports)));
+    const drawn = resourceTaker(pool.free(sourceRole(request)))(
+      add(scalarsOf(request), portResources(ports)),
+    );
     const resources = add(drawn, want.reserved ?? []);
     pool.left = subtract(pool.left, resources);
     this.turns.count(role, resources);
     this.directPorts.take(pool.agent.id, want.request.directPorts);
     this.count(owner, pool.agent.id);
-    const seat = { agent: pool.facts, role, ports, take: taker(drawn) };
+    const seat = { agent: pool.facts, role, ports, take: resourceTaker(drawn) };
     this.matches.push({
       owner,
       role,
@@ -255,7 +257,7 @@ export class PlacementRound {
     const { closed, left, facts } = this.pool(agentId)!;
     const reason =
       closed ??
-      unsuitable(want.request, facts) ??
+      whyUnsuitable(want.request, facts) ??
       this.directPorts.conflict(agentId, want.request.directPorts);
     if (reason !== null) return reason;
     if (want.optionalOn?.has(agentId) === false) return 'it has its share of the instances';
@@ -294,7 +296,7 @@ export class PlacementRound {
       const free = pool.free(sourceRole(request));
       // The agent lacks resources anyway, so let the placer report those instead of quota.
       if (wanted.some(({ name }) => quantityOf(free, name) < quantityOf(wanted, name))) return null;
-      return pool.isUniform ? anywhere : shortage(taker(free)(wanted));
+      return pool.isUniform ? anywhere : shortage(resourceTaker(free)(wanted));
     };
   }
 

@@ -3,12 +3,12 @@ import type { ResourceRequest } from '../../../base/resources/index.js';
 import type { GangWant, QueueEntry, EngineStep } from './core.js';
 import { keptFromOffers } from './gangs/keeps.js';
 import type { GangQueueRound } from './gangs/queue.js';
-import { Holds } from './holds.js';
+import { PreemptionHolds } from './holds.js';
 import type { PlacementMatch } from './matches.js';
 import { NetworkStart } from './network-start.js';
-import { PlacementRound, type Unmet } from './placement.js';
+import { PlacementRound, type UnmetWant } from './placement.js';
 import type { EnginePorts } from './ports.js';
-import { makeSpace } from './preemption.js';
+import { findVictims } from './preemption.js';
 import type { Owner } from './records.js';
 import { AgentCapacities } from './capacities.js';
 import type { OwnerDemand } from './round.js';
@@ -26,7 +26,7 @@ const TIMING = {
 export interface PlannedRound {
   readonly matches: readonly PlacementMatch[];
   /** The wants that fit nowhere, or null unless this round is a review. */
-  readonly unmet: readonly Unmet[] | null;
+  readonly unmet: readonly UnmetWant[] | null;
   /** The gangs in the queue. Empty unless this round is a review. */
   readonly queued?: readonly QueuedGang[];
   /** What is kept for gangs. */
@@ -43,7 +43,7 @@ export interface QueuedGang {
 
 /** Collects the owners' wants, and decides when a round of placement or a review is worth running. */
 export class Planner {
-  readonly holds: Holds;
+  readonly holds: PreemptionHolds;
   readonly networkStart: NetworkStart;
   private readonly ports: EnginePorts;
   private readonly world: Mirror;
@@ -68,7 +68,7 @@ export class Planner {
     const restepAll = (): void => {
       for (const owner of this.demands.keys()) restep(owner);
     };
-    this.holds = new Holds(ports.timers, restepAll);
+    this.holds = new PreemptionHolds(ports.timers, restepAll);
     this.networkStart = new NetworkStart(ports.timers, world, restepAll);
   }
 
@@ -191,7 +191,7 @@ export class Planner {
     if (isWaiting && (!isReview || matches.length > 0)) this.reviewSoon();
     return {
       matches,
-      unmet: isReview ? makeSpace(world, placement) : null,
+      unmet: isReview ? findVictims(world, placement) : null,
       queued: isReview && queue !== null ? queuedGangs(queue) : [],
       kept: keptFromOffers(queue?.keeps ?? []),
     };

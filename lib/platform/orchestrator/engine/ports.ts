@@ -1,7 +1,7 @@
 import type { Clock, Logger, Random, Timers } from '../../../base/primitives/index.js';
 import type { RequestAnswer, ResourceRequest, Survey } from '../../../base/resources/index.js';
 import type { agent, api, mesos } from '../../../protocol/wire/index.js';
-import type { Stranded } from './stranded-quota.js';
+import type { StrandedResources } from './stranded-quota.js';
 import type { World } from './world.js';
 
 export interface EncodedWrite {
@@ -39,5 +39,5 @@ export interface EnginePorts {
   rewrite(agentId: string, call: api.RewriteCall): Promise<Pick<api.AgentReply, 'busy'>>;
   containers(agentId: string): Promise<readonly agent.ResponseGetContainersContainer[]>;
   /** Returns the resources that volumes tie to unreachable agents. It is a port because the engine does not know their records. */
-  readonly findStranded: (world: World) => Stranded[];
+  readonly findStranded: (world: World) => StrandedResources[];
 }

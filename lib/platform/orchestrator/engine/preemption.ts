@@ -15,7 +15,7 @@ import { footprintOf, scalarsOf } from './amounts.js';
 import type { Desired } from './core.js';
 import { KEPT, type KeepBarrier } from './gangs/keeps.js';
 import { unitKey, victimRank } from './gangs/tenants.js';
-import { liveTasks, sourceRole, type PlacementRound, type Unmet } from './placement.js';
+import { liveTasks, sourceRole, type PlacementRound, type UnmetWant } from './placement.js';
 import { ownerOfKey, type Owner } from './records.js';
 import { placerFacts, usableBy } from './capacities.js';
 import { takesTasks, type RecordClaim, type Mirror, type StoredRecord, type TaskFacts } from './world.js';
@@ -46,13 +46,13 @@ const GIVING_WAY = -2;
 type Victim = PlacedTask & { readonly unit: Unit };
 
 /** Returns the round's unmet wants, with their victims and holds. It scans every task, so only reviews call it. */
-export function makeSpace(world: Mirror, placement: PlacementRound): Unmet[] {
+export function findVictims(world: Mirror, placement: PlacementRound): UnmetWant[] {
   const preempts = placement.unmet.filter(({ request }) => request.preempt === true);
   const highest = preempts.reduce((most, { request }) => Math.max(most, request.priority ?? 0), -Infinity);
   const tenants = placement.unmet.length === 0 ? [] : tenantsBelow(world, highest);
   if (tenants.length === 0) return placement.unmet;
   // The wants of one batch see the same free resources and the same possible victims.
-  const batches = new Map<string, Unmet[]>();
+  const batches = new Map<string, UnmetWant[]>();
   for (const one of placement.unmet) {
     const key = `${one.request.role} ${sourceRole(one.request)} ${isAtLimit(placement, one)}`;
     appendAt(batches, key, one);
@@ -73,8 +73,8 @@ function freeCapacityFor(
   world: Mirror,
   placement: PlacementRound,
   all: readonly Tenant[],
-  batch: Unmet[],
-): Unmet[] {
+  batch: UnmetWant[],
+): UnmetWant[] {
   const { role } = batch[0]!.request;
   const source = sourceRole(batch[0]!.request);
   const allowances = placement.turns.allowances(role);
@@ -97,7 +97,7 @@ function freeCapacityFor(
     });
   };
   let placer = newPlacer();
-  return batch.map((unmet): Unmet => {
+  return batch.map((unmet): UnmetWant => {
     const { request } = unmet;
     barrier = placement.barrierFor(request);
     if (barrier?.barsQuota(role, allowances)) return unmet;
@@ -181,7 +181,7 @@ function victimGroup(owner: Owner): string {
   return `${owner} victim`;
 }
 
-function isAtLimit({ turns }: PlacementRound, { request }: Unmet): boolean {
+function isAtLimit({ turns }: PlacementRound, { request }: UnmetWant): boolean {
   const allowances = turns.allowances(request.role);
   const wanted = scalarsOf(request);
   return wanted.some(({ name }) => quantityOf(wanted, name) > (allowances.get(name)?.byLimits ?? Infinity));

@@ -2,7 +2,7 @@
 import type { EngineStep } from './core.js';
 import type { Owner } from './records.js';
 import type { AgentCapacities } from './capacities.js';
-import type { Stranded } from './stranded-quota.js';
+import type { StrandedResources } from './stranded-quota.js';
 import type { Mirror } from './world.js';
 
 export interface OwnerDemand {
@@ -28,5 +28,5 @@ export interface RoundCluster {
   readonly isNetworkStarting?: boolean;
   /** `GangQueueRound.reservingGangs` of the last round. */
   readonly reservingGangs: ReadonlySet<string>;
-  readonly findStranded: () => Stranded[];
+  readonly findStranded: () => StrandedResources[];
 }

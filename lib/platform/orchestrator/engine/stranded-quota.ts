@@ -8,7 +8,7 @@ import {
   type RoleShare,
 } from '../../../base/resources/index.js';
 
-export interface Stranded {
+export interface StrandedResources {
   readonly role: string;
   readonly resources: Resources;
 }
@@ -18,10 +18,10 @@ export interface Stranded {
  * has a limit and an agent is unreachable.
  */
 export class StrandedQuota {
-  private readonly find: () => Stranded[];
-  private found: Stranded[] | undefined;
+  private readonly find: () => StrandedResources[];
+  private found: StrandedResources[] | undefined;
 
-  constructor(find: () => Stranded[]) {
+  constructor(find: () => StrandedResources[]) {
     this.find = find;
   }
 

@@ -1,7 +1,7 @@
 // The record `#waiting`, which says why an owner's wants are not met.
 import { isDeepStrictEqual } from 'node:util';
 import { WAITING_PART, type QueueEntry, type WaitingRecord, type Write } from './core.js';
-import type { Unmet } from './placement.js';
+import type { UnmetWant } from './placement.js';
 import { partKey, type Owner } from './records.js';
 import type { World } from './world.js';
 
@@ -13,7 +13,7 @@ export interface WaitingFindings {
   /** One reason for each task that waits. */
   readonly reasons: readonly string[];
   readonly obstacle?: WaitingRecord['obstacle'];
-  readonly explain?: Unmet['explain'];
+  readonly explain?: UnmetWant['explain'];
   readonly gangs?: readonly QueueEntry[];
   readonly keptFor?: readonly Owner[];
 }

@@ -10,9 +10,9 @@ import {
   take,
   type Resources,
 } from '../../../base/resources/index.js';
-import { portResources, resourcesOf, scalarsOf, taker } from '../engine/amounts.js';
+import { portResources, resourcesOf, scalarsOf, resourceTaker } from '../engine/amounts.js';
 import { ownerOf } from '../engine/records.js';
-import { Pool, unsuitable, usableBy } from '../engine/capacities.js';
+import { Pool, whyUnsuitable, usableBy } from '../engine/capacities.js';
 import type {
   LossScenario,
   ForecastOutcome,
@@ -147,7 +147,9 @@ export class Forecast {
     const choice = this.placer.place({ id, group, apart, exceptAgentId, ...request });
     if (choice.bin === undefined) return choice;
     const pool = this.pools.get(choice.bin.agent.id)!;
-    const drawn = taker(pool.free(request.role))(add(scalarsOf(request), portResources(choice.ports)));
+    const drawn = resourceTaker(pool.free(request.role))(
+      add(scalarsOf(request), portResources(choice.ports)),
+    );
     this.assign(request.role, pool, drawn);
     this.residents.add({ workload, agentId: pool.facts.id });
     this.newest.set(group, pool.facts.id);
@@ -177,7 +179,7 @@ export class Forecast {
 
   private ruledOut(workload: ForecastWorkload, pool: Pool): string | null {
     const { request, imageHolders, networkOf } = workload;
-    const reason = pool.closed ?? unsuitable(request, pool.facts);
+    const reason = pool.closed ?? whyUnsuitable(request, pool.facts);
     if (reason !== null) return reason;
     if (networkOf !== undefined && this.newest.get(ownerOf('service', networkOf)) !== pool.facts.id)
       return `it must run beside ${networkOf}, whose network it uses`;
@@ -187,7 +189,7 @@ export class Forecast {
     const [free, wanted] = [pool.free(request.role), scalarsOf(request)];
     // The agent lacks resources anyway, so let the placer report those.
     if (wanted.some(({ name }) => quantityOf(free, name) < quantityOf(wanted, name))) return null;
-    if (this.exceedsQuota(request.role, taker(free)(wanted))) return OVER_QUOTA;
+    if (this.exceedsQuota(request.role, resourceTaker(free)(wanted))) return OVER_QUOTA;
     return lacksImage ? NO_IMAGE : null;
   }
 

@@ -19,7 +19,7 @@ export type AttemptVerdict =
   /** `agentOk` says whether the attempt speaks for or against its agent, and is null if it does neither. */
   | { readonly kind: 'ended'; readonly attempt: TaskAttempt; readonly agentOk: boolean | null };
 
-export function verdictOn(
+export function attemptVerdict(
   world: World,
   record: JobTaskRecord,
   spec: JobSpec,

@@ -7,7 +7,7 @@ import type { JobDraft } from './draft.js';
 const TOLERANCE_MS = 10_000;
 
 /** Notes that the slots after `afterMs` and up to `untilMs` get no run. */
-export function passOver(draft: JobDraft, afterMs: number, untilMs: number): void {
+export function notePassedOverSlots(draft: JobDraft, afterMs: number, untilMs: number): void {
   const { passedOver } = draft.state;
   const isContinued = passedOver !== undefined && passedOver.untilMs >= draft.state.lastSlotMs;
   draft.set({
@@ -24,7 +24,7 @@ export function regainedSlotMs({ state, nowMs, isPaused }: JobDraft, next: NextS
 }
 
 /** Removes a slot that is about to run from `passedOver`. */
-export function regain(draft: JobDraft, slotMs: number): void {
+export function regainSlot(draft: JobDraft, slotMs: number): void {
   const { passedOver, lastSlotMs } = draft.state;
   draft.set({ passedOver: { ...passedOver!, afterMs: slotMs }, lastSlotMs: Math.max(lastSlotMs, slotMs) });
 }

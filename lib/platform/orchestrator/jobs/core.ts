@@ -8,7 +8,7 @@ import { desiredOf, stateKey } from './records.js';
 import { RunProgress, RUNS_PER_STEP } from './runs.js';
 import { networkOwners } from '../services/shared-network.js';
 import { volumeOwners } from '../volumes/core/lookup.js';
-import { followRestore, nextSlotMs, trigger } from './triggers.js';
+import { followRestore, nextSlotMs, openDueRuns } from './triggers.js';
 
 const DELETED_PER_STEP = 200;
 
@@ -27,7 +27,7 @@ export const stepJob: WorkloadCore = (name, world, nowMs) => {
   const progress = new RunProgress(draft, world);
   // Settle first, so that a run that has just ended does not count as overlapping with the next.
   const tasksByRun = progress.settle();
-  if (!isDeleted && !progress.partial) trigger(draft, world);
+  if (!isDeleted && !progress.partial) openDueRuns(draft, world);
   progress.ask(tasksByRun);
   draft.prune();
   return {

@@ -2,7 +2,7 @@
 import { JOB_PREFIX, isOneOff, type JobSpec } from '../../../workloads/spec/index.js';
 import { ownerOf, type Owner } from '../engine/records.js';
 import type { Obstacle } from '../services/prerequisites.js';
-import { ServiceRecords, isOf } from '../services/records.js';
+import { ServiceRecords, isDeploymentOf } from '../services/records.js';
 import { desiredOf, runsOf, stateOf, type JobRecordSource } from './records.js';
 import { workHash } from './triggers.js';
 import type { World } from '../engine/world.js';
@@ -15,7 +15,10 @@ export function dependenciesOf({ dependsOn = [] }: JobSpec): Owner[] {
 }
 
 /** Returns why a run may not start, or null. It leaves out a failed dependency's own error, which may be another team's. */
-export function obstacleOf(world: JobRecordSource & Pick<World, 'task'>, spec: JobSpec): Obstacle | null {
+export function dependencyObstacle(
+  world: JobRecordSource & Pick<World, 'task'>,
+  spec: JobSpec,
+): Obstacle | null {
   const pending: string[] = [];
   for (const entry of spec.dependsOn ?? []) {
     if (hasStartedFor(world, spec, entry)) continue;
@@ -35,7 +38,7 @@ function serviceState(world: JobRecordSource, name: string): State {
   const [desired, status] = [records.desired(), records.status()];
   if (desired === null || desired.deleted === true) return 'was removed';
   if (desired.stopped !== undefined) return 'is stopped';
-  const state = isOf(status?.deployment, desired) ? status?.deployment.state : undefined;
+  const state = isDeploymentOf(status?.deployment, desired) ? status?.deployment.state : undefined;
   return state === 'complete' ? 'done' : state === 'failed' ? 'failed' : 'pending';
 }
 

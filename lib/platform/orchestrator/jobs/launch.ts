@@ -10,21 +10,21 @@ import { chronosVariables } from '../../../workloads/spec/chronos/index.js';
 import { locateNetwork, type SharedNetwork } from '../services/shared-network.js';
 import { renderDrill } from './drill.js';
 import { taskKey, type DesiredJob, type RunRecord, type JobTaskRecord } from './records.js';
-import type { Located, Unavailable } from '../volumes/core/lookup.js';
-import { borrowedVolumes, type Borrowed } from './volumes.js';
+import type { LocatedVolumes, VolumeObstacle } from '../volumes/core/lookup.js';
+import { borrowedVolumes, type BorrowedVolumes } from './volumes.js';
 
 /** Makes the requests, records and launches of a job's tasks. */
 export class JobLauncher {
   readonly job: DesiredJob;
   private readonly world: World;
-  private readonly borrowed: Borrowed | null;
-  private readonly sharing: Located | Unavailable | null;
-  private readonly located: Located | undefined;
+  private readonly borrowed: BorrowedVolumes | null;
+  private readonly sharing: LocatedVolumes | VolumeObstacle | null;
+  private readonly located: LocatedVolumes | undefined;
   private readonly network: Partial<SharedNetwork> & { readonly obstacle?: string };
   /** The request of each run, by its number. Wants that share a request object are placed together. */
   private readonly requests: Map<number, Want['request']> = new Map();
 
-  constructor(world: World, job: Desired<JobSpec>, sharing: Located | Unavailable | null) {
+  constructor(world: World, job: Desired<JobSpec>, sharing: LocatedVolumes | VolumeObstacle | null) {
     this.world = world;
     this.job = job;
     this.borrowed = borrowedVolumes(world, job.spec);

@@ -2,16 +2,16 @@
 import { mergeRanges } from '../../../base/resources/index.js';
 import type { Delivery, GangWant, EngineStep, Want, Write } from '../engine/core.js';
 import type { World } from '../engine/world.js';
-import { endOfDuration, verdictOn, withAttempt } from './attempts.js';
-import { obstacleOf } from './dependencies.js';
+import { endOfDuration, attemptVerdict, withAttempt } from './attempts.js';
+import { dependencyObstacle } from './dependencies.js';
 import type { JobDraft } from './draft.js';
 import { GangAttempt } from './gang/attempt.js';
 import { gangWant } from './gang/launch.js';
-import { followShape } from './gang/shape.js';
+import { adaptRunToSpec } from './gang/shape.js';
 import { isGangRun, type GangRun, type GangMember } from './gang/state.js';
 import { JobLauncher } from './launch.js';
 import { taskKey, tasksOf, type TaskAttempt, type RunRecord, type JobTaskRecord } from './records.js';
-import { tooLate } from './triggers.js';
+import { describeMissedDeadline } from './triggers.js';
 import { jobOfRun, keepVersions } from './versions.js';
 import { locateShared } from '../volumes/core/lookup.js';
 
@@ -66,7 +66,7 @@ export class RunProgress {
     if (this.partial || tasks.some(({ taskIds }) => taskIds.length > 0)) return tasks;
     if (tasks.length === 0 && this.close(run)) return null;
     if (tasks.length > 0 && this.isAbandoned(run)) this.draft.stop([run], ABANDONED);
-    else followShape(this.draft, run);
+    else adaptRunToSpec(this.draft, run);
     return tasks;
   }
 
@@ -80,7 +80,7 @@ export class RunProgress {
     if (this.partial) return members;
     if (members.length > 0) new GangAttempt(this.draft, this.world, this, run).follow(members);
     else if (this.close(run)) return null;
-    else followShape(this.draft, run);
+    else adaptRunToSpec(this.draft, run);
     return members;
   }
 
@@ -94,7 +94,8 @@ export class RunProgress {
       if (tasks.length === 0) this.alarmsMs.push(this.deadlineOf(run));
       if (run.stop !== null || (position > 0 && spec.overlap !== 'allow' && run.startedMs === null)) continue;
       if (sharing !== null && 'isBrief' in sharing) continue;
-      if (tasks.length === 0 && run.startedMs === null && obstacleOf(this.world, spec) !== null) continue;
+      if (tasks.length === 0 && run.startedMs === null && dependencyObstacle(this.world, spec) !== null)
+        continue;
       if (isGangRun(run) && tasks.length === 0 && !this.partial) this.askForGang(launcher, run);
       if (isGangRun(run) || spec.gang !== undefined) continue;
       const idle = tasks.filter(({ taskIds }) => taskIds.length === 0);
@@ -144,7 +145,7 @@ export class RunProgress {
     const [id] = record.taskIds;
     if (id === undefined) return [run, run.stop === null ? record : null];
     const task = this.world.task(id);
-    const verdict = verdictOn(this.world, record, draft.spec, run, draft.nowMs);
+    const verdict = attemptVerdict(this.world, record, draft.spec, run, draft.nowMs);
     if (verdict.kind === 'never-launched')
       return [
         run,
@@ -200,14 +201,14 @@ export class RunProgress {
   private close(run: RunRecord): boolean {
     const { draft } = this;
     const { number, count, succeeded, failed } = run;
-    const obstacle = run.startedMs === null ? obstacleOf(this.world, draft.spec) : null;
+    const obstacle = run.startedMs === null ? dependencyObstacle(this.world, draft.spec) : null;
     if (succeeded === count) draft.close(number, 'succeeded', '');
     else if (succeeded + failed === count) draft.close(number, 'failed', failureOf(run));
     else if (run.stop !== null) draft.close(number, 'stopped', run.stop);
     else if (this.isAbandoned(run)) draft.close(number, 'stopped', ABANDONED);
     else if (obstacle?.fails === true) draft.close(number, 'failed', obstacle.message);
     else if (draft.nowMs >= (this.deadlineOf(run) ?? Infinity))
-      draft.close(number, 'missed', tooLate(draft.spec));
+      draft.close(number, 'missed', describeMissedDeadline(draft.spec));
     else return false;
     return true;
   }

@@ -13,7 +13,7 @@ import {
   type NextSlot,
 } from '../../../workloads/spec/index.js';
 import type { World } from '../engine/world.js';
-import { isAheadOfClock, passOver, regain, regainedSlotMs } from './clock-steps.js';
+import { isAheadOfClock, notePassedOverSlots, regainSlot, regainedSlotMs } from './clock-steps.js';
 import { MAX_OPEN_RUNS, type JobDraft } from './draft.js';
 import { chooseGeneration, generationAfter, parentsOf, slotGeneration, successId } from './generations.js';
 import {
@@ -55,7 +55,7 @@ const WORK: readonly (keyof JobSpec)[] = [
 /** The options of `docker run` whose change does not run a one-off job again. */
 const NO_WORK: ReadonlySet<keyof JobSpec> = new Set(['stopSignal', 'tty', 'stdinOpen', ...TUNING_KEYS]);
 
-export function trigger(draft: JobDraft, records: JobRecordSource): void {
+export function openDueRuns(draft: JobDraft, records: JobRecordSource): void {
   if (draft.state.paused === draft.spec.paused) draft.set({ paused: null });
   followSchedule(draft);
   followClock(draft);
@@ -107,7 +107,7 @@ function followSchedule(draft: JobDraft): void {
   const schedule = scheduleOf(draft);
   // A schedule that was just set or resumed begins at the clock's present time, so note the slots before that as skipped.
   if (schedule !== null && schedule !== draft.state.schedule && !schedule.paused)
-    passOver(
+    notePassedOverSlots(
       draft,
       draft.state.lastSlotMs,
       Math.min(Math.max(nowMs, schedule.anchorMs), (schedule.nextMs ?? Infinity) - 1),
@@ -118,7 +118,7 @@ function followSchedule(draft: JobDraft): void {
   if (firstMs === null || firstMs > nowMs) return;
   const next = slotsOf(schedule);
   const miss = (lastDueMs: number, message: string): void => {
-    passOver(draft, firstMs - 1, lastDueMs);
+    notePassedOverSlots(draft, firstMs - 1, lastDueMs);
     draft.forgo('schedule', 'missed', message, {
       dueMs: firstMs,
       lastDueMs,
@@ -134,7 +134,8 @@ function followSchedule(draft: JobDraft): void {
     start(due);
   } else {
     lastMs = lastSlot(next, firstMs, nowMs) ?? firstMs;
-    if (spec.missed === 'skip' && nowMs - lastMs > spec.startDeadline * 1000) miss(lastMs, tooLate(spec));
+    if (spec.missed === 'skip' && nowMs - lastMs > spec.startDeadline * 1000)
+      miss(lastMs, describeMissedDeadline(spec));
     else {
       if (lastMs > firstMs) miss(lastSlot(next, firstMs, lastMs - 1) ?? firstMs, SUPERSEDED);
       start([lastMs]);
@@ -149,14 +150,14 @@ function followClock(draft: JobDraft): void {
   const regainedSlot = (): number | null => regainedSlotMs(draft, (ms) => slotsOf(schedule)(ms));
   const dueMs = regainedSlot();
   if (dueMs !== null && dueMs <= draft.nowMs && vacanciesOf(draft) > 0) {
-    regain(draft, dueMs);
+    regainSlot(draft, dueMs);
     admit(draft, 'schedule', [dueMs], (ms) => slotGeneration(schedule, ms));
   }
   const regainedMs = regainedSlot();
   draft.set({ clockBehind: regainedMs !== null || isAheadOfClock(draft) ? { regainedMs } : undefined });
 }
 
-export function tooLate({ startDeadline }: JobSpec): string {
+export function describeMissedDeadline({ startDeadline }: JobSpec): string {
   return `it could not start within ${startDeadline} s`;
 }
 

@@ -11,7 +11,7 @@ import {
   type JobSpec,
   type Spec,
 } from '../../../workloads/spec/index.js';
-import { obstacleOf } from './dependencies.js';
+import { dependencyObstacle } from './dependencies.js';
 import { explainQueued } from './gang/queue-view.js';
 import { isGangRun, type GangMember } from './gang/state.js';
 import { explainGang, gangStatus, rankTask } from './gang/view.js';
@@ -183,7 +183,7 @@ export class JobView {
     );
     lines.push(...(this.waitingRecord()?.gangs ?? []).flatMap(explainQueued));
     const unstarted = active.find(({ state, started_ms }) => state === 'waiting' && started_ms === 0);
-    const obstacle = unstarted && obstacleOf(this.world, this.spec);
+    const obstacle = unstarted && dependencyObstacle(this.world, this.spec);
     if (obstacle?.fails === false) lines.push(`Run ${unstarted!.number} waits for ${obstacle.message}.`);
     const queued = active.filter(({ state }) => state === 'queued').length;
     if (queued > 0)

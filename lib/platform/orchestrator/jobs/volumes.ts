@@ -3,11 +3,11 @@ import type { World } from '../engine/world.js';
 import { volumesOf } from '../compat/stored-volumes.js';
 
 /** The volumes that a job reads through `volumesFrom`, with their agent, or the reason why its attempt fails. */
-export type Borrowed =
+export type BorrowedVolumes =
   { readonly agentId: string; readonly ids: readonly string[] } | { readonly fault: string };
 
 /** Returns the volumes that the job's `volumesFrom` names, or null if it has no such key. */
-export function borrowedVolumes(world: World, { volumesFrom, role }: JobSpec): Borrowed | null {
+export function borrowedVolumes(world: World, { volumesFrom, role }: JobSpec): BorrowedVolumes | null {
   if (volumesFrom === undefined) return null;
   const { service, ordinal = 0 } = volumesFrom;
   // The role is checked at each launch, since another team may have taken the service's name.

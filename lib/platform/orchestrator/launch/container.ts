@@ -98,7 +98,10 @@ export function withUlimits(
 }
 
 /** Returns the container with its image pinned to its digest, if known. Such an image is pulled only if it is missing. */
-export function pinned(one: ContainerSpec, digests: Readonly<Record<string, string>>): ContainerSpec {
+export function withPinnedImage(
+  one: ContainerSpec,
+  digests: Readonly<Record<string, string>>,
+): ContainerSpec {
   if (one.image?.includes('@') === true) return { ...one, pull: 'missing' };
   if (one.image === undefined || !Object.hasOwn(digests, one.image)) return one;
   return { ...one, image: `${one.image}@${digests[one.image]}`, pull: 'missing' };

@@ -7,6 +7,6 @@ export { launchOperation, renderFor, taskIdsOf, type LaunchIdentity, type Peer }
 export { findDirectPorts, neededHostAccess } from './host-access.js';
 export { storedGrant } from './stored-grant.js';
 export { apiIdentityOf, containerRights, grantCovers, usedRights } from './used-rights.js';
-export { pinned } from './container.js';
+export { withPinnedImage } from './container.js';
 export { softwareNamedBy } from './software.js';
 export { grantedRights, uidNeeds, uidOwnerOf, usesOwnerUid, type GrantedSpec } from './uid-owner.js';

@@ -20,7 +20,7 @@ import {
   type Spec,
 } from '../../../workloads/spec/index.js';
 import { checksOf, commandOf, imageCheckOf, tcpCheckOf } from './checks.js';
-import { networkContainer, pinned, podContainer, taskContainer, withUlimits } from './container.js';
+import { networkContainer, withPinnedImage, podContainer, taskContainer, withUlimits } from './container.js';
 import { POD_OVERHEAD, containerDemand, hostPortsOf, portResources } from './demand.js';
 import { publishedPorts, reachablePorts } from './network.js';
 import { podLaunch, taskLaunch, type TaskLaunchFacts } from './task-launch.js';
@@ -105,7 +105,7 @@ export function launchOperation(given: Spec, grant: Place, identity: LaunchIdent
     spec.ports.find((port) => port.name === name)?.containerPort ?? ports[name ?? '']!;
   const published = { ...spec, ports: publishedPorts(spec, agent) };
   const onHost = new Map(published.ports.map(({ name }) => [name, hostPorts[name]!]));
-  const containers = containersOf(spec).map((one) => pinned(one, identity.pins ?? {}));
+  const containers = containersOf(spec).map((one) => withPinnedImage(one, identity.pins ?? {}));
   const isPod = containers.length > 1;
   const paths = [
     ...volumes.map(({ traits }) => traits?.disk?.volume?.containerPath ?? ''),

@@ -1,12 +1,12 @@
 import { isUnreservedScalar } from '../../../base/resources/index.js';
 import { RESERVATION_LABEL } from '../engine/capacities.js';
-import type { Stranded } from '../engine/stranded-quota.js';
+import type { StrandedResources } from '../engine/stranded-quota.js';
 import type { World } from '../engine/world.js';
 import type { Instance, ReleaseRecord } from '../services/records.js';
 import { isUnderWay, type VolumeMove } from '../volumes/core/move-records.js';
 
 /** The reservations on unreachable agents, and what the tasks that share their volumes hold. */
-export function findStranded(world: World): Stranded[] {
+export function findStranded(world: World): StrandedResources[] {
   const lost = new Set(world.agents().flatMap(({ id, status }) => (status === 'unreachable' ? id : [])));
   if (lost.size === 0) return [];
   const places = new Map<string, ReleaseRecord>();

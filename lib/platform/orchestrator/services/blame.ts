@@ -1,6 +1,6 @@
 // Which failures count against a version, during its deployment and during its watch.
 import { takesTasks } from '../engine/world.js';
-import type { Failed } from './observe.js';
+import type { FailedInstance } from './observe.js';
 import type { Pass } from './pass.js';
 import type { DesiredService, ServiceStatusRecord } from './records.js';
 import { keepsItsTask } from './restart-limits.js';
@@ -16,7 +16,7 @@ export function withFailures(
   pass: Pass,
   desired: DesiredService,
   before: ServiceStatusRecord,
-  failed: readonly Failed[],
+  failed: readonly FailedInstance[],
 ): ServiceStatusRecord {
   let status = before;
   for (const one of failed) {
@@ -53,7 +53,7 @@ function timesBlamed(
   pass: Pass,
   { spec }: DesiredService,
   { blamedMs }: ServiceStatusRecord,
-  { instance, failure, times, member, lostWithHost }: Failed,
+  { instance, failure, times, member, lostWithHost }: FailedInstance,
 ): number {
   const { world, nowMs } = pass;
   if (NOT_ITS_FAULT.has(failure.state) || lostWithHost === true) return 0;

@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from 'node:util';
-import { keepingReleases } from '../claims/lifetime.js';
+import { withReleasedClaims } from '../claims/lifetime.js';
 import type { EngineStep } from '../engine/core.js';
 import { ownerOf } from '../engine/records.js';
 import type { World } from '../engine/world.js';
@@ -12,27 +12,27 @@ import { autoscale } from './autoscale.js';
 import { holdKills } from './balancer-wait.js';
 import { withFailures } from './blame.js';
 import { concernsDependants } from './dependencies.js';
-import { advance, begin, unlessCancelled } from './deployment.js';
+import { advanceDeployment, beginDeployment, withCancellation } from './deployment.js';
 import { withFinished } from './finished.js';
 import { noteEvictions } from './eviction.js';
 import { Inputs } from './inputs.js';
 import { returningCount } from './instance-volumes.js';
 import { withKeptFiles } from './kept-files.js';
 import { stepMoves } from '../volumes/core/moves.js';
-import { observe } from './observe.js';
+import { observeInstances } from './observe.js';
 import { stopOtherBuilds } from './other-builds.js';
 import { Pass, isActive } from './pass.js';
 import { agentsFor, stepPerAgent } from './per-agent.js';
 import { withPins } from './pins.js';
-import { listeningOf, noteClosedPorts } from './port-check.js';
+import { listeningPorts, noteClosedPorts } from './port-check.js';
 import { stepRebalancing } from './rebalance.js';
-import { isOf, type DesiredService, type ServiceStatusRecord } from './records.js';
+import { isDeploymentOf, type DesiredService, type ServiceStatusRecord } from './records.js';
 import { stepReplicas } from './replicas.js';
 import { holdingOf } from '../volumes/core/reservations.js';
 import { Retries, retriesAfter, retriesAfterStops } from './retries.js';
 import { Rollout } from './rollout.js';
 import { checkRoutes } from './route-check.js';
-import { awaitedTurn } from './sequence.js';
+import { describeAwaitedTurn } from './sequence.js';
 import { hasLostNetwork } from './shared-network.js';
 import { stepSignals } from './signals.js';
 import { chooseStandbys } from './standbys.js';
@@ -53,7 +53,7 @@ export function stepService(name: string, world: World, nowMs: number): EngineSt
 function runPass(pass: Pass): EngineStep {
   const { world } = pass;
   const desired = pass.records.desired();
-  const failed = observe(pass);
+  const failed = observeInstances(pass);
   noteEvictions(pass);
   // Forget a stopped instance that is unreachable; its kill waits for the agent. Only the
   // writer of a volume or a share must be awaited.
@@ -68,7 +68,7 @@ function runPass(pass: Pass): EngineStep {
     if ((isGivenUp || isLeftBehind(world, pass.records.name, member.instance)) && !pass.isFull)
       pass.forget(member);
   }
-  const awaited = desired && awaitedTurn(pass, desired);
+  const awaited = desired && describeAwaitedTurn(pass, desired);
   if (awaited !== null) {
     setNotes(pass, [awaited]);
     return pass.finish();
@@ -82,13 +82,13 @@ function runPass(pass: Pass): EngineStep {
     pass,
     [...retriesAfter(pass, spec, failed), ...retriesAfterStops(pass, spec, failed, inputs)],
     before?.deployment.version !== desired.version || inputs.isRepair,
-    !isOf(before?.deployment, desired),
+    !isDeploymentOf(before?.deployment, desired),
   );
   const pinned = withPins(
     pass,
     desired,
     before,
-    unlessCancelled(pass, desired, begin(pass, desired, before)),
+    withCancellation(pass, desired, beginDeployment(pass, desired, before)),
   );
   const blamed = withFailures(pass, desired, pinned, failed);
   const begun = withFinished(pass, desired, withKeptFiles(pass, desired, counted(pass, desired, blamed)));
@@ -113,10 +113,10 @@ function runPass(pass: Pass): EngineStep {
   const awaitsBalancer = holdKills(pass);
   noteClosedPorts(rollout);
   const routes = checkRoutes(rollout);
-  const advanced = keepingReleases(pass.records, advance(rollout, awaitsBalancer, routes));
+  const advanced = withReleasedClaims(pass.records, advanceDeployment(rollout, awaitsBalancer, routes));
   const status = {
     ...advanced,
-    listening: listeningOf(pass, advanced),
+    listening: listeningPorts(pass, advanced),
     signalled,
     rebalancing: stepRebalancing(rollout),
     standbys: chooseStandbys(pass, desired, begun),

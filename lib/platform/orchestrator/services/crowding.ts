@@ -2,7 +2,7 @@
 import { fieldOf, valueTest } from '../../../client/placement/index.js';
 import type { ServiceSpec } from '../../../workloads/spec/index.js';
 import { placerFacts } from '../engine/placement.js';
-import { unsuitable } from '../engine/capacities.js';
+import { whyUnsuitable } from '../engine/capacities.js';
 import { takesTasks, type EngineAgent, type World } from '../engine/world.js';
 import { requestOf, storedGrant } from '../launch/index.js';
 import type { ServiceMember } from './pass.js';
@@ -48,7 +48,7 @@ function suitedAgents(world: World, spec: ServiceSpec): EngineAgent[] {
   const tests = spec.constraints.map((rule) => ({ field: rule.field, holds: valueTest(rule) }));
   return world
     .agents()
-    .filter((agent) => takesTasks(agent) && unsuitable(request, agent) === null)
+    .filter((agent) => takesTasks(agent) && whyUnsuitable(request, agent) === null)
     .filter((agent) => tests.every(({ field, holds }) => holds(fieldValue(agent, field))));
 }
 

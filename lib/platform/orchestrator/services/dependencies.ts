@@ -6,8 +6,8 @@ import { codeHash, jobsDone, type Obstacle } from './prerequisites.js';
 import {
   ServiceRecords,
   isHeld,
-  isOf,
-  retried,
+  isDeploymentOf,
+  retriedDeployment,
   type DesiredService,
   type Prerequisites,
   type ServiceStatusRecord,
@@ -22,7 +22,7 @@ const PREPARED_KEPT = 30;
 const MOST_FOLLOWED = 8;
 
 /** Starts a blocked deployment once its dependencies are met, and fails it if one cannot be. */
-export function unblocked(
+export function stepDependencies(
   pass: Pass,
   desired: DesiredService,
   before: ServiceStatusRecord,
@@ -66,7 +66,7 @@ function resumed(pass: Pass, desired: DesiredService, status: ServiceStatusRecor
   const { deployment, prerequisites } = status;
   if (deployment.resumes !== true || prerequisites === undefined) return status;
   if (awaitServices(pass, desired, prerequisites)?.fails === true) return status;
-  return { ...status, deployment: retried(deployment, pass.nowMs) };
+  return { ...status, deployment: retriedDeployment(deployment, pass.nowMs) };
 }
 
 function cleared({ spec, hash }: DesiredService, status: ServiceStatusRecord): ServiceStatusRecord {
@@ -109,7 +109,7 @@ function awaitServices(
     if (hasStartedFor(pass.world, spec, name)) continue;
     const other = new ServiceRecords(pass.world, name);
     const [desired, status] = [other.desired(), other.status()];
-    const current = desired !== null && isOf(status?.deployment, desired) ? status : null;
+    const current = desired !== null && isDeploymentOf(status?.deployment, desired) ? status : null;
     const fault = dependencyFault(name, desired, current, sinceVersion);
     // An undo is how people get out of trouble, so a dependency in trouble does not stop it.
     if (fault !== null && cause === 'undo') continue;

@@ -4,13 +4,13 @@ import { takesTasks } from '../engine/world.js';
 import { awaitsReplacement, placesAtStart, placesNow } from './absent.js';
 import { awaitRoutes } from './balancer-wait.js';
 import { tooManyFailures } from './blame.js';
-import { unblocked } from './dependencies.js';
+import { stepDependencies } from './dependencies.js';
 import { isActive, type ServiceMember, type Pass } from './pass.js';
 import { closedPortsFault } from './port-check.js';
 import {
   awaitsInstances,
   isHeld,
-  isOf,
+  isDeploymentOf,
   wantedInstances,
   type Deployment,
   type DesiredService,
@@ -30,15 +30,15 @@ const COUNTED_PULL_ATTEMPTS = 3;
 type Stall = Pick<Deployment, 'progressMs' | 'stalledMs'>;
 
 /** Returns the status with a deployment of the current version, starting one if there is none. */
-export function begin(
+export function beginDeployment(
   pass: Pass,
   desired: DesiredService,
   before: ServiceStatusRecord | null,
 ): ServiceStatusRecord {
   const { version, hash } = desired;
   const { nowMs } = pass;
-  if (before !== null && isOf(before.deployment, desired))
-    return unblocked(pass, desired, { ...before, verdicts: verdictsOf(pass.records, before) });
+  if (before !== null && isDeploymentOf(before.deployment, desired))
+    return stepDependencies(pass, desired, { ...before, verdicts: verdictsOf(pass.records, before) });
   const last = before?.deployment;
   const instances = wantedInstances(desired);
   const fresh: Deployment = {
@@ -61,7 +61,7 @@ export function begin(
   const empty = { stable: null, count: 0, backoff: null, lastFailure: null, autoscale: null, notes: [] };
   const kept = new Set(pass.records.versions().map((one) => one.hash));
   const known = Object.entries(verdictsOf(pass.records, before));
-  return unblocked(pass, desired, {
+  return stepDependencies(pass, desired, {
     ...empty,
     ...before,
     deployment,
@@ -72,7 +72,7 @@ export function begin(
 }
 
 /** Returns the status with the deployment failed, if it was cancelled. The version gets no verdict, so nothing is rolled back. */
-export function unlessCancelled(
+export function withCancellation(
   { nowMs }: Pass,
   desired: DesiredService,
   status: ServiceStatusRecord,
@@ -94,7 +94,11 @@ function idleOf(pass: Pass, { hash, spec }: DesiredService, before: ServiceStatu
 }
 
 /** Advances the deployment, and returns the new status. It promotes or rolls back by writing the service's main record. */
-export function advance(rollout: Rollout, awaitsBalancer: boolean, routes: RouteCheck): ServiceStatusRecord {
+export function advanceDeployment(
+  rollout: Rollout,
+  awaitsBalancer: boolean,
+  routes: RouteCheck,
+): ServiceStatusRecord {
   const { pass, desired } = rollout;
   const { status, fault } = stepWatch(rollout, rollout.status);
   const { deployment } = status;
@@ -218,7 +222,7 @@ function underWay(
   const counts = `${share} are ready`;
   const crashes = tooManyFailures(desired, status, deployment.failures);
   const sinceProgress = hasProgressed ? { progressMs: nowMs, stalledMs: 0 } : deployment;
-  const { isLate, ...stall } = stallOf(pass, sinceProgress, isAhead ? 0 : deadline * 1000);
+  const { isLate, ...stall } = measureStall(pass, sinceProgress, isAhead ? 0 : deadline * 1000);
   const delay = isLate ? `no progress for ${deadline} s: ${counts}` : closedPortsFault(rollout);
   if (crashes !== null || delay !== null) {
     const reason = crashes ?? [delay, ...pass.notes.slice(0, 1)].join('; ');
@@ -259,7 +263,7 @@ function lastPullProgressMs(rollout: Rollout): number {
  * that a leader has seen counts, so neither a wrong clock nor absent masters use up the
  * deadline. The total is saved in parts, so a change of leader loses little of it.
  */
-export function stallOf(
+export function measureStall(
   pass: Pass,
   { progressMs, stalledMs = 0 }: Stall,
   deadlineMs: number,

@@ -3,7 +3,7 @@ import { PROTOCOL_OF } from '../../../base/primitives/index.js';
 import { containersOf } from '../../../workloads/spec/index.js';
 import { NO_REWRITE, type Delivery } from '../engine/core.js';
 import { takesTasks } from '../engine/world.js';
-import { pinned } from '../launch/container.js';
+import { withPinnedImage } from '../launch/container.js';
 import type { ServiceMember, Pass } from './pass.js';
 import type { DesiredService, ServiceStatusRecord } from './records.js';
 import { suitabilityTest } from './standbys.js';
@@ -64,7 +64,7 @@ export class EarlyPull {
     const old = this.pass.records.version(oldVersion)?.spec;
     const present = new Set(old && containersOf(old).map(({ image }) => image));
     return containersOf(spec).flatMap((one) => {
-      const { image, pull } = pinned(one, this.status.pins?.[hash] ?? {});
+      const { image, pull } = withPinnedImage(one, this.status.pins?.[hash] ?? {});
       const force = pull === 'always';
       return image === undefined || (present.has(one.image) && !force)
         ? []

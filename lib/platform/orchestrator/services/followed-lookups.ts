@@ -1,7 +1,7 @@
 // How much of each lookup a spec's templates can print. A change of the rest need not disturb an instance.
 import { containersOf, type LookupSpec, type ServiceSpec } from '../../../workloads/spec/index.js';
 
-export interface Followed extends LookupSpec {
+export interface FollowedLookup extends LookupSpec {
   /** Whether the templates print only `ip`, `port` or `address`. One endpoint then suffices for as long as it exists. */
   readonly isSingle: boolean;
   /** A key that is equal for lookups that get the same endpoints. */
@@ -11,7 +11,7 @@ export interface Followed extends LookupSpec {
 const MENTION = /\blookups\b(?:\.([\w-]+)(\.(?:ip|port|address)(?![\w-]))?)?/g;
 
 /** Returns how the spec's templates use each lookup, by its name in `lookups`. */
-export function followedLookups(spec: ServiceSpec): Map<string, Followed> {
+export function followedLookups(spec: ServiceSpec): Map<string, FollowedLookup> {
   if (spec.lookups === undefined) return new Map();
   const templates = containersOf(spec).flatMap(({ files, envTemplates = {} }) => [
     ...files.flatMap(({ content, template }) => (template ? content : [])),

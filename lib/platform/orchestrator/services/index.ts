@@ -1,5 +1,5 @@
 /** What the backups use of services. */
-export { ServiceRecords, isOf, type Slot } from './records.js';
+export { ServiceRecords, isDeploymentOf, type Slot } from './records.js';
 export { instancesInTraffic } from './traffic.js';
 export { whyUnusable } from './absent.js';
 export { agentName } from './problems.js';

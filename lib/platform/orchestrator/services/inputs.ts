@@ -11,8 +11,8 @@ import {
 } from '../../../workloads/spec/index.js';
 import { ownerOf } from '../engine/records.js';
 import { findEndpoints } from './endpoints.js';
-import { followedLookups, type Followed } from './followed-lookups.js';
-import { cycleFinder, movedBy } from './lookup-cycles.js';
+import { followedLookups, type FollowedLookup } from './followed-lookups.js';
+import { cycleFinder, restartTriggers } from './lookup-cycles.js';
 import { isActive, type ServiceMember, type Pass } from './pass.js';
 import {
   ServiceRecords,
@@ -97,7 +97,7 @@ export class Inputs {
     return instance.hash === this.desired.hash ? this.desired : this.pass.records.version(instance.version);
   }
 
-  private endpointsOf(lookup: Followed): readonly LookupEndpoint[] | undefined {
+  private endpointsOf(lookup: FollowedLookup): readonly LookupEndpoint[] | undefined {
     return this.values.endpoints.find(({ key }) => key === lookup.key)?.list;
   }
 
@@ -220,7 +220,7 @@ export class Inputs {
       pass.watches.push(ownerOf('service', name));
       return new ServiceRecords(pass.world, name).desired()?.spec;
     };
-    const edge = stale.length === 0 ? undefined : cycleFinder(movedBy, specOf)(spec.name);
+    const edge = stale.length === 0 ? undefined : cycleFinder(restartTriggers, specOf)(spec.name);
     if (edge === undefined) return stale;
     pass.notes.push(
       `no instance is restarted for ${edge}, which would restart for this service in turn; set onChange.lookups to signal or ignore`,

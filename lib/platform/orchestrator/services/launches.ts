@@ -22,7 +22,7 @@ import { portCheckFor, unprovenPorts, unroutedPorts } from './port-check.js';
 import { flatName, type Instance, type VersionRecord } from './records.js';
 import type { Rollout } from './rollout.js';
 import { locateNetwork } from './shared-network.js';
-import { locateFor } from './shared-volumes.js';
+import { volumesForLaunch } from './shared-volumes.js';
 
 /** Returns a want for one more instance of a stateless service, on any agent or on `agentId`. */
 export function instanceWant(
@@ -32,7 +32,7 @@ export function instanceWant(
   agentId?: string,
 ): Want {
   const { spec } = version;
-  const located = locateFor(rollout, spec);
+  const located = volumesForLaunch(rollout, spec);
   const network = locateNetwork(rollout.pass.world, version);
   if (network !== null && 'obstacle' in network) throw new Error(`cannot launch: ${network.obstacle}`);
   const directPorts = findDirectPorts(rollout.pass.world, spec, version.grant);

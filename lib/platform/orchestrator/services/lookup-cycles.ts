@@ -9,13 +9,13 @@ import {
 export type SpecByName = (name: string) => ServiceSpec | undefined;
 
 /** The services that must have a ready instance before this one starts. */
-export function awaitedBy(spec: ServiceSpec): string[] {
+export function startPrerequisites(spec: ServiceSpec): string[] {
   const required = Object.values(spec.lookups ?? {}).filter(({ optional }) => !optional);
   return [...prerequisitesOf(spec), ...required.map(({ service }) => service)];
 }
 
 /** Returns the looked-up services whose changes restart this service, and so change its addresses. */
-export function movedBy(spec: ServiceSpec): string[] {
+export function restartTriggers(spec: ServiceSpec): string[] {
   if (keepsAddresses(spec) || onChangeOf(spec).lookups !== 'restart') return [];
   return Object.values(spec.lookups ?? {}).map(({ service }) => service);
 }

@@ -10,7 +10,7 @@ export const SETTLED_MS = 60_000;
 /** Task states in which the agent or an operator ended the task, and not its own code. */
 const BLAMELESS: ReadonlySet<string> = new Set(['TASK_GONE', 'TASK_GONE_BY_OPERATOR']);
 
-export interface Failed {
+export interface FailedInstance {
   /** The instance, with this failure included in its `streak`. */
   readonly instance: Instance;
   readonly failure: LastInstanceFailure;
@@ -23,8 +23,8 @@ export interface Failed {
 }
 
 /** Updates the instances' records from their tasks, and returns the failures since the last step. */
-export function observe(pass: Pass): Failed[] {
-  const failed: Failed[] = [];
+export function observeInstances(pass: Pass): FailedInstance[] {
+  const failed: FailedInstance[] = [];
   for (const member of pass.members) {
     if (pass.isFull) break;
     const one = member.phase === 'ended' ? ended(pass, member) : restarted(pass, member);
@@ -72,7 +72,7 @@ export function upSince({ readyMs, recoveredMs }: Instance): number | null {
   return recoveredMs === undefined ? (readyMs ?? null) : recoveredMs;
 }
 
-function ended(pass: Pass, member: ServiceMember): Failed | null {
+function ended(pass: Pass, member: ServiceMember): FailedInstance | null {
   const { instance, culprit } = member;
   pass.forget(member);
   if (hasFinished(pass, member)) return null;
@@ -107,7 +107,7 @@ function ownExitStatus({ state, reason, exit }: TaskFacts): number | null {
   return isOwn && exit !== null && 'code' in exit ? exit.code : null;
 }
 
-function restarted(pass: Pass, member: ServiceMember): Failed | null {
+function restarted(pass: Pass, member: ServiceMember): FailedInstance | null {
   const { instance, restarts, tasks } = member;
   const times = restarts - (instance.restarts ?? 0);
   if (times <= 0 || instance.killAtMs !== undefined) return null;

@@ -1,5 +1,5 @@
 import { isActive } from './pass.js';
-import { reportsOf } from './pins.js';
+import { reportedDigests } from './pins.js';
 import type { Rollout } from './rollout.js';
 
 /**
@@ -12,7 +12,7 @@ export function stopOtherBuilds(rollout: Rollout): void {
   if (pins === undefined) return;
   const current = pass.members.filter((one) => isActive(one) && rollout.isCurrent(one));
   const others = current.filter((one) =>
-    reportsOf(pass, one).some(([image, digest]) => pins[image] !== digest),
+    reportedDigests(pass, one).some(([image, digest]) => pins[image] !== digest),
   );
   if (others.length === 0) return;
   const serving = pass.members.filter((one) => rollout.isServing(one)).length;

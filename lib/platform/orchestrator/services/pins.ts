@@ -11,7 +11,7 @@ function tagsOf(spec: ServiceSpec): string[] {
 }
 
 /** The digests that an instance's agent has reported for its tags. */
-export function reportsOf(
+export function reportedDigests(
   { records, world }: Pass,
   { instance }: ServiceMember,
 ): [image: string, digest: string][] {
@@ -41,7 +41,7 @@ export function withPins(
       pins.set(hash, inherited(desired.spec, { ...earlier, ...pins.get(status.stable?.hash ?? '') }));
   }
   for (const member of active)
-    for (const [image, digest] of reportsOf(pass, member))
+    for (const [image, digest] of reportedDigests(pass, member))
       pins.set(member.instance.hash, { [image]: digest, ...pins.get(member.instance.hash) });
   const known = [...pins].filter(([, digests]) => Object.keys(digests).length > 0);
   const sorted = known.map(

@@ -77,7 +77,7 @@ function openPortsOf({ tasks, instance }: ServiceMember): readonly string[] | un
  * Returns the ports on which the deployed version listens. The status keeps them, since an
  * update may stop all old instances first.
  */
-export function listeningOf(
+export function listeningPorts(
   { members }: Pass,
   { stable, listening, deployment }: ServiceStatusRecord,
 ): ServiceStatusRecord['listening'] {

@@ -286,7 +286,7 @@ export function wantedInstances({ spec, stopped }: DesiredService): ServiceSpec[
 }
 
 /** Whether the deployment is for the service's current version and number of instances. */
-export function isOf(deployment: Deployment | undefined, desired: DesiredService): boolean {
+export function isDeploymentOf(deployment: Deployment | undefined, desired: DesiredService): boolean {
   return deployment?.version === desired.version && deployment.instances === wantedInstances(desired);
 }
 
@@ -303,7 +303,7 @@ export function isHeld({ state, unmet }: Deployment): boolean {
 }
 
 /** Returns a deployment that a dependency has failed, reset to wait for its dependencies again. */
-export function retried(deployment: Deployment, nowMs: number): Deployment {
+export function retriedDeployment(deployment: Deployment, nowMs: number): Deployment {
   const cleared = { unmet: undefined, resumes: undefined, fromZero: undefined, message: '', finishedMs: 0 };
   return { ...deployment, ...cleared, state: 'blocked', startedMs: nowMs };
 }

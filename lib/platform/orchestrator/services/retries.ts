@@ -4,7 +4,7 @@ import type { ServiceSpec } from '../../../workloads/spec/index.js';
 import type { Want } from '../engine/core.js';
 import { sharedVolume } from '../compat/stored-volumes.js';
 import type { Inputs } from './inputs.js';
-import { failuresInARow, type Failed } from './observe.js';
+import { failuresInARow, type FailedInstance } from './observe.js';
 import { isActive, type Pass, type ServiceMember } from './pass.js';
 import type { Instance, Retry, ServiceStatusRecord } from './records.js';
 import { keepsItsTask } from './restart-limits.js';
@@ -121,7 +121,7 @@ export class Retries {
 }
 
 /** Returns the retries for failed instances. It also stops instances that keep failing in place, so that they get a new task. */
-export function retriesAfter(pass: Pass, spec: ServiceSpec, failed: readonly Failed[]): Retry[] {
+export function retriesAfter(pass: Pass, spec: ServiceSpec, failed: readonly FailedInstance[]): Retry[] {
   return failed.flatMap(({ instance, member, failure: { final } }) => {
     const { id, hash, streak = 1, lastUpMs = 0 } = instance;
     const place = placeOf(instance, spec);
@@ -152,7 +152,7 @@ export function retriesAfter(pass: Pass, spec: ServiceSpec, failed: readonly Fai
 export function retriesAfterStops(
   pass: Pass,
   spec: ServiceSpec,
-  failed: readonly Failed[],
+  failed: readonly FailedInstance[],
   inputs: Inputs,
 ): Retry[] {
   const ended = pass.found.filter((one) => one.phase === 'ended' && failuresInARow(one.instance) > 0);

@@ -4,15 +4,15 @@ import type { World } from '../engine/world.js';
 import { desiredOf } from '../jobs/records.js';
 import { conditionOf } from './condition.js';
 import type { Pass } from './pass.js';
-import { ServiceRecords, isOf, type DesiredService } from './records.js';
+import { ServiceRecords, isDeploymentOf, type DesiredService } from './records.js';
 import { hasStartedFor } from './started.js';
 
 const NAMES_SHOWN = 3;
 
 /** Returns a note on the services that must stop or start before this one, or null once its turn has come. */
-export function awaitedTurn(pass: Pass, desired: DesiredService): string | null {
+export function describeAwaitedTurn(pass: Pass, desired: DesiredService): string | null {
   const { after = [], deleted, stopped } = desired;
-  if (deleted !== true && isOf(pass.records.status()?.deployment, desired)) return null;
+  if (deleted !== true && isDeploymentOf(pass.records.status()?.deployment, desired)) return null;
   const goesDown = deleted === true || stopped !== undefined;
   const pending = after.filter((owner) =>
     goesDown
@@ -35,7 +35,7 @@ function isStopping(world: World, owner: Owner): boolean {
   if (desired?.deleted === true) return true;
   if (desired?.stopped === undefined) return false;
   return (
-    !isOf(records.status()?.deployment, desired) ||
+    !isDeploymentOf(records.status()?.deployment, desired) ||
     records.instances().some((one) => conditionOf(world, one).phase !== 'unreachable')
   );
 }
@@ -46,5 +46,7 @@ function isStarting(world: World, owner: Owner): boolean {
   const desired = records.desired();
   if (desired === null || desired.deleted === true || desired.stopped !== undefined) return false;
   const deployment = records.status()?.deployment;
-  return !isOf(deployment, desired) || deployment?.state === 'running' || deployment?.state === 'blocked';
+  return (
+    !isDeploymentOf(deployment, desired) || deployment?.state === 'running' || deployment?.state === 'blocked'
+  );
 }

@@ -4,7 +4,7 @@ import { splitOwner } from '../engine/records.js';
 import type { World } from '../engine/world.js';
 import type { Instance } from './records.js';
 import type { Rollout } from './rollout.js';
-import { describeAwaitedImport, locateShared, type Located } from '../volumes/core/lookup.js';
+import { describeAwaitedImport, locateShared, type LocatedVolumes } from '../volumes/core/lookup.js';
 import { awaitsImport, sharedVolume, slotOf, volumeOwner } from '../compat/stored-volumes.js';
 import { isClosed } from '../volumes/volume.js';
 import type { Pass } from './pass.js';
@@ -34,7 +34,7 @@ export function mayStillWrite(world: World, { shares = [] }: Instance): boolean 
 }
 
 /** The shared volumes of an instance that is about to be launched. Throws if the spec has an obstacle. */
-export function locateFor({ pass, count }: Rollout, spec: ServiceSpec): Located | null {
+export function volumesForLaunch({ pass, count }: Rollout, spec: ServiceSpec): LocatedVolumes | null {
   const located = locateShared(pass.world, spec);
   if (located === null) return null;
   if ('obstacle' in located) throw new Error(`cannot launch: ${located.obstacle}`);
@@ -50,14 +50,14 @@ export function placesForWriters({ pass, count }: Rollout, spec: ServiceSpec): n
   if (!writesSharedVolume(spec)) return Infinity;
   const writers = pass.members.filter(({ instance }) => mayStillWrite(pass.world, instance));
   const places = count - writers.length - pass.wants.length;
-  return places <= 0 || awaitsLeavers(pass, spec) ? 0 : places;
+  return places <= 0 || awaitsFormerWriters(pass, spec) ? 0 : places;
 }
 
 /**
  * Whether a service that no longer mounts one of the spec's volumes still has writers on it,
  * such as this service under its old name. Adds a note if so.
  */
-export function awaitsLeavers(pass: Pass, spec: ServiceSpec): boolean {
+export function awaitsFormerWriters(pass: Pass, spec: ServiceSpec): boolean {
   if (!writesSharedVolume(spec)) return false;
   const { world, records } = pass;
   const leavers = borrowersIn(world).flatMap(({ owner, from, writes }) => {

@@ -4,9 +4,9 @@ import { quantitiesByName, quantityOf } from '../../../base/resources/index.js';
 import { containersOf, type ServiceSpec } from '../../../workloads/spec/index.js';
 import { sharedSlots } from '../volumes/core/copies/members.js';
 import { copySetOf, liveCopies } from '../volumes/core/copies/records.js';
-import { isUsableBy, unsuitable } from '../engine/capacities.js';
+import { isUsableBy, whyUnsuitable } from '../engine/capacities.js';
 import { takesTasks, type EngineAgent } from '../engine/world.js';
-import { pinned } from '../launch/container.js';
+import { withPinnedImage } from '../launch/container.js';
 import { demandOf, requestOf } from '../launch/demand.js';
 import { isActive, type Pass } from './pass.js';
 import { constraintTest } from './constraints.js';
@@ -19,7 +19,9 @@ const REVIEW_MS = 60_000;
 
 /** The images of a version whose digests are known, as its launches name them. */
 export function pinnedImages({ spec, hash }: VersionRecord, status: ServiceStatusRecord): string[] {
-  const images = containersOf(spec).flatMap((one) => pinned(one, status.pins?.[hash] ?? {}).image ?? []);
+  const images = containersOf(spec).flatMap(
+    (one) => withPinnedImage(one, status.pins?.[hash] ?? {}).image ?? [],
+  );
   return images.filter((image) => image.includes('@'));
 }
 
@@ -78,7 +80,7 @@ export function suitabilityTest({ spec, grant }: VersionRecord): (agent: EngineA
   const [meetsConstraints, request] = [constraintTest(spec), requestOf(spec, grant)];
   const demand = [...quantitiesByName(demandOf(spec))];
   return (agent) => {
-    if (!meetsConstraints(agent) || unsuitable(request, agent) !== null) return false;
+    if (!meetsConstraints(agent) || whyUnsuitable(request, agent) !== null) return false;
     const usable = agent.resources.filter((resource) => isUsableBy(spec.role, resource));
     return demand.every(([name, amount]) => quantityOf(usable, name) >= amount);
   };

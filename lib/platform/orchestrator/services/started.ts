@@ -1,5 +1,5 @@
 import type { World } from '../engine/world.js';
-import { ServiceRecords, isOf } from './records.js';
+import { ServiceRecords, isDeploymentOf } from './records.js';
 
 interface Dependent {
   readonly dependsOnStart?: readonly string[] | undefined;
@@ -17,7 +17,7 @@ export function hasStartedFor(
   if (desired === null || desired.deleted === true || desired.stopped !== undefined) return false;
   // A start is not enough if the service needs a promotion, or if a rollback has replaced the version that was meant.
   if (desired.spec.update.strategy !== 'rolling' || desired.cause === 'rollback') return false;
-  if (!isOf(status?.deployment, desired)) return false;
+  if (!isDeploymentOf(status?.deployment, desired)) return false;
   const failure = status?.lastFailure;
   if (failure?.version === desired.version && typeof failure.exitStatus === 'number') return true;
   return records

@@ -1,7 +1,7 @@
 // A service whose instances have an ordinal, and a reservation on one agent that they return to.
 import { add, subtract } from '../../../base/resources/index.js';
 import type { Want } from '../engine/core.js';
-import { taker } from '../engine/amounts.js';
+import { resourceTaker } from '../engine/amounts.js';
 import {
   agentNeeds,
   demandOf,
@@ -14,15 +14,15 @@ import {
 import { portVariable, type ServiceSpec } from '../../../workloads/spec/index.js';
 import { isKept, keptSlots, placementRequests } from '../volumes/core/slots.js';
 import { whyUnusable } from './absent.js';
-import { grow, spaceToGrow } from '../volumes/core/growth.js';
+import { growVolumes, spaceToGrow } from '../volumes/core/growth.js';
 import { instanceFault, instanceMover, reservationWant } from './instance-volumes.js';
 import { launchInstance } from './launches.js';
-import { awaitsLeavers, locateFor, mayStillWrite } from './shared-volumes.js';
+import { awaitsFormerWriters, volumesForLaunch, mayStillWrite } from './shared-volumes.js';
 import { stepMoves } from '../volumes/core/moves.js';
 import { isActive, type ServiceMember, type Pass } from './pass.js';
 import { takesTasks, type EngineAgent } from '../engine/world.js';
 import { flatName, isHeld, type Instance, type Slot, type VersionRecord } from './records.js';
-import { holdingOf, portsOf, reserved, unreserve, volumePath } from '../volumes/core/reservations.js';
+import { holdingOf, portsOf, withReservation, unreserve, volumePath } from '../volumes/core/reservations.js';
 import type { Rollout } from './rollout.js';
 import { updateInOrder, type OrdinalSeat } from './ordered-update.js';
 import { awaitsSet, launchEpochs, sharedSlots } from '../volumes/core/copies/members.js';
@@ -158,7 +158,7 @@ function start(rollout: Rollout, slot: Slot): void {
   const agent = pass.world.agent(slot.agentId);
   if (agent === null || instanceFault(pass, version.spec, slot) !== null) return;
   if (slot.target === undefined && isHeld(rollout.status.deployment)) return;
-  if (rollout.obstacleTo(version) !== null || awaitsLeavers(pass, version.spec)) return;
+  if (rollout.obstacleTo(version) !== null || awaitsFormerWriters(pass, version.spec)) return;
   if (!takesTasks(agent)) {
     pass.notes.push(awaitedAgent(slot, agent));
   } else if (awaitsSet(pass.world, pass.records.name, slot)) {
@@ -200,7 +200,7 @@ function launchWant(rollout: Rollout, version: VersionRecord, slot: Slot, more: 
   const { spec } = version;
   const { ordinal, reservation } = slot;
   const holding = holdingOf(world, slot);
-  const located = locateFor(rollout, spec);
+  const located = volumesForLaunch(rollout, spec);
   return {
     request: {
       role: slot.role,
@@ -216,7 +216,7 @@ function launchWant(rollout: Rollout, version: VersionRecord, slot: Slot, more: 
     grant(grant) {
       const self = peerOf(pass, spec, slot);
       const peers = peersOf(rollout, spec, grant.agent);
-      const grown = grow(spec, holding.volumes, slot.role);
+      const grown = growVolumes(spec, holding.volumes, slot.role);
       const plain = subtract(holding.plain, spaceToGrow(spec, holding.volumes));
       const volumes = grown.volumes.filter((one) =>
         spec.volumes.some(({ path }) => path === volumePath(one)),
@@ -227,7 +227,7 @@ function launchWant(rollout: Rollout, version: VersionRecord, slot: Slot, more: 
       const env = peerVariables(spec, self, peers);
       const copySets = launchEpochs(world, [slot, ...sharedSlots(world, spec.sharedVolumes)]);
       const identity = { id, self, peers, volumes, copySets, shared: located?.shared, used, env };
-      const own = { ...grant, take: taker(reserved(plain, slot)) };
+      const own = { ...grant, take: resourceTaker(withReservation(plain, slot)) };
       const { writes, operations } = launchInstance(rollout, version, own, identity, {
         ordinal,
         reservation,

@@ -11,7 +11,7 @@ import { failuresInARow } from './observe.js';
 import { agentName, serviceProblems, type DiagnosedProblem } from './problems.js';
 import {
   ServiceRecords,
-  isOf,
+  isDeploymentOf,
   type DesiredService,
   type LastInstanceFailure,
   type Instance,
@@ -62,7 +62,7 @@ export function serviceView(
     .instances()
     .flatMap((instance) => instanceView(world, instance, desired, status, silent) ?? [])
     .sort((a, b) => (a.ordinal ?? 0) - (b.ordinal ?? 0));
-  const counted = isOf(status?.deployment, desired) || typeof spec.instances !== 'number';
+  const counted = isDeploymentOf(status?.deployment, desired) || typeof spec.instances !== 'number';
   const stop = stopView(desired, status);
   const isDown = desired.deleted === true || stop !== undefined;
   const count = isDown ? 0 : counted ? (status?.count ?? 0) : (spec.instances as number);
@@ -139,7 +139,7 @@ function cancelledView(
   desired: DesiredService,
   status: ServiceStatusRecord | null,
 ): Partial<api.DeploymentStatus> {
-  const isOver = isOf(status?.deployment, desired) && status!.deployment.finishedMs !== 0;
+  const isOver = isDeploymentOf(status?.deployment, desired) && status!.deployment.finishedMs !== 0;
   return isCancelled(desired) && !isOver ? { state: 'failed', message: CANCELLED } : {};
 }
 
@@ -250,7 +250,7 @@ function deploymentView(
   status: ServiceStatusRecord | null,
   isWhole: boolean,
 ): api.DeploymentStatus {
-  const deployment = isOf(status?.deployment, desired) ? status!.deployment : null;
+  const deployment = isDeploymentOf(status?.deployment, desired) ? status!.deployment : null;
   const state = deployment?.state ?? 'running';
   const rollback = desired.rollback?.accepted === true ? undefined : desired.rollback;
   const promoted = state === 'awaiting-promotion' && desired.promoted === true;

@@ -4,7 +4,7 @@ import { ownerOf, partKey } from '../engine/records.js';
 import type { World } from '../engine/world.js';
 import { stepService } from '../services/core.js';
 import { concernsDependants } from '../services/dependencies.js';
-import { begin, stallOf, unlessCancelled } from '../services/deployment.js';
+import { beginDeployment, measureStall, withCancellation } from '../services/deployment.js';
 import { Pass } from '../services/pass.js';
 import { ServiceRecords, type Deployment } from '../services/records.js';
 import { withCopySets } from './core/copies/step.js';
@@ -30,7 +30,7 @@ function stepOwner(name: string, world: World, nowMs: number): EngineStep {
   const pass = new Pass(name, world, nowMs);
   const { records } = pass;
   const [desired, before] = [records.desired()!, records.status()];
-  const begun = unlessCancelled(pass, desired, begin(pass, desired, before));
+  const begun = withCancellation(pass, desired, beginDeployment(pass, desired, before));
   const volumeWaits = stepVolume(pass, declared) === 'waits' || undefined;
   const deployment = advanced(pass, begun.deployment, desired.spec.update.deadline);
   const status = { ...begun, deployment, volumeWaits, notes: pass.notes };
@@ -63,7 +63,7 @@ function advanced(pass: Pass, before: Deployment, deadlineSeconds: number): Depl
     place === null
       ? 'the volume has no agent yet'
       : `waiting for ${nameSome(names)} to restart with the new size`;
-  const { isLate, ...stall } = stallOf(pass, deployment, deadlineSeconds * 1000);
+  const { isLate, ...stall } = measureStall(pass, deployment, deadlineSeconds * 1000);
   if (!isLate) return { ...deployment, ...stall, message, awaitsInstances: true };
   const reason = [`no progress for ${deadlineSeconds} s: ${message}`, ...pass.notes.slice(0, 1)].join('; ');
   return { ...deployment, state: 'failed', message: reason, finishedMs: nowMs };

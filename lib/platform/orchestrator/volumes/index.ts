@@ -74,7 +74,7 @@ export {
   restoreWrites,
   type RestoreUnit,
 } from './backups/restore-writes.js';
-export { fellowHolders } from './core/move-groups.js';
+export { otherGroupHolders } from './core/move-groups.js';
 export { copySetOf, liveCopies } from './core/copies/records.js';
 export { allServiceRecords, volumesOn } from './inventory.js';
 export { checkNotRestoring } from './move-handlers.js';

@@ -15,10 +15,10 @@ import { checkMayReplaceFiles } from '../rights/reach.js';
 import type { ServiceRecords, Slot } from '../services/records.js';
 import type { VolumeParts } from './agent-calls.js';
 import { copySetOf, type CopySet } from './core/copies/records.js';
-import { fellowHolders, groupOf } from './core/move-groups.js';
+import { otherGroupHolders, groupOf } from './core/move-groups.js';
 import {
   isConverting,
-  isPastReturn,
+  isIrreversible,
   isRestore,
   isRestoring,
   isUnderWay,
@@ -65,7 +65,7 @@ export function moveHandlers(parts: VolumeParts): Handlers<MoveMethods> {
       if (set !== null)
         return plannedMoveWrites(situation, set, { id: move.id, to: move.to, nowMs: situation.nowMs });
       const isNewGroup = move.group !== undefined && move.id !== last?.id;
-      const fellows = isNewGroup ? fellowHolders(records.name, move) : [];
+      const fellows = isNewGroup ? otherGroupHolders(records.name, move) : [];
       return [
         moveWrite(records.name, move),
         ...fellows.map((holder) => {
@@ -123,7 +123,7 @@ export function moveHandlers(parts: VolumeParts): Handlers<MoveMethods> {
         if (last === undefined || last.state === 'done') invalid(`${volumeName} has no move under way`);
         if (last.kind === 'switch' && last.state === 'copied')
           invalid(`${volumeName} has switched to its copy already`);
-        if (isPastReturn(last))
+        if (isIrreversible(last))
           invalid('the agent is already giving the volumes back, which cannot be cancelled');
         return isUnderWay(last) && last.abort === undefined ? { ...last, abort: 'it was cancelled' } : last;
       }),
@@ -160,7 +160,7 @@ export function checkNotMoving(world: World, { name, reservation }: KnownVolume)
 
 /** The copy set of the volumes, or of those that move with them. */
 function setToMove(world: World, name: string, move: VolumeMove): CopySet | null {
-  const sets = [{ name, ordinal: move.ordinal }, ...fellowHolders(name, move)].map((holder) =>
+  const sets = [{ name, ordinal: move.ordinal }, ...otherGroupHolders(name, move)].map((holder) =>
     copySetOf(world, slotOf(world, holder)),
   );
   if (new Set(sets).size > 1)

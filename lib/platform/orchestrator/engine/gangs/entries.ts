@@ -1,9 +1,9 @@
 // Says why a gang waits.
 import { countsTasks, describeConstraint, describeWait } from '../../../../client/placement/index.js';
 import type { GangWant, QueueEntry } from '../core.js';
-import type { Fit } from './fit.js';
-import { KEPT, type Keep } from './keeps.js';
-import type { Prospect } from './outlook.js';
+import type { GangFit } from './fit.js';
+import { KEPT, type GangKeep } from './keeps.js';
+import type { GangProspect } from './outlook.js';
 import type { GangShape } from './packing.js';
 import { isFixedPort, scalarsFor, type Supply } from './sites.js';
 
@@ -15,11 +15,11 @@ export type QueueState =
 
 interface Facts {
   readonly want: GangWant;
-  readonly prospect: Prospect;
-  readonly fit: Fit;
+  readonly prospect: GangProspect;
+  readonly fit: GangFit;
   readonly excluded: ReadonlyMap<string, number>;
   readonly free: Supply;
-  readonly keep: Keep | null;
+  readonly keep: GangKeep | null;
   readonly queueState: QueueState;
   /** How many members quota allows now. */
   readonly allowed: number;

@@ -2,7 +2,7 @@
 import { fieldOf, valueTest } from '../../../../client/placement/index.js';
 import type { Owner } from '../records.js';
 import type { RecordClaim, World } from '../world.js';
-import type { Prospect } from './outlook.js';
+import type { GangProspect } from './outlook.js';
 import { openingsOn, packWithMasterPort, type Opening, type Seats } from './packing.js';
 
 const DEFAULT_WEIGHT = 50;
@@ -14,7 +14,7 @@ interface Scored extends Opening {
   readonly score: number;
 }
 
-export interface Fit {
+export interface GangFit {
   /** The members on each site, or null unless all members fit. Rank 0 is on the first site. */
   readonly seats: Seats | null;
   readonly fitting: number;
@@ -26,9 +26,9 @@ export interface Fit {
 export function fitNow(
   world: World,
   owner: Owner,
-  prospect: Prospect,
+  prospect: GangProspect,
   avoid: ReadonlyMap<string, number>,
-): Fit {
+): GangFit {
   const { sites, shape, need, suited, left } = prospect;
   const { count } = shape;
   const plain = openingsOn(suited, need, left);
@@ -58,7 +58,7 @@ export function fitNow(
   return { seats: best?.seats ?? null, fitting, slots };
 }
 
-function affinities(world: World, { sites, shape }: Prospect): (at: number) => number {
+function affinities(world: World, { sites, shape }: GangProspect): (at: number) => number {
   const tests = (shape.request.affinities ?? []).map((one) => {
     const weight = one.weight ?? DEFAULT_WEIGHT;
     if ('group' in one) {

@@ -3,7 +3,7 @@ import { scalars, add, type ResourceRequest, type RoleAllowance } from '../../..
 import type { Want } from '../core.js';
 import type { Owner } from '../records.js';
 import { portResources } from '../amounts.js';
-import { scalarsFor, type Need } from './sites.js';
+import { scalarsFor, type MemberNeed } from './sites.js';
 
 /** Reasons for a wait. They name no job, since other teams read them. */
 export const KEPT = 'kept for a gang in the queue';
@@ -12,11 +12,11 @@ export const QUOTA_KEPT = 'the quota of its role is kept for a gang in the queue
 /** The number of a gang's members on each agent, by agent id. */
 export type Places = ReadonlyMap<string, number>;
 
-export interface Keep {
+export interface GangKeep {
   readonly owner: Owner;
   readonly request: Want['request'];
   readonly queuedMs: number;
-  readonly need: Need;
+  readonly need: MemberNeed;
   readonly count: number;
   /** The places that are kept from other work of the gang's own role. */
   readonly places: Places;
@@ -50,7 +50,7 @@ export interface KeepClaimant {
 const DEFAULT_PRIORITY = 50;
 const NOWHERE: Places = new Map();
 
-export function isOwed(need: Need, allowances: ReadonlyMap<string, RoleAllowance>): boolean {
+export function isOwed(need: MemberNeed, allowances: ReadonlyMap<string, RoleAllowance>): boolean {
   return [...need.keys()].some((name) => (allowances.get(name)?.guaranteed ?? 0) > 0);
 }
 
@@ -66,7 +66,7 @@ export function priorityAmongRoles({
 }
 
 /** Whether a single task goes before the gang. */
-export function outranks(claimant: KeepClaimant, keep: Keep): boolean {
+export function outranks(claimant: KeepClaimant, keep: GangKeep): boolean {
   const { priority = 0, role } = keep.request;
   const lead =
     claimant.role === role
@@ -85,7 +85,7 @@ export function outranks(claimant: KeepClaimant, keep: Keep): boolean {
 /** Returns the places that a claimant must leave to the gang, if the claimant does not outrank the gang. */
 export function placesAgainst(
   { role, endsMs, isOwed: owed }: Pick<KeepClaimant, 'role' | 'endsMs' | 'isOwed'>,
-  keep: Keep,
+  keep: GangKeep,
 ): Places {
   if (endsMs <= keep.backfillUntilMs) return NOWHERE;
   if (role === keep.request.role) return keep.places;
@@ -96,10 +96,10 @@ export function placesAgainst(
 export class KeepBarrier {
   /** The gangs that have kept the want from an agent, or from its quota. */
   readonly met: Set<Owner> = new Set();
-  private readonly need: Need;
-  private readonly kept: readonly { readonly keep: Keep; readonly places: Places }[];
+  private readonly need: MemberNeed;
+  private readonly kept: readonly { readonly keep: GangKeep; readonly places: Places }[];
 
-  constructor(claimant: KeepClaimant, need: Need, keeps: readonly Keep[]) {
+  constructor(claimant: KeepClaimant, need: MemberNeed, keeps: readonly GangKeep[]) {
     this.need = need;
     this.kept = keeps.map((keep) => ({ keep, places: placesAgainst(claimant, keep) }));
   }
@@ -140,7 +140,7 @@ export class KeepBarrier {
 }
 
 /** Returns the kept resources, which the allocator must leave out of its offers. */
-export function keptFromOffers(keeps: readonly Keep[]): ResourceRequest['parts'] {
+export function keptFromOffers(keeps: readonly GangKeep[]): ResourceRequest['parts'] {
   return keeps.flatMap(({ shared, need, request: { ports = [] } }) => {
     const fixed = portResources(ports.filter((port) => port !== 0));
     return [...shared].map(([agentId, members]) => ({

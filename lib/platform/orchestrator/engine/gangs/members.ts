@@ -2,14 +2,14 @@
 import { PortSet } from '../../../../client/placement/index.js';
 import { add, subtract, type Resources } from '../../../../base/resources/index.js';
 import type { PlacementMatch, PlacementSeat } from '../matches.js';
-import { portResources, scalarsOf, taker } from '../amounts.js';
+import { portResources, scalarsOf, resourceTaker } from '../amounts.js';
 import type { Pool } from '../capacities.js';
-import type { Decision } from './queue.js';
-import { measure, needOf } from './sites.js';
+import type { GangDecision } from './queue.js';
+import { usableAmount, needOf } from './sites.js';
 
 /** Takes the gang's resources out of the pools. Returns null, and takes nothing, if an earlier task of this round has used some. */
 export function matchGang(
-  { owner, role, want, places }: Decision,
+  { owner, role, want, places }: GangDecision,
   poolOf: (agentId: string) => Pool,
   seed: number,
 ): PlacementMatch | null {
@@ -18,8 +18,8 @@ export function matchGang(
   const hosts = [...places!].map(([id, members]) => ({ pool: poolOf(id), members }));
   const isFree = hosts.every(
     ({ pool, members }, i) =>
-      [...need].every(([name, each]) => measure(pool.left, role, name) >= each * members) &&
-      (i > 0 || measure(pool.left, role, 'ports') > wanted.length * members),
+      [...need].every(([name, each]) => usableAmount(pool.left, role, name) >= each * members) &&
+      (i > 0 || usableAmount(pool.left, role, 'ports') > wanted.length * members),
   );
   if (!isFree) return null;
   const each = scalarsOf(want.request);
@@ -27,7 +27,7 @@ export function matchGang(
   let masterPort = 0;
   const parts = hosts.map(({ pool, members }) => {
     const free = pool.free(role);
-    const [draw, portSet] = [taker(free), portsIn(free)];
+    const [draw, portSet] = [resourceTaker(free), portsIn(free)];
     let resources: Resources = [];
     for (let i = 0; i < members; i++) {
       const rank = seats.length;
@@ -35,7 +35,12 @@ export function matchGang(
       if (rank === 0) masterPort = taken.at(-1)!;
       const drawn = draw(add(each, portResources(taken)));
       resources = add(resources, drawn);
-      seats.push({ agent: pool.facts, role, ports: taken.slice(0, wanted.length), take: taker(drawn) });
+      seats.push({
+        agent: pool.facts,
+        role,
+        ports: taken.slice(0, wanted.length),
+        take: resourceTaker(drawn),
+      });
     }
     pool.left = subtract(pool.left, resources);
     return { agentId: pool.facts.id, resources };

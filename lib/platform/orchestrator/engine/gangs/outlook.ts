@@ -1,15 +1,15 @@
 // Where a gang that does not fit now will fit soonest, as the tasks of jobs and of other frameworks end.
 import type { AgentCapacities } from '../capacities.js';
 import type { RoundCluster } from '../round.js';
-import { openingsOn, pack, type Opening, type Seats, type GangShape } from './packing.js';
-import { measure, slotsIn, type Need, type Sites, type Supply } from './sites.js';
-import type { Tenancy } from './tenants.js';
+import { openingsOn, packGang, type Opening, type Seats, type GangShape } from './packing.js';
+import { usableAmount, slotsIn, type MemberNeed, type Sites, type Supply } from './sites.js';
+import type { TasksBySite } from './tenants.js';
 
 /** A gang, with the resources left for it on each site. An amount is negative where gangs ahead keep more than is free. */
-export interface Prospect {
+export interface GangProspect {
   readonly sites: Sites;
   readonly shape: GangShape;
-  readonly need: Need;
+  readonly need: MemberNeed;
   readonly suited: readonly number[];
   readonly left: (name: string) => Float64Array;
 }
@@ -39,17 +39,17 @@ interface Later extends Opening, Omit<Leaver, 'amountOf'> {
   readonly missing: number;
 }
 
-export class Outlook {
+export class GangOutlook {
   private readonly world: RoundCluster['world'];
   private readonly sites: Sites;
-  private readonly tenancy: Tenancy;
+  private readonly tenancy: TasksBySite;
   private readonly capacities: AgentCapacities;
   private readonly nowMs: number;
   /** The resources in use on each site, except by services that keep running. */
   private readonly leaving: Supply;
 
   /** `tenancy` has the tasks that are expected to end. */
-  constructor(sites: Sites, tenancy: Tenancy, { world, capacities, nowMs }: RoundCluster) {
+  constructor(sites: Sites, tenancy: TasksBySite, { world, capacities, nowMs }: RoundCluster) {
     this.world = world;
     this.sites = sites;
     this.tenancy = tenancy;
@@ -57,7 +57,7 @@ export class Outlook {
     this.nowMs = nowMs;
     this.leaving = sites.supply((at, role, name) => {
       let amount = this.foreign(at, role, name);
-      for (const { task } of tenancy.bySite[at]!) amount += measure(task.resources, role, name);
+      for (const { task } of tenancy.bySite[at]!) amount += usableAmount(task.resources, role, name);
       return amount;
     });
   }
@@ -66,7 +66,7 @@ export class Outlook {
    * Returns where the gang will fit soonest, or null if it will not fit or need not wait.
    * Tasks launched before `oldMs` are long-running.
    */
-  target({ sites, shape, need, suited, left }: Prospect, oldMs: number): GangTarget | null {
+  target({ sites, shape, need, suited, left }: GangProspect, oldMs: number): GangTarget | null {
     const { role } = shape.request;
     // Ignore spreads until the launch. Here they would only make the gang wait for more tasks.
     const packed = { ...shape, request: { ...shape.request, spread: [] } };
@@ -76,7 +76,7 @@ export class Outlook {
       for (let at = 0; at < sum.length; at++) sum[at]! += leaving[at]!;
       return sum;
     });
-    if (pack(sites, packed, atLast).whole.length === 0) return null;
+    if (packGang(sites, packed, atLast).whole.length === 0) return null;
     const columns = [...need.keys()].map(left);
     const openings = atLast.flatMap(({ at }) =>
       laterOn(
@@ -86,7 +86,7 @@ export class Outlook {
         this.leaversOn(at, role, oldMs),
       ),
     );
-    const choices = pack(sites, packed, openings, { order: bySoonest }).whole.map(({ seats, used }) => ({
+    const choices = packGang(sites, packed, openings, { order: bySoonest }).whole.map(({ seats, used }) => ({
       seats,
       used,
       last: used.at(-1)!,
@@ -109,7 +109,7 @@ export class Outlook {
         endsMs: unit.isStopping ? this.nowMs : endsMs,
         // A task that is about to reach its time limit does not count as long-running.
         isOld: !unit.isStopping && task.launchedMs < oldMs && endsMs - this.nowMs > this.nowMs - oldMs,
-        amountOf: (name) => measure(task.resources, role, name),
+        amountOf: (name) => usableAmount(task.resources, role, name),
       });
     }
     const sinceMs = this.capacities.of(this.sites.facts[at]!.id)?.foreignSinceMs;
@@ -127,14 +127,14 @@ export class Outlook {
     const { id, resources } = this.sites.facts[at]!;
     const space = this.capacities.of(id);
     if (space?.foreignSinceMs === undefined) return 0;
-    let amount = measure(resources, role, name) - measure(space.unused, role, name);
-    for (const task of this.world.tasksOn(id)) amount -= measure(task.resources, role, name);
+    let amount = usableAmount(resources, role, name) - usableAmount(space.unused, role, name);
+    for (const task of this.world.tasksOn(id)) amount -= usableAmount(task.resources, role, name);
     return Math.max(0, amount);
   }
 }
 
 /** Returns the slots that open on a site as its leavers end. `free` is in the order of `need`, and is modified. */
-function laterOn(at: number, need: Need, free: number[], leavers: readonly Leaver[]): Later[] {
+function laterOn(at: number, need: MemberNeed, free: number[], leavers: readonly Leaver[]): Later[] {
   const [names, amounts] = [[...need.keys()], [...need.values()]];
   const openings: Later[] = [];
   let certain = [...free];

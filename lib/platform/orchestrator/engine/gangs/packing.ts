@@ -8,7 +8,7 @@ import {
   type HostCapacity,
 } from '../../../../client/placement/index.js';
 import type { GangWant } from '../core.js';
-import { MEMBERS_PER_AGENT, type Need, type Sites } from './sites.js';
+import { MEMBERS_PER_AGENT, type MemberNeed, type Sites } from './sites.js';
 
 type Agent = HostCapacity['agent'];
 
@@ -48,7 +48,7 @@ export interface PackRules<O extends Opening> {
 const GROUP = 'gang';
 
 /** Tries to fit the gang into the openings of each domain of `within`, or of the whole cluster. */
-export function pack<O extends Opening>(
+export function packGang<O extends Opening>(
   sites: Sites,
   shape: GangShape,
   openings: readonly O[],
@@ -70,7 +70,7 @@ export function pack<O extends Opening>(
 /** Returns an opening for each of these sites that has space. `amountOf` returns a resource's free amount on each site. */
 export function openingsOn(
   suited: readonly number[],
-  need: Need,
+  need: MemberNeed,
   amountOf: (name: string) => ArrayLike<number>,
 ): Opening[] {
   const [amounts, columns] = [[...need.values()], [...need.keys()].map(amountOf)];
@@ -84,7 +84,7 @@ export function openingsOn(
   return openings;
 }
 
-/** Works like `pack`, but also finds an extra port for rank 0, whose site comes first in each packing's seats. */
+/** Works like `packGang`, but also finds an extra port for rank 0, whose site comes first in each packing's seats. */
 export function packWithMasterPort<O extends Opening>(
   sites: Sites,
   shape: GangShape,
@@ -92,7 +92,7 @@ export function packWithMasterPort<O extends Opening>(
   ports: () => ArrayLike<number>,
   rules: PackRules<O> = {},
 ): GangPackings<O> {
-  const packed = pack(sites, shape, openings, rules);
+  const packed = packGang(sites, shape, openings, rules);
   if (packed.whole.length === 0) return packed;
   const [free, each] = [ports(), shape.request.ports?.length ?? 0];
   const whole = packed.whole.flatMap(({ seats, used }) => {
@@ -106,7 +106,7 @@ export function packWithMasterPort<O extends Opening>(
       ...one,
       slots: Math.min(one.slots, Math.floor((free[one.at]! - 1) / each) || one.slots),
     }));
-  return pack(sites, shape, sparing, rules);
+  return packGang(sites, shape, sparing, rules);
 }
 
 function domainsOf<O extends Opening>(

@@ -6,12 +6,12 @@ import { KEPT_FOR_PRIORITY, type Pool } from '../capacities.js';
 import type { RoundCluster, OwnerDemand } from '../round.js';
 import { RoleTurns } from '../turns.js';
 import { describeLimit, queueEntry, type QueueState } from './entries.js';
-import { fitNow, type Fit } from './fit.js';
-import { isOwed, placesAgainst, priorityAmongRoles, type Keep, type Places } from './keeps.js';
-import { Outlook, type Prospect } from './outlook.js';
+import { fitNow, type GangFit } from './fit.js';
+import { isOwed, placesAgainst, priorityAmongRoles, type GangKeep, type Places } from './keeps.js';
+import { GangOutlook, type GangProspect } from './outlook.js';
 import type { Seats } from './packing.js';
-import { Sites, measure, needOf, scalarsFor, type Supply } from './sites.js';
-import { countLastAttempts, longestRunMs, tenancyOf, type Tenancy } from './tenants.js';
+import { Sites, usableAmount, needOf, scalarsFor, type Supply } from './sites.js';
+import { countLastAttempts, longestRunMs, groupTasksBySite, type TasksBySite } from './tenants.js';
 import { evictionFor } from './victims.js';
 
 const RULES = {
@@ -33,7 +33,7 @@ export interface GangCandidate {
 }
 
 /** What a round has decided for one gang. */
-export interface Decision extends GangCandidate {
+export interface GangDecision extends GangCandidate {
   /** Where the members go, or null unless all of them fit now. */
   readonly places: Places | null;
   /** Tasks to kill. */
@@ -49,24 +49,24 @@ export function gangKey({ owner, want }: GangCandidate): string {
 /** Decides for each queued gang whether it starts, preempts or waits. It has no side effects, and is deterministic. */
 export class GangQueueRound {
   /** One decision for each gang, in the order of the queue. */
-  readonly decisions: Decision[] = [];
+  readonly decisions: GangDecision[] = [];
   /** The resources kept for gangs. A gang that fits also has a keep, until it has obtained its resources. */
-  readonly keeps: Keep[] = [];
+  readonly keeps: GangKeep[] = [];
   /** The `gangKey` of each gang that has a keep. */
   readonly reservingGangs: Set<string> = new Set();
   private readonly cluster: RoundCluster;
   private readonly sites: Sites;
   private readonly free: Supply;
   private readonly turns: RoleTurns<GangCandidate>;
-  private readonly fitted: Set<Keep> = new Set();
+  private readonly fitted: Set<GangKeep> = new Set();
   private readonly evicted: Set<string> = new Set();
   /** The size of the smallest gang of each shape that found nothing to keep. Free space only shrinks, so larger ones are skipped. */
   private readonly hopeless: Map<string, number> = new Map();
   private readonly foundNoVictims: Set<GangCandidate> = new Set();
   private preemptors = 0;
-  private everyone: Tenancy | null = null;
+  private everyone: TasksBySite | null = null;
   /** A cache of the tasks that are expected to end, and of the outlook that follows from them. */
-  private known: { readonly tenancy: Tenancy; readonly outlook: Outlook } | null = null;
+  private known: { readonly tenancy: TasksBySite; readonly outlook: GangOutlook } | null = null;
 
   constructor(cluster: RoundCluster, demands: readonly OwnerDemand[], pools: readonly Pool[]) {
     this.cluster = cluster;
@@ -78,7 +78,7 @@ export class GangQueueRound {
       closed,
     );
     const unused = pools.map(({ left }) => left);
-    this.free = this.sites.supply((at, role, name) => measure(unused[at]!, role, name));
+    this.free = this.sites.supply((at, role, name) => usableAmount(unused[at]!, role, name));
     const waiting = demands
       .flatMap((demand) =>
         (demand.step.gangs ?? []).map((want) => ({
@@ -155,7 +155,7 @@ export class GangQueueRound {
 
   private wait(
     gang: GangCandidate,
-    fit: Fit,
+    fit: GangFit,
     beyondQuota: string | null,
   ): { queueState: QueueState; victims?: string[] } {
     const { want, role } = gang;
@@ -213,7 +213,7 @@ export class GangQueueRound {
   }
 
   /** Keeps places for the gang and returns the tasks to kill for them, or null if preemption does not help. */
-  private preempt(gang: GangCandidate, prospect: Prospect): string[] | null {
+  private preempt(gang: GangCandidate, prospect: GangProspect): string[] | null {
     if (this.preemptors++ >= RULES.preemptors) return null;
     const eviction = evictionFor(gang.owner, prospect, this.allTenants(), this.turns.allowances(gang.role));
     if (eviction === null) {
@@ -227,9 +227,9 @@ export class GangQueueRound {
     return victims.flatMap(({ tasks }) => tasks.map(({ id }) => id));
   }
 
-  private keep(gang: GangCandidate, given: Partial<Keep>): Keep {
+  private keep(gang: GangCandidate, given: Partial<GangKeep>): GangKeep {
     const { request, queuedMs, count } = gang.want;
-    const keep: Keep = {
+    const keep: GangKeep = {
       owner: gang.owner,
       request,
       queuedMs,
@@ -249,7 +249,7 @@ export class GangQueueRound {
   }
 
   /** Works out what the gangs ahead leave for this gang. `endsMs` is when the gang would end if it started now. */
-  private prospectOf({ want, role }: GangCandidate, endsMs: number): Prospect {
+  private prospectOf({ want, role }: GangCandidate, endsMs: number): GangProspect {
     const { sites } = this;
     const need = needOf(want.request);
     const claimant = { role, endsMs, isOwed: isOwed(need, this.turns.allowances(role)) };
@@ -273,7 +273,7 @@ export class GangQueueRound {
   }
 
   /** Returns for how many members the gang may keep resources from other roles. */
-  private membersWithinShare({ shape, need }: Prospect, isStalled: boolean): number {
+  private membersWithinShare({ shape, need }: GangProspect, isStalled: boolean): number {
     const { total, shares } = this.cluster.capacities;
     const { path, fairShare = 1 } = shares.get(shape.request.role)!;
     const own = path.at(-1);
@@ -290,12 +290,12 @@ export class GangQueueRound {
     for (const tenants of this.look().tenancy.bySite)
       for (const { task, isService } of tenants)
         if (!isService && task.role === role && task.launchedMs >= oldMs)
-          sum += measure(task.resources, '*', name);
+          sum += usableAmount(task.resources, '*', name);
     return sum;
   }
 
   /** Returns the gang's resources that count against quota: all but those that it would draw from its role's reservations. */
-  private unreserved({ shape, need }: Prospect, seats: Seats | null): Resources {
+  private unreserved({ shape, need }: GangProspect, seats: Seats | null): Resources {
     const amounts = scalarsFor(need, shape.count);
     for (const name of seats === null ? [] : Object.keys(amounts)) {
       const [usable, open] = [this.free(shape.request.role, name), this.free('*', name)];
@@ -320,14 +320,14 @@ export class GangQueueRound {
   private look(): NonNullable<GangQueueRound['known']> {
     if (this.known !== null) return this.known;
     const { world, nowMs } = this.cluster;
-    const tenancy = tenancyOf(world, world.leavingTasks(), this.sites, nowMs);
-    return (this.known = { tenancy, outlook: new Outlook(this.sites, tenancy, this.cluster) });
+    const tenancy = groupTasksBySite(world, world.leavingTasks(), this.sites, nowMs);
+    return (this.known = { tenancy, outlook: new GangOutlook(this.sites, tenancy, this.cluster) });
   }
 
   /** Returns all tasks by site. It reads every task, so only gangs that preempt call it. */
-  private allTenants(): Tenancy {
+  private allTenants(): TasksBySite {
     const { world, nowMs } = this.cluster;
-    return (this.everyone ??= tenancyOf(world, world.tasks(), this.sites, nowMs));
+    return (this.everyone ??= groupTasksBySite(world, world.tasks(), this.sites, nowMs));
   }
 }
 

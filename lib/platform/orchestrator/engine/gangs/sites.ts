@@ -8,7 +8,7 @@ import {
 } from '../../../../client/placement/index.js';
 import { countOf, isSubrole, reservedRole, type Resources } from '../../../../base/resources/index.js';
 import type { Want } from '../core.js';
-import { isUsableBy, placerFacts, unsuitable } from '../capacities.js';
+import { isUsableBy, placerFacts, whyUnsuitable } from '../capacities.js';
 import type { EngineAgent } from '../world.js';
 
 /** The most members of a gang on one agent. It is the masters' limit of tasks in one ACCEPT. */
@@ -17,19 +17,19 @@ export const MEMBERS_PER_AGENT = 500;
 const FIXED_PORT = 'port ';
 
 /** What one member needs, by name: thousandths of each scalar, the number of `ports`, and 1 for a fixed port such as `port 80`. */
-export type Need = ReadonlyMap<string, number>;
+export type MemberNeed = ReadonlyMap<string, number>;
 
 /** Returns how much of the named resource the role may use on each site. */
 export type Supply = (role: string, name: string) => Float64Array;
 
-export interface Suited {
+export interface SuitedSites {
   /** The indexes of the sites that could take a member. */
   readonly sites: readonly number[];
   /** How many agents each reason rules out. */
   readonly excluded: ReadonlyMap<string, number>;
 }
 
-export function needOf({ cpus, memMb, scalars, ports = [] }: Want['request']): Need {
+export function needOf({ cpus, memMb, scalars, ports = [] }: Want['request']): MemberNeed {
   const all = Object.entries({ cpus, mem: memMb, ...scalars });
   const need = new Map(all.map(([name, value]) => [name, Math.round(value * 1000)]));
   need.set('ports', ports.length);
@@ -42,13 +42,13 @@ export function isFixedPort(name: string): boolean {
 }
 
 /** Returns the scalars that this many members need, in whole units instead of thousandths. */
-export function scalarsFor(need: Need, members: number): Record<string, number> {
+export function scalarsFor(need: MemberNeed, members: number): Record<string, number> {
   const scalars = members === 0 ? [] : [...need].filter(([name]) => name !== 'ports' && !isFixedPort(name));
   return Object.fromEntries(scalars.map(([name, milli]) => [name, (milli * members) / 1000]));
 }
 
-/** Returns how much of the named resource in `resources` the role may use, in the units of `Need`. */
-export function measure(resources: Resources, role: string, name: string): number {
+/** Returns how much of the named resource in `resources` the role may use, in the units of `MemberNeed`. */
+export function usableAmount(resources: Resources, role: string, name: string): number {
   const port = isFixedPort(name) ? Number(name.slice(FIXED_PORT.length)) : null;
   let sum = 0;
   for (const resource of resources) {
@@ -76,7 +76,7 @@ export class Sites {
   private readonly indexes: Map<string, number>;
   private readonly closed: (at: number, priority: number) => string | null;
   private readonly reservedRoles: string[];
-  private readonly suits: Map<string, Suited> = new Map();
+  private readonly suits: Map<string, SuitedSites> = new Map();
 
   /** `closed` returns why a site accepts no task of a priority, or null if it accepts one. */
   constructor(facts: readonly EngineAgent[], closed: Sites['closed'] = () => null) {
@@ -109,7 +109,7 @@ export class Sites {
   }
 
   /** Returns the sites that could take a member if nothing else ran on them, and why the others could not. */
-  suitedTo(request: Want['request'], within: string | undefined): Suited {
+  suitedTo(request: Want['request'], within: string | undefined): SuitedSites {
     const { constraints = [], priority = 0, agentId, needs, clusterNetwork } = request;
     const key = JSON.stringify([constraints, priority, agentId, needs, clusterNetwork, within]);
     const known = this.suits.get(key);
@@ -131,7 +131,7 @@ export class Sites {
       const reason =
         tests.find(({ field, holds }) => !holds(fieldOf(agent, field)))?.reason ??
         this.closed(at, priority) ??
-        unsuitable(request, this.facts[at]!);
+        whyUnsuitable(request, this.facts[at]!);
       if (reason === null) suited.sites.push(at);
       else suited.excluded.set(reason, (suited.excluded.get(reason) ?? 0) + 1);
     }

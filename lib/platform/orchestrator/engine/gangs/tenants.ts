@@ -24,7 +24,7 @@ export interface GangTenant {
   readonly endsMs: number;
 }
 
-export interface Tenancy {
+export interface TasksBySite {
   readonly bySite: readonly (readonly GangTenant[])[];
   readonly units: readonly PreemptionUnit[];
 }
@@ -39,7 +39,7 @@ export function longestRunMs(world: World, owner: Owner): number {
 /** How many tasks on these sites `priority` could preempt if their jobs had a retry left. */
 export function countLastAttempts(
   world: World,
-  { bySite }: Tenancy,
+  { bySite }: TasksBySite,
   sites: readonly number[],
   priority: number,
 ): number {
@@ -60,7 +60,12 @@ export function victimRank(priority: number, tasks: number): number {
   return priority + (1 - 1 / tasks) / 2;
 }
 
-export function tenancyOf(world: Mirror, tasks: readonly TaskFacts[], sites: Sites, nowMs: number): Tenancy {
+export function groupTasksBySite(
+  world: Mirror,
+  tasks: readonly TaskFacts[],
+  sites: Sites,
+  nowMs: number,
+): TasksBySite {
   const bySite = sites.facts.map((): GangTenant[] => []);
   const units = new Map<string, PreemptionUnit>();
   for (const task of tasks) {

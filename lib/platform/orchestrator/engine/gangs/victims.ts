@@ -1,9 +1,9 @@
 // Chooses the tasks to kill for a gang with `preempt`: enough for all of its members, or none.
 import type { RoleAllowance } from '../../../../base/resources/index.js';
-import type { Prospect } from './outlook.js';
-import { pack, type Opening, type Seats } from './packing.js';
-import { measure, slotsIn } from './sites.js';
-import { victimRank, type Tenancy, type PreemptionUnit } from './tenants.js';
+import type { GangProspect } from './outlook.js';
+import { packGang, type Opening, type Seats } from './packing.js';
+import { usableAmount, slotsIn } from './sites.js';
+import { victimRank, type TasksBySite, type PreemptionUnit } from './tenants.js';
 import type { Owner } from '../records.js';
 
 /**
@@ -27,8 +27,8 @@ interface Cleared extends Opening {
 /** Returns the gang's places and the victims to kill, or null if no victims make the whole gang fit within its quota. */
 export function evictionFor(
   owner: Owner,
-  prospect: Prospect,
-  tenancy: Tenancy,
+  prospect: GangProspect,
+  tenancy: TasksBySite,
   allowances: ReadonlyMap<string, RoleAllowance>,
 ): Eviction | null {
   const { sites, suited, shape } = prospect;
@@ -41,7 +41,7 @@ export function evictionFor(
   const openings = suited.flatMap((at) => clearedOn(prospect, tenancy, at, mayGo));
   const order = (a: Cleared, b: Cleared): number =>
     a.rank - b.rank || a.units.length / a.slots - b.units.length / b.slots;
-  const choices = pack(sites, packed, openings, { order }).whole.map(({ used }) => {
+  const choices = packGang(sites, packed, openings, { order }).whole.map(({ used }) => {
     const units = new Set(used.flatMap((one) => one.units).filter(({ isStopping }) => !isStopping));
     return {
       units,
@@ -65,8 +65,8 @@ function byRank(a: PreemptionUnit, b: PreemptionUnit): number {
 }
 
 function clearedOn(
-  { need, left, shape }: Prospect,
-  tenancy: Tenancy,
+  { need, left, shape }: GangProspect,
+  tenancy: TasksBySite,
   at: number,
   goes: (unit: PreemptionUnit) => boolean,
 ): Cleared[] {
@@ -83,7 +83,8 @@ function clearedOn(
   open(-2);
   const tenants = tenancy.bySite[at]!.filter(({ unit }) => goes(unit));
   for (const { task, unit } of tenants.sort((a, b) => byRank(a.unit, b.unit))) {
-    for (const [i, name] of names.entries()) free[i]! += measure(task.resources, shape.request.role, name);
+    for (const [i, name] of names.entries())
+      free[i]! += usableAmount(task.resources, shape.request.role, name);
     if (units.at(-1) !== unit) units.push(unit);
     open(rankOf(unit));
   }
@@ -94,7 +95,7 @@ function clearedOn(
  * Removes needless victims, the most important first, and returns the gang's seats. A killed
  * gang also frees other agents, so some are needless.
  */
-function spare(prospect: Prospect, tenancy: Tenancy, victims: Set<PreemptionUnit>): Seats | null {
+function spare(prospect: GangProspect, tenancy: TasksBySite, victims: Set<PreemptionUnit>): Seats | null {
   const { sites, suited, shape } = prospect;
   const packed = { ...shape, request: { ...shape.request, spread: [] } };
   const slotsOn = (at: number): number =>
@@ -115,7 +116,7 @@ function spare(prospect: Prospect, tenancy: Tenancy, victims: Set<PreemptionUnit
   const seating = (): Seats | null =>
     total < shape.count
       ? null
-      : (pack(
+      : (packGang(
           sites,
           packed,
           open.map((at) => ({ at, slots: slots.get(at)! })),
@@ -135,7 +136,7 @@ function spare(prospect: Prospect, tenancy: Tenancy, victims: Set<PreemptionUnit
 
 /** Returns the victims, plus enough of the gang's own role for its quota limit to allow the gang. Null if there are too few. */
 function withinQuota(
-  { need, shape: { request, count } }: Prospect,
+  { need, shape: { request, count } }: GangProspect,
   allowances: ReadonlyMap<string, RoleAllowance>,
   victims: ReadonlySet<PreemptionUnit>,
   candidates: readonly PreemptionUnit[],
@@ -147,7 +148,7 @@ function withinQuota(
     const allowance = allowances.get(name);
     if (allowance === undefined) continue;
     const held = ({ tasks }: PreemptionUnit): number =>
-      tasks.reduce((sum, { resources }) => sum + measure(resources, '*', name), 0);
+      tasks.reduce((sum, { resources }) => sum + usableAmount(resources, '*', name), 0);
     let { byLimits, most } = allowance;
     const release = (unit: PreemptionUnit): void => {
       chosen.add(unit);

@@ -1,7 +1,7 @@
 // One step of a gang's attempt, from the commit of its records until they are deleted.
 import type { Delivery, EngineStep, Write } from '../../engine/core.js';
 import type { World } from '../../engine/world.js';
-import { endOfDuration, verdictOn, withAttempt } from '../attempts.js';
+import { endOfDuration, attemptVerdict, withAttempt } from '../attempts.js';
 import type { JobDraft } from '../draft.js';
 import {
   taskKey,
@@ -17,15 +17,15 @@ import {
   hasSucceeded,
   isPrepared,
   isStarting,
-  slowStart,
+  slowStartCause,
   timeLimitCause,
   type RankObservation,
 } from './causes.js';
-import { releases } from './release.js';
+import { releaseDeliveries } from './release.js';
 import type { GangRun, GangMember } from './state.js';
 
 /** The lists of a job's step to which an attempt appends its effects. */
-export interface Effects {
+export interface GangStepEffects {
   readonly writes: Write[];
   readonly kills: string[];
   readonly deliveries: Delivery[];
@@ -36,10 +36,10 @@ export interface Effects {
 export class GangAttempt {
   private readonly draft: JobDraft;
   private readonly world: World;
-  private readonly effects: Effects;
+  private readonly effects: GangStepEffects;
   private run: GangRun;
 
-  constructor(draft: JobDraft, world: World, effects: Effects, run: GangRun) {
+  constructor(draft: JobDraft, world: World, effects: GangStepEffects, run: GangRun) {
     this.draft = draft;
     this.world = world;
     this.effects = effects;
@@ -64,7 +64,7 @@ export class GangAttempt {
         this.effects.writes.push({ key: taskKey(this.draft.name, member), value: isOver ? null : member });
     if (isOver) this.conclude(state, members);
     else if (wasRunning && state.phase === 'running')
-      this.effects.deliveries.push(...releases(this.world, this.draft.desired, members));
+      this.effects.deliveries.push(...releaseDeliveries(this.world, this.draft.desired, members));
   }
 
   private advance(
@@ -99,7 +99,7 @@ export class GangAttempt {
     const limit = spec.gang?.startTimeLimit;
     if (limit === undefined) return { kind: 'interruption', message: 'the job is no longer a gang' };
     const limitMs = endOfDuration(world, sinceMs, limit * 1000, nowMs);
-    if (nowMs >= limitMs) return slowStart(world, late, limit);
+    if (nowMs >= limitMs) return slowStartCause(world, late, limit);
     this.effects.alarmsMs.push(limitMs);
     return null;
   }
@@ -113,7 +113,7 @@ export class GangAttempt {
         : {
             member,
             task: world.task(member.taskIds[0]!),
-            verdict: verdictOn(world, member, draft.spec, run, draft.nowMs),
+            verdict: attemptVerdict(world, member, draft.spec, run, draft.nowMs),
           },
     );
   }

@@ -103,7 +103,11 @@ export function timeLimitCause(sights: readonly RankObservation[]): GangCause | 
 }
 
 /** Returns the cause for ranks that were not ready within `gang.startTimeLimit`. `late` has those ranks. */
-export function slowStart(world: World, late: readonly RankObservation[], limitSeconds: number): GangCause {
+export function slowStartCause(
+  world: World,
+  late: readonly RankObservation[],
+  limitSeconds: number,
+): GangCause {
   const { member } = late[0]!;
   const why = `it was not ready within ${limitSeconds} s (gang.startTimeLimit): ${delayOf(world, late[0]!)}`;
   const others = late.length === 1 ? '' : `; ${late.length} ranks were not ready`;

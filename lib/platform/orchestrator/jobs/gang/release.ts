@@ -11,7 +11,7 @@ import type { GangMember } from './state.js';
  * Returns the deliveries that start the held tasks. A delivery does not wait for its step's
  * commit, so the phase `running` must be stored already.
  */
-export function releases(world: World, job: DesiredJob, members: readonly GangMember[]): Delivery[] {
+export function releaseDeliveries(world: World, job: DesiredJob, members: readonly GangMember[]): Delivery[] {
   let roster: GangRoster | undefined;
   return members.flatMap((member) => {
     const task = member.taskIds.length === 0 ? null : world.task(member.taskIds[0]!);

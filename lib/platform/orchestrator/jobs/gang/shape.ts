@@ -6,7 +6,7 @@ import { isGangRun, newGang } from './state.js';
  * Adapts an open run without live tasks to a change between gang and array, or stops it if it has started. Its next tasks get
  * the job's current command, and a command that was written for a gang must not run as an array, nor the other way round.
  */
-export function followShape(draft: JobDraft, run: RunRecord): void {
+export function adaptRunToSpec(draft: JobDraft, run: RunRecord): void {
   const { gang, count } = draft.spec;
   if (run.stop !== null) return;
   if ((gang !== undefined) === isGangRun(run)) {

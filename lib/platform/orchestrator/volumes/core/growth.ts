@@ -29,7 +29,7 @@ export function spaceToGrow(spec: ReservedSizes, volumes: Resources): Resources 
 }
 
 /** The operations that give the volumes the spec's sizes, and the volumes after them. */
-export function grow(
+export function growVolumes(
   spec: ReservedSizes,
   volumes: Resources,
   role: string,

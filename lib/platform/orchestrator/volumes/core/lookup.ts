@@ -10,7 +10,7 @@ import type { Share } from './share.js';
 import { awaitsSet, launchEpochs, sharedSlots } from './copies/members.js';
 import { isConverting } from './move-records.js';
 
-export interface Located {
+export interface LocatedVolumes {
   readonly agentId: string;
   /** The volumes, in the form for the task's record. */
   readonly shares: readonly Share[];
@@ -20,7 +20,7 @@ export interface Located {
   readonly copySets: readonly api.TaskLaunchCopySetEpoch[];
 }
 
-export interface Unavailable {
+export interface VolumeObstacle {
   readonly obstacle: string;
   /** Whether the obstacle is expected to end, so that a job waits without an error. */
   readonly isBrief?: true;
@@ -37,7 +37,7 @@ export function volumeOwners(uses: readonly { readonly from: string }[]): Owner[
 }
 
 /** Returns where the spec's shared volumes are, or why a task cannot have them now. Null for a spec without shared volumes. */
-export function locateShared(world: World, spec: Spec): Located | Unavailable | null {
+export function locateShared(world: World, spec: Spec): LocatedVolumes | VolumeObstacle | null {
   const found: (Spec['sharedVolumes'][number] & Ready)[] = [];
   for (const use of spec.sharedVolumes) {
     const one = locateOne(world, use.from, spec.role);
@@ -79,7 +79,7 @@ export function describeAwaitedImport(name: string): string {
   return `waiting for the volume ${name} to be filled by \`tepui apply\` or \`tepui volumes import\``;
 }
 
-function locateOne(world: World, name: string, role: string): Ready | Unavailable {
+function locateOne(world: World, name: string, role: string): Ready | VolumeObstacle {
   const volume = sharedVolume(world, name);
   // The role is checked at each launch, since another team may have taken the name.
   if (volume?.role !== role)

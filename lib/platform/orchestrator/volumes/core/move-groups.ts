@@ -23,7 +23,7 @@ export function groupOf(world: World, name: string, { role, agentId }: Slot): Gr
 }
 
 /** Returns the other holders in the group of a move of `name`. */
-export function fellowHolders(
+export function otherGroupHolders(
   name: string,
   { ordinal, group = [], groupInstances = [] }: VolumeMove,
 ): HolderRef[] {
@@ -32,31 +32,31 @@ export function fellowHolders(
 }
 
 /** Returns the other moves of the group, and watches their owners. A move is undefined if it was given up and forgotten. */
-export function fellowsOf(pass: Pass, own: VolumeMove): [name: string, move: VolumeMove | undefined][] {
-  return fellowHolders(pass.records.name, own).map((holder) => {
+export function otherGroupMoves(pass: Pass, own: VolumeMove): [name: string, move: VolumeMove | undefined][] {
+  return otherGroupHolders(pass.records.name, own).map((holder) => {
     if (holder.name !== pass.records.name) pass.watches.push(volumeOwner(holder.name));
     const move = lastMoveOf(pass.world, holder);
     return [holder.name, move?.id === own.id ? move : undefined];
   });
 }
 
-export function fellowFault(pass: Pass, move: VolumeMove): string | null {
-  const fellows = fellowsOf(pass, move);
+export function groupFault(pass: Pass, move: VolumeMove): string | null {
+  const fellows = otherGroupMoves(pass, move);
   if (fellows.some(([, one]) => one?.state === 'done')) return null;
   const [name, failed] = fellows.find(([, one]) => one === undefined || one.state === 'failed') ?? [];
   return name === undefined ? null : `the move of ${name} ended: ${failed?.message ?? 'it was deleted'}`;
 }
 
-export function awaitsFellowCopies(pass: Pass, move: VolumeMove): boolean {
-  return fellowsOf(pass, move).some(
+export function awaitsGroupCopies(pass: Pass, move: VolumeMove): boolean {
+  return otherGroupMoves(pass, move).some(
     ([, one]) => one !== undefined && !['copied', 'done', 'failed'].includes(one.state),
   );
 }
 
 /** Returns the move of the group that chooses the agent, which may be `move` itself. */
-export function followedMove(pass: Pass, move: VolumeMove): VolumeMove | undefined {
+export function leadingMove(pass: Pass, move: VolumeMove): VolumeMove | undefined {
   const [first = pass.records.name] = move.group ?? [];
-  return first === pass.records.name ? move : fellowsOf(pass, move)[0]?.[1];
+  return first === pass.records.name ? move : otherGroupMoves(pass, move)[0]?.[1];
 }
 
 /** Returns why the users should not stop yet, or null. They keep running for as long as the copying could not begin. */
@@ -64,6 +64,6 @@ export function whyNotStop(pass: Pass, move: VolumeMove): string | null {
   const ends = move.kind === 'adoption' || isRestore(move) ? [move.target!] : [move.from, move.target!];
   if (ends.some(({ agentId }) => pass.world.agent(agentId)?.status !== 'connected'))
     return 'waits for both agents to be connected';
-  const [unplaced] = fellowsOf(pass, move).find(([, one]) => one?.state === 'placing') ?? [];
+  const [unplaced] = otherGroupMoves(pass, move).find(([, one]) => one?.state === 'placing') ?? [];
   return unplaced === undefined ? null : `waits for space for ${unplaced}`;
 }

@@ -133,7 +133,7 @@ export function isUnderWay(move: VolumeMove | undefined): boolean {
  * Whether an adoption can no longer be given up. Its new reservation may hold the only copy,
  * so releasing that would delete the data.
  */
-export function isPastReturn({ kind, state }: VolumeMove): boolean {
+export function isIrreversible({ kind, state }: VolumeMove): boolean {
   return kind === 'adoption' && (state === 'copying' || state === 'copied');
 }
 

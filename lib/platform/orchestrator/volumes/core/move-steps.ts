@@ -6,7 +6,7 @@ import { splitOwner } from '../../engine/records.js';
 import type { Pass } from '../../services/pass.js';
 import type { ReleaseRecord, Slot } from '../../services/records.js';
 import { moveWrite, releaseWrite } from '../../compat/stored-volumes.js';
-import { followedMove, whyNotStop } from './move-groups.js';
+import { leadingMove, whyNotStop } from './move-groups.js';
 import { isRestore, type FillingMove, type VolumeMove, type MovedVolume } from './move-records.js';
 import { withCapacityFor } from './placing.js';
 import { holdingOf, reserveWant, volumePath, type ReservationNeeds } from './reservations.js';
@@ -32,11 +32,11 @@ export function sharedMover(pass: Pass, needs: ReservationNeeds): Mover {
     subject: () => records.name,
     choose: (want) => withCapacityFor(world, want, companionsOf(world, records.name, needs.role)),
     isUsed: ({ from }) => borrowersOf(world, from.reservation).length > 0,
-    stopUsers: (move) => closeShared(pass, move),
+    stopUsers: (move) => stopSharedUsers(pass, move),
   };
 }
 
-export function volumesOf({ world }: Pass, place: ReleaseRecord): MovedVolume[] {
+export function movedVolumesOf({ world }: Pass, place: ReleaseRecord): MovedVolume[] {
   return holdingOf(world, place).volumes.map((one) => ({
     path: volumePath(one)!,
     size: quantityOf([one], 'disk') / 1000,
@@ -48,20 +48,24 @@ export function switchedTo(slot: Slot, { reservation, agentId, host, ip, ports }
   return { ...slot, reservation, agentId, host, ip, ports };
 }
 
-export function over<Kind extends VolumeMove>(move: Kind, state: 'done' | 'failed', message: string): Kind {
+export function endedMove<Kind extends VolumeMove>(
+  move: Kind,
+  state: 'done' | 'failed',
+  message: string,
+): Kind {
   return { ...move, state, message, target: undefined, agentId: undefined, volumes: undefined };
 }
 
-export function giveUp(pass: Pass, move: FillingMove, why: string): VolumeMove {
+export function abandonMove(pass: Pass, move: FillingMove, why: string): VolumeMove {
   if (move.target !== undefined && !(isRestore(move) && move.restore.inPlace))
     pass.write(releaseWrite(pass.records.name, move.target, 'abandoned'));
-  return over(move, 'failed', why);
+  return endedMove(move, 'failed', why);
 }
 
 /** Adds the want that reserves a move's target. In a group, the first volume chooses the agent and the others wait for that choice. */
 export function wantTarget(pass: Pass, mover: Mover, move: FillingMove, slot: Slot): void {
   const want = targetWant(pass, mover.needs, move, slot);
-  const first = followedMove(pass, move);
+  const first = leadingMove(pass, move);
   if (first === move) pass.wants.push(move.kind === 'adoption' ? want : mover.choose(want, move));
   else if (first?.target !== undefined)
     pass.wants.push({ ...want, request: { ...want.request, agentId: first.target.agentId } });
@@ -71,7 +75,7 @@ export function wantTarget(pass: Pass, mover: Mover, move: FillingMove, slot: Sl
 function targetWant(pass: Pass, needs: ReservationNeeds, move: FillingMove, slot: Slot): Want {
   const { world, records } = pass;
   // Use the spec's size if it is larger, so that a volume which lacked the space to grow gets its full size.
-  const volumes = (move.volumes ?? volumesOf(pass, slot)).map((one) => ({
+  const volumes = (move.volumes ?? movedVolumesOf(pass, slot)).map((one) => ({
     ...one,
     size: Math.max(one.size, needs.volumes.find(({ path }) => path === one.path)?.size ?? 0),
   }));
@@ -115,7 +119,7 @@ function withOrphanIds(operation: mesos.OfferOperation, moved: readonly MovedVol
  * Takes a shared volume's move through `stopping` to `copying`. It stays in `stopping` for a
  * whole step, so no task that was just being launched is missed.
  */
-export function closeShared(pass: Pass, move: VolumeMove): VolumeMove {
+export function stopSharedUsers(pass: Pass, move: VolumeMove): VolumeMove {
   if (move.state === 'waiting') {
     const obstacle = whyNotStop(pass, move);
     return obstacle === null ? { ...move, state: 'stopping', message: '' } : { ...move, message: obstacle };

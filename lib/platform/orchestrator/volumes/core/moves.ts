@@ -10,9 +10,9 @@ import {
   slotWrite,
 } from '../../compat/stored-volumes.js';
 import { stepMemberMove } from './copies/member-moves.js';
-import { awaitsFellowCopies, fellowFault } from './move-groups.js';
+import { awaitsGroupCopies, groupFault } from './move-groups.js';
 import {
-  isPastReturn,
+  isIrreversible,
   isRestore,
   isUnderWay,
   type Adoption,
@@ -20,7 +20,7 @@ import {
   type MovedVolume,
   type TransferMove,
 } from './move-records.js';
-import { giveUp, over, switchedTo, volumesOf, wantTarget, type Mover } from './move-steps.js';
+import { abandonMove, endedMove, switchedTo, movedVolumesOf, wantTarget, type Mover } from './move-steps.js';
 import { holdingOf } from './reservations.js';
 import { isResultKept, stepRestore } from './restores.js';
 
@@ -68,14 +68,14 @@ function stepMove(
 ): VolumeMove {
   if (move.kind === 'restore') return stepRestore(pass, mover, move, slot, placing);
   if (move.kind === 'conversion' || move.kind === 'switch') return stepMemberMove(pass, mover, move);
-  if (slot === undefined) return giveUp(pass, move, 'the instance was replaced');
+  if (slot === undefined) return abandonMove(pass, move, 'the instance was replaced');
   const fault = faultOf(pass, move, slot, mover);
-  if (fault !== null) return giveUp(pass, move, fault);
+  if (fault !== null) return abandonMove(pass, move, fault);
   // The state was restored, and after its snapshot the old copy may have been used again. Go
   // back, so that the driver compares both copies.
   if (move.kind === 'transfer' && move.state === 'copied' && isStaleMove(pass.world, pass.records.name, move))
     return { ...move, state: 'copying', message: '' };
-  if (move.state === 'copied') return awaitsFellowCopies(pass, move) ? move : switchOver(pass, move, slot);
+  if (move.state === 'copied') return awaitsGroupCopies(pass, move) ? move : switchOver(pass, move, slot);
   if (mover === null) return move;
   if (move.target !== undefined) return advance(pass, mover, move, move.target);
   if (placing !== undefined) return { ...move, message: `waits for instance ${placing.ordinal}` };
@@ -100,10 +100,10 @@ function faultOf(pass: Pass, move: TransferMove | Adoption, slot: Slot, mover: M
   const { world } = pass;
   const to = move.to === undefined ? undefined : world.agent(move.to);
   if (to === null) return 'the new agent was removed';
-  if (isPastReturn(move)) return null;
+  if (isIrreversible(move)) return null;
   if (move.abort !== undefined) return move.abort;
   if (mover === null) return 'the service was deleted';
-  const ofFellow = fellowFault(pass, move);
+  const ofFellow = groupFault(pass, move);
   if (ofFellow !== null) return ofFellow;
   if (mover.needs.role !== slot.role)
     return `the volumes are in the role ${slot.role}, and the service is not`;
@@ -112,9 +112,9 @@ function faultOf(pass: Pass, move: TransferMove | Adoption, slot: Slot, mover: M
   if (move.kind === 'adoption') return null;
   if (holdingOf(world, slot).all.length === 0) return `the instance has nothing left on ${slot.host}`;
   if (world.agent(slot.agentId)?.status === 'unreachable') return `the agent on ${slot.host} is unreachable`;
-  if (move.volumes !== undefined && pathsOf(move.volumes) !== pathsOf(volumesOf(pass, slot)))
+  if (move.volumes !== undefined && pathsOf(move.volumes) !== pathsOf(movedVolumesOf(pass, slot)))
     return "the service's volumes were changed meanwhile";
-  if (move.state === 'copied' && pathsOf(move.volumes!) !== pathsOf(volumesOf(pass, move.target!)))
+  if (move.state === 'copied' && pathsOf(move.volumes!) !== pathsOf(movedVolumesOf(pass, move.target!)))
     return 'a new volume was destroyed meanwhile';
   const isCopying = move.state === 'copying' || move.state === 'copied';
   return isCopying && mover.isUsed(move) ? 'a task used the volume during the copy' : null;
@@ -128,9 +128,9 @@ function switchOver(pass: Pass, move: TransferMove | Adoption, slot: Slot): Volu
   const { name } = pass.records;
   const hold = move.kind === 'adoption' || move.xattrsVerified === true ? undefined : 'kept';
   pass.write(slotWrite(name, switchedTo(slot, move.target!)), releaseWrite(name, slot, hold));
-  if (hold === undefined) return over(move, 'done', move.message);
+  if (hold === undefined) return endedMove(move, 'done', move.message);
   const warning = `release 0.2.0 took part in the copy, which may lack extended attributes and ACLs, so the original stays on ${slot.host}; delete it with \`tepui volumes remove\``;
-  return over(move, 'done', move.message === '' ? warning : `${move.message}; ${warning}`);
+  return endedMove(move, 'done', move.message === '' ? warning : `${move.message}; ${warning}`);
 }
 
 function advance(pass: Pass, mover: Mover, move: TransferMove | Adoption, target: Slot): VolumeMove {

@@ -21,7 +21,7 @@ import { PRINCIPAL, RESERVATION_LABEL } from '../../engine/placement.js';
 import type { World } from '../../engine/world.js';
 import { portResources } from '../../launch/index.js';
 import { flatName, type ReleaseRecord, type ServiceRecords, type Slot } from '../../services/records.js';
-import { grow, spaceToGrow, type ReservedSizes } from './growth.js';
+import { growVolumes, spaceToGrow, type ReservedSizes } from './growth.js';
 
 /** The resources, ports and volumes that a reservation should have. */
 export interface ReservationNeeds extends ReservedSizes {
@@ -86,7 +86,7 @@ export function reservationLabel({ traits }: ParsedResource): string | undefined
   return last.labels.find(({ key }) => key === RESERVATION_LABEL)?.value ?? undefined;
 }
 
-export function reserved(resources: Resources, { role, reservation }: ReleaseRecord): Resources {
+export function withReservation(resources: Resources, { role, reservation }: ReleaseRecord): Resources {
   const labels = [{ key: RESERVATION_LABEL, value: reservation }];
   const reservations = [{ type: 'DYNAMIC', role, principal: PRINCIPAL, labels }] as const;
   return normalize(resources.map((one) => withTraits(one, { reservations })));
@@ -156,7 +156,7 @@ export function reserveWant(
       const operations: mesos.OfferOperation[] = [
         {
           type: 'RESERVE',
-          reserve: { resources: toMesos(reserved(add(missing, portResources(ports)), slot), form) },
+          reserve: { resources: toMesos(withReservation(add(missing, portResources(ports)), slot), form) },
         },
       ];
       if (created.length > 0)
@@ -172,12 +172,12 @@ export function reserveWant(
  */
 export function growthWant(world: World, sizes: ReservedSizes, place: ReleaseRecord): Want | null {
   const { all, volumes } = holdingOf(world, place);
-  const { operations } = grow(sizes, volumes, place.role);
-  return operations.length === 0 ? null : wantOn(place, all, operations);
+  const { operations } = growVolumes(sizes, volumes, place.role);
+  return operations.length === 0 ? null : operationsWant(place, all, operations);
 }
 
 /** Returns a want that runs operations on resources which are already reserved. */
-export function wantOn(
+export function operationsWant(
   { role, agentId }: ReleaseRecord,
   held: Resources,
   operations: mesos.OfferOperation[],
@@ -198,16 +198,16 @@ export function releaseWant(world: World, slot: ReleaseRecord, withVolumes: bool
       type: 'DESTROY',
       destroy: { volumes: toMesos(volumes, { allocatedTo: slot.role }) },
     });
-  return wantOn(slot, add(reserved(plain, slot), volumes), operations);
+  return operationsWant(slot, add(withReservation(plain, slot), volumes), operations);
 }
 
 export function unreserve(plain: Resources, slot: ReleaseRecord): mesos.OfferOperation[] {
-  const resources = toMesos(reserved(plain, slot), { allocatedTo: slot.role });
+  const resources = toMesos(withReservation(plain, slot), { allocatedTo: slot.role });
   return resources.length === 0 ? [] : [{ type: 'UNRESERVE', unreserve: { resources } }];
 }
 
 function volumeOf(slot: Slot, suffix: string, containerPath: string, sizeMb: number): ParsedResource[] {
   const persistence = { id: `${slot.reservation.replace(/\.\w+$/, '')}.${suffix}`, principal: PRINCIPAL };
   const disk = { persistence, volume: { containerPath, mode: 'RW' }, source: null } as const;
-  return reserved(scalars({ disk: sizeMb }), slot).map((one) => withTraits(one, { disk }));
+  return withReservation(scalars({ disk: sizeMb }), slot).map((one) => withTraits(one, { disk }));
 }

@@ -14,9 +14,9 @@ import {
   volumeOwner,
 } from '../../compat/stored-volumes.js';
 import { parseVolumeName } from '../volume.js';
-import { awaitsFellowCopies, fellowHolders, fellowsOf } from './move-groups.js';
+import { awaitsGroupCopies, otherGroupHolders, otherGroupMoves } from './move-groups.js';
 import { hasReachedSwap, isRestore, isUnderWay, type VolumeMove, type RestoreMove } from './move-records.js';
-import { giveUp, over, sharedMover, switchedTo, wantTarget, type Mover } from './move-steps.js';
+import { abandonMove, endedMove, sharedMover, switchedTo, wantTarget, type Mover } from './move-steps.js';
 import { withCapacityFor } from './placing.js';
 import { diskNeeds, holdingOf, type ReservationNeeds } from './reservations.js';
 import { liveSpec } from './users.js';
@@ -36,7 +36,7 @@ export function stepRestore(
 ): VolumeMove {
   const fault = slot === undefined ? 'the volume was replaced or removed' : findFault(pass, mover, move);
   const own = mover ?? moverWithoutSpec(pass, move);
-  const next = fault === null ? advance(pass, own, move, slot!, placing) : giveUp(pass, move, fault);
+  const next = fault === null ? advance(pass, own, move, slot!, placing) : abandonMove(pass, move, fault);
   if (isUnderWay(next)) return next;
   return { ...next, kind: 'restore', restore: { ...move.restore, failure: undefined, endedMs: pass.nowMs } };
 }
@@ -81,7 +81,7 @@ function findFault(pass: Pass, mover: Mover | null, move: RestoreMove): string |
   // The restore may have ended after the state's snapshot, and repeating it would then replace newer files.
   if (isStaleMove(world, records.name, move) && !(restore.retries && move.state === 'placing'))
     return "the cluster's state was restored or recovered meanwhile; check which files the volumes have";
-  const fellows = fellowsOf(pass, move);
+  const fellows = otherGroupMoves(pass, move);
   const [name, failed] = fellows.find(([, one]) => one === undefined || one.state === 'failed') ?? [];
   const all = [move, ...fellows.map(([, one]) => one)];
   const hasSwapped = all.some((one) => one?.state === 'copied' || one?.state === 'done');
@@ -129,8 +129,9 @@ function advance(
   if (!restore.inPlace && holdingOf(world, target).all.length === 0)
     return { ...move, state: 'placing', target: undefined, agentId: undefined };
   if (state === 'staging' || state === 'copying') return move;
-  if (state === 'copied') return awaitsFellowCopies(pass, move) ? move : finish(pass, move, slot);
-  const [behind] = fellowsOf(pass, move).find(([, one]) => one !== undefined && lacksFiles(world, one)) ?? [];
+  if (state === 'copied') return awaitsGroupCopies(pass, move) ? move : finish(pass, move, slot);
+  const [behind] =
+    otherGroupMoves(pass, move).find(([, one]) => one !== undefined && lacksFiles(world, one)) ?? [];
   if (state === 'waiting' && lacksFiles(world, move)) return { ...move, message: 'waits for its agent' };
   if (state === 'waiting' && behind !== undefined)
     return { ...move, message: `waits for the files of ${behind}` };
@@ -170,12 +171,12 @@ function finish(pass: Pass, move: RestoreMove, slot: Slot): VolumeMove {
   };
   pass.write(slotWrite(pass.records.name, value));
   if (!inPlace) pass.write(releaseWrite(pass.records.name, slot, keepsOld ? 'kept' : undefined));
-  return over(move, 'done', move.message);
+  return endedMove(move, 'done', move.message);
 }
 
 /** Whether the users of all volumes of the restore have stopped, or one of these volumes has its new files. */
 export function maySwap(world: World, name: string, move: RestoreMove): boolean {
-  const fellows = fellowHolders(name, move)
+  const fellows = otherGroupHolders(name, move)
     .map((holder) => lastMoveOf(world, holder))
     .map((one) => (one?.id === move.id ? one : undefined));
   const isReady =

@@ -29,7 +29,7 @@ import {
   type Slot,
 } from '../../services/records.js';
 import type { VolumeParts } from '../agent-calls.js';
-import { reserved } from '../core/reservations.js';
+import { withReservation } from '../core/reservations.js';
 import { releaseWrite, sharedVolume, slotOf, slotWrite } from '../../compat/stored-volumes.js';
 import type { TrashedFiles, Home } from './entries.js';
 
@@ -91,7 +91,7 @@ export async function recreate(parts: VolumeParts, caller: Caller, entry: Trashe
   const place: ReleaseRecord = { reservation, role, agentId };
   const disk = former.traits!.disk!;
   const persistence = { ...disk.persistence!, id: `${label}-${isShared ? SHARED_VOLUME_SUFFIX : 0}` };
-  const [volume] = reserved([withTraits(former, { disk: { ...disk, persistence } })], place);
+  const [volume] = withReservation([withTraits(former, { disk: { ...disk, persistence } })], place);
   // Create the volume first, since the core drops a slot that holds nothing. The slot must follow even if the client has left.
   await createVolume(parts, caller.access, entry, agentId as AgentId, volume!);
   await commitWrites(

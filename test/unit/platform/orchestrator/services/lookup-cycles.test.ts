@@ -1,6 +1,9 @@
 import assert from 'node:assert/strict';
 import { SeededRandom, below } from '../../../../../lib/base/primitives/index.js';
-import { awaitedBy, cycleFinder } from '../../../../../lib/platform/orchestrator/services/lookup-cycles.js';
+import {
+  startPrerequisites,
+  cycleFinder,
+} from '../../../../../lib/platform/orchestrator/services/lookup-cycles.js';
 import { parseSpec, type ServiceSpec } from '../../../../../lib/workloads/spec/index.js';
 
 describe('the search for cycles of lookups', () => {
@@ -15,7 +18,11 @@ describe('the search for cycles of lookups', () => {
         for (const name of reached) for (const next of edges.get(name)!) reached.add(next);
         return reached.has(end);
       };
-      const find = cycleFinder(awaitedBy, (name) => ({ ...template, name, dependsOn: edges.get(name)! }));
+      const find = cycleFinder(startPrerequisites, (name) => ({
+        ...template,
+        name,
+        dependsOn: edges.get(name)!,
+      }));
       for (const name of names)
         assert.equal(
           find(name),

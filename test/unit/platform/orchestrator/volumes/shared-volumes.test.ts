@@ -8,7 +8,10 @@ import {
   scaleWrites,
 } from '../../../../../lib/platform/orchestrator/api/changes.js';
 import { ServiceRecords } from '../../../../../lib/platform/orchestrator/services/records.js';
-import { fellowHolders, groupOf } from '../../../../../lib/platform/orchestrator/volumes/core/move-groups.js';
+import {
+  otherGroupHolders,
+  groupOf,
+} from '../../../../../lib/platform/orchestrator/volumes/core/move-groups.js';
 import type {
   VolumeMove,
   TransferMove,
@@ -342,7 +345,7 @@ describe('shared volumes', () => {
         from,
         ...group,
       };
-      const all = [holder, ...fellowHolders('db', move)];
+      const all = [holder, ...otherGroupHolders('db', move)];
       for (const one of all)
         writeMove(one.name, { ...move, ordinal: one.ordinal, from: slotOf(cluster.truth, one)! });
       await cluster.until(() =>

@@ -108,7 +108,7 @@ export function capacitiesAmong(
  * Finds capacity for a set's users after a failover. Replicas on the new primary are asked
  * to make way. If that is not enough, the set moves on to a copy whose agent has capacity.
  */
-export function seatUsers(pass: Pass, set: CopySet): Write[] {
+export function findCapacityForUsers(pass: Pass, set: CopySet): Write[] {
   const { world, nowMs } = pass;
   if (set.awaitsUsers !== true || !takesTasks(world.agent(set.primary))) return [];
   const { sites, users } = capacityDemand(world, set, [set.primary]);

@@ -31,7 +31,7 @@ export const WHY_DECLINED: Readonly<Record<DeclineReason, string>> = {
 
 const REBOOT_MS = 300_000;
 
-export interface Moment {
+export interface ReportTime {
   readonly revision: number;
   /** When the reports were asked for. */
   readonly monotonicMs: number;
@@ -104,7 +104,7 @@ export function failoverWrites(
   set: CopySet,
   lease: LeaderLease,
   reports: Reports,
-  now: Moment,
+  now: ReportTime,
 ): Write[] {
   const stored = leasedSet(world, set, now.revision);
   // Check all reports for a notice of shutdown, since perhaps only a copy that cannot take over has received it.

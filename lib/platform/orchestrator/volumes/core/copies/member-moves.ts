@@ -7,7 +7,7 @@ import type { Pass } from '../../../services/pass.js';
 import type { Slot } from '../../../services/records.js';
 import { lastMoveOf, moveWrite, sharedVolume } from '../../../compat/stored-volumes.js';
 import type { HolderRef } from '../../volume.js';
-import { followedMove } from '../move-groups.js';
+import { leadingMove } from '../move-groups.js';
 import {
   isUnderWay,
   type ConversionMove,
@@ -15,8 +15,8 @@ import {
   type VolumeOperation,
   type SwitchMove,
 } from '../move-records.js';
-import { closeShared, over, type Mover } from '../move-steps.js';
-import { holdingOf, reserveWant, wantOn } from '../reservations.js';
+import { stopSharedUsers, endedMove, type Mover } from '../move-steps.js';
+import { holdingOf, reserveWant, operationsWant } from '../reservations.js';
 import { claimedMembers, setKey, setWrite, switchOf, type CopySet, type SetMember } from './records.js';
 
 export function isMoving(world: World, holder: HolderRef): boolean {
@@ -71,20 +71,20 @@ export function stepMemberMove(
 ): VolumeMove {
   pass.watches.push(ownerOfKey(move.set));
   const set = pass.world.record<CopySet>(move.set)?.value;
-  if (set?.change?.id !== move.id) return over(move, 'failed', 'a failover took its place');
+  if (set?.change?.id !== move.id) return endedMove(move, 'failed', 'a failover took its place');
   if (move.state === 'copying' || move.state === 'copied' || move.target === undefined) return move;
   // Skip the check of capacity: replicas may have to make way on the target too, and the users are down already.
   if (move.state === 'placing' && switchOf(set)?.seeksRoom) return { ...move, state: 'waiting', message: '' };
   if (move.state === 'placing') return makeSpace(pass, mover, move, move.target);
   if (mover !== null) return mover.stopUsers(move);
   const isUsed = pass.members.some(({ instance }) => instance.reservation === move.from.reservation);
-  return isUsed ? move : closeShared(pass, move);
+  return isUsed ? move : stopSharedUsers(pass, move);
 }
 
 /** Obtains the users' other resources on the target before they stop, so that none stops in vain. A copy reserves only disk. */
 function makeSpace(pass: Pass, mover: Mover | null, move: VolumeMove, target: Slot): VolumeMove {
   const { world, records } = pass;
-  const first = followedMove(pass, move);
+  const first = leadingMove(pass, move);
   if (first !== move && first?.state === 'placing') return move;
   const placed: VolumeMove = { ...move, state: 'waiting', message: '' };
   if (mover === null) return placed;
@@ -113,7 +113,7 @@ function capacityCheck(
   target: Slot,
   writes: readonly Write[],
 ): Want {
-  const held = wantOn(target, holdingOf(world, target).all, []);
+  const held = operationsWant(target, holdingOf(world, target).all, []);
   const want = mover.choose({ ...held, grant: () => ({ writes, operations: [] }) }, move);
   return { ...want, request: { ...want.request, scalars: { ...want.request.scalars, disk: 0 } } };
 }

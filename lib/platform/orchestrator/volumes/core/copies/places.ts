@@ -2,7 +2,7 @@
 import { quantityOf } from '../../../../../base/resources/index.js';
 import { kindOf, type Spec } from '../../../../../workloads/spec/index.js';
 import type { PlacementGrant, Want } from '../../../engine/core.js';
-import { unsuitable } from '../../../engine/capacities.js';
+import { whyUnsuitable } from '../../../engine/capacities.js';
 import { takesTasks, whyNoCopies, type EngineAgent, type World } from '../../../engine/world.js';
 import { demandOf, requestOf, storedGrant } from '../../../launch/index.js';
 import { constraintTest } from '../../../services/constraints.js';
@@ -48,7 +48,7 @@ function specTest(world: World, spec: Spec): (agent: EngineAgent) => string | nu
     if (!meetsConstraints(agent)) return `the constraints of ${spec.name} rule it out`;
     const scarce = demand.find(({ name }) => quantityOf(agent.resources, name) < quantityOf(demand, name));
     return scarce === undefined
-      ? unsuitable(request, agent)
+      ? whyUnsuitable(request, agent)
       : `it has too little ${scarce.name} for ${spec.name}`;
   };
 }

@@ -11,7 +11,7 @@ import { leaveDrainedAgent } from './drains.js';
 import { awaitsSet, mountGroup, presentMembers } from './members.js';
 import { claimedMembers, isConfirmed, setKey, setsUnder, type CopySet } from './records.js';
 import { REVIEW_MS, replenish } from './replenish.js';
-import { seatUsers } from './capacity.js';
+import { findCapacityForUsers } from './capacity.js';
 import { stepSwitch } from './switches.js';
 
 /**
@@ -63,6 +63,6 @@ function stepSet(pass: Pass, set: CopySet): Write[] {
   if (members.length + set.copies.length === 0) return [{ key: setKey(set), value: null }];
   if (!isConfirmed(world, set) && presentMembers(world, set.members).length > 0) return [];
   return firstWrites(
-    [followSpecs, leaveDrainedAgent, seatUsers, replenish].map((step) => () => step(pass, set)),
+    [followSpecs, leaveDrainedAgent, findCapacityForUsers, replenish].map((step) => () => step(pass, set)),
   );
 }

@@ -6,7 +6,7 @@ import { whyUnusable } from '../../../services/absent.js';
 import type { Pass } from '../../../services/pass.js';
 import { agentName } from '../../../services/problems.js';
 import { lastMoveOf, moveWrite, releaseWrite, slotOf, slotWrite } from '../../../compat/stored-volumes.js';
-import { over, switchedTo } from '../move-steps.js';
+import { endedMove, switchedTo } from '../move-steps.js';
 import { beginChange, haveUsersStopped, movesIn } from './member-moves.js';
 import { memberAt, presentMembers } from './members.js';
 import { agentTest, hasPlaces, promotableCopies, toPlace } from './places.js';
@@ -73,7 +73,7 @@ export function stepSwitch(pass: Pass, set: CopySet, change: Switch): Write[] {
   if (change.phase === 'done')
     return [
       setWrite({ ...set, change: undefined, failure: undefined }),
-      ...moves.map(({ member, move }) => moveWrite(member.name, over(move, 'done', ''))),
+      ...moves.map(({ member, move }) => moveWrite(member.name, endedMove(move, 'done', ''))),
     ];
   if (change.phase === 'promoting')
     return world.agent(set.primary) === null
@@ -163,7 +163,9 @@ function callOff({ world, nowMs }: Pass, set: CopySet, change: Switch, message: 
   const doubt = change.epoch - set.epoch >= EPOCH_LEAP && { epoch: set.epoch, history: -1 };
   return [
     setWrite({ ...set, epoch: takesEpoch ? change.epoch : set.epoch, ...doubt, change: undefined, failure }),
-    ...movesIn(world, set).map(({ member, move }) => moveWrite(member.name, over(move, 'failed', message))),
+    ...movesIn(world, set).map(({ member, move }) =>
+      moveWrite(member.name, endedMove(move, 'failed', message)),
+    ),
   ];
 }
 
