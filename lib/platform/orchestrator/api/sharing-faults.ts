@@ -147,8 +147,8 @@ function twinFinder(
   untouched: readonly Spec[],
   manager: string,
 ): (spec: Spec) => Spec | undefined {
-  // Both maps are by written place. A built image is named after its service, so a service
-  // of the same manager is a twin whatever its program.
+  // Both maps have the keys of `writtenPlaces`. A built image is named after its service and so changes with a rename.
+  // A service that its manager's apply leaves out therefore counts as a twin, whatever its program.
   const leftOut = new Map<string, Spec>();
   const byProgram = new Map<string, Map<string, Spec>>();
   for (const one of untouched) {

@@ -141,7 +141,7 @@ export interface GangWant {
   readonly within?: string | undefined;
   /** When the gang joined the queue. The time comes from a record, so it survives a change of leader. */
   readonly queuedMs: number;
-  /** See `Want.isRetry`. */
+  /** Whether the launch uses up one of a few attempts. See `Want.isRetry`. */
   readonly isRetry?: boolean;
   /** Works like `Want.grant`. The writes of all members form one commit. */
   grant(grant: GangGrant): {
@@ -229,7 +229,7 @@ export interface WaitingRecord {
   readonly keptFor?: readonly Owner[];
 }
 
-/** See `QueuedGang` in jobs.proto. */
+/** A waiting gang's position in the queue, and what it lacks. See `QueuedGang` in jobs.proto. */
 export interface QueueEntry {
   readonly run: number;
   readonly position: number;
@@ -244,7 +244,7 @@ export interface QueueEntry {
 }
 
 export interface AgentRefusal {
-  /** See `AgentRefusal` in orchestrator.proto. */
+  /** The kind of rule that refuses the want. See `AgentRefusal` in orchestrator.proto. */
   readonly kind: 'constraint' | 'resource' | 'reservation' | 'quota' | 'closed' | 'other';
   readonly resource?: string | undefined;
   readonly reason: string;

@@ -76,7 +76,7 @@ export interface EngineAgent {
   readonly mode: 'active' | 'deactivated' | 'draining';
   /** Set from the agent's announcement that its host shuts down until the agent is back. `mode` is `draining` meanwhile. */
   readonly shutdown?: { readonly sinceMs: number } | undefined;
-  /** See `Register.protocol` in agent.proto. */
+  /** The agent's protocol level. See `Register.protocol` in agent.proto. */
   readonly protocol?: number;
   /** The access to the host that the agent allows containers. Absent if the agent has not registered since release 0.2.0. */
   readonly hostAccess?: HostAccess;

@@ -107,7 +107,7 @@ export class ChangeFeed {
   }
 }
 
-/** See `World.restoredMs`. */
+/** Returns when the state was last restored, in the sense of `World.restoredMs`. */
 function restoredMs(stateMachine: StateMachine): number | undefined {
   const [online, gap] = [stateMachine.restores.last, lastGap(stateMachine)];
   const isOffline = gap !== null && gap.before > Math.max(online?.revision ?? 0, online?.formerRevision ?? 0);

@@ -141,9 +141,9 @@ export interface TaskAttempt {
   readonly endedMs: number;
   readonly outcome: 'succeeded' | 'failed' | 'stopped';
   readonly message: string;
-  /** See `JobTask.exit_status`. */
+  /** The exit status of a failed task, as a shell reports it. See `JobTask.exit_status`. */
   readonly exitStatus?: number;
-  /** See `JobTask.reason`. */
+  /** The reason in a failed task's last status. See `JobTask.reason`. */
   readonly reason?: string;
 }
 
@@ -177,7 +177,7 @@ export interface JobTaskRecord {
   readonly fault?: string;
   /** The priority for preemption. Absent for a task that may not be preempted. */
   readonly priority?: number;
-  /** See `RecordClaim`. */
+  /** Whether any task that needs the resources may kill this one. See `RecordClaim.givesWay`. */
   readonly givesWay?: true;
 }
 

@@ -45,9 +45,9 @@ export interface TaskLaunchFacts {
   readonly routedPorts?: readonly string[] | undefined;
   /** What the author of the spec may launch. */
   readonly allowed: AuthorGrant;
-  /** See `Desired`. */
+  /** Whether containers run without no_new_privs. See `Desired.mayGainPrivileges`. */
   readonly mayGainPrivileges?: true | undefined;
-  /** See `Desired`. */
+  /** The package installation whose uid the tasks get. See `Desired.installation`. */
   readonly installation?: string | undefined;
 }
 

@@ -13,8 +13,8 @@ const REVIEW_MS = 1_000;
 const NAMED_HOSTS = 3;
 
 /**
- * Delays the kill of stopped instances until the load balancers confirm their replacements'
- * routes. Returns whether the notes show that wait.
+ * Delays the kill of stopped instances until the load balancers have confirmed the stop, since one that lags may know
+ * none of the instances that serve now. Returns whether the service's notes show that wait.
  */
 export function holdKills(pass: Pass): boolean {
   const passing = pass.members.filter((one) => one.passing);

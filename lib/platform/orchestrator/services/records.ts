@@ -150,7 +150,7 @@ export interface Instance {
   readonly stoppedMs?: number;
   /** When the load balancers had confirmed the instance's stop, or were no longer awaited. The drain delay counts from then. */
   readonly unroutedMs?: number;
-  /** See `RecordClaim`. */
+  /** The id of the instance's task that is a load balancer. See `RecordClaim.balancerTaskId`. */
   readonly balancerTaskId?: string;
 }
 

@@ -56,7 +56,7 @@ export function limitMbOf(volume: WorkloadVolume | undefined, { sizeMb }: KnownV
   return volume !== undefined && volume.limitMb === undefined ? UNLIMITED_MB : sizeMb;
 }
 
-/** Returns the service's or shared volume whose current copy is this persistent volume, if there is one. */
+/** Returns the instance's volume or shared volume whose files are now in this persistent volume, if any. */
 export function volumeAt(
   world: World,
   tenant: VolumeTenant | undefined,

@@ -17,7 +17,7 @@ export interface RankSeat {
 
 /** The record of a rank. It stays until the attempt is over, but claims its task only until the task has ended. */
 export interface GangMember extends JobTaskRecord {
-  /** See `RecordClaim.gang`. */
+  /** The run's number, which makes the engine preempt all ranks together. See `RecordClaim.gang`. */
   readonly gang: string;
   readonly seat: RankSeat;
   readonly until: GangSpec['until'];

@@ -32,7 +32,7 @@ export interface RestoreUnit {
   /** The id of the target agent. By default the placer chooses one. */
   readonly to?: string | undefined;
   readonly holders: readonly RestoredHolder[];
-  /** See `Restore.isLate`. */
+  /** Whether the other units go on without waiting for this one. See `Restore.isLate`. */
   readonly isLate?: true;
 }
 
