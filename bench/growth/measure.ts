@@ -5,7 +5,7 @@ import { ShortNames } from '../../lib/agent/network/names/short-names.js';
 import { clusterServices } from '../../lib/agent/network/names/view.js';
 import { FULL_ACCESS } from '../../lib/protocol/auth/index.js';
 import { describeService } from '../../lib/platform/discovery/describe.js';
-import { planOf, renderConfig } from '../../lib/platform/discovery/balancer/index.js';
+import { planBalancer, renderConfig } from '../../lib/platform/discovery/balancer/index.js';
 import type { Caller } from '../../lib/protocol/net/index.js';
 import { parserThread } from '../../lib/base/offload/index.js';
 import { serviceNames } from '../../lib/platform/orchestrator/index.js';
@@ -48,7 +48,7 @@ export async function measure(collection: Collection, specCount: number, itemCou
     parser,
     master,
     agent: await leastMs(() => buildNetworkView(running)),
-    balancer: await leastMs(() => renderConfig(planOf(running, { sharedPort: 80 }), '127.0.0.1', null)),
+    balancer: await leastMs(() => renderConfig(planBalancer(running, { sharedPort: 80 }), '127.0.0.1', null)),
   };
 }
 

@@ -1,7 +1,7 @@
 export { ServiceDirectory, type DirectoryChange } from './directory.js';
 export { NameService } from './dns/index.js';
 export { prometheusTargets } from './prometheus.js';
-export { inGroups } from './balancer/groups.js';
+export { withGroupRoutes } from './balancer/groups.js';
 export { DURATION_BOUNDS_MS, NO_REQUESTS, STATUS_CLASSES, addRecent } from './balancer/traffic/counts.js';
 export { trafficOwner } from './balancer/traffic/owner.js';
 export { ANSWER_MS, BalancerLinks, mayRead } from './balancer-links.js';

@@ -9,7 +9,7 @@ import {
 } from '../../cluster/master/index.js';
 import { ENCRYPTION, encryptionChanges, isEncrypted } from './encryption/records.js';
 import { NETWORK_NAMESPACE, ROUND, networkSettings, networkState } from './records.js';
-import { isHeldBack, networkChanges, type SubnetContext } from './subnets.js';
+import { mustSettingsWait, networkChanges, type SubnetContext } from './subnets.js';
 
 export interface NetworkOptions {
   /** The configured settings. Null turns the network off, and undefined leaves it as it is recorded. */
@@ -116,7 +116,7 @@ export class NetworkLoop {
     if (replica.stateMachine.alarm !== null)
       return this.schedule(leading.users === null ? 5 * ROUND_MS : REVIEW_MS);
     const situation = this.situation(leading);
-    if (!leading.hasWarned && isHeldBack(situation)) {
+    if (!leading.hasWarned && mustSettingsWait(situation)) {
       leading.hasWarned = true;
       const message = 'the changed `network` settings apply once no service or job uses the cluster network';
       logger.warn({ inForce: situation.settings }, message);

@@ -37,7 +37,7 @@ export function networkChanges(situation: SubnetContext): SubnetChange[] {
 }
 
 /** Whether the configured settings have to wait, because agents still have network devices for the recorded settings. */
-export function isHeldBack({ configured, settings, reports }: SubnetContext): boolean {
+export function mustSettingsWait({ configured, settings, reports }: SubnetContext): boolean {
   if (configured === undefined || settings === null || isDeepStrictEqual(configured, settings)) return false;
   return [...reports.values()].some(({ subnet }) => subnet !== '');
 }
@@ -62,7 +62,8 @@ function removals({ subnets, reports, statusOf, nowMs }: SubnetContext): SubnetC
 
 function settingsChanges(situation: SubnetContext): SubnetChange[] {
   const { configured, settings } = situation;
-  if (configured === undefined || isDeepStrictEqual(configured, settings) || isHeldBack(situation)) return [];
+  if (configured === undefined || isDeepStrictEqual(configured, settings) || mustSettingsWait(situation))
+    return [];
   return [[SETTINGS, configured && settingsRecord.encode(configured)]];
 }
 

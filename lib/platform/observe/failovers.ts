@@ -5,7 +5,7 @@ import { WHY_DECLINED, lastFailovers, type CopySet, type OrchestratorView } from
 import type { StateMachine } from '../../consensus/state/index.js';
 import { agentName } from './names.js';
 import { eventOf, type TimelineEntry } from './timeline/event.js';
-import { argument } from './words.js';
+import { lastShellArgument } from './words.js';
 import { listed } from '../../workloads/display/index.js';
 
 function describeLoss(lossMs: number | undefined): string {
@@ -35,7 +35,7 @@ export function failoverNotices(stateMachine: StateMachine, view: OrchestratorVi
         ],
         remedy:
           lossMs === 0 ? '' : `If agent ${from} returns with its disk, its trash keeps the lost writes.`,
-        command: `tepui volumes show ${argument(name)}`,
+        command: `tepui volumes show ${lastShellArgument(name)}`,
       };
     },
   );

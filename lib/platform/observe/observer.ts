@@ -15,14 +15,14 @@ import {
   type api,
 } from '../../protocol/wire/index.js';
 import { containerSupport } from './container-support.js';
-import { examine, observe } from './doctor/doctor.js';
+import { runDoctor, observeForNotifications } from './doctor/doctor.js';
 import { ownReport } from './doctor/report.js';
-import { survey } from './doctor/survey.js';
+import { surveyMasters } from './doctor/survey.js';
 import { replaceLostStores } from './history/replacement.js';
 import { MasterMetrics } from './metrics/master-metrics.js';
 import { PeerQueries } from './peers.js';
 import type { AnswerProcess, PeerQuestion, ProcessQuestion } from './questions.js';
-import { readCondition } from './reboot-condition.js';
+import { readClusterCondition } from './reboot-condition.js';
 import { routesHandlers } from './routes/handlers.js';
 import { TrafficSurvey } from './routes/traffic-survey.js';
 import { SearchTurns } from './search/turns.js';
@@ -107,7 +107,7 @@ export class MasterObserver {
   rebootSurvey(): RebootSurvey {
     const { options, peers } = this;
     return {
-      condition: async () => readCondition(options, await survey(options, peers), FULL_ACCESS),
+      condition: async () => readClusterCondition(options, await surveyMasters(options, peers), FULL_ACCESS),
       forecastShutdown: (host, caller) =>
         answerWhatIf(options, { host, offset: 0, isShutdown: true }, caller),
     };
@@ -116,7 +116,7 @@ export class MasterObserver {
   handlers(): Handlers<DiagnosticsMethods> {
     return {
       doctor: (_request, { access }) =>
-        examine(this.options, this.peers, this.timeline, this.traffic, access),
+        runDoctor(this.options, this.peers, this.timeline, this.traffic, access),
       whatIf: (request, caller) => answerWhatIf(this.options, request, caller),
       timeline: (request, caller) =>
         this.options.history.stores('logs').length === 0
@@ -171,7 +171,7 @@ export class MasterObserver {
       ...options,
       secrets,
       agentTimeoutMs,
-      observe: () => observe(options, peers, timeline, this.traffic),
+      observe: () => observeForNotifications(options, peers, timeline, this.traffic),
     });
   }
 

@@ -3,7 +3,7 @@ import { askSilentAgents } from '../../cluster/master/index.js';
 import { mapInSlices } from '../../base/offload/index.js';
 import { agentFacts } from '../orchestrator/forecast/index.js';
 import { agentName } from '../../consensus/state/index.js';
-import type { Surveyed } from './doctor/survey.js';
+import type { SurveyedMaster } from './doctor/survey.js';
 import { observedServices } from './services.js';
 import { volumeParts, type ObservedMaster } from './source.js';
 import type { ClusterCondition } from '../reboots/index.js';
@@ -12,9 +12,9 @@ import type { ClusterCondition } from '../reboots/index.js';
  * Reads the state of masters, agents, services and volumes, on which a reboot depends. Needs a leader. The agents are
  * read first, so that a host's new boot is never paired with the instances of its previous boot.
  */
-export async function readCondition(
+export async function readClusterCondition(
   source: ObservedMaster,
-  masters: readonly Surveyed[],
+  masters: readonly SurveyedMaster[],
   access: Access,
 ): Promise<ClusterCondition> {
   const { replica, clock } = source;

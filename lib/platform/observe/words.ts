@@ -5,6 +5,6 @@ export function counted(count: number, noun: string): string {
 }
 
 /** Quotes text as the last argument of a `tepui` command, after `--` if the text looks like a flag. */
-export function argument(text: string): string {
+export function lastShellArgument(text: string): string {
   return `${text.startsWith('-') ? '-- ' : ''}${shellWord(text)}`;
 }

@@ -2,7 +2,7 @@
 import { Liquid } from 'liquidjs';
 import { TepuiError } from '../../base/primitives/index.js';
 import { Unquoted, isRecord, type KeyPath } from '../../base/documents/index.js';
-import { refusal, type PackageSection } from './package.js';
+import { packageError, type PackageSection } from './package.js';
 import { placeholderOf } from './secrets.js';
 
 /** Returns `IP:PORT` of each instance of a service. Throws if there is no such service or port. */
@@ -51,11 +51,11 @@ export class Expressions {
   expand(source: PackageSection, value: unknown, at: KeyPath = []): unknown {
     if (Array.isArray(value))
       return value.flatMap((one: unknown, i) => this.expand(source, one, [...at, i]) ?? []);
-    if (typeof value === 'string') return located(source, at, () => this.scalar(value));
+    if (typeof value === 'string') return withErrorLocation(source, at, () => this.scalar(value));
     if (!isRecord(value)) return value;
     const { when = 'true', ...rest } = value;
     const condition = when instanceof Unquoted ? when.text : String(when);
-    if (!located(source, [...at, 'when'], () => this.holds(condition))) return undefined;
+    if (!withErrorLocation(source, [...at, 'when'], () => this.holds(condition))) return undefined;
     const entries = Object.entries(rest).map(([key, one]) => [key, this.expand(source, one, [...at, key])]);
     return Object.fromEntries(entries.filter(([, one]) => one !== undefined));
   }
@@ -85,12 +85,12 @@ export class Expressions {
 }
 
 /** Runs `action`, and adds the file and line of the key at `path` to its error. */
-export function located<T>(source: PackageSection, path: KeyPath, action: () => T): T {
+export function withErrorLocation<T>(source: PackageSection, path: KeyPath, action: () => T): T {
   try {
     return action();
   } catch (error) {
     throw error instanceof TepuiError && !isMissingService(error)
-      ? refusal(source, [{ path, text: error.message }])
+      ? packageError(source, [{ path, text: error.message }])
       : error;
   }
 }

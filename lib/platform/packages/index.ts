@@ -21,15 +21,15 @@ export {
   type PackageInstallation,
 } from './installation.js';
 export { catalogNames, loadPackage, type Package } from './package.js';
-export { checkStopped, dependsOnHosts, pairsOf, parametersOf, valuesOf } from './parameters.js';
+export { checkStopped, dependsOnHosts, parseKeyValues, parametersOf, parameterValues } from './parameters.js';
 export {
   entriesOf,
-  needsOf,
-  operationsOf,
+  renderNeeds,
+  renderOperations,
   operationsSection,
-  previewOf,
-  specOf,
-  stagesOf,
+  renderPreview,
+  renderSpec,
+  renderStages,
 } from './render.js';
 export { findRecord, recordsIn, type HeldRecord } from './records.js';
 export { reusableArchives } from './reusable.js';

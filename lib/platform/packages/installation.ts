@@ -6,7 +6,7 @@ import { TepuiError } from '../../base/primitives/index.js';
 import { Unquoted } from '../../base/documents/index.js';
 import type { FindEndpoints } from './expressions.js';
 import type { Package, Section } from './package.js';
-import { dependsOnHosts, valuesOf, type PackageSettings, type Values } from './parameters.js';
+import { dependsOnHosts, parameterValues, type PackageSettings, type Values } from './parameters.js';
 import type { PackageNeeds } from './schema.js';
 
 export const ANNOTATION = 'tepui.package';
@@ -92,7 +92,7 @@ export function isSameInstallation(
   return (
     before.package === found.name &&
     before.version === found.version &&
-    isDeepStrictEqual(before.params, valuesOf(found, settings, Object.fromEntries(kept)))
+    isDeepStrictEqual(before.params, parameterValues(found, settings, Object.fromEntries(kept)))
   );
 }
 

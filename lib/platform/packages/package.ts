@@ -47,7 +47,7 @@ export function catalogNames(): string[] {
     .sort();
 }
 
-export function refusal(
+export function packageError(
   { locate }: Pick<PackageSection, 'locate'>,
   problems: readonly Problem[],
 ): TepuiError {
@@ -59,7 +59,7 @@ export function keysOf({ content }: PackageSection, schema: z.ZodObject): Sectio
   return Object.fromEntries(Object.entries(content).filter(([key]) => Object.hasOwn(schema.shape, key)));
 }
 
-export function parsed<Schema extends z.ZodObject>(
+export function parseSection<Schema extends z.ZodObject>(
   source: PackageSection,
   schema: Schema,
   content: unknown,
@@ -67,7 +67,7 @@ export function parsed<Schema extends z.ZodObject>(
   const shape = shapeOf(schema);
   const result = schema.safeParse(coerce(content, shape).value, PLAIN_ISSUES);
   if (result.success) return result.data;
-  throw refusal(source, problemsOf(result.error.issues, shape));
+  throw packageError(source, problemsOf(result.error.issues, shape));
 }
 
 /** Reads a package. `given` is a name in the catalogue, or else a directory. Throws USAGE or BAD_SPEC. */
@@ -89,12 +89,12 @@ export function loadPackage(given: string): Package {
   };
   const unknown = Object.keys(source.content).filter((key) => !KEYS.includes(key) && !key.startsWith('x-'));
   if (unknown.length > 0)
-    throw refusal(
+    throw packageError(
       source,
       unknown.map((key) => ({ path: [key], text: `is not a key of a package; use ${KEYS.join(', ')}` })),
     );
   return {
-    ...parsed(source, headSchema, keysOf(source, headSchema)),
+    ...parseSection(source, headSchema, keysOf(source, headSchema)),
     ...source,
     origin: listed ? given : directory,
     read: (name) => readText(path.resolve(directory, name), PURPOSE),

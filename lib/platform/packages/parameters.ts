@@ -1,7 +1,7 @@
 /** Turns the texts of `--set` into typed values. */
 import { TepuiError, UNITS, parseQuantity } from '../../base/primitives/index.js';
 import { isHiddenValue } from '../../workloads/display/index.js';
-import { Expressions, located } from './expressions.js';
+import { Expressions, withErrorLocation } from './expressions.js';
 import type { Package } from './package.js';
 import type { ParameterSpec } from './schema.js';
 
@@ -90,7 +90,11 @@ function valueOf(key: string, parameter: ParameterSpec, text: string): Parameter
 }
 
 /** Parses a flag's `KEY=VALUE` arguments, whose keys must be among `known`. Throws USAGE. */
-export function pairsOf(flag: string, pairs: readonly string[], known: readonly string[]): PackageSettings {
+export function parseKeyValues(
+  flag: string,
+  pairs: readonly string[],
+  known: readonly string[],
+): PackageSettings {
   return Object.fromEntries(
     pairs.map((pair, i) => {
       const [, key, value] = /^([^=]+)=(.*)$/s.exec(pair) ?? [];
@@ -119,7 +123,7 @@ export function dependsOnHosts({ default: text = '' }: ParameterSpec): boolean {
  * Computes all parameters from settings and defaults. A default may use the parameters above it, and the number of
  * `hosts`. `before` has the values of the running installation.
  */
-export function valuesOf(
+export function parameterValues(
   found: Package,
   settings: PackageSettings,
   before?: Values,
@@ -135,7 +139,7 @@ export function valuesOf(
     else if (old !== undefined && (change !== 'any' || upgradeDefault !== undefined)) params[key] = old;
     else if (fallback === undefined) invalid(key, `is required (CLI: --set ${key}=VALUE)`);
     else
-      params[key] = located(found, ['parameters', key], () =>
+      params[key] = withErrorLocation(found, ['parameters', key], () =>
         valueOf(key, parameter, expressions.text(fallback)),
       );
     if (old === undefined) continue;

@@ -3,7 +3,7 @@ import { TepuiError } from '../../base/primitives/index.js';
 import { isRecord } from '../../base/documents/index.js';
 import { JOB_PREFIX, requiredJobs, type Spec } from '../../workloads/spec/index.js';
 import { readNative } from '../../workloads/spec-files/read/index.js';
-import { Expressions, located, type FindEndpoints } from './expressions.js';
+import { Expressions, withErrorLocation, type FindEndpoints } from './expressions.js';
 import {
   ANNOTATION,
   annotationOf,
@@ -13,10 +13,17 @@ import {
   zooKeeperSecrets,
   type PackageInstallation,
 } from './installation.js';
-import { keysOf, parsed, refusal, type Package, type Section, type PackageSection } from './package.js';
+import {
+  keysOf,
+  parseSection,
+  packageError,
+  type Package,
+  type Section,
+  type PackageSection,
+} from './package.js';
 import type { Values } from './parameters.js';
 import { needsSchema, operationsSchema, type PackageNeeds, type Operations } from './schema.js';
-import { fillingSecrets } from './secrets.js';
+import { withSecretsFilled } from './secrets.js';
 
 /** The place of a spec in package.yaml. */
 export type PackageSpecPath = readonly ['services' | 'jobs', number];
@@ -39,11 +46,11 @@ function sectionOf(value: unknown): Section {
 }
 
 /** Renders what a package needs before it starts. Throws USAGE with the text of the first assertion that fails. */
-export function needsOf(found: Package, params: Values): PackageNeeds {
+export function renderNeeds(found: Package, params: Values): PackageNeeds {
   const expressions = new Expressions({ params });
-  const needs = parsed(found, needsSchema, expressions.expand(found, keysOf(found, needsSchema)));
+  const needs = parseSection(found, needsSchema, expressions.expand(found, keysOf(found, needsSchema)));
   for (const [i, one] of needs.assert.entries())
-    if (!located(found, ['assert', i], () => expressions.holds(one.that)))
+    if (!withErrorLocation(found, ['assert', i], () => expressions.holds(one.that)))
       throw new TepuiError('USAGE', one.else);
   return needs;
 }
@@ -52,7 +59,7 @@ export function operationsSection(found: Package): Section {
   return keysOf(found, operationsSchema);
 }
 
-export function operationsOf(
+export function renderOperations(
   installation: PackageInstallation,
   find: FindEndpoints,
   found?: Package,
@@ -62,7 +69,7 @@ export function operationsOf(
     locate: () => `the installation ${installation.name}`,
   };
   const content = expressionsOf(installation, find).expand(source, installation.operations);
-  return parsed(source, operationsSchema, content);
+  return parseSection(source, operationsSchema, content);
 }
 
 export function entriesOf({ content }: Package): PackageSpecPath[] {
@@ -154,7 +161,7 @@ function parameterAt({ content }: Package, path: readonly PropertyKey[]): string
  * Renders one service or job, or returns null if its `when` is false. Throws BAD_SPEC, or USAGE if a setting is the
  * cause.
  */
-export function specOf(
+export function renderSpec(
   found: Package,
   installation: PackageInstallation,
   entry: PackageSpecPath,
@@ -164,17 +171,17 @@ export function specOf(
   const expressions = expressionsOf(installation, find);
   const own = expressions.expand(found, listOf(found.content[key])[index], entry);
   if (own === undefined) return null;
-  const content = located(found, entry, () => completed(installation, sectionOf(own)));
+  const content = withErrorLocation(found, entry, () => completed(installation, sectionOf(own)));
   const { spec, problems } = readNative({ ...content, kind: key === 'jobs' ? 'job' : 'service' }, (file) =>
     expressions.text(found.read(file)),
   );
-  if (spec !== undefined) return located(found, entry, () => fillingSecrets(spec));
+  if (spec !== undefined) return withErrorLocation(found, entry, () => withSecretsFilled(spec));
   for (const { text, path } of problems) {
     const parameter = parameterAt(found, [...entry, ...path]);
     if (parameter !== undefined && Object.hasOwn(installation.settings, parameter))
       throw new TepuiError('USAGE', `the parameter ${parameter}: ${text}`);
   }
-  throw refusal(
+  throw packageError(
     found,
     problems.map(({ text, path, at = path }) => ({ text, path: [...entry, ...path], at: [...entry, ...at] })),
   );
@@ -195,9 +202,9 @@ function jobsRequiredBy(
   return entriesOf(found)
     .filter(([key]) => key === 'jobs')
     .filter((entry) =>
-      names.includes(specOf(found, installation, entry, () => [INVENTED_ADDRESS])?.name ?? ''),
+      names.includes(renderSpec(found, installation, entry, () => [INVENTED_ADDRESS])?.name ?? ''),
     )
-    .map((entry) => specOf(found, installation, entry, find)!);
+    .map((entry) => renderSpec(found, installation, entry, find)!);
 }
 
 function withRecord(spec: Spec, installation: PackageInstallation): Spec {
@@ -208,14 +215,14 @@ function withRecord(spec: Spec, installation: PackageInstallation): Spec {
  * Yields each service with the jobs that it waits for, and finally returns all specs. Deploy each stage before asking
  * for the next, which may contain the earlier stage's addresses.
  */
-export function* stagesOf(
+export function* renderStages(
   found: Package,
   installation: PackageInstallation,
   find: FindEndpoints,
 ): Generator<Spec[], Spec[]> {
   const specs: Spec[] = [];
   for (const entry of entriesOf(found)) {
-    const plain = specOf(found, installation, entry, find);
+    const plain = renderSpec(found, installation, entry, find);
     if (plain === null) continue;
     const spec = specs.length === 0 ? withRecord(plain, installation) : plain;
     specs.push(spec);
@@ -238,7 +245,11 @@ function checkZooKeeperReach({ zookeeper }: PackageInstallation, { name, network
  * Renders all specs with invented addresses for the package's own services, so that faults show before anything starts.
  * `others` finds the services of other packages.
  */
-export function previewOf(found: Package, installation: PackageInstallation, others: FindEndpoints): Spec[] {
+export function renderPreview(
+  found: Package,
+  installation: PackageInstallation,
+  others: FindEndpoints,
+): Spec[] {
   const specs: Spec[] = [];
   const find: FindEndpoints = (service, port) => {
     if (service.startsWith('/')) return others(service, port);
@@ -247,26 +258,26 @@ export function previewOf(found: Package, installation: PackageInstallation, oth
     throw new TepuiError('BAD_SPEC', `no service above this one is named ${service} and has a port ${port}`);
   };
   for (const entry of entriesOf(found)) {
-    const spec = specOf(found, installation, entry, find);
+    const spec = renderSpec(found, installation, entry, find);
     if (spec !== null) specs.push(spec);
   }
   for (const spec of specs) checkZooKeeperReach(installation, spec);
   if (specs[0]?.kind !== 'service')
-    throw refusal(found, [{ path: ['services'], text: 'needs at least one service' }]);
+    throw packageError(found, [{ path: ['services'], text: 'needs at least one service' }]);
   if (!specs[0].name.startsWith(fullName(installation.name, '')))
-    throw refusal(found, [
+    throw packageError(found, [
       {
         path: ['services'],
         text: "the first service keeps the installation's record, so its name must not begin with /",
       },
     ]);
-  const { hooks, commands } = operationsOf(installation, find, found);
+  const { hooks, commands } = renderOperations(installation, find, found);
   for (const step of [...Object.values(hooks), ...Object.values(commands).map(({ steps }) => steps)].flat()) {
     const [kind, name] = step.run
       ? ['job', step.run]
       : ['service', (step.exec ?? step.restart ?? step.replace)!];
     if (!specs.some((one) => one.kind === kind && one.name === fullName(installation.name, name)))
-      throw refusal(found, [
+      throw packageError(found, [
         { path: [], text: `a step names the ${kind} ${name}, which the package does not have` },
       ]);
   }

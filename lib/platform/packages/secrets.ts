@@ -25,7 +25,7 @@ function refuse(text: string): never {
 }
 
 /** Returns the spec with a command that first fills the placeholders in the spec's files. Throws BAD_SPEC. */
-export function fillingSecrets(spec: Spec): Spec {
+export function withSecretsFilled(spec: Spec): Spec {
   const { files, ...rest } = spec;
   if (variablesIn(JSON.stringify(rest)).length > 0)
     refuse(

@@ -11,7 +11,7 @@ import {
   type Target,
 } from '../../protocol/auth/index.js';
 import type { api } from '../../protocol/wire/index.js';
-import { readScheduler } from './compat/stored.js';
+import { readZnodeScheduler } from './compat/stored.js';
 import { headById, headKey, headsNamed, readHead, readTask, type SchedulerHead } from './records.js';
 import { checkSchedulerName } from './spec.js';
 
@@ -87,7 +87,7 @@ export function findScheduler(
     );
   const ownPath = schedulerPathOf(access.principal.name, name);
   const own = headAt(state, name, ownPath);
-  if (own !== null || readScheduler(state.tree, ownPath) !== null) return own;
+  if (own !== null || readZnodeScheduler(state.tree, ownPath) !== null) return own;
   const teams = teamsOf(access).toSorted((a, b) => Number(b === team) - Number(a === team));
   for (const one of teams) {
     const head = headAt(state, name, teamSchedulerPathOf(one, name));
@@ -124,18 +124,18 @@ export function missingScheduler(state: StateMachine, access: Access, named: api
   if (id !== '')
     return new TepuiError('UNKNOWN_SCHEDULER', `there is no scheduler with the id ${id.slice(0, 64)}`);
   const maySeeOld = principal === access.principal.name || access.allowsAll('framework.read');
-  if (maySeeOld && readScheduler(state.tree, schedulerPathOf(principal, name)) !== null) {
+  if (maySeeOld && readZnodeScheduler(state.tree, schedulerPathOf(principal, name)) !== null) {
     const message = `scheduler ${name} keeps its tasks as in release 0.5.0; start its program with this release once, so that the masters adopt it`;
     return new TepuiError('UNSUPPORTED', message);
   }
-  const others = named.principal === undefined ? strangersNamed(state, access, name) : [];
+  const others = named.principal === undefined ? visiblePrincipalsOfName(state, access, name) : [];
   const hint = others.length === 0 ? '' : `; to use that of ${others.join(' or ')}, name the principal`;
   const owner = principal === '' ? 'without credentials' : `by ${principal}`;
   return new TepuiError('UNKNOWN_SCHEDULER', `no scheduler ${name} was started ${owner}${hint}`);
 }
 
 /** Returns the principals of some schedulers of this name that the caller may see. */
-export function strangersNamed(state: StateMachine, access: Access, name: string): string[] {
+export function visiblePrincipalsOfName(state: StateMachine, access: Access, name: string): string[] {
   const visible = headsNamed(state, name).filter((head) => seesScheduler(access, head));
   return visible.slice(0, 5).map(({ principal }) => JSON.stringify(principal));
 }

@@ -96,7 +96,7 @@ export function derivedId(salt: string, spec: api.ScheduledTask, occurrence: num
   return `task-${identityDigest(salt, spec)}${occurrence === 0 ? '' : `-${occurrence}`}`;
 }
 
-export function requestOf(spec: api.ScheduledTask): PlacementRequest & { readonly group: string } {
+export function placementRequestOf(spec: api.ScheduledTask): PlacementRequest & { readonly group: string } {
   const { id, cpus, mem_mb: memMb, scalars, ports, volumes, priority, group, role } = spec;
   const constraints = spec.constraints.map(
     ({ field, operator, value }) => ({ field, operator, value: value || undefined }) as Constraint,
@@ -139,7 +139,7 @@ export function checkSpec(spec: api.ScheduledTask): void {
 }
 
 function checkPlacement(spec: api.ScheduledTask): void {
-  const request = requestOf(spec);
+  const request = placementRequestOf(spec);
   checkRequest(request);
   const amounts = [spec.cpus, spec.mem_mb, ...Object.values(spec.scalars)];
   if (amounts.every((amount) => amount < 0.0005) && spec.ports.length + spec.volumes.length === 0)

@@ -38,15 +38,15 @@ export function holdsLock(
   );
 }
 
-export function creation(path: string, data: Uint8Array = new Uint8Array(0)): TransactionOp {
+export function createZnodeOp(path: string, data: Uint8Array = new Uint8Array(0)): TransactionOp {
   return { op: 'create-with-parents', path, data, fromDepth: 1, acl: OPEN_ACL, mode: 'persistent', ttlMs: 0 };
 }
 
-export function deletion(path: string): TransactionOp {
+export function deleteZnodeOp(path: string): TransactionOp {
   return { op: 'delete', path, version: -1 };
 }
 
-export function asMaster(ops: readonly TransactionOp[]): TreeTransaction {
+export function masterTransaction(ops: readonly TransactionOp[]): TreeTransaction {
   return { kind: 'tree-transaction', identities: MASTER, owner: null, ops };
 }
 

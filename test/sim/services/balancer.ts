@@ -1,4 +1,4 @@
-import { planOf } from '../../../lib/platform/discovery/balancer/plan.js';
+import { planBalancer } from '../../../lib/platform/discovery/balancer/plan.js';
 import type { Fleet } from './fleet.js';
 import type { Observer } from './events.js';
 import type { Leader } from './leader.js';
@@ -32,7 +32,7 @@ export class Balancer implements Observer {
 
   private update({ directory }: Leader): void {
     const { releases, events, time } = this.cluster;
-    const { frontends, backends } = planOf(directory.services.values(), { sharedPort: 80 });
+    const { frontends, backends } = planBalancer(directory.services.values(), { sharedPort: 80 });
     this.strays = [];
     for (const {
       spec: { name },

@@ -1,10 +1,10 @@
 import type { Command } from 'commander';
 import { TepuiError } from '../../../base/primitives/index.js';
 import {
-  inGroups,
+  withGroupRoutes,
   listenFault,
   renderConfig,
-  planOf,
+  planBalancer,
   takeOver,
   withIpv6,
 } from '../../../platform/discovery/balancer/index.js';
@@ -99,12 +99,12 @@ function lb(context: Context<LbFlags>): Promise<number> {
   const labelled = selector(label);
   const sharedPorts = [port, httpsPort ?? []].flat();
   const selected = (service: Service): Service[] =>
-    labelled(service).map((one) => inGroups(one, group, sharedPorts));
+    labelled(service).map((one) => withGroupRoutes(one, group, sharedPorts));
   return withOperator(context, async (operator) => {
     if (print === true) {
       const services = (await operator.invoke(discoveryService.methods.list, {})).services.flatMap(selected);
       labelReporter(context)(services);
-      const plan = planOf(services, { host, sharedPort: port, onDemand });
+      const plan = planBalancer(services, { host, sharedPort: port, onDemand });
       const ipv6Address = ipv6ListenAddress(context.flags);
       const config = renderConfig(
         ipv6Address === undefined ? plan : withIpv6(plan, ipv6Address),

@@ -4,7 +4,7 @@ import {
   endpointsIn,
   findRecord,
   loadPackage,
-  operationsOf,
+  renderOperations,
   operationsSection,
   recordsIn,
   type HeldRecord,
@@ -28,7 +28,7 @@ export function installed(services: readonly Service[], name: string): HeldRecor
 }
 
 export function operationsIn(services: readonly Service[], installation: PackageInstallation): Operations {
-  return operationsOf(withSafePrune(installation), endpointsIn(services, installation.name, false));
+  return renderOperations(withSafePrune(installation), endpointsIn(services, installation.name, false));
 }
 
 /** An installation stores its commands, and the `prune` of a registry below 1.2.0 destroys multi-platform images. */

@@ -42,13 +42,13 @@ export async function planCopy(
   const { installation, holder, author } = await withAuthor(context, operator, services, held);
   if (author !== null) throw beyondAuthor(author, 'install a copy of it');
   const found = packages.loadPackage(installation.origin);
-  const { copyWith } = packages.needsOf(
+  const { copyWith } = packages.renderNeeds(
     found,
-    packages.valuesOf(found, installation.settings, installation.params),
+    packages.parameterValues(found, installation.settings, installation.params),
   );
   const changed: Record<string, string> = {
     ...Object.fromEntries(Object.entries(copyWith).map(([key, value]) => [key, String(value)])),
-    ...packages.pairsOf('--set', flags.set ?? [], Object.keys(packages.parametersOf(found))),
+    ...packages.parseKeyValues('--set', flags.set ?? [], Object.keys(packages.parametersOf(found))),
   };
   // The files suit the parameters that can never change, such as their owner.
   const staysBound = (key: string): boolean =>
@@ -67,9 +67,9 @@ export async function planCopy(
     { ...flags, dryRun: true },
   );
   await deploy({ ...deployment, context: silent }, false);
-  const params = packages.valuesOf(found, model.settings, model.params);
+  const params = packages.parameterValues(found, model.settings, model.params);
   const resources = packages
-    .previewOf(found, { ...model, name, params }, packages.endpointsIn(services, name, true))
+    .renderPreview(found, { ...model, name, params }, packages.endpointsIn(services, name, true))
     .flatMap((spec) => (spec.kind === 'service' ? spec : []))
     .flatMap(({ cpus, mem, volumes }) =>
       volumes

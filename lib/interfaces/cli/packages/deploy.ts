@@ -52,10 +52,10 @@ function choicesOf(
 ) {
   const { set = [], floatingAddress } = flags;
   const pairs = floatingAddress === undefined ? set : [...set, `floatingAddress=${floatingAddress}`];
-  const given = packages.pairsOf('--set', pairs, Object.keys(packages.parametersOf(found)));
+  const given = packages.parseKeyValues('--set', pairs, Object.keys(packages.parametersOf(found)));
   const settings = { ...before?.settings, ...given };
-  const params = packages.valuesOf(found, settings, before?.params, hosts);
-  return { given, settings, params, needs: packages.needsOf(found, params) };
+  const params = packages.parameterValues(found, settings, before?.params, hosts);
+  return { given, settings, params, needs: packages.renderNeeds(found, params) };
 }
 
 export async function fetchSoftware(context: Context<DeployFlags>, given: string): Promise<number> {
@@ -176,7 +176,7 @@ export async function deploy(deployment: Deployment, upgrading: boolean): Promis
   if (before !== undefined)
     packages.checkStopped(found, before.installation.params, installation.params, running);
   const render = (params: PackageInstallation['params']): Spec[] =>
-    packages.previewOf(found, { ...installation, params }, packages.endpointsIn(services, name, true));
+    packages.renderPreview(found, { ...installation, params }, packages.endpointsIn(services, name, true));
   const preview = render(installation.params);
   if (author !== null) checkDeployment(author, installation, needs, preview);
   await checkOwnership(operator, services, preview, name);
@@ -246,7 +246,7 @@ async function applyInOrder(
   const { abandonVolumes } = context.flags;
   const restrictedLike = before?.author?.holder;
   let services = await allServices(operator);
-  const stages = packages.stagesOf(found, installation, (service, port) =>
+  const stages = packages.renderStages(found, installation, (service, port) =>
     packages.endpointsIn(services, name, true)(service, port),
   );
   let stage = stages.next();

@@ -37,7 +37,7 @@ export function checkDownload(
   id: string,
 ): void {
   try {
-    const own = packages.needsOf(found, packages.valuesOf(found, settings)).software[key];
+    const own = packages.renderNeeds(found, packages.parameterValues(found, settings)).software[key];
     if (own !== undefined && packages.softwareId(own) === id) return;
   } catch (error) {
     if (!(error instanceof TepuiError)) throw error;

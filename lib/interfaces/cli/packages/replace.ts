@@ -59,7 +59,7 @@ async function refreshJobs(operator: Operator, { installation, author }: Install
   const foreign = new Set(stored.filter((job) => job.manager !== manager).map((job) => job.name));
   const jobs = packages
     .entriesOf(found)
-    .flatMap((entry) => (entry[0] === 'jobs' && packages.specOf(found, installation, entry, find)) || [])
+    .flatMap((entry) => (entry[0] === 'jobs' && packages.renderSpec(found, installation, entry, find)) || [])
     .filter((job) => !foreign.has(job.name));
   if (jobs.length > 0) await operator.services.apply(jobs, { manager });
   return true;

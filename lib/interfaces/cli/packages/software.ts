@@ -209,7 +209,11 @@ async function downloadedArchive(
 /** Downloads what is missing, and changes nothing in the cluster. */
 export async function planSoftware(request: SoftwareRequest): Promise<SoftwarePlan> {
   const { context, needs } = request;
-  const named = packages.pairsOf('--archive', context.flags.archive ?? [], Object.keys(needs.software));
+  const named = packages.parseKeyValues(
+    '--archive',
+    context.flags.archive ?? [],
+    Object.keys(needs.software),
+  );
   const destination = await chooseDestination(request);
   const tools = new packages.DownloadTools(context.io.env, report.bind(null, context));
   const archives: Record<string, SoftwareArchive> = {};

@@ -10,7 +10,7 @@ import { renderConfig, serverName, serverOptions, type HaproxyListener } from '.
 import type { Haproxy } from './haproxy.js';
 import { IN_USE, listenFault } from './listen-fault.js';
 import { listenerKey, mayListenOn } from './ownership.js';
-import { planOf, type Backend, type BalancerPlan } from './plan.js';
+import { planBalancer, type Backend, type BalancerPlan } from './plan.js';
 import { routesOf as serviceRoutes } from './routes.js';
 import type { Passwords } from './rules/passwords.js';
 import type { ServerHosts } from './server-hosts.js';
@@ -81,7 +81,7 @@ export class Balancer {
   private async applyPlan(services: readonly api.DiscoveredService[]): Promise<void> {
     const { haproxy, listen, https, onDemand, onApplied } = this.options;
     if (!haproxy.running) this.applied = null;
-    const whole = planOf(services, {
+    const whole = planBalancer(services, {
       host: parseAddress(listen).host,
       sharedPort: parseAddress(listen).port,
       httpsPort: https?.port,

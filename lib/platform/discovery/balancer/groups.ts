@@ -10,7 +10,7 @@ const PUBLIC_GROUP = 'external';
  * every port, even one without a group. If `groups` is empty, labels open no route, but they can close a port.
  * `sharedPorts` are the ports on which the load balancer routes by host.
  */
-export function inGroups(
+export function withGroupRoutes(
   service: api.DiscoveredService,
   groups: readonly string[],
   sharedPorts: readonly number[],
@@ -35,7 +35,7 @@ export function inGroups(
   return { ...narrowed(service), earlier: service.earlier.map(narrowed) };
 }
 
-/** Returns the warnings about the labels of services that `inGroups` has returned. */
+/** Returns the warnings about the labels of services that `withGroupRoutes` has returned. */
 export function labelWarnings(services: readonly api.DiscoveredService[]): Set<string> {
   return new Set(
     services.flatMap(({ name, ports }) =>

@@ -12,7 +12,7 @@ import { TepuiError, index } from '../../../base/primitives/index.js';
 import { ToolError, raiseSession, runTool } from '../../../base/tools/index.js';
 import { lockAgainstAgeing } from './ageing.js';
 import { CERTIFICATE_LIST, listenersIn, REPLACED, type HaproxyListener } from './haproxy-config.js';
-import { argumentsOf, identityOf, lives, type BalancerProcessId } from './process-identity.js';
+import { argumentsOf, processIdentity, isProcessAlive, type BalancerProcessId } from './process-identity.js';
 import { HOSTS_PER_LINE, quoted } from './syntax.js';
 import { openLogPipe } from './traffic/log-pipe.js';
 
@@ -63,7 +63,7 @@ export class Haproxy {
   }
 
   get running(): boolean {
-    if (this.adopted !== null) return lives(this.adopted.master);
+    if (this.adopted !== null) return isProcessAlive(this.adopted.master);
     return this.child !== null && this.child.exitCode === null && this.child.signalCode === null;
   }
 
@@ -78,7 +78,7 @@ export class Haproxy {
    */
   async findMaster(): Promise<BalancerProcessId | null> {
     const [, pid] = /^(\d+)\s+master\b/m.exec(await this.ask('show proc')) ?? [];
-    const master = pid === undefined ? null : identityOf(Number(pid));
+    const master = pid === undefined ? null : processIdentity(Number(pid));
     return master !== null && argumentsOf(master.pid).some((one) => one.startsWith(this.socket))
       ? master
       : null;
@@ -220,7 +220,7 @@ export class Haproxy {
    */
   private async start(args: readonly string[]): Promise<void> {
     const { program, onOutput } = this.options;
-    const isOrphan = identityOf(process.pid) !== null;
+    const isOrphan = processIdentity(process.pid) !== null;
     const log = openLogPipe(this.directory);
     const child = isOrphan
       ? spawn('/bin/sh', ['-c', START_ORPHAN, program, ...args], {
@@ -231,7 +231,7 @@ export class Haproxy {
     if (log !== undefined) closeSync(log);
     for (const output of [child.stdout, child.stderr]) output?.setEncoding('utf8').on('data', onOutput);
     child.on('error', (error) => onOutput(`${error.message}\n`));
-    const master = isOrphan ? identityOf(Number(await readAll(child.stdio[3] as Readable))) : null;
+    const master = isOrphan ? processIdentity(Number(await readAll(child.stdio[3] as Readable))) : null;
     if (master !== null) raiseSession(master.pid);
     this.child = isOrphan ? null : child;
     this.adopted = master && { master, listeners: [] };

@@ -15,7 +15,7 @@ import {
   type BackendPolicy,
   type PolicyOptions,
 } from './rules/policy.js';
-import { spellingPolicies, takenSpellings, type Spellings } from './rules/spellings.js';
+import { spellingPolicies, matchedSpellings, type Spellings } from './rules/spellings.js';
 import { trafficOwner } from './traffic/owner.js';
 
 /** The ready instances of a service that serve a route, each at the port that its version names for it. */
@@ -110,7 +110,7 @@ export interface BalancerPlan {
 }
 
 /** Computes the frontends, backends and certificates that the load balancer should have for these services. */
-export function planOf(services: Iterable<api.DiscoveredService>, options: PlanOptions): BalancerPlan {
+export function planBalancer(services: Iterable<api.DiscoveredService>, options: PlanOptions): BalancerPlan {
   const { ports: claimed, httpsPort, faults } = decideOwnership(services, options);
   const outcomes = Array.from(faults, ([{ service, portName, port, address }, fault]) => ({
     service: service.name,
@@ -212,7 +212,7 @@ function rulesOf(
   options: PolicyOptions,
 ): RoutingRule[] {
   const spellingsOf = spellingPolicies([...routes, ...leftOut]);
-  const takenBy = takenSpellings(routes);
+  const takenBy = matchedSpellings(routes);
   const httpsOnly = new Set(routes.flatMap(({ host, tls }) => (tls?.allow_http === false ? host : [])));
   const hiddenOn = hiddenPasswords(routes, options);
   const byService = new Map<api.DiscoveredService, Set<BalancerRoute>>();

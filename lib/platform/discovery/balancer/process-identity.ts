@@ -7,7 +7,7 @@ export interface BalancerProcessId {
 }
 
 /** Returns a process's identity, or null if the process has exited or there is no /proc. */
-export function identityOf(pid: number): BalancerProcessId | null {
+export function processIdentity(pid: number): BalancerProcessId | null {
   const stat = readProcessFile(pid, 'stat');
   // The fields after the program's name, which may have spaces: the state is the first, the start time the 20th.
   const fields = stat.slice(stat.lastIndexOf(')') + 2).split(' ');
@@ -15,8 +15,8 @@ export function identityOf(pid: number): BalancerProcessId | null {
   return startTime === undefined || fields[0] === 'Z' ? null : { pid, startTime };
 }
 
-export function lives({ pid, startTime }: BalancerProcessId): boolean {
-  return identityOf(pid)?.startTime === startTime;
+export function isProcessAlive({ pid, startTime }: BalancerProcessId): boolean {
+  return processIdentity(pid)?.startTime === startTime;
 }
 
 export function argumentsOf(pid: number): string[] {

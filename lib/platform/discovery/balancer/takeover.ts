@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { TepuiError } from '../../../base/primitives/index.js';
 import { Haproxy, type HaproxyOptions } from './haproxy.js';
-import { identityOf, lives, type BalancerProcessId } from './process-identity.js';
+import { processIdentity, isProcessAlive, type BalancerProcessId } from './process-identity.js';
 
 export type HaproxySettings = Omit<HaproxyOptions, 'directory'>;
 
@@ -22,7 +22,7 @@ const PREFIX = 'tepui-lb-';
 /** Creates a private directory, and returns an HAProxy for it that is not started yet. */
 export async function newHaproxy(settings: HaproxySettings): Promise<Haproxy> {
   const directory = await mkdtemp(path.join(tmpdir(), PREFIX));
-  const self = identityOf(process.pid);
+  const self = processIdentity(process.pid);
   if (self !== null) await writeFile(ownerFile(directory, self), await textOf(settings));
   return new Haproxy({ ...settings, directory });
 }
@@ -41,7 +41,7 @@ export async function takeOver(listen: string, settings: HaproxySettings): Promi
   const refusal = (why: string): TepuiError =>
     new TepuiError('PORT_IN_USE', `cannot listen on ${listen}: ${why}`);
   for (const { owner } of found) {
-    if (owner !== null && lives(owner))
+    if (owner !== null && isProcessAlive(owner))
       throw refusal(
         `another \`tepui lb\` (pid ${owner.pid}) has it; stop that, or choose another with --listen`,
       );
@@ -60,7 +60,7 @@ export async function takeOver(listen: string, settings: HaproxySettings): Promi
         `the HAProxy (pid ${pids}) that a killed \`tepui lb\` left has it; to take it over, give the same --haproxy and --include as then, or else ${remedy}`,
       );
     }
-    await rename(file, ownerFile(haproxy.directory, identityOf(process.pid)!));
+    await rename(file, ownerFile(haproxy.directory, processIdentity(process.pid)!));
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code !== 'ENOENT') throw error;
     throw refusal('another `tepui lb` has just taken it over; choose another with --listen');

@@ -1,6 +1,6 @@
 import { formatDuration } from '../../../base/primitives/index.js';
 import { ORCHESTRATOR_ID, isTerminal, type StateMachine } from '../../../consensus/state/index.js';
-import { argument, counted } from '../words.js';
+import { lastShellArgument, counted } from '../words.js';
 import type { Finding } from './finding.js';
 
 const OVERDUE_MS = 60_000;
@@ -29,7 +29,7 @@ export function acknowledgementFindings({ frameworks, tasks }: StateMachine, now
         ],
         remedy:
           "A task's next update waits for the acknowledgement of the previous one. Make the framework acknowledge every update that has a `uuid`. With the SDK, look for a handler that throws or never returns.",
-        command: `tepui tasks --framework ${argument(frameworkId)}`,
+        command: `tepui tasks --framework ${lastShellArgument(frameworkId)}`,
       },
     ];
   });

@@ -12,7 +12,7 @@ import { isRevokedAgent } from '../../../cluster/pki/index.js';
 import type { StateMachine } from '../../../consensus/state/index.js';
 import { agentName } from '../names.js';
 import type { TimelineEntry } from '../timeline/event.js';
-import { argument, counted } from '../words.js';
+import { lastShellArgument, counted } from '../words.js';
 import type { Finding } from './finding.js';
 
 export const FLAPPING = { losses: 3, withinMs: 10 * 60_000 } as const;
@@ -40,7 +40,7 @@ function about(id: string): Pick<Finding, 'severity' | 'subject_kind' | 'subject
     severity: 'warning',
     subject_kind: 'agent',
     subject: id,
-    command: `tepui timeline --kind agent --notable ${argument(id)}`,
+    command: `tepui timeline --kind agent --notable ${lastShellArgument(id)}`,
   };
 }
 
@@ -62,7 +62,7 @@ function unreachable(stateMachine: StateMachine, nowMs: number): Finding[] {
         evidence: [
           `it was marked ${formatDuration(nowMs - status.sinceMs)} ago, with ${tasks} on ${hostname}`,
         ],
-        remedy: `${back}. If its host is gone for good, ${first}run \`tepui agents remove ${argument(agentId)}\`.`,
+        remedy: `${back}. If its host is gone for good, ${first}run \`tepui agents remove ${lastShellArgument(agentId)}\`.`,
       },
     ];
   });

@@ -1,8 +1,8 @@
 // Findings about the archives of databases.
 import { manualOption } from '../../orchestrator/index.js';
 import type { api } from '../../../protocol/wire/index.js';
-import { argument } from '../words.js';
-import { advising, type Finding } from './finding.js';
+import { lastShellArgument } from '../words.js';
+import { remedyFields, type Finding } from './finding.js';
 
 export function archiveFindings(subjects: readonly api.BackupSubject[]): Finding[] {
   // The instances of a service share their archive, and so its gaps.
@@ -30,8 +30,8 @@ function failureFinding({ name, archive }: api.BackupSubject): Finding {
     subject: name,
     summary: `The latest writes to volume ${name} are not being archived`,
     evidence: [archive!.failure],
-    ...advising([manualOption('Remove the cause. The agent tries again every 10 seconds.')]),
-    command: `tepui backups show ${argument(name)}`,
+    ...remedyFields([manualOption('Remove the cause. The agent tries again every 10 seconds.')]),
+    command: `tepui backups show ${lastShellArgument(name)}`,
   };
 }
 
@@ -46,13 +46,13 @@ function gapFinding(subject: api.BackupSubject): Finding {
     subject: subject.name,
     summary: `The archive of ${serviceOf(subject)} has a gap`,
     evidence: [`no time ${isOpen ? `after ${from}` : `between ${from} and ${until}`} can be recovered`],
-    ...advising([
+    ...remedyFields([
       manualOption(
         isOpen
           ? 'The archive needs a consistent backup to start from. If the command fails, remove the cause that it names.'
           : 'Later times can be recovered, and this finding ends after a day. Check why the storage was unavailable.',
       ),
     ]),
-    command: `tepui backups ${isOpen ? 'run' : 'show'} ${argument(serviceOf(subject))}`,
+    command: `tepui backups ${isOpen ? 'run' : 'show'} ${lastShellArgument(serviceOf(subject))}`,
   };
 }

@@ -2,11 +2,11 @@
 import { formatAge } from '../../../base/primitives/index.js';
 import { manualOption, option, optionGiven, type Remedy } from '../../orchestrator/index.js';
 import type { api } from '../../../protocol/wire/index.js';
-import { argument, counted } from '../words.js';
+import { lastShellArgument, counted } from '../words.js';
 import { listed } from '../../../workloads/display/index.js';
 import { archiveFindings } from './archives.js';
 import { drillFindings } from './drills.js';
-import { CLUSTER, advising, type Finding } from './finding.js';
+import { CLUSTER, remedyFields, type Finding } from './finding.js';
 
 export function repositoryFindings(
   { enabled, subjects, repositories }: api.BackupStatus,
@@ -31,7 +31,7 @@ export function unsavedVolumeFindings({ unsaved_volumes: names }: api.BackupStat
       subject: '',
       summary: `Backups leave out ${counted(names.length, 'volume')} of frameworks or of \`tepui volumes create AGENT\``,
       evidence: [listed(names)],
-      ...advising([
+      ...remedyFields([
         manualOption(
           'Save them with `tepui volumes export`. If their framework keeps copies itself, ignore this finding.',
         ),
@@ -54,7 +54,7 @@ function unconfiguredFindings(subjects: readonly api.BackupSubject[]): Finding[]
       subject: '',
       summary: `Nothing backs up ${counted(names.length, 'volume')}`,
       evidence: [listed(names)],
-      ...advising([
+      ...remedyFields([
         manualOption(
           'Turn backups on, or write `backup: false` on volumes that need none; see docs/guides/backups.md.',
         ),
@@ -88,8 +88,8 @@ function subjectFindings(
       ...(role === '' ? CLUSTER : { subject_kind: 'volume', subject: name }),
       summary,
       evidence: [cause, last],
-      ...advising(remedy),
-      command: `tepui backups run ${argument(name)}`,
+      ...remedyFields(remedy),
+      command: `tepui backups run ${lastShellArgument(name)}`,
     },
   ];
   if (state === 'failed')

@@ -3,20 +3,20 @@ import { memberOf, formatDuration, formatSize } from '../../../base/primitives/i
 import { hasLowDisk, type StateMachine } from '../../../consensus/state/index.js';
 import { listed } from '../../../workloads/display/index.js';
 import { CLUSTER, type Finding } from './finding.js';
-import type { Surveyed } from './survey.js';
+import type { SurveyedMaster } from './survey.js';
 
 const DAY_MS = 86_400_000;
 const BUDGET_SHARE = { warning: 0.8, critical: 0.95 } as const;
 
 /** Returns the age of the newest backup, or null if no master that answered knows of a backup. */
-export function backupAgeMs(masters: readonly Surveyed[], nowMs: number): number | null {
+export function backupAgeMs(masters: readonly SurveyedMaster[], nowMs: number): number | null {
   const times = masters.flatMap(({ report }) => report?.backups.newestMs ?? []);
   return times.length === 0 ? null : Math.max(0, nowMs - Math.max(...times));
 }
 
 /** Reports an old or failed backup of the state. If backups go to a repository, its own findings cover their age. */
 export function backupFindings(
-  masters: readonly Surveyed[],
+  masters: readonly SurveyedMaster[],
   nowMs: number,
   hasRepository = false,
 ): Finding[] {
@@ -47,7 +47,7 @@ export function backupFindings(
 }
 
 /** Warns if the last export of the cluster's keys lacks a newer key, unless a backup repository saves the keys. */
-export function keyExportFindings(masters: readonly Surveyed[], hasRepository: boolean): Finding[] {
+export function keyExportFindings(masters: readonly SurveyedMaster[], hasRepository: boolean): Finding[] {
   const exports = masters.flatMap(({ id, report }) => {
     const lacking = report?.backups.unexportedKeys;
     return lacking === undefined ? [] : { id, lacking };
@@ -66,7 +66,7 @@ export function keyExportFindings(masters: readonly Surveyed[], hasRepository: b
   ];
 }
 
-export function authFindings(masters: readonly Surveyed[]): Finding[] {
+export function authFindings(masters: readonly SurveyedMaster[]): Finding[] {
   const evidence = Object.entries({
     off: 'no `auth` in the configuration',
     log: 'refusals are only logged',
@@ -94,7 +94,7 @@ export function authFindings(masters: readonly Surveyed[]): Finding[] {
  * Returns the size at which the state may no longer grow, the share of that size in use, and the master whose budget
  * sets it. A master with a full disk announces no budget and is left out; `low-disk` reports that master.
  */
-export function budgetOf(stateMachine: StateMachine): {
+export function memoryBudgetUse(stateMachine: StateMachine): {
   readonly share: number;
   readonly bytes: number;
   readonly member: string;
@@ -110,7 +110,7 @@ export function budgetOf(stateMachine: StateMachine): {
 
 export function stateFindings(stateMachine: StateMachine): Finding[] {
   const findings: Finding[] = [];
-  const { share, bytes, member } = budgetOf(stateMachine);
+  const { share, bytes, member } = memoryBudgetUse(stateMachine);
   if (share >= BUDGET_SHARE.warning) {
     findings.push({
       code: 'memory-budget',

@@ -7,9 +7,9 @@ import {
   type VolumeFacts,
 } from '../../orchestrator/index.js';
 import type { api } from '../../../protocol/wire/index.js';
-import { argument } from '../words.js';
-import { advising, type Finding } from './finding.js';
-import { recoveryOptions, reviveAgent, unblockCopy } from './recovery.js';
+import { lastShellArgument } from '../words.js';
+import { remedyFields, type Finding } from './finding.js';
+import { recoveryOptions, agentRepairOptions, cancelBlockingRestore } from './recovery.js';
 
 /** Finds volumes that lack working copies or need a failover. Volumes that are copied together share one finding. */
 export function copyFindings(volumes: readonly CopiedVolume[], facts: readonly VolumeFacts[]): Finding[] {
@@ -18,7 +18,7 @@ export function copyFindings(volumes: readonly CopiedVolume[], facts: readonly V
   return [...firstOfEach.values()].reverse().flatMap((volume) => {
     const { name, copies, problem } = volume;
     const own = factsByName.get(name);
-    const verdict = own === undefined || isSound(volume) ? null : diagnose(volume, own);
+    const verdict = own === undefined || isVolumeHealthy(volume) ? null : diagnose(volume, own);
     if (verdict === null) return [];
     const states = copies.map(
       (one) =>
@@ -29,12 +29,12 @@ export function copyFindings(volumes: readonly CopiedVolume[], facts: readonly V
       subject_kind: 'volume',
       subject: name,
       evidence: [problem, ...states].filter(Boolean),
-      command: `tepui volumes show ${argument(name)}`,
+      command: `tepui volumes show ${lastShellArgument(name)}`,
     };
   });
 }
 
-export function isSound(volume: CopiedVolume): boolean {
+export function isVolumeHealthy(volume: CopiedVolume): boolean {
   return !volume.isPrimaryLost && !volume.automatic?.declined && hasItsCopies(volume);
 }
 
@@ -55,9 +55,9 @@ function diagnose(volume: CopiedVolume, facts: VolumeFacts): Diagnosis | null {
     code,
     severity: 'critical',
     summary,
-    ...advising(recovery),
+    ...remedyFields(recovery),
   });
-  if (unblockCopy(facts).length > 0)
+  if (cancelBlockingRestore(facts).length > 0)
     return critical(
       'failover-needed',
       `The restore of ${name} has found no agent, and keeps a newer copy from taking over`,
@@ -82,7 +82,7 @@ function diagnose(volume: CopiedVolume, facts: VolumeFacts): Diagnosis | null {
     summary: isLagging
       ? `A copy of the volume ${name} lags, so a failover would lose more writes`
       : `The volume ${name} does not have ${wanted} working copies`,
-    ...advising(recovery.length > 0 ? recovery : copyOptions(facts, volume, isLagging)),
+    ...remedyFields(recovery.length > 0 ? recovery : copyOptions(facts, volume, isLagging)),
   };
 }
 
@@ -90,7 +90,7 @@ function copyOptions({ set }: VolumeFacts, { wanted, problem }: CopiedVolume, is
   const agents = (set?.copies ?? []).flatMap(({ agent }) => (agent.state === 'removed' ? [] : agent));
   const isShort = set !== null && agents.filter(({ state }) => state === 'working').length < wanted - 1;
   return [
-    ...agents.flatMap(reviveAgent),
+    ...agents.flatMap(agentRepairOptions),
     ...(problem.includes('quota')
       ? [
           manualOption(
@@ -116,7 +116,7 @@ export function keptWritesFindings(entries: readonly api.TrashEntry[]): Finding[
     identity: id,
     summary: `Agent ${agent} keeps writes to ${name} that a failover may have lost`,
     evidence: [`its trash has the volume's last files there as the entry ${id}, which does not expire`],
-    ...advising([
+    ...remedyFields([
       option(
         ...(['export-trash', 'purge-trash'] as const).map((kind) => ({
           kind,

@@ -6,8 +6,8 @@ import type { StateMachine } from '../../../consensus/state/index.js';
 import { frameworkName } from '../names.js';
 import type { TimelineEntry } from '../timeline/event.js';
 import { workloadOf } from '../timeline/workload-events.js';
-import { argument } from '../words.js';
-import { advising, type Finding } from './finding.js';
+import { lastShellArgument } from '../words.js';
+import { remedyFields, type Finding } from './finding.js';
 
 const CRASH_LOOP = { failures: 3, withinMs: 15 * 60_000, calmMs: 60_000 } as const;
 /** The reason of a task that was lost in its host's reboot. Such a failure is no part of a crash loop. */
@@ -31,7 +31,7 @@ export function crashLoopFindings(
     chains.set(key, chain);
   }
   return [...chains.values()].flatMap((chain) => {
-    if (healthyServices.has(chain[0]?.owner ?? '') && hasOutlived(chain, nowMs)) return [];
+    if (healthyServices.has(chain[0]?.owner ?? '') && isCrashLoopOver(chain, nowMs)) return [];
     const sinceMs = chain.length < CRASH_LOOP.failures ? null : currentSinceMs(stateMachine, chain[0]!);
     const current = sinceMs === null ? [] : chain.filter(({ launchedMs }) => launchedMs! >= sinceMs);
     return current.length < CRASH_LOOP.failures ? [] : [findingOf(stateMachine, current, nowMs)];
@@ -39,7 +39,7 @@ export function crashLoopFindings(
 }
 
 /** Whether the crash loop is over: nothing has failed for much longer than the loop's last tasks ran. */
-export function hasOutlived(
+export function isCrashLoopOver(
   chain: readonly Pick<TimelineEntry, 'timeMs' | 'launchedMs'>[],
   nowMs: number,
 ): boolean {
@@ -86,7 +86,7 @@ function findingOf(stateMachine: StateMachine, chain: readonly TimelineEntry[], 
       `${chain.length} failed one after the other in the last ${formatDuration(nowMs - chain[0]!.timeMs)}`,
       `${id}: ${last.detail}`,
     ],
-    ...advising([manualOption(download ?? "Read the last one's output.")]),
-    command: `tepui ${download === null ? 'logs --stderr' : 'timeline'} --framework ${shellWord(frameworkId)} ${argument(id)}`,
+    ...remedyFields([manualOption(download ?? "Read the last one's output.")]),
+    command: `tepui ${download === null ? 'logs --stderr' : 'timeline'} --framework ${shellWord(frameworkId)} ${lastShellArgument(id)}`,
   };
 }

@@ -15,7 +15,7 @@ import type { api } from '../../../protocol/wire/index.js';
 import { failoverNotices } from '../failovers.js';
 import type { PeerQueries } from '../peers.js';
 import type { PeerQuestion } from '../questions.js';
-import { readCondition } from '../reboot-condition.js';
+import { readClusterCondition } from '../reboot-condition.js';
 import { readLock } from '../../reboots/index.js';
 import { listRoutes } from '../routes/list.js';
 import type { TrafficSurvey } from '../routes/traffic-survey.js';
@@ -28,15 +28,15 @@ import {
   authFindings,
   backupAgeMs,
   backupFindings,
-  budgetOf,
+  memoryBudgetUse,
   keyExportFindings,
   stateFindings,
 } from './cluster.js';
 import { crashLoopFindings } from './crash-loops.js';
 import { drainFindings } from './drains.js';
-import { ranked, type Finding } from './finding.js';
+import { rankFindings, type Finding } from './finding.js';
 import { blameFullVolume, fullVolumeFindings } from './full-volumes.js';
-import { isHidden, type DoctorObservation } from './hidden.js';
+import { mayStillExist, type DoctorObservation } from './hidden.js';
 import { historyFindings } from './history.js';
 import { hostLockFindings } from './host-lock.js';
 import { jobFindings } from './jobs.js';
@@ -53,14 +53,14 @@ import {
 import { encryptionFindings } from './encryption.js';
 import { examineNetwork } from './network.js';
 import { balancerFindings, packageFindings, passwordFindings, registryFindings } from './packages.js';
-import { adviseWaiting, rebootExcuse, rebootExplains } from './reboots.js';
+import { adviseWaiting, suppressedByReboot, explainedByReboot } from './reboots.js';
 import { receiverFindings } from './receivers.js';
 import { missingKeyFindings } from './restores.js';
 import { routeFindings } from './routes.js';
 import { fillingVolumeFindings } from './shortages.js';
 import { volumeParts, type ObservedMaster } from '../source.js';
 import { claimFindings, specFindings } from './specs.js';
-import { survey, type Surveyed } from './survey.js';
+import { surveyMasters, type SurveyedMaster } from './survey.js';
 import { loginFindings, tokenFindings } from './tokens.js';
 import { sharedUserFindings } from './users.js';
 import { examineWorkloads } from './workloads.js';
@@ -69,7 +69,7 @@ import { examineWorkloads } from './workloads.js';
 const EVENTS = 2000;
 
 /** Surveys the masters, and lists what is wrong as far as the caller may see it. */
-export async function examine(
+export async function runDoctor(
   source: ObservedMaster,
   peers: PeerQueries<PeerQuestion>,
   timeline: Timeline,
@@ -78,15 +78,15 @@ export async function examine(
 ): Promise<api.DoctorReply> {
   const examined = await examineFully(source, peers, timeline, traffic, access);
   const { findings, measurements } = examined;
-  const isExcused = rebootExplains(source.replica.stateMachine, examined, source.clock.wallMs());
-  const shown = ranked(findings)
+  const isExcused = explainedByReboot(source.replica.stateMachine, examined, source.clock.wallMs());
+  const shown = rankFindings(findings)
     .map((one) => (isExcused(one) ? adviseWaiting(one) : one))
     .map(({ identity: _identity, options: _options, ...finding }) => finding);
   return { findings: shown, measurements, master: source.replica.memberId };
 }
 
 /** Runs the doctor with full access for notifications, and leaves out what an announced reboot explains. */
-export async function observe(
+export async function observeForNotifications(
   source: ObservedMaster,
   peers: PeerQueries<PeerQuestion>,
   timeline: Timeline,
@@ -112,7 +112,7 @@ export async function observe(
     restores: (name) => listRestores(orchestrator.world(), FULL_ACCESS, name),
     isUnrevoked: (id) => master.authority.isUnrevoked(id),
   };
-  const isExcused = rebootExcuse(source.replica.stateMachine, sight, source.clock.wallMs());
+  const isExcused = suppressedByReboot(source.replica.stateMachine, sight, source.clock.wallMs());
   return {
     findings: findings
       .filter((one) => !isExcused(one))
@@ -121,7 +121,7 @@ export async function observe(
       )
       .map(({ options: _options, ...finding }) => finding),
     notices: failoverNotices(source.replica.stateMachine, orchestrator),
-    isHidden: (problem) => isExcused(problem) || isHidden(sight, problem),
+    isHidden: (problem) => isExcused(problem) || mayStillExist(sight, problem),
     isAgentInDoubt: agentIds.some((id) => !reported.has(id)),
   };
 }
@@ -139,7 +139,7 @@ async function examineFully(
 ): Promise<Examined> {
   const { replica, clock, timing } = source;
   const [masters, network, missingKeys, workloads, routes, outdated] = await Promise.all([
-    survey(source, peers),
+    surveyMasters(source, peers),
     examineNetwork(replica.stateMachine, source.agents.relay),
     source.missingKeys(),
     examineWorkloads(volumeParts(source), access),
@@ -171,7 +171,9 @@ async function examineFully(
   ];
   const ofFillingVolumes = await fillingVolumeFindings(source.orchestrator.world(), filling, access);
   const ofHostLock = await hostLockFindings(readLock(replica.stateMachine), clock.wallMs(), async () =>
-    replica.leadership().kind === 'none' ? null : readCondition(source, masters, access).catch(() => null),
+    replica.leadership().kind === 'none'
+      ? null
+      : readClusterCondition(source, masters, access).catch(() => null),
   );
   const { services, backups } = workloads;
   const ofPackages = await examinePackages(source, services);
@@ -279,7 +281,7 @@ function measurement(name: string, value: number, unit = ''): api.DoctorMeasurem
 
 /** Returns the doctor's measurements. Where masters differ, a measurement has the worst value. */
 function measure(
-  masters: readonly Surveyed[],
+  masters: readonly SurveyedMaster[],
   stateMachine: StateMachine,
   nowMs: number,
 ): api.DoctorMeasurement[] {
@@ -296,7 +298,7 @@ function measure(
     measurement('sync', Math.max(...reports.map(({ syncMs }) => syncMs)), 'ms'),
     measurement('round_trip', Math.max(...probes.map(({ roundTripMs }) => roundTripMs)), 'ms'),
     measurement('clock_skew', Math.max(...offsets) - Math.min(...offsets), 'ms'),
-    measurement('memory_budget_used', budgetOf(stateMachine).share * 100, '%'),
+    measurement('memory_budget_used', memoryBudgetUse(stateMachine).share * 100, '%'),
     measurement('disk_free', Math.min(...reports.map(({ diskFreeBytes }) => diskFreeBytes)), 'B'),
     ...(ageMs === null ? [] : [measurement('backup_age', Math.round(ageMs / 1000), 's')]),
   ].filter(({ value }) => Number.isFinite(value));

@@ -3,7 +3,7 @@ import { isDrained } from '../../../cluster/master/maintenance/index.js';
 import type { ServiceView } from '../../orchestrator/index.js';
 import { isTerminal, type AgentView, type StateMachine } from '../../../consensus/state/index.js';
 import { agentName } from '../names.js';
-import { argument, counted } from '../words.js';
+import { lastShellArgument, counted } from '../words.js';
 import type { Finding } from './finding.js';
 
 /** A drain counts as stuck this long after its deadline. */
@@ -40,7 +40,7 @@ export function drainFindings(
         remedy:
           obstacles[0]?.remedy ??
           'Wait, or drain it again with `--deadline` and `--max-grace`, which stop what is left at a set time.',
-        command: obstacles[0]?.command ?? `tepui tasks --agent ${argument(agentId)}`,
+        command: obstacles[0]?.command ?? `tepui tasks --agent ${lastShellArgument(agentId)}`,
       },
     ];
   });
@@ -56,7 +56,7 @@ function serviceObstacles(services: readonly ServiceView[], agentId: string): Ob
 
 function ownObstacles(stateMachine: StateMachine, { agentId, status }: AgentView): Obstacle[] {
   if (status.kind !== 'connected') {
-    const remedy = `Start it again. If its host is gone for good, run \`tepui agents remove ${argument(agentId)}\`.`;
+    const remedy = `Start it again. If its host is gone for good, run \`tepui agents remove ${lastShellArgument(agentId)}\`.`;
     return [{ message: `the agent is ${status.kind}, so it stops no task`, remedy, command: 'tepui agents' }];
   }
   const tasks = stateMachine.tasks.ofAgent(agentId, () => true);
@@ -65,7 +65,7 @@ function ownObstacles(stateMachine: StateMachine, { agentId, status }: AgentView
   const graceful = {
     message: `${counted(killed, 'task')} got SIGTERM, and may use the rest of the grace period`,
     remedy: 'Wait, or drain it again with `--max-grace`.',
-    command: `tepui tasks --agent ${argument(agentId)}`,
+    command: `tepui tasks --agent ${lastShellArgument(agentId)}`,
   };
   const unacknowledged = {
     message: `no framework has acknowledged the end of ${counted(ended, 'task')}`,

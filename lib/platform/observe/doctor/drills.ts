@@ -2,8 +2,8 @@
 import { formatAge } from '../../../base/primitives/index.js';
 import { manualOption } from '../../orchestrator/index.js';
 import type { api } from '../../../protocol/wire/index.js';
-import { argument } from '../words.js';
-import { advising, type Finding } from './finding.js';
+import { lastShellArgument } from '../words.js';
+import { remedyFields, type Finding } from './finding.js';
 
 export function drillFindings({ name, drill }: api.BackupSubject, nowMs: number): Finding[] {
   if (drill?.state !== 'failed' && drill?.state !== 'overdue') return [];
@@ -23,10 +23,10 @@ export function drillFindings({ name, drill }: api.BackupSubject, nowMs: number)
           ? 'none of its backups was proved'
           : `its last proved backup is ${formatAge(nowMs - drill.backup_at_ms)} old`,
       ],
-      ...advising([
+      ...remedyFields([
         manualOption('Remove the cause, and repeat the drill; see docs/guides/backups.md#drills.'),
       ]),
-      command: `tepui backups verify ${argument(name)}`,
+      command: `tepui backups verify ${lastShellArgument(name)}`,
     },
   ];
 }

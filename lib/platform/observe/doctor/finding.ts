@@ -10,7 +10,7 @@ export interface Finding extends api.DoctorFinding {
   readonly options?: Remedy;
 }
 
-export function advising(options: Remedy): Required<Pick<Finding, 'remedy' | 'options'>> {
+export function remedyFields(options: Remedy): Required<Pick<Finding, 'remedy' | 'options'>> {
   return { remedy: describeRemedy(options), options };
 }
 
@@ -19,7 +19,7 @@ export const CLUSTER = { subject_kind: 'cluster', subject: '' } as const;
 export const MOST_OF_A_CODE = 20;
 
 /** Sorts the findings with the critical ones first, and keeps at most `MOST_OF_A_CODE` of each code. */
-export function ranked(findings: readonly Finding[]): Finding[] {
+export function rankFindings(findings: readonly Finding[]): Finding[] {
   const bySeverity = (a: Finding, b: Finding): number =>
     Number(b.severity === 'critical') - Number(a.severity === 'critical');
   const kept = FINDING_CODES.flatMap((code) => {

@@ -12,8 +12,8 @@ import {
   type World,
 } from '../../orchestrator/index.js';
 import { MEGABYTE, usedVolumes, type Measurement, type UsedVolume } from '../volume-use.js';
-import { argument } from '../words.js';
-import { advising, type Finding } from './finding.js';
+import { lastShellArgument } from '../words.js';
+import { remedyFields, type Finding } from './finding.js';
 
 const FULL_SHARE = { warning: 0.8, critical: 0.95 } as const;
 const GROWTH = 1.5;
@@ -38,11 +38,11 @@ export async function fullVolumeFindings(
         `it holds ${formatSize(Math.ceil(usedBytes / MEGABYTE) * MEGABYTE)}, and its writers are killed above ${formatSize(limitMb * MEGABYTE)}`,
         "`df` in a task shows the host's file system, not this limit",
       ],
-      ...advising([
+      ...remedyFields([
         ...growthOptions(world, used),
         ...(share > 1 ? [] : [manualOption('Delete files in it.')]),
       ]),
-      command: `tepui volumes show ${argument(volume.name)}`,
+      command: `tepui volumes show ${lastShellArgument(volume.name)}`,
     };
   });
 }
@@ -62,7 +62,9 @@ export function blameFullVolume(
   const cause = full.find(
     ({ subject, severity }) => severity === 'critical' && holders.includes(parseVolumeName(subject).name),
   );
-  return cause === undefined ? finding : { ...finding, ...advising(cause.options!), command: cause.command };
+  return cause === undefined
+    ? finding
+    : { ...finding, ...remedyFields(cause.options!), command: cause.command };
 }
 
 function growthOptions(world: World, { volume, usedBytes, limitMb }: UsedVolume): Remedy {

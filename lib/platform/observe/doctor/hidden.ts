@@ -5,14 +5,14 @@ import type { Headline } from '../../notify/index.js';
 import type { LastRun, WorkloadVolume } from '../../orchestrator/index.js';
 import type { api } from '../../../protocol/wire/index.js';
 import { placeKey } from '../volume-use.js';
-import { isSound } from './copies.js';
+import { isVolumeHealthy } from './copies.js';
 import { MOST_OF_A_CODE, type Finding } from './finding.js';
-import type { Surveyed } from './survey.js';
+import type { SurveyedMaster } from './survey.js';
 import type { DoctorWorkloads } from './workloads.js';
 
 /** What one run of the doctor has seen. */
 export interface DoctorObservation extends DoctorWorkloads {
-  readonly masters: readonly Surveyed[];
+  readonly masters: readonly SurveyedMaster[];
   /** The ids of the agents that are not connected, or that have stopped sending heartbeats. */
   readonly away: ReadonlySet<string>;
   /** The ids of the connected agents without a conclusive probe of the cluster network. */
@@ -91,7 +91,8 @@ const anyBalancer: Rule = ({ routes }) => routes.gaps.length > 0;
 
 const copies: Rule = ({ copied }, { subject }) =>
   copied.some(
-    (one) => one.name === subject && !(isSound(one) && one.copies.every(({ state }) => state === 'current')),
+    (one) =>
+      one.name === subject && !(isVolumeHealthy(one) && one.copies.every(({ state }) => state === 'current')),
   );
 
 const restore: Rule = ({ restores }, { subject }) =>
@@ -219,6 +220,6 @@ const RULES: Readonly<Record<Finding['code'], Rule>> = {
 };
 
 /** Whether a problem that is not among the findings may still exist. True for the unknown codes of a newer release. */
-export function isHidden(sight: DoctorObservation, problem: Headline): boolean {
+export function mayStillExist(sight: DoctorObservation, problem: Headline): boolean {
   return (RULES as Partial<Record<string, Rule>>)[problem.code]?.(sight, problem) ?? true;
 }

@@ -6,7 +6,7 @@ import { FULL_FROM } from '../history/budget.js';
 import { startingStores } from '../history/installed.js';
 import { hasSpareHost } from '../history/replacement.js';
 import type { ObservedMaster } from '../source.js';
-import { argument } from '../words.js';
+import { lastShellArgument } from '../words.js';
 import { CLUSTER, type Finding } from './finding.js';
 import type { DoctorHost } from './hosts.js';
 
@@ -56,7 +56,7 @@ export function shippingFindings({ id, name }: DoctorHost, problem: string | und
 }
 
 function installationOf(service: string): string {
-  return argument(service.split('/')[0]!);
+  return lastShellArgument(service.split('/')[0]!);
 }
 
 function unusable(problem: string): Finding {
@@ -163,6 +163,8 @@ function dropFinding(drop: Drop): Finding {
     evidence: [`about ${lines} lines were dropped in the last 15 minutes`],
     remedy:
       "Make it log less, or raise the package's `logsDisk`. The log has a notice with the cause at each gap.",
-    command: name ? `tepui logs ${argument(name)}${source === 'access' ? ' --access' : ''} --since 15m` : '',
+    command: name
+      ? `tepui logs ${lastShellArgument(name)}${source === 'access' ? ' --access' : ''} --since 15m`
+      : '',
   };
 }

@@ -1,6 +1,6 @@
 import { formatDuration } from '../../../base/primitives/index.js';
 import type { LastRun } from '../../orchestrator/index.js';
-import { argument, counted } from '../words.js';
+import { lastShellArgument, counted } from '../words.js';
 import type { Finding } from './finding.js';
 
 export function jobFindings(lastRuns: readonly LastRun[], nowMs: number): Finding[] {
@@ -13,7 +13,7 @@ export function jobFindings(lastRuns: readonly LastRun[], nowMs: number): Findin
       state.lastSuccessMs === null
         ? 'it has never succeeded'
         : `it last succeeded ${ago(state.lastSuccessMs)}`;
-    const again = `\`tepui jobs run ${argument(name)}\` runs the job now.`;
+    const again = `\`tepui jobs run ${lastShellArgument(name)}\` runs the job now.`;
     if (result === 'failed')
       return {
         code: 'job-failed',
@@ -24,7 +24,7 @@ export function jobFindings(lastRuns: readonly LastRun[], nowMs: number): Findin
           success,
         ],
         remedy: `Read its output, and correct the cause. ${again}`,
-        command: `tepui jobs logs ${argument(name)}`,
+        command: `tepui jobs logs ${lastShellArgument(name)}`,
       };
     return {
       code: 'job-missed',
@@ -32,7 +32,7 @@ export function jobFindings(lastRuns: readonly LastRun[], nowMs: number): Findin
       summary: `Job ${name} missed its last run`,
       evidence: [`the run was due ${ago(atMs)}, but ${message}`, success],
       remedy: `Check that the masters were up, and that an agent has the resources for the job. ${again}`,
-      command: `tepui jobs show ${argument(name)}`,
+      command: `tepui jobs show ${lastShellArgument(name)}`,
     };
   });
 }

@@ -11,7 +11,7 @@ import {
 } from '../../orchestrator/index.js';
 import { volumeId } from '../../../base/resources/index.js';
 import { agentName } from '../names.js';
-import { advising, type Finding } from './finding.js';
+import { remedyFields, type Finding } from './finding.js';
 
 /** Finds the volumes that a move or a restore has left behind on a connected agent, from which they can be exported. */
 export async function leftoverFindings({ view, replica }: VolumeParts, access: Access): Promise<Finding[]> {
@@ -34,7 +34,7 @@ export async function leftoverFindings({ view, replica }: VolumeParts, access: A
           evidence: [
             `a restore or a move has left them in the volume ${id}, which keeps its disk space until you remove it`,
           ],
-          ...advising([
+          ...remedyFields([
             option({ kind: 'export-leftover', id, agent }, { kind: 'remove-leftover', id, agent }),
           ]),
           command: 'tepui volumes',
@@ -59,7 +59,7 @@ export async function orphanFindings(parts: VolumeParts, access: Access): Promis
       subject: id,
       summary: `Agent ${agent} has the orphaned volume ${id}, which takes up disk space`,
       evidence: [`its files are in ${directory}`],
-      ...advising([
+      ...remedyFields([
         manualOption(
           'Save the files that you need, and delete the orphan. See docs/operations/volumes.md#adopt-orphaned-volumes.',
         ),

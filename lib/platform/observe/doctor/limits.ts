@@ -3,7 +3,7 @@ import type { Access } from '../../../protocol/auth/index.js';
 import { formatDuration, index } from '../../../base/primitives/index.js';
 import { ServiceRecords, desiredJob, type World } from '../../orchestrator/index.js';
 import type { WorkloadShortages } from '../shortages.js';
-import { argument } from '../words.js';
+import { lastShellArgument } from '../words.js';
 import { listed } from '../../../workloads/display/index.js';
 import type { Finding } from './finding.js';
 import { packageRemedy } from './package-limits.js';
@@ -73,7 +73,7 @@ function limitFinding(
     summary: `The ${sidecar && `sidecar ${sidecar} of `}${kind} ${name} keeps meeting its ${noun} limit of ${limit}${unit && ' MB'}`,
     evidence,
     remedy: `Raise ${key} in its spec, for example to ${advised}, and apply the spec again.${inCompose}`,
-    command: `tepui ${kind}s show ${argument(name)}`,
+    command: `tepui ${kind}s show ${lastShellArgument(name)}`,
     ...(installed !== undefined &&
       packageRemedy(world, installed, role, { name, resource, reserved: container![resource] })),
   };

@@ -1,25 +1,25 @@
 // Findings that compare the masters with each other.
 import { formatDuration, PREVIOUS_RELEASE } from '../../../base/primitives/index.js';
 import type { ReplicaStatus } from '../../../consensus/replica/index.js';
-import { argument, counted } from '../words.js';
+import { lastShellArgument, counted } from '../words.js';
 import { listed } from '../../../workloads/display/index.js';
 import { CLUSTER, type Finding } from './finding.js';
 import { clockFindings } from './hosts.js';
-import type { Surveyed } from './survey.js';
+import type { SurveyedMaster } from './survey.js';
 
 const LAGGING_ENTRIES = 1000;
 
-export function isUp({ connected, probe }: Surveyed): boolean {
+export function isUp({ connected, probe }: SurveyedMaster): boolean {
   return connected && probe !== null;
 }
 
 /** Returns how many more voters may fail before the quorum is lost. The result is negative without a quorum. */
-export function quorumMargin(masters: readonly Surveyed[]): number {
+export function quorumMargin(masters: readonly SurveyedMaster[]): number {
   const voters = masters.filter(({ voter }) => voter);
   return voters.filter(isUp).length - (Math.floor(voters.length / 2) + 1);
 }
 
-export function quorumFindings(masters: readonly Surveyed[], status: ReplicaStatus): Finding[] {
+export function quorumFindings(masters: readonly SurveyedMaster[], status: ReplicaStatus): Finding[] {
   const down = masters.filter((one) => !isUp(one));
   const voters = masters.filter(({ voter }) => voter).length;
   const up = `${masters.filter((one) => one.voter && isUp(one)).length} of ${counted(voters, 'voter')} up`;
@@ -49,14 +49,14 @@ export function quorumFindings(masters: readonly Surveyed[], status: ReplicaStat
   if (awaited !== undefined) {
     const remedy = `Start every master with release ${PREVIOUS_RELEASE.version} or later. If one is gone for good, remove it:`;
     const summary = `Writes wait for ${listed(status.awaited)}`;
-    const command = `tepui members remove ${argument(awaited)}`;
+    const command = `tepui members remove ${lastShellArgument(awaited)}`;
     return [{ ...common, code: 'writes-wait', severity: 'critical', summary, remedy, command }];
   }
   // An even number of voters suggests that the replacement has joined, so the dead master only raises the quorum.
   const isSurplus = voters > 3 && voters % 2 === 0;
   const restart = `Start it again, or if it runs, check the firewalls between the masters. If its host is gone for good, ${isSurplus ? 'remove it' : 'this prints the command to run on a new one'}:`;
-  const replaceCommand = ({ id }: Surveyed): string =>
-    `tepui members ${isSurplus ? 'remove' : 'replace'} ${argument(id)}`;
+  const replaceCommand = ({ id }: SurveyedMaster): string =>
+    `tepui members ${isSurplus ? 'remove' : 'replace'} ${lastShellArgument(id)}`;
   if (quorumMargin(masters) <= 0) {
     const summary = 'The loss of one more master would stop the cluster';
     const cure =
@@ -92,7 +92,7 @@ export function quorumFindings(masters: readonly Surveyed[], status: ReplicaStat
   }));
 }
 
-export function duplicateFindings(masters: readonly Surveyed[]): Finding[] {
+export function duplicateFindings(masters: readonly SurveyedMaster[]): Finding[] {
   const all = masters.flatMap(({ report }) => report?.duplicates ?? []);
   return [...new Map(all.map(({ member, description }) => [member, description]))].map(
     ([id, description]) => ({
@@ -108,13 +108,17 @@ export function duplicateFindings(masters: readonly Surveyed[]): Finding[] {
   );
 }
 
-export function peerFindings(masters: readonly Surveyed[], self: string, heartbeatMs: number): Finding[] {
+export function peerFindings(
+  masters: readonly SurveyedMaster[],
+  self: string,
+  heartbeatMs: number,
+): Finding[] {
   const leader = masters.find(({ report }) => report !== null && report.synced !== null)?.report;
-  const isFar = ({ probe }: Surveyed): boolean => probe !== null && probe.roundTripMs > heartbeatMs;
+  const isFar = ({ probe }: SurveyedMaster): boolean => probe !== null && probe.roundTripMs > heartbeatMs;
   const others = masters.filter(({ id, probe }) => id !== self && probe !== null);
   // If every other master is slow to reach, the master that runs the doctor is the slow one.
   const isolated = others.length > 1 && others.every(isFar);
-  const trip = ({ id, probe }: Surveyed): string =>
+  const trip = ({ id, probe }: SurveyedMaster): string =>
     `a round trip between ${self} and ${id} takes at least ${formatDuration(probe!.roundTripMs)}; the heartbeat interval is ${formatDuration(heartbeatMs)}`;
   return masters.flatMap((master): Finding[] => {
     const { id, report } = master;
@@ -144,7 +148,7 @@ export function peerFindings(masters: readonly Surveyed[], self: string, heartbe
 }
 
 /** Compares each master's clock with the median, since the master that runs the doctor may have the wrong clock. */
-export function skewFindings(masters: readonly Surveyed[]): Finding[] {
+export function skewFindings(masters: readonly SurveyedMaster[]): Finding[] {
   const probed = masters
     .flatMap(({ id, probe }) => (probe === null ? [] : [{ id, ...probe }]))
     .sort((a, b) => a.offsetMs - b.offsetMs);
@@ -159,11 +163,11 @@ export function skewFindings(masters: readonly Surveyed[]): Finding[] {
   );
 }
 
-export function versionFindings(masters: readonly Surveyed[]): Finding[] {
+export function versionFindings(masters: readonly SurveyedMaster[]): Finding[] {
   const agents = new Map<string, number>();
   for (const [release, count] of masters.flatMap(({ report }) => report?.agentReleases ?? []))
     agents.set(release, (agents.get(release) ?? 0) + count);
-  const releaseOf = ({ release, connected }: Surveyed): string | null => (connected ? release : null);
+  const releaseOf = ({ release, connected }: SurveyedMaster): string | null => (connected ? release : null);
   const releases = [...new Set([...masters.flatMap((one) => releaseOf(one) ?? []), ...agents.keys()])].sort();
   if (releases.length < 2) return [];
   const evidence = releases.map((release) => {

@@ -1,7 +1,7 @@
 // Finds the parameter of an installed package that raises a container's memory or CPU limit.
 import { orElse } from '../../../base/primitives/index.js';
 import { ServiceRecords, splitOwner, type World } from '../../orchestrator/index.js';
-import { argument } from '../words.js';
+import { lastShellArgument } from '../words.js';
 
 interface Container {
   /** The name of the container's service or job. */
@@ -38,11 +38,11 @@ export function packageRemedy(
     ? {
         remedy:
           'Its package sets this limit. Raise a parameter that sizes it with `tepui upgrade`, or give it less work.',
-        command: `tepui catalog status ${argument(installation)}`,
+        command: `tepui catalog status ${lastShellArgument(installation)}`,
       }
     : {
         remedy: "Raise the package's parameter with the command, which restarts the instances.",
-        command: `tepui upgrade ${argument(installation)} --set ${setting}`,
+        command: `tepui upgrade ${lastShellArgument(installation)} --set ${setting}`,
       };
 }
 

@@ -5,7 +5,7 @@ import { orElse } from '../../../base/primitives/index.js';
 import { parseAddress } from '../../../protocol/net/index.js';
 import type { ServiceView } from '../../orchestrator/index.js';
 import type { api } from '../../../protocol/wire/index.js';
-import { argument } from '../words.js';
+import { lastShellArgument } from '../words.js';
 import { listed } from '../../../workloads/display/index.js';
 import type { Finding } from './finding.js';
 
@@ -42,7 +42,7 @@ export function packageFindings(
   return services.flatMap((holder) => {
     const record = readRecord(holder);
     if (record === undefined) return [];
-    const upgrade = `tepui upgrade ${argument(holder.spec.name.split('/')[0]!)}`;
+    const upgrade = `tepui upgrade ${lastShellArgument(holder.spec.name.split('/')[0]!)}`;
     const ofAddresses = addressFindings(holder, record, masters, upgrade);
     if (ofAddresses.length > 0) return ofAddresses;
     return services
@@ -58,7 +58,7 @@ export function packageFindings(
         remedy: 'Run the command, which restarts the instances in turn.',
         command: FOLLOWING_ORIGINS.includes(record.origin)
           ? upgrade
-          : `tepui services restart ${argument(name)}`,
+          : `tepui services restart ${lastShellArgument(name)}`,
       }));
   });
 }
@@ -79,7 +79,7 @@ export function passwordFindings(services: readonly ServiceView[]): Finding[] {
         summary: `${name} has no password, so every task of the cluster can read and change its data`,
         evidence: ['it was installed before its package had one'],
         remedy: `Stop ${name}, run the command, and start ${name} again. Its clients then need the password: see catalog/${origin}/README.md.`,
-        command: `tepui upgrade ${argument(name.split('/')[0]!)} --set auth=true`,
+        command: `tepui upgrade ${lastShellArgument(name.split('/')[0]!)} --set auth=true`,
       },
     ];
   });
@@ -101,8 +101,8 @@ export function balancerFindings(services: readonly ServiceView[], outdated: Rea
       evidence: ['an upgrade of Tepui restarts no load balancer'],
       remedy: 'Run the command, which closes the ports for a few seconds, on one host at a time.',
       command: isOldPackage
-        ? `tepui upgrade ${argument(name.split('/')[0]!)}`
-        : `tepui services restart ${argument(name)}`,
+        ? `tepui upgrade ${lastShellArgument(name.split('/')[0]!)}`
+        : `tepui services restart ${lastShellArgument(name)}`,
     }));
 }
 
@@ -134,7 +134,7 @@ export async function registryFindings(
         summary: `${name} has moved to ${ip}, so agents cannot pull its images`,
         evidence: [`the agents look for it at ${listed(known)}`],
         remedy: 'Run the command, which restarts the registry with a certificate for its new address.',
-        command: `tepui upgrade ${argument(name.split('/')[0]!)}`,
+        command: `tepui upgrade ${lastShellArgument(name.split('/')[0]!)}`,
       },
     ];
   });

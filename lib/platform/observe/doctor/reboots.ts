@@ -29,7 +29,7 @@ export function adviseWaiting(finding: Finding): Finding {
  * Returns a test for the problems whose notifications a reboot suppresses. Nothing is suppressed while any agent or
  * master is away without an announcement.
  */
-export function rebootExcuse(
+export function suppressedByReboot(
   stateMachine: StateMachine,
   sight: DoctorObservation,
   nowMs: number,
@@ -37,10 +37,14 @@ export function rebootExcuse(
   const isOrdinary =
     sight.masters.every((one) => isUp(one) || isRecent(masterShutdownMs(stateMachine, one.id), nowMs)) &&
     [...sight.away].every((id) => isRecent(announcedShutdown(stateMachine, id)?.sinceMs, nowMs));
-  return isOrdinary ? rebootExplains(stateMachine, sight, nowMs) : () => false;
+  return isOrdinary ? explainedByReboot(stateMachine, sight, nowMs) : () => false;
 }
 
-export function rebootExplains(stateMachine: StateMachine, sight: RebootSight, nowMs: number): ProblemTest {
+export function explainedByReboot(
+  stateMachine: StateMachine,
+  sight: RebootSight,
+  nowMs: number,
+): ProblemTest {
   const agentIds = new Set<string>(
     stateMachine.agents
       .list()

@@ -2,8 +2,8 @@ import type { Access } from '../../../protocol/auth/index.js';
 import type { World } from '../../orchestrator/index.js';
 import { describeProgress, readRebuild, restoreObstacle } from '../../backups/rebuild/index.js';
 import type { StateMachine } from '../../../consensus/state/index.js';
-import { argument } from '../words.js';
-import { CLUSTER, advising, type Finding } from './finding.js';
+import { lastShellArgument } from '../words.js';
+import { CLUSTER, remedyFields, type Finding } from './finding.js';
 
 const REHEARSAL = {
   code: 'rehearsal',
@@ -35,8 +35,8 @@ export function rebuildFindings(stateMachine: StateMachine, world: World, access
       subject: lost.name,
       summary: `The volume ${lost.name} is not restored, so its users cannot start`,
       evidence: [obstacle.cause],
-      ...advising(obstacle.remedy),
-      command: `tepui backups list ${argument(name)}`,
+      ...remedyFields(obstacle.remedy),
+      command: `tepui backups list ${lastShellArgument(name)}`,
     };
   });
   const evidence = [

@@ -26,7 +26,7 @@ export function isAway(agent: VolumeAgentState | null): boolean {
 }
 
 /** Returns the steps that make the agent take tasks again. */
-export function reviveAgent(agent: VolumeAgentState | null): Remedy {
+export function agentRepairOptions(agent: VolumeAgentState | null): Remedy {
   if (agent === null || agent.state === 'working') return [];
   if (isAway(agent)) return [option({ kind: 'start-agent', agent })];
   if (agent.state === 'stopping')
@@ -37,11 +37,11 @@ export function reviveAgent(agent: VolumeAgentState | null): Remedy {
 /** Returns the ways to recover a volume, best first. The list is empty if the volume is ready on a working agent. */
 export function recoveryOptions(facts: VolumeFacts): Remedy {
   const { name: volume, agent, operation, orphanedOn, set } = facts;
-  if (operation === 'restore') return [...unblockCopy(facts), waitFor('the restore')];
+  if (operation === 'restore') return [...cancelBlockingRestore(facts), waitFor('the restore')];
   if (!isAway(agent) && !facts.isMissing) return optionsInPlace(facts);
   if (orphanedOn !== null && operation === null)
     return [option({ kind: 'adopt-volume', volume, agent: orphanedOn })];
-  const revival = reviveAgent(agent);
+  const revival = agentRepairOptions(agent);
   const copies = copySources(facts);
   if (isAway(agent) && set?.failsOverByItself && set.failoverTo !== null) {
     if (set.isRenewedByCopies !== true) return [...revival, waitFor('the automatic failover')];
@@ -69,7 +69,7 @@ export function recoveryOptions(facts: VolumeFacts): Remedy {
  * Advises cancelling a restore if the volume's agent is away and a copy is newer than the backup. No failover to that
  * copy can begin while the restore lasts.
  */
-export function unblockCopy({ name: volume, agent, set, backup }: VolumeFacts): Remedy {
+export function cancelBlockingRestore({ name: volume, agent, set, backup }: VolumeFacts): Remedy {
   const isNewer = (set?.blockedCopyAgeMs ?? Infinity) < (backup?.ageMs ?? Infinity);
   return isAway(agent) && isNewer ? [option({ kind: 'cancel-restore', volume })] : [];
 }
@@ -77,11 +77,11 @@ export function unblockCopy({ name: volume, agent, set, backup }: VolumeFacts): 
 /** Returns the recovery options of a volume whose agent answers and has the data. */
 function optionsInPlace(facts: VolumeFacts): Remedy {
   const { agent, set } = facts;
-  if (set === null || set.isConfirmed) return reviveAgent(agent);
+  if (set === null || set.isConfirmed) return agentRepairOptions(agent);
   const awaited = set.copies.find((one) => one.agent.state === 'silent' || one.agent.state === 'lost')?.agent;
   return awaited === undefined
     ? newestFirst(copySources(facts))
-    : [...reviveAgent(awaited), ...removal(awaited)];
+    : [...agentRepairOptions(awaited), ...removal(awaited)];
 }
 
 function waitFor(what: string): RemedyOption {
@@ -117,9 +117,9 @@ function copySources({ name: volume, agent: primary, set, operation }: VolumeFac
         options: [{ given: hostOff(primary), steps: [{ kind: 'fail-over', volume }] }],
       };
     if (agent.state === 'removed') return [];
-    if (isAway(agent)) return chosen === undefined ? { ageMs: 0, options: reviveAgent(agent) } : [];
+    if (isAway(agent)) return chosen === undefined ? { ageMs: 0, options: agentRepairOptions(agent) } : [];
     if (ageMs === null || ageMs >= (chosen?.ageMs ?? Infinity)) return [];
-    if (agent.state !== 'working') return { ageMs, options: reviveAgent(agent) };
+    if (agent.state !== 'working') return { ageMs, options: agentRepairOptions(agent) };
     if (operation === 'failover' || chosen !== undefined) return [];
     const advice = `Remove what keeps the users off agent ${agent.name}, which has a copy; \`tepui volumes show\` names it.`;
     return { ageMs, options: [manualOption(advice)] };

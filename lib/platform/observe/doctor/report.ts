@@ -9,8 +9,8 @@ import { agentName, frameworkName } from '../names.js';
 import { workloadShortages, type WorkloadShortages } from '../shortages.js';
 import type { BackupFacts, ObservedMaster } from '../source.js';
 import { ownMeasurements, type Measurement } from '../volume-use.js';
-import { argument } from '../words.js';
-import { ranked, type Finding } from './finding.js';
+import { lastShellArgument } from '../words.js';
+import { rankFindings, type Finding } from './finding.js';
 import { firewallFindings } from './firewall.js';
 import { shippingFindings } from './history.js';
 import { hostRulesFindings } from './host-rules.js';
@@ -92,7 +92,7 @@ export async function ownReport(
   }
   const { appliedIndex, role, synced } = replica.status();
   return {
-    findings: ranked(findings),
+    findings: rankFindings(findings),
     duplicates: source.duplicates(),
     expiringTokens: master.authority
       .tokensInUse()
@@ -121,6 +121,6 @@ function hoarding({ master, replica }: ObservedMaster): Finding[] {
     evidence: [`it has left offers unanswered for ${formatDuration(forMs)}, and holds ${offers} now`],
     remedy:
       'Other frameworks wait for those resources. Make it decline or suppress, or lower `mesos.offerTimeoutMs`.',
-    command: `tepui explain --kind framework ${argument(frameworkId)}`,
+    command: `tepui explain --kind framework ${lastShellArgument(frameworkId)}`,
   }));
 }

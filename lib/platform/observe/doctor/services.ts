@@ -8,9 +8,9 @@ import {
   type ServiceView,
   type VolumeFacts,
 } from '../../orchestrator/index.js';
-import { argument } from '../words.js';
-import { advising, type Finding } from './finding.js';
-import { recoveryOptions, unblockCopy } from './recovery.js';
+import { lastShellArgument } from '../words.js';
+import { remedyFields, type Finding } from './finding.js';
+import { recoveryOptions, cancelBlockingRestore } from './recovery.js';
 
 /** A deployment is stuck after this long without progress. The limit is shorter if an obstacle is known. */
 const STUCK_MS = { obstructed: 60_000, otherwise: 10 * 60_000 } as const;
@@ -52,14 +52,14 @@ export function serviceFindings(
         ...problems.map(({ message }) => message),
         ...waiting.map(({ reason }) => `waiting: ${reason}`),
       ],
-      ...advising(verdict.cause?.options ?? serviceOptions(view, volumes)),
-      command: cause?.command || `tepui explain --kind service ${argument(name)}`,
+      ...remedyFields(verdict.cause?.options ?? serviceOptions(view, volumes)),
+      command: cause?.command || `tepui explain --kind service ${lastShellArgument(name)}`,
     };
   });
 }
 
 /** Returns the names under which a service's volumes are stored, or nothing if the service has no finding. */
-export function volumesInDoubt(view: ServiceView, nowMs: number): string[] {
+export function volumesOfFailingService(view: ServiceView, nowMs: number): string[] {
   const { name, sharedVolumes } = view.spec;
   return diagnose(view, nowMs) === null ? [] : [name, ...sharedVolumes.map(({ from }) => from)];
 }
@@ -81,7 +81,7 @@ function serviceOptions({ spec, status, advice }: ServiceView, volumes: readonly
   // Only a wait for resources has `since_ms` set.
   const lacksCapacity = waiting.some(({ since_ms: sinceMs }) => sinceMs > 0);
   if (lacksCapacity && awaited.some(({ operation }) => operation === 'restore'))
-    return [...awaited.flatMap(unblockCopy).slice(0, 1), option({ kind: 'add-agent' })];
+    return [...awaited.flatMap(cancelBlockingRestore).slice(0, 1), option({ kind: 'add-agent' })];
   if (recovery !== undefined) return recovery;
   if (waiting.some(({ reason }) => reason.includes('the quota limit of role')))
     return [manualOption('Raise the limit with `tepui quota set`, or ask for less in the spec.')];
@@ -149,7 +149,7 @@ function diagnose({ spec, status, progressMs }: ServiceView, nowMs: number): Dia
     facts: [deployment.rollback_reason],
     cause: {
       options: [manualOption(`${cure} Then apply the spec again.`)],
-      command: `tepui rollout history ${argument(name)}`,
+      command: `tepui rollout history ${lastShellArgument(name)}`,
     },
   };
 }

@@ -5,8 +5,8 @@ import { manualOption, option, seesVolume, type World } from '../../orchestrator
 import type { api } from '../../../protocol/wire/index.js';
 import type { WorkloadShortages } from '../shortages.js';
 import { MEGABYTE, placeKey, usedVolumes } from '../volume-use.js';
-import { argument, counted } from '../words.js';
-import { advising, type Finding } from './finding.js';
+import { lastShellArgument, counted } from '../words.js';
+import { remedyFields, type Finding } from './finding.js';
 import type { DoctorHost } from './hosts.js';
 
 /** The advised size holds this many days of growth, which is enough to end the forecast's warning. */
@@ -87,11 +87,11 @@ export async function fillingVolumeFindings(
       subject: volume.name,
       summary: `The volume ${volume.name} will be full ${whenFull(growth)}`,
       evidence: [`it ${describeGrowth(growth)}`, 'its writers are killed when it is full'],
-      ...advising([
+      ...remedyFields([
         option({ kind: 'resize-volume', volume: volume.name, sizeMb }),
         manualOption('Delete files in it.'),
       ]),
-      command: `tepui volumes show ${argument(volume.name)}`,
+      command: `tepui volumes show ${lastShellArgument(volume.name)}`,
     };
   });
 }

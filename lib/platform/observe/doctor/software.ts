@@ -3,7 +3,7 @@ import { connectedMasterIds, findSoftware, masterIds } from '../../uploads/index
 import { softwareNamedBy, type ServiceView } from '../../orchestrator/index.js';
 import type { Replica } from '../../../consensus/replica/index.js';
 import { softwareChecksum } from '../../../protocol/wire/index.js';
-import { argument } from '../words.js';
+import { lastShellArgument } from '../words.js';
 import { listed } from '../../../workloads/display/index.js';
 import type { Finding } from './finding.js';
 
@@ -32,7 +32,7 @@ function unsavedFindings(service: ServiceView): Finding[] {
       evidence: ['agents fetch its archives from a directory or a web server'],
       remedy:
         'Let the masters keep the software. The command upgrades the package and restarts its instances.',
-      command: `tepui upgrade ${argument(name)} --software-in-cluster`,
+      command: `tepui upgrade ${lastShellArgument(name)} --software-in-cluster`,
     },
   ];
 }
@@ -56,7 +56,7 @@ function missingFindings(replica: Replica, { spec }: ServiceView): Finding[] {
       remedy: isLost
         ? 'Send the software again with the command.'
         : 'Wait for the copy, which needs free disk on each master. If the masters that have the software are down, run the command.',
-      command: `tepui upgrade ${argument(spec.name.split('/')[0]!)}`,
+      command: `tepui upgrade ${lastShellArgument(spec.name.split('/')[0]!)}`,
     },
   ];
 }

@@ -1,6 +1,6 @@
 import { appendAt } from '../../../base/primitives/index.js';
 import type { api } from '../../../protocol/wire/index.js';
-import { argument, counted } from '../words.js';
+import { lastShellArgument, counted } from '../words.js';
 import type { Finding } from './finding.js';
 
 /** Groups the warnings about specs into one finding for each service or job. */
@@ -20,7 +20,7 @@ export function specFindings(warnings: readonly api.SpecWarning[]): Finding[] {
       summary: `The spec of ${subject} has ${counted(all.length, 'warning')}`,
       evidence: all.map(({ key, message }) => (key === '' ? message : `${key}: ${message}`)),
       remedy: 'Take the step that each warning names. A corrected spec takes effect when you apply it.',
-      command: `tepui ${kind}s show ${argument(name)}`,
+      command: `tepui ${kind}s show ${lastShellArgument(name)}`,
     };
   });
 }

@@ -11,7 +11,7 @@ export interface ClockProbe {
 }
 
 /** One master, as seen by the master that runs the doctor. */
-export interface Surveyed {
+export interface SurveyedMaster {
   readonly id: MemberId;
   readonly voter: boolean;
   readonly connected: boolean;
@@ -27,10 +27,13 @@ const PROBING_MS = 1000;
 const QUICK_MS = 20;
 const MOST_PROBES = 10;
 
-export function survey(context: MasterContext, peers: PeerQueries<PeerQuestion>): Promise<Surveyed[]> {
+export function surveyMasters(
+  context: MasterContext,
+  peers: PeerQueries<PeerQuestion>,
+): Promise<SurveyedMaster[]> {
   const { replica } = context;
   return Promise.all(
-    replica.status().members.map(async ({ id, voter, hello, ...member }): Promise<Surveyed> => {
+    replica.status().members.map(async ({ id, voter, hello, ...member }): Promise<SurveyedMaster> => {
       const connected = member.connected || id === replica.memberId;
       const probe = connected ? await bestProbe(context, peers, id) : null;
       const report =

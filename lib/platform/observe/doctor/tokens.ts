@@ -1,6 +1,6 @@
 import { formatDuration } from '../../../base/primitives/index.js';
 import type { api } from '../../../protocol/wire/index.js';
-import { argument } from '../words.js';
+import { lastShellArgument } from '../words.js';
 import { CLUSTER, type Finding } from './finding.js';
 
 const DAY_MS = 86_400_000;
@@ -38,8 +38,8 @@ export function tokenFindings(tokens: readonly api.TokenInfo[], nowMs: number): 
         evidence: ['a client has used it recently'],
         remedy: `Give its clients a new token, and then run \`tepui tokens remove ${id}\`.`,
         command: [
-          `tepui tokens create ${argument(principal)}`,
-          ...policies.map((name) => `--policy ${argument(name)}`),
+          `tepui tokens create ${lastShellArgument(principal)}`,
+          ...policies.map((name) => `--policy ${lastShellArgument(name)}`),
         ].join(' '),
       };
     },
@@ -63,8 +63,8 @@ export function loginFindings(logins: readonly api.PullLoginInfo[], nowMs: numbe
       evidence: [
         "after its expiry, agents pull private images only with their host's own login or credential helper",
       ],
-      remedy: `Store a new password with the command. If the hosts have a credential helper, run \`tepui registries remove ${argument(address)} --username ${argument(username)}\` instead.`,
-      command: `tepui registries add ${argument(address)} --username ${argument(username)} --password @FILE`,
+      remedy: `Store a new password with the command. If the hosts have a credential helper, run \`tepui registries remove ${lastShellArgument(address)} --username ${lastShellArgument(username)}\` instead.`,
+      command: `tepui registries add ${lastShellArgument(address)} --username ${lastShellArgument(username)} --password @FILE`,
     }));
 }
 

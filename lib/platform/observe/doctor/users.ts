@@ -1,6 +1,6 @@
 import { NOBODY } from '../../../protocol/auth/index.js';
 import type { SharedUser } from '../../orchestrator/index.js';
-import { argument } from '../words.js';
+import { lastShellArgument } from '../words.js';
 import { MOST_OF_A_CODE, type Finding } from './finding.js';
 
 /**
@@ -35,12 +35,12 @@ export function sharedUserFindings(found: readonly SharedUser[]): Finding[] {
 
 function advice({ kind, name, user, cause, author }: SharedUser): Pick<Finding, 'remedy' | 'command'> {
   const restart = kind === 'service' ? ', and then restart it' : '';
-  const show = `tepui ${kind}s show ${argument(name)}`;
+  const show = `tepui ${kind}s show ${lastShellArgument(name)}`;
   switch (cause) {
     case 'package':
       return {
         remedy: `Upgrade the installation${restart}. It then has a user of its own, who gets its volumes.`,
-        command: `tepui upgrade ${argument(author)}`,
+        command: `tepui upgrade ${lastShellArgument(author)}`,
       };
     case 'team': {
       const step =
@@ -62,7 +62,7 @@ function advice({ kind, name, user, cause, author }: SharedUser): Pick<Finding, 
       return {
         remedy:
           'Restart it, so that its tasks get the user that its spec now has. If it has a shared volume, stop all services of that volume, and start them again.',
-        command: `tepui services restart ${argument(name)}`,
+        command: `tepui services restart ${lastShellArgument(name)}`,
       };
   }
 }

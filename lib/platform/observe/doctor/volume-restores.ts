@@ -1,7 +1,7 @@
 import type { Access } from '../../../protocol/auth/index.js';
 import { option, optionGiven, type World } from '../../orchestrator/index.js';
 import { listRestores } from '../../backups/index.js';
-import { advising, type Finding } from './finding.js';
+import { remedyFields, type Finding } from './finding.js';
 
 export function restoreFindings(world: World, access: Access): Finding[] {
   return listRestores(world, access)
@@ -13,7 +13,7 @@ export function restoreFindings(world: World, access: Access): Finding[] {
       subject: name,
       summary: `The restore of ${name} has failed${retrying ? ', and is tried again' : ''}`,
       evidence: [message],
-      ...advising([
+      ...remedyFields([
         optionGiven(
           { kind: 'cause-removed', advice: 'Remove the cause.' },
           retrying

@@ -13,12 +13,12 @@ import { backupStatus } from '../../backups/index.js';
 import type { api } from '../../../protocol/wire/index.js';
 import { observedServices } from '../services.js';
 import { repositoryFindings, unsavedVolumeFindings } from './backups.js';
-import { copyFindings, isSound, keptWritesFindings } from './copies.js';
+import { copyFindings, isVolumeHealthy, keptWritesFindings } from './copies.js';
 import { fileFindings } from './files.js';
 import type { Finding } from './finding.js';
 import { leftoverFindings, orphanFindings } from './leftovers.js';
 import { rebuildFindings } from './rebuild.js';
-import { serviceFindings, volumesInDoubt } from './services.js';
+import { serviceFindings, volumesOfFailingService } from './services.js';
 import { softwareFindings } from './software.js';
 import { restoreFindings } from './volume-restores.js';
 
@@ -40,8 +40,8 @@ export async function examineWorkloads(parts: VolumeParts, access: Access): Prom
   const services = await observedServices(parts, access);
   const [world, nowMs] = [parts.view.world(), parts.clock.wallMs()];
   const volumes = await readVolumeFacts(parts, [
-    ...copied.flatMap((one) => (isSound(one) ? [] : parseVolumeName(one.name).name)),
-    ...services.flatMap((one) => volumesInDoubt(one, nowMs)),
+    ...copied.flatMap((one) => (isVolumeHealthy(one) ? [] : parseVolumeName(one.name).name)),
+    ...services.flatMap((one) => volumesOfFailingService(one, nowMs)),
   ]);
   const ofRebuild = rebuildFindings(parts.replica.stateMachine, world, access);
   const findings = [

@@ -6,7 +6,7 @@ import {
   type ShippedLog,
   type ShippingPosition,
 } from '../../../workloads/history/ship/index.js';
-import { keyOf, type TimelineEntry } from '../timeline/event.js';
+import { eventKey, type TimelineEntry } from '../timeline/event.js';
 
 const KEPT = { most: 35_000, least: 30_000 } as const;
 
@@ -80,6 +80,6 @@ function encodeEvent(whole: TimelineEntry): string {
     agentId,
     frameworkId,
   };
-  const place = { origin: originOf(keyOf(whole)), file: 0, offset: revision };
+  const place = { origin: originOf(eventKey(whole)), file: 0, offset: revision };
   return `${JSON.stringify({ ...fields, ...place, _time: timeMs, _msg: JSON.stringify(whole) })}\n`;
 }

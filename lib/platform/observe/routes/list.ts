@@ -3,7 +3,7 @@ import type { Access } from '../../../protocol/auth/index.js';
 import { index } from '../../../base/primitives/index.js';
 import {
   addRecent,
-  inGroups,
+  withGroupRoutes,
   mayRead,
   routesOf,
   trafficOwner,
@@ -45,7 +45,7 @@ export async function listRoutes(
   });
   const routes = await mapInSlices(services, (service) => {
     const byUrl = new Map<string, api.RouteStatus>();
-    const ofLabels = routesOf(inGroups(service, ['*'], []), 0).filter((one) => one.isLabelled);
+    const ofLabels = routesOf(withGroupRoutes(service, ['*'], []), 0).filter((one) => one.isLabelled);
     for (const route of [...routesOf(service, 0), ...ofLabels]) {
       const reports = [...(served.get(`${trafficOwner(service)} ${route.host} ${route.path}`) ?? [])].filter(
         (one) => (route.isShared ? one.shared : one.port === route.port),

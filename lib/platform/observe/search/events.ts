@@ -3,8 +3,8 @@ import type { Access } from '../../../protocol/auth/index.js';
 import type { HistoryStore } from '../../../workloads/history/index.js';
 import { eachInSlices } from '../../../base/offload/index.js';
 import type { api } from '../../../protocol/wire/index.js';
-import { keyOf, type TimelineEntry } from '../timeline/event.js';
-import { matches, type TimelineQuery } from '../timeline/query.js';
+import { eventKey, type TimelineEntry } from '../timeline/event.js';
+import { matchesQuery, type TimelineQuery } from '../timeline/query.js';
 import {
   during,
   historyStartMs,
@@ -77,7 +77,7 @@ async function readEvents(store: HistoryStore, search: EventSearch): Promise<Tim
     const { rows, isTruncated } = await queryRows<{ _time: string; _msg: string }>(store, text, search);
     await eachInSlices(rows, ({ _msg }) => {
       const event = JSON.parse(_msg) as TimelineEntry;
-      if (matches(query, event) && visible(event)) events.set(keyOf(event), event);
+      if (matchesQuery(query, event) && visible(event)) events.set(eventKey(event), event);
     });
     if (!isTruncated && rows.length < most) break;
     toMs = Math.min(toMs - 1, Date.parse(rows.at(-1)!._time) + 1);
@@ -85,7 +85,7 @@ async function readEvents(store: HistoryStore, search: EventSearch): Promise<Tim
   return [...events.values()].slice(0, limit).reverse();
 }
 
-/** Returns the LogsQL filter for a query. The filter may select more events than `matches` accepts. */
+/** Returns the LogsQL filter for a query. The filter may select more events than `matchesQuery` accepts. */
 function eventFilter(query: TimelineQuery): string {
   const routine =
     query.troubles === true

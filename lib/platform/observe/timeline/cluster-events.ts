@@ -14,11 +14,14 @@ import {
 } from '../../../cluster/master/health/index.js';
 import type { AgentView, FrameworkView, StateMachine, StateEvent } from '../../../consensus/state/index.js';
 import { agentName, frameworkName } from '../names.js';
-import { eventOf, type TimelineEntry, type Happening, type TimelineSubject } from './event.js';
+import { eventOf, type TimelineEntry, type EventDescription, type TimelineSubject } from './event.js';
 import { rolesDetail } from './roles-detail.js';
 
 const CLUSTER: TimelineSubject = { kind: 'cluster', id: '', name: '' };
-const SHUTTING_DOWN: Happening = ['shutting-down', "the agent's host announced a reboot or a power-off"];
+const SHUTTING_DOWN: EventDescription = [
+  'shutting-down',
+  "the agent's host announced a reboot or a power-off",
+];
 
 function agentSubject(stateMachine: StateMachine, id: AgentId): TimelineSubject {
   return { kind: 'agent', id, name: agentName(stateMachine, id) };
@@ -46,10 +49,10 @@ export class ClusterEvents {
   private describe(
     stateMachine: StateMachine,
     event: StateEvent,
-  ): readonly [TimelineSubject, Happening] | null {
-    const ofAgent = (id: AgentId, happening: Happening | null) =>
+  ): readonly [TimelineSubject, EventDescription] | null {
+    const ofAgent = (id: AgentId, happening: EventDescription | null) =>
       happening && ([agentSubject(stateMachine, id), happening] as const);
-    const ofFramework = (id: FrameworkId, happening: Happening | null) =>
+    const ofFramework = (id: FrameworkId, happening: EventDescription | null) =>
       happening && ([frameworkSubject(stateMachine, id), happening] as const);
     switch (event.kind) {
       case 'agent-registered': {
@@ -120,7 +123,7 @@ export class ClusterEvents {
     }
   }
 
-  private newMode(agent: AgentView | null): Happening | null {
+  private newMode(agent: AgentView | null): EventDescription | null {
     if (agent === null || agent.mode.kind === (this.modes.get(agent.agentId) ?? 'active')) return null;
     if (agent.mode.kind === 'active') this.modes.delete(agent.agentId);
     else this.modes.set(agent.agentId, agent.mode.kind);
@@ -132,7 +135,7 @@ export function leaderEvent(leader: string, detail: string, timeMs: number, revi
   return eventOf({ ...CLUSTER, id: leader, name: leader }, ['leader', detail], timeMs, revision);
 }
 
-function agentMode({ mode }: AgentView): Happening {
+function agentMode({ mode }: AgentView): EventDescription {
   if (mode.kind === 'active') return ['reactivated', 'by an operator'];
   if (mode.kind === 'deactivated')
     return ['deactivated', "by an operator; the agent's resources are not offered"];
@@ -144,14 +147,14 @@ function agentMode({ mode }: AgentView): Happening {
   ];
 }
 
-function health(stateMachine: StateMachine, agentId: AgentId): Happening {
+function health(stateMachine: StateMachine, agentId: AgentId): EventDescription {
   const failure = failureOf(stateMachine, agentId);
   return failure === null
     ? ['healthy', 'no health check fails']
     : ['unhealthy', describeFailure(failure), 'error'];
 }
 
-function fitness(stateMachine: StateMachine, agentId: AgentId): Happening {
+function fitness(stateMachine: StateMachine, agentId: AgentId): EventDescription {
   const fault = agentFault(stateMachine, agentId);
   return fault === null
     ? ['recovered', 'the agent can start tasks again']
@@ -159,7 +162,7 @@ function fitness(stateMachine: StateMachine, agentId: AgentId): Happening {
 }
 
 /** Describes the loss of an agent. `agentTimeoutMs` is this master's present setting, since the log lacks the leader's. */
-function agentStatus(agent: AgentView | null, agentTimeoutMs: number): Happening | null {
+function agentStatus(agent: AgentView | null, agentTimeoutMs: number): EventDescription | null {
   const status = agent?.status;
   if (status?.kind === 'disconnected')
     return ['disconnected', "the agent's connection to its master closed", 'warning'];
@@ -179,7 +182,7 @@ function agentStatus(agent: AgentView | null, agentTimeoutMs: number): Happening
 /** A longer failover timeout means "never". */
 const YEAR_MS = 365 * 86_400_000;
 
-function frameworkStatus(framework: FrameworkView | null): Happening | null {
+function frameworkStatus(framework: FrameworkView | null): EventDescription | null {
   const status = framework?.status;
   if (status?.kind === 'disconnected')
     return [
@@ -192,7 +195,7 @@ function frameworkStatus(framework: FrameworkView | null): Happening | null {
   return status?.kind === 'completed' ? ['removed', ''] : null;
 }
 
-type Dated = readonly [happening: Happening | null, timeMs: number];
+type Dated = readonly [happening: EventDescription | null, timeMs: number];
 
 function stored(subject: TimelineSubject, all: readonly Dated[]): TimelineEntry[] {
   return all.flatMap(([happening, timeMs]) =>

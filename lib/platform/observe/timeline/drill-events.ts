@@ -1,7 +1,7 @@
 import { formatDuration } from '../../../base/primitives/index.js';
 import { DRILL_PREFIX, parseVolumeName, readDrill } from '../../orchestrator/index.js';
 import type { StateMachine } from '../../../consensus/state/index.js';
-import { eventOf, type TimelineEntry, type Happening } from './event.js';
+import { eventOf, type TimelineEntry, type EventDescription } from './event.js';
 
 /** If the changed record marks the end of a backup drill, returns that end as an event of the volume's service. */
 export function drillEvents(stateMachine: StateMachine, key: string): TimelineEntry[] {
@@ -9,7 +9,7 @@ export function drillEvents(stateMachine: StateMachine, key: string): TimelineEn
   const last = record?.obstacle ?? record?.failure ?? record?.proof;
   if (record?.hasJustEnded !== true || last === undefined) return [];
   const { name } = parseVolumeName(record.name);
-  const happening: Happening =
+  const happening: EventDescription =
     last.kind === 'proof'
       ? ['drill-passed', `${record.name}: its restore took ${formatDuration(last.restoreMs)}`]
       : last.kind === 'failure'

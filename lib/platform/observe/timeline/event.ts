@@ -25,23 +25,23 @@ export interface TimelineEntry {
 }
 
 /** What happened, without its subject and its time. */
-export type Happening = readonly [event: string, detail: string, severity?: Severity];
+export type EventDescription = readonly [event: string, detail: string, severity?: Severity];
 
 export type TimelineSubject = Pick<TimelineEntry, 'kind' | 'id' | 'name' | 'role'>;
 
 export function eventOf(
   subject: TimelineSubject,
-  [event, detail, severity = 'info']: Happening,
+  [event, detail, severity = 'info']: EventDescription,
   timeMs: number,
   revision: number,
 ): TimelineEntry {
-  return { timeMs, revision, ...subject, event, detail: shortened(detail), severity };
+  return { timeMs, revision, ...subject, event, detail: truncateDetail(detail), severity };
 }
 
 const DETAIL_LENGTH = 300;
 
 /** Truncates an event's detail. The result is a copy, since a slice would keep the whole text in memory. */
-export function shortened(text: string): string {
+export function truncateDetail(text: string): string {
   return text.length <= DETAIL_LENGTH
     ? text
     : `${Array.from(text.slice(0, DETAIL_LENGTH + 1))
@@ -53,7 +53,7 @@ export function shortened(text: string): string {
  * Returns a key that is equal for all reports of one event, whether from two masters, or from the timeline and the
  * state.
  */
-export function keyOf({ kind, id, frameworkId, event, detail, timeMs, revision }: TimelineEntry): string {
+export function eventKey({ kind, id, frameworkId, event, detail, timeMs, revision }: TimelineEntry): string {
   // The key of an election has no time, since each master notes the election by its own clock.
   if (event === 'leader') return `leader ${detail}`;
   return JSON.stringify([kind, id, frameworkId, event, timeMs, kind === 'task' ? revision : 0]);

@@ -2,7 +2,7 @@
 // clock.
 import type { MemberId, TimerHandle } from '../../../base/primitives/index.js';
 import { PUSH_TOPICS, type MasterContext } from '../../../cluster/master/index.js';
-import { eventOf, type Happening, type TimelineEntry } from './event.js';
+import { eventOf, type EventDescription, type TimelineEntry } from './event.js';
 
 /** A lost connection is no failure if it comes back to the same process within this time. */
 export const RECONNECT_MS = 2000;
@@ -81,7 +81,12 @@ export class MasterEvents {
     this.record(id, peer.boot, ['stopped', 'on request']);
   }
 
-  private record(id: MemberId, boot: number, what: Happening, timeMs = this.context.clock.wallMs()): void {
+  private record(
+    id: MemberId,
+    boot: number,
+    what: EventDescription,
+    timeMs = this.context.clock.wallMs(),
+  ): void {
     this.add({ ...eventOf({ kind: 'cluster', id, name: id }, what, timeMs, 0), boot });
   }
 }

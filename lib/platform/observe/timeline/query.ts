@@ -30,7 +30,7 @@ export function passesFilters(
   );
 }
 
-export function matches(query: TimelineQuery, event: TimelineEntry): boolean {
+export function matchesQuery(query: TimelineQuery, event: TimelineEntry): boolean {
   const { kind, id } = event;
   if (!passesFilters(query, event)) return false;
   if (kind === 'task' && 'notable' in query && query.notable && event.severity === 'info') return false;

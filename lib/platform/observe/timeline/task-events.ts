@@ -15,7 +15,7 @@ import {
   type RestartReport,
 } from '../../../protocol/wire/index.js';
 import { ORCHESTRATOR, agentName } from '../names.js';
-import { shortened, type TimelineEntry, type Happening, type Severity } from './event.js';
+import { truncateDetail, type TimelineEntry, type EventDescription, type Severity } from './event.js';
 
 const { FAILED, ERROR, LOST, DROPPED, UNREACHABLE, GONE, GONE_BY_OPERATOR, UNKNOWN, RUNNING } = TASK_STATE;
 
@@ -46,7 +46,7 @@ export function stateWord(state: TaskStateCode): string {
 /** Builds a task's event. All such events have one object shape, since this runs three times for each task. */
 function taskEvent(
   task: TaskView,
-  [event, detail, severity = 'info']: Happening,
+  [event, detail, severity = 'info']: EventDescription,
   timeMs: number,
   revision: number,
 ): TimelineEntry {
@@ -106,17 +106,17 @@ export function restartReport({ frameworkId, state, sequence, status }: TaskView
   return restartReportOf(readStatusDetails(mesosCodecs.taskStatus.decode(status)));
 }
 
-function happeningOf(task: TaskView): Happening {
+function happeningOf(task: TaskView): EventDescription {
   const { state, reason, message, exit, status } = task;
-  if (restartReport(task)?.down === true) return ['restarting', shortened(message), 'error'];
+  if (restartReport(task)?.down === true) return ['restarting', truncateDetail(message), 'error'];
   const severity = SEVERITIES[state] ?? 'info';
   // Leave out the reason: Mesos gives AGENT_REMOVED for this state, although nobody has removed the agent.
-  if (state === UNREACHABLE) return [stateWord(state), shortened(message), severity];
-  if (reason === NO_REASON && severity === 'info') return [stateWord(state), shortened(message)];
+  if (state === UNREACHABLE) return [stateWord(state), truncateDetail(message), severity];
+  if (reason === NO_REASON && severity === 'info') return [stateWord(state), truncateDetail(message)];
   const name = reasonName(reason);
   if (state === RUNNING && name === 'REASON_TASK_HEALTH_CHECK_STATUS_UPDATED') {
     const passes = mesosCodecs.taskStatus.decode(status).healthy === true;
-    return passes ? ['healthy', shortened(message)] : ['unhealthy', shortened(message), 'warning'];
+    return passes ? ['healthy', truncateDetail(message)] : ['unhealthy', truncateDetail(message), 'warning'];
   }
   if (state === RUNNING && name === 'REASON_TASK_CHECK_STATUS_UPDATED')
     return [
@@ -126,8 +126,8 @@ function happeningOf(task: TaskView): Happening {
   // Without a more specific reason, the agent's message is about how the command ended.
   const isPlain = name === null || name === 'REASON_COMMAND_EXECUTOR_FAILED';
   const facts = isPlain ? '' : [wordsOf(name, ' '), ...(exit === null ? [] : [exitWords(exit)])].join(', ');
-  const detail = message === '' || facts === '' ? message + facts : `${shortened(message)} (${facts})`;
-  return [stateWord(state), facts === '' ? shortened(detail) : detail, severity];
+  const detail = message === '' || facts === '' ? message + facts : `${truncateDetail(message)} (${facts})`;
+  return [stateWord(state), facts === '' ? truncateDetail(detail) : detail, severity];
 }
 
 function exitWords(exit: NonNullable<TaskView['exit']>): string {

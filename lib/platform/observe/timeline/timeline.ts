@@ -7,17 +7,17 @@ import type { api } from '../../../protocol/wire/index.js';
 import { ORCHESTRATOR, agentName, frameworkName } from '../names.js';
 import type { PeerQueries } from '../peers.js';
 import type { PeerQuestion } from '../questions.js';
-import { keyOf, type TimelineEntry } from './event.js';
+import { eventKey, type TimelineEntry } from './event.js';
 import { inOrder } from './history.js';
 import { withoutRepeatedReports } from './master-events.js';
-import { matches, passesFilters, type TimelineQuery } from './query.js';
+import { matchesQuery, passesFilters, type TimelineQuery } from './query.js';
 import type { Recorder } from './recorder.js';
 import { NO_STORE_ANSWERED, awaitsDoubtful } from '../search/logsql.js';
 import { SUBJECT_KINDS, lookUp, storedEventsOfTasksNamed, type SubjectKind } from './subjects.js';
 import { stateWord } from './task-events.js';
 import { visibleTo, withVisibleRoles } from './visibility.js';
 
-export interface Recollection {
+export interface RecalledEvents {
   readonly events: readonly TimelineEntry[];
   readonly completeSinceMs: number;
 }
@@ -68,7 +68,10 @@ export class Timeline {
     const stores = new Set(history?.stores);
     const gaps: api.LogGap[] = [];
     let hasStoreAnswered = false;
-    const find = async (subjects: TimelineQuery, stored: readonly TimelineEntry[]): Promise<Recollection> => {
+    const find = async (
+      subjects: TimelineQuery,
+      stored: readonly TimelineEntry[],
+    ): Promise<RecalledEvents> => {
       const query = { ...subjects, ...filters };
       const wanted = (event: TimelineEntry): boolean => passesFilters(query, event) && visible(event);
       let { events, completeSinceMs } = await this.gather(query, limit + 1, wanted);
@@ -95,13 +98,13 @@ export class Timeline {
       const older = stored.filter((event) => event.timeMs < completeSinceMs && wanted(event));
       return { events: merged(events, older), completeSinceMs };
     };
-    const reply = (kind: string, found: Recollection): api.TimelineReply => ({
+    const reply = (kind: string, found: RecalledEvents): api.TimelineReply => ({
       ...replyOf(stateMachine, access, kind, found, limit),
       gaps: [...new Map(gaps.map((gap) => [gap.message, gap])).values()],
     });
     const withContext = async (
       kind: SubjectKind | 'group',
-      found: Recollection,
+      found: RecalledEvents,
     ): Promise<api.TimelineReply> => {
       const around =
         found.events.length === 0
@@ -133,9 +136,9 @@ export class Timeline {
   }
 
   /** Answers another master's question for the events before `beforeMs`. */
-  recall({ query, beforeMs, limit }: Extract<PeerQuestion, { kind: 'history' }>): Recollection {
+  recall({ query, beforeMs, limit }: Extract<PeerQuestion, { kind: 'history' }>): RecalledEvents {
     const { history } = this.recorder;
-    const events = history.newest((event) => event.timeMs < beforeMs && matches(query, event), limit);
+    const events = history.newest((event) => event.timeMs < beforeMs && matchesQuery(query, event), limit);
     return { events, completeSinceMs: history.completeSinceMs };
   }
 
@@ -145,16 +148,16 @@ export class Timeline {
     limit: number,
     visible: (event: TimelineEntry) => boolean,
     masters = this.peers.connected(),
-  ): Promise<Recollection> {
+  ): Promise<RecalledEvents> {
     const { history } = this.recorder;
-    const own = history.newest((event) => matches(query, event) && visible(event), limit);
+    const own = history.newest((event) => matchesQuery(query, event) && visible(event), limit);
     const beforeMs = history.beganMs + OVERLAP_MS;
     const fromMs = own.length === limit ? own[0]!.timeMs : 'fromMs' in query ? query.fromMs : 0;
     const asked = fromMs >= beforeMs ? [] : masters.filter((id) => id !== this.context.replica.memberId);
     const answers = await Promise.all(
       asked.map((member) =>
         this.peers
-          .ask<Recollection>(member, { kind: 'history', query, beforeMs, limit }, PEER_MS)
+          .ask<RecalledEvents>(member, { kind: 'history', query, beforeMs, limit }, PEER_MS)
           .catch(() => null),
       ),
     );
@@ -198,7 +201,7 @@ function kindsOf({ kind }: api.TimelineRequest): readonly SubjectKind[] {
 function merged(some: readonly TimelineEntry[], others: readonly TimelineEntry[]): TimelineEntry[] {
   const byKey = new Map<string, TimelineEntry>();
   for (const event of inOrder([...some, ...others]))
-    if (!byKey.has(keyOf(event))) byKey.set(keyOf(event), event);
+    if (!byKey.has(eventKey(event))) byKey.set(eventKey(event), event);
   return withoutRepeatedReports([...byKey.values()]);
 }
 
@@ -231,7 +234,7 @@ function replyOf(
   stateMachine: StateMachine,
   access: Access,
   kind: string,
-  { events, completeSinceMs }: Recollection,
+  { events, completeSinceMs }: RecalledEvents,
   limit: number,
 ): Omit<api.TimelineReply, 'gaps'> {
   return {

@@ -19,10 +19,16 @@ import {
 import type { StateMachine } from '../../../consensus/state/index.js';
 import { declineEvents, failoverEvents } from '../failovers.js';
 import { agentName } from '../names.js';
-import { eventOf, shortened, type TimelineEntry, type Happening, type TimelineSubject } from './event.js';
+import {
+  eventOf,
+  truncateDetail,
+  type TimelineEntry,
+  type EventDescription,
+  type TimelineSubject,
+} from './event.js';
 
 /** One fact that a record states. It becomes an event when it differs from the last statement on that topic. */
-type Statement = readonly [topic: string, happening: Happening, timeMs: number];
+type Statement = readonly [topic: string, happening: EventDescription, timeMs: number];
 
 type Main = Desired<{
   readonly role: string;
@@ -91,7 +97,7 @@ export class WorkloadEvents {
     if (move.state !== 'done' && move.state !== 'failed') this.moving.add(key);
     if (!wasUnderWay || this.moving.has(key)) return [];
     const verb = move.kind === 'restore' ? 'restore' : 'move';
-    const happening: Happening =
+    const happening: EventDescription =
       move.state === 'done'
         ? [`${verb}d`, `the data is on agent ${agentName(stateMachine, move.to ?? '')}`]
         : [`${verb}-failed`, move.message, 'warning'];
@@ -205,11 +211,11 @@ function statementsOf(key: string, value: object, nowMs: number): Statement[] {
  */
 function inputStatements({ restartsFor, adoptedMs }: InputsRecord): Statement[] {
   if (restartsFor === undefined) return [];
-  const happening: Happening =
+  const happening: EventDescription =
     restartsFor.secrets.length > 0
       ? [
           'secret-changed',
-          shortened(`its instances restart for a new value of ${restartsFor.secrets.join(', ')}`),
+          truncateDetail(`its instances restart for a new value of ${restartsFor.secrets.join(', ')}`),
         ]
       : ['lookup-changed', 'its instances need a restart for the new endpoints of a lookup'];
   return [[`inputs ${adoptedMs}`, happening, adoptedMs]];
@@ -247,7 +253,7 @@ function statusStatements(
 ): Statement[] {
   const { state, version, message, startedMs, progressMs, finishedMs } = deployment;
   const what = `version ${version}`;
-  const byState: Record<typeof state, readonly [Happening, number]> = {
+  const byState: Record<typeof state, readonly [EventDescription, number]> = {
     blocked: [['blocked', `${what}: ${message}`, 'warning'], startedMs],
     running: [['deploying', what], startedMs],
     'awaiting-promotion': [['awaiting-promotion', what], progressMs],

@@ -2,7 +2,7 @@
 import { formatAge, formatSize, shellLine } from '../../../base/primitives/index.js';
 import { describeCopy, listed } from '../../../workloads/display/index.js';
 import type { api } from '../../../protocol/wire/index.js';
-import { argument, counted } from '../words.js';
+import { lastShellArgument, counted } from '../words.js';
 import type { WhatIfHost, HostMaster } from './hosts.js';
 
 export interface Effect extends api.HostLossEffect {
@@ -114,7 +114,7 @@ export function copiedVolumeEffect(
         ? `It could not fail over, because ${obstacle}. Correct that now.`
         : failsOverByItself(volume, lostAgentIds)
           ? 'It fails over automatically.'
-          : `After a loss, \`tepui volumes failover ${argument(name)} --host-is-off\` switches to the copy.`,
+          : `After a loss, \`tepui volumes failover ${lastShellArgument(name)} --host-is-off\` switches to the copy.`,
   };
 }
 
@@ -134,7 +134,7 @@ export function volumeEffect(
     return {
       ...effect,
       summary: `${summary} Its last backup is ${formatAge(nowMs - backup.last_consistent_at_ms)} old.`,
-      remedy: `After a loss, \`tepui backups restore ${argument(title)}\` puts that backup on another host.`,
+      remedy: `After a loss, \`tepui backups restore ${lastShellArgument(title)}\` puts that backup on another host.`,
     };
   if (backup?.state === 'off')
     return {
@@ -147,7 +147,7 @@ export function volumeEffect(
   const command =
     name === undefined
       ? `volumes export ${shellLine([agent, id])} -f FILE`
-      : `backups ${backup === undefined ? 'configure' : `run ${argument(name)}`}`;
+      : `backups ${backup === undefined ? 'configure' : `run ${lastShellArgument(name)}`}`;
   return {
     ...effect,
     summary,

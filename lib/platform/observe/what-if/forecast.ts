@@ -22,7 +22,7 @@ import {
   withEffects,
 } from './effects.js';
 import { addressesOf, findHost, groupHosts, type WhatIfHost, type HostMaster } from './hosts.js';
-import { workloadEffects, type Fate } from './workload-effects.js';
+import { workloadEffects, type WorkloadOutcome } from './workload-effects.js';
 
 export interface SnapshotAgent extends AgentSpace {
   readonly name: string;
@@ -121,7 +121,7 @@ function withCopies(
   { volumes, agents }: Snapshot,
   lostAgentIds: ReadonlySet<string>,
   hasQuorum: boolean,
-): Fate {
+): WorkloadOutcome {
   const { workload, failovers = [] } = outcome;
   if (workload.volumeHolders === undefined) return outcome;
   const ofService = volumes.filter(

@@ -4,7 +4,7 @@ import type { ForecastOutcome, ForecastWorkload } from '../../orchestrator/forec
 import { counted } from '../words.js';
 import type { Effect } from './effects.js';
 
-export interface Fate extends ForecastOutcome {
+export interface WorkloadOutcome extends ForecastOutcome {
   /**
    * The agent to which the workload's volumes would move after the failover, because the workload would not fit beside
    * their copy.
@@ -60,7 +60,7 @@ const TIES: Readonly<
  * Returns the effects on a workload. There are none for a service that keeps a ready instance and gets all its
  * replacements.
  */
-export function workloadEffects(outcome: Fate, lostAgentIds: ReadonlySet<string>): Effect[] {
+export function workloadEffects(outcome: WorkloadOutcome, lostAgentIds: ReadonlySet<string>): Effect[] {
   const { kind, name, instances } = outcome.workload;
   const ready = instances.filter((one) => one.ready);
   const isReadyOnlyHere = ready.length > 0 && ready.every(({ agentId }) => lostAgentIds.has(agentId));
@@ -75,14 +75,14 @@ export function workloadEffects(outcome: Fate, lostAgentIds: ReadonlySet<string>
 }
 
 /** Describes a service's outage. One instance that fails over ends the outage, even if the others stay down. */
-function outageLines(fate: Fate): Line[] {
+function outageLines(fate: WorkloadOutcome): Line[] {
   if (!fate.failingOver) return [outageLine(fate)];
   const pause = outageLine({ ...fate, workload: { ...fate.workload, tie: 'automatic-failover' } });
   const [shortfall] = notReplacedLines(fate);
   return [{ ...pause, remedy: shortfall!.remedy }, shortfall!];
 }
 
-function outageLine({ workload, lost, replaced, unplaced, movesOnTo }: Fate): Line {
+function outageLine({ workload, lost, replaced, unplaced, movesOnTo }: WorkloadOutcome): Line {
   const { name, tie, instances, desired } = workload;
   const isAll = lost === instances.length;
   const what = !isAll
@@ -129,7 +129,11 @@ function outageLine({ workload, lost, replaced, unplaced, movesOnTo }: Fate): Li
     : { code, severity: 'warning', summary: `${loses}, and be down until another is ready.`, remedy };
 }
 
-function notReplacedLines({ workload: { name, tie, instances }, lost, failingOver = 0 }: Fate): Line[] {
+function notReplacedLines({
+  workload: { name, tie, instances },
+  lost,
+  failingOver = 0,
+}: WorkloadOutcome): Line[] {
   if (tie === null || tie === 'per-agent') return [];
   const summary = `Service ${name} would be left with ${instances.length - lost + failingOver} of its ${instances.length} instances, because ${TIES[tie].why}.`;
   return [{ code: 'not-replaced', severity: 'warning', summary, remedy: TIES[tie].remedy }];

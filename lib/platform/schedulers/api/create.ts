@@ -3,10 +3,10 @@ import { TepuiError, randomHex, type Random } from '../../../base/primitives/ind
 import { historyStart, type PlainCommand, type StateMachine } from '../../../consensus/state/index.js';
 import { schedulerPathOf, teamSchedulerPathOf, type Access } from '../../../protocol/auth/index.js';
 import type { api } from '../../../protocol/wire/index.js';
-import { SCHEDULERS_PER_OWNER, readScheduler } from '../compat/stored.js';
+import { SCHEDULERS_PER_OWNER, readZnodeScheduler } from '../compat/stored.js';
 import { creatingTeam, headAt, schedulerTarget } from '../directory.js';
 import { ID_RANDOM_BYTES, headKey, headWrite, newHead, type SchedulerHead } from '../records.js';
-import { asMaster, creation, withZnodes } from '../znodes.js';
+import { masterTransaction, createZnodeOp, withZnodes } from '../znodes.js';
 
 /** Returns the head of a new scheduler of the caller. Throws unless the caller may run a framework with its settings. */
 export function freshHead(
@@ -58,11 +58,11 @@ export function planCreation(
   // contender.
   const container = state.tree.exists(path);
   const data = `${path}/data`;
-  const transaction = asMaster([
+  const transaction = masterTransaction([
     container === null
-      ? creation(path)
+      ? createZnodeOp(path)
       : { op: 'set', path, data: new Uint8Array(0), version: container.version },
-    ...(state.tree.exists(data) === null ? [creation(data)] : []),
+    ...(state.tree.exists(data) === null ? [createZnodeOp(data)] : []),
   ]);
   return withZnodes(transaction, {
     kind: 'records-write',
@@ -85,7 +85,7 @@ export function checkNewScheduler(state: StateMachine, principal: string, name: 
   // Refuse the name of an anonymous scheduler, or a program that gets a token when authentication is turned on would
   // repeat all its work.
   const anonymousPath = schedulerPathOf('', name);
-  const anonymous = headAt(state, name, anonymousPath) ?? readScheduler(tree, anonymousPath)?.head;
+  const anonymous = headAt(state, name, anonymousPath) ?? readZnodeScheduler(tree, anonymousPath)?.head;
   if (principal !== '' && anonymous?.removing === false) {
     const message = `scheduler ${name} was started without credentials, and ${principal} would run its tasks again; let it finish and remove it, or use another name`;
     throw new TepuiError('NODE_EXISTS', message);

@@ -4,13 +4,13 @@ import { commit, currentState, requireLevel, type Replica } from '../../../conse
 import { wasRolledBackSince, type PlainCommand, type StateMachine } from '../../../consensus/state/index.js';
 import { schedulerPathOf, type Access } from '../../../protocol/auth/index.js';
 import type { api } from '../../../protocol/wire/index.js';
-import { readScheduler } from '../compat/stored.js';
+import { readZnodeScheduler } from '../compat/stored.js';
 import {
   creatingTeam,
   findScheduler,
   missingScheduler,
   requireScheduler,
-  strangersNamed,
+  visiblePrincipalsOfName,
 } from '../directory.js';
 import { removedError, restoredError } from '../engine/steps.js';
 import type { SchedulerHead } from '../records.js';
@@ -25,7 +25,7 @@ const RACES: ReadonlySet<ErrorCode> = new Set<ErrorCode>(['NODE_EXISTS', 'NO_NOD
 export type SchedulerPlace = Pick<SchedulerHead, 'name' | 'path' | 'czxid'>;
 
 /** Commits the commands that `plan` returns, until it returns a result. */
-export async function settle<Result extends object>(
+export async function commitUntilResult<Result extends object>(
   replica: Replica,
   plan: (state: StateMachine) => Result | PlainCommand,
 ): Promise<Result> {
@@ -54,19 +54,19 @@ export function openScheduler(
   const { name } = named;
   const isReplica = request.replica_id !== '';
   const isReturning = named.id !== '' || sinceIndex !== 0;
-  return settle(replica, (state): SchedulerPlace | PlainCommand => {
+  return commitUntilResult(replica, (state): SchedulerPlace | PlainCommand => {
     const remedy = 'a master is too old to run the queues of schedulers; upgrade all masters';
     requireLevel(replica, LEVEL_OF.schedulerQueues, remedy);
     if (sinceIndex !== 0 && wasRolledBackSince(sinceIndex, state)) throw restoredError(name);
     const head = findScheduler(state, access, named, settings && creatingTeam(access, settings.roles));
     const ownPath = schedulerPathOf(access.principal.name, name);
     const isOwn = (named.principal ?? access.principal.name) === access.principal.name;
-    const old = head === null && named.id === '' && isOwn ? readScheduler(state.tree, ownPath) : null;
+    const old = head === null && named.id === '' && isOwn ? readZnodeScheduler(state.tree, ownPath) : null;
     const isGone = (head ?? old?.head)?.removing ?? true;
     if (isReturning && (isGone || (sinceIndex !== 0 && (head?.czxid ?? Infinity) > sinceIndex)))
       throw removedError(name);
     if (head === null && old === null) {
-      const mayMeanAnother = !isReplica && strangersNamed(state, access, name).length > 0;
+      const mayMeanAnother = !isReplica && visiblePrincipalsOfName(state, access, name).length > 0;
       if (settings === undefined || !isOwn || (mayMeanAnother && named.principal === undefined))
         throw missingScheduler(state, access, named);
       return planCreation(state, random, access, name, settings);

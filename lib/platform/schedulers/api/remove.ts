@@ -5,10 +5,10 @@ import type { PlainCommand, StateMachine, TransactionOp } from '../../../consens
 import { schedulerPathOf, type Access } from '../../../protocol/auth/index.js';
 import type { api } from '../../../protocol/wire/index.js';
 import { checkZnodeRemoval } from '../compat/list.js';
-import { readScheduler, updateHead } from '../compat/stored.js';
+import { readZnodeScheduler, updateHead } from '../compat/stored.js';
 import { checkScheduler, findScheduler, missingScheduler, seesScheduler } from '../directory.js';
 import { headWrite, headsNamed } from '../records.js';
-import { asMaster, holdsLock, withZnodes } from '../znodes.js';
+import { masterTransaction, holdsLock, withZnodes } from '../znodes.js';
 
 export interface PlannedRemoval {
   readonly czxid: number;
@@ -16,7 +16,7 @@ export interface PlannedRemoval {
 }
 
 /** Returns the command that begins a removal, or null if the scheduler no longer exists or its removal has begun. */
-export function planRemoval(
+export function planRemovalStart(
   state: StateMachine,
   access: Access,
   request: api.RemoveSchedulerRequest,
@@ -43,9 +43,9 @@ export function planRemoval(
     checkScheduler(access, 'framework.teardown', head);
     if (head.removing || !isMeant(head.czxid)) return null;
     const write = essentialWrite([headWrite(state, head.id, { ...head, removing: true })]);
-    return { czxid: head.czxid, command: withZnodes(asMaster(fenced(head.path)), write) };
+    return { czxid: head.czxid, command: withZnodes(masterTransaction(fenced(head.path)), write) };
   }
-  const old = readScheduler(state.tree, schedulerPathOf(principal ?? access.principal.name, name));
+  const old = readZnodeScheduler(state.tree, schedulerPathOf(principal ?? access.principal.name, name));
   if (old === null || !checkZnodeRemoval(state, access, old)) {
     if (czxid === 0) throw missingScheduler(state, access, named);
     return null;
@@ -53,6 +53,6 @@ export function planRemoval(
   if (old.head.removing || !isMeant(old.stat.czxid)) return null;
   return {
     czxid: old.stat.czxid,
-    command: asMaster([...updateHead(old, { removing: true }), ...fenced(old.path)]),
+    command: masterTransaction([...updateHead(old, { removing: true }), ...fenced(old.path)]),
   };
 }

@@ -9,12 +9,12 @@ import { headAt, requireScheduler, seesContent } from '../directory.js';
 import { SchedulerEngine } from '../engine/engine.js';
 import { HEAD_NAMESPACE, headKey, keyOfId, parseNamespace, readTask } from '../records.js';
 import { checkSchedulerName, checkedSettings } from '../spec.js';
-import { asMaster } from '../znodes.js';
+import { masterTransaction } from '../znodes.js';
 import { originOf, takeSteps } from './calls.js';
 import { listSchedulers, listTasks } from './list.js';
-import { openScheduler, settle, type SchedulerPlace } from './open.js';
+import { openScheduler, commitUntilResult, type SchedulerPlace } from './open.js';
 import { inSlices, type ApiContext, type SchedulerServicePorts } from './ports.js';
-import { planRemoval } from './remove.js';
+import { planRemovalStart } from './remove.js';
 import { readResult } from './results.js';
 import { AttachedStream } from './stream.js';
 
@@ -72,8 +72,8 @@ export class SchedulersService {
       async removeScheduler(request, { access }) {
         checkSchedulerName(request.name);
         let { czxid } = request;
-        return settle<api.RemoveSchedulerReply>(replica, (state) => {
-          const planned = planRemoval(state, access, { ...request, czxid });
+        return commitUntilResult<api.RemoveSchedulerReply>(replica, (state) => {
+          const planned = planRemovalStart(state, access, { ...request, czxid });
           // Remember the czxid, since the leader may finish the removal before this master reads the state again.
           czxid = planned?.czxid ?? czxid;
           return planned?.command ?? { index: state.revision };
@@ -81,9 +81,9 @@ export class SchedulersService {
       },
       async openScheduler(request, { access }) {
         checkSchedulerName(request.name);
-        return settle<api.OpenSchedulerReply>(replica, (state) => {
+        return commitUntilResult<api.OpenSchedulerReply>(replica, (state) => {
           const step = planOpen(state, random, access.principal.name, request);
-          return Array.isArray(step) ? asMaster(step) : step;
+          return Array.isArray(step) ? masterTransaction(step) : step;
         });
       },
     };

@@ -11,16 +11,16 @@ import { asTepuiError, type ServerStream } from '../../../protocol/net/index.js'
 import { retryAdviceOf, type api } from '../../../protocol/wire/index.js';
 import { beginAdoption } from '../compat/adopt.js';
 import { summarizeZnodes } from '../compat/list.js';
-import { readScheduler } from '../compat/stored.js';
+import { readZnodeScheduler } from '../compat/stored.js';
 import { headAt, missingScheduler, seesContent, seesScheduler } from '../directory.js';
 import { refusedStep } from '../engine/inbox.js';
 import { clientFault, lockLostError, removedError, restoredError } from '../engine/steps.js';
 import type { RecordGroup, SchedulerHead } from '../records.js';
 import { checkedSettings } from '../spec.js';
 import { summarize } from '../summary.js';
-import { asMaster, deletion, fencePath, holdsLock } from '../znodes.js';
+import { masterTransaction, deleteZnodeOp, fencePath, holdsLock } from '../znodes.js';
 import { originOf, takeSteps, type CallSource } from './calls.js';
-import { openScheduler, settle, type SchedulerPlace } from './open.js';
+import { openScheduler, commitUntilResult, type SchedulerPlace } from './open.js';
 import type { ApiContext } from './ports.js';
 import { ReplyQueue } from './reply-queue.js';
 
@@ -176,14 +176,14 @@ export class AttachedStream {
     const { replica, random } = this.context;
     const { access } = this.stream.caller;
     const { place, source } = this.opened!;
-    return settle<SchedulerHead | TepuiError>(replica, (state) => {
+    return commitUntilResult<SchedulerHead | TepuiError>(replica, (state) => {
       const head = this.currentHead(state);
       if (head !== null) return head;
       if (activate === undefined) return missingScheduler(state, access, { name: place.name, id: '' });
       const { tree } = state;
       if (!holdsLock(tree, place.path, activate)) return lockLostError(place.name);
       const origin = { ...source.origin!, user: source.origin!.user || source.settings!.user };
-      return beginAdoption(state, random, readScheduler(tree, place.path)!, {
+      return beginAdoption(state, random, readZnodeScheduler(tree, place.path)!, {
         access,
         origin,
         activate,
@@ -202,7 +202,7 @@ export class AttachedStream {
       throw restoredError(place.name);
     const head = headAt(state, place.name, place.path);
     if (head === null) {
-      const old = readScheduler(state.tree, place.path);
+      const old = readZnodeScheduler(state.tree, place.path);
       if (old?.stat.czxid === place.czxid && !old.head.removing) return null;
     }
     if (head?.czxid !== place.czxid) throw removedError(place.name);
@@ -253,7 +253,7 @@ export class AttachedStream {
     const index = state.revision;
     const scheduler = head
       ? summarize(state, head)
-      : summarizeZnodes(state, readScheduler(state.tree, this.opened!.place.path)!);
+      : summarizeZnodes(state, readZnodeScheduler(state.tree, this.opened!.place.path)!);
     const content = await replies.take(
       state,
       head,
@@ -290,7 +290,7 @@ export class AttachedStream {
         czxid: fence.stat.czxid,
         version: fence.stat.version,
       } as const;
-      await commit(replica, asMaster([isSameStream, deletion(contender.contender)]));
+      await commit(replica, masterTransaction([isSameStream, deleteZnodeOp(contender.contender)]));
     };
     // If this fails, the contender lasts until its znode session expires.
     timers.after(RELEASE_GRACE_MS, () => void release().catch(() => undefined));

@@ -15,7 +15,7 @@ import type { CommitDraft } from '../engine/draft.js';
 import { headWrite, hexDigest, taskCodec, wasTornDown, withDefaults } from '../records.js';
 import type { SchedulerHead, TaskPhase, TaskRecord } from '../records.js';
 import { checkId, checkSpec } from '../spec.js';
-import { asMaster, deletion, firstToDelete, withZnodes } from '../znodes.js';
+import { masterTransaction, deleteZnodeOp, firstToDelete, withZnodes } from '../znodes.js';
 import { frameworkOf, type ZnodeScheduler } from './stored.js';
 
 const RECORDS_PER_COMMAND = 200;
@@ -58,7 +58,7 @@ export function beginAdoption(
     history_start: historyStart(state),
     adoption: { origin, framework_id: oldId },
   };
-  const transaction = asMaster([
+  const transaction = masterTransaction([
     { op: 'check-czxid', path: activate.contender, czxid: activate.token, version: -1 },
     { op: 'check-czxid', path, czxid: stat.czxid, version: -1 },
     { op: 'set', path, data: new Uint8Array(0), version: stat.version },
@@ -82,7 +82,7 @@ export class ZnodeImport {
     if (this.paths.length === 0) return finishAdoption(draft);
     const moved: string[] = [];
     draft.transact(
-      () => asMaster(moved.map(deletion)),
+      () => masterTransaction(moved.map(deleteZnodeOp)),
       () => {
         for (let left = RECORDS_PER_COMMAND; left > 0 && this.paths.length > 0 && !draft.isFull; left--) {
           const path = this.paths.pop()!;
@@ -109,7 +109,7 @@ function finishAdoption(draft: CommitDraft): void {
     .find((path) => state.tree.exists(path) !== null);
   const { adoption: _done, ...adopted } = head;
   if (top === undefined) draft.setHead(adopted);
-  else draft.propose(asMaster(firstToDelete(state.tree, top).map(deletion)));
+  else draft.propose(masterTransaction(firstToDelete(state.tree, top).map(deleteZnodeOp)));
 }
 
 function adoptedTask(draft: CommitDraft, path: string): { phase: TaskPhase; record: TaskRecord } | null {

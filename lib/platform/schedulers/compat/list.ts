@@ -10,7 +10,7 @@ import {
   expiryOf,
   frameworkOf,
   principalPaths,
-  readScheduler,
+  readZnodeScheduler,
   type ZnodeScheduler,
 } from './stored.js';
 
@@ -21,7 +21,7 @@ export function* listZnodeSchedulers(
   request: api.ListSchedulersRequest,
 ): Generator<api.SchedulerSummary | null> {
   for (const path of candidatePaths(state, access, request)) {
-    const stored = readScheduler(state.tree, path);
+    const stored = readZnodeScheduler(state.tree, path);
     const isWanted = request.framework_id === '' || stored?.head.framework_id === request.framework_id;
     yield stored !== null && isWanted ? summarizeZnodes(state, stored) : null;
   }

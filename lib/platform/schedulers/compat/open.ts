@@ -10,7 +10,7 @@ import { schedulerPathOf } from '../../../protocol/auth/index.js';
 import { TASK_DIRECTORIES, schedulerHeadCodec, type api } from '../../../protocol/wire/index.js';
 import { checkNewScheduler } from '../api/create.js';
 import { headKey, readHead, wasTornDown } from '../records.js';
-import { frameworkOf, readScheduler, updateHead } from './stored.js';
+import { frameworkOf, readZnodeScheduler, updateHead } from './stored.js';
 
 const CHILDREN = ['status', 'data', 'tasks', ...TASK_DIRECTORIES];
 const PERSISTENT = { acl: OPEN_ACL, mode: 'persistent', ttlMs: 0 } as const;
@@ -31,7 +31,7 @@ export function planOpen(
       'UNSUPPORTED',
       `the masters run the queue of scheduler ${name}; upgrade this program's Tepui client`,
     );
-  const stored = readScheduler(state.tree, path);
+  const stored = readZnodeScheduler(state.tree, path);
   if (czxid !== 0 && (stored?.stat.czxid !== czxid || stored.head.removing))
     throw new TepuiError('FRAMEWORK_REMOVED', `scheduler ${name} has been removed`);
   if (stored === null) return creation(state, principal, name, randomHex(random, 16));

@@ -8,12 +8,12 @@ import {
   expiryOf,
   frameworkOf,
   principalPaths,
-  readScheduler,
+  readZnodeScheduler,
   updateHead,
   type ZnodeScheduler,
 } from './stored.js';
 import { wasTornDown } from '../records.js';
-import { asMaster, deletion, firstToDelete } from '../znodes.js';
+import { masterTransaction, deleteZnodeOp, firstToDelete } from '../znodes.js';
 
 const HEADS_PER_STEP = 500;
 const RETRY_MS = 1_000;
@@ -96,7 +96,7 @@ export class SchedulerRemover {
     for (const path of this.unread) {
       if (left-- === 0) break;
       this.unread.delete(path);
-      const stored = readScheduler(tree, path);
+      const stored = readZnodeScheduler(tree, path);
       const dueMs = stored?.head.removing === true ? this.ports.clock.wallMs() : stored && expiryOf(stored);
       if (dueMs === null) this.due.delete(path);
       else this.due.set(path, dueMs);
@@ -112,7 +112,7 @@ export class SchedulerRemover {
   /** Commits the next step of one removal, and then lets the other removals have their turn. */
   private async advance(path: string): Promise<void> {
     const { replica, clock, logger } = this.ports;
-    const stored = readScheduler(replica.stateMachine.tree, path);
+    const stored = readZnodeScheduler(replica.stateMachine.tree, path);
     this.due.delete(path);
     if (stored === null || !(stored.head.removing || (expiryOf(stored) ?? Infinity) <= clock.wallMs()))
       return;
@@ -133,7 +133,7 @@ export class SchedulerRemover {
 
 function nextRemovalStep(state: StateMachine, stored: ZnodeScheduler): PlainCommand {
   const { path, stat, head } = stored;
-  if (!head.removing) return asMaster(updateHead(stored, { removing: true }));
+  if (!head.removing) return masterTransaction(updateHead(stored, { removing: true }));
   const framework = frameworkOf(state, stored);
   const hasReplicas = state.tree.descendants(`${path}/lock`) > 0;
   if (!hasReplicas && framework !== null && !wasTornDown(framework))
@@ -144,5 +144,8 @@ function nextRemovalStep(state: StateMachine, stored: ZnodeScheduler): PlainComm
       subscription: 0,
     };
   const doomed = firstToDelete(state.tree, hasReplicas ? `${path}/lock` : path);
-  return asMaster([{ op: 'check-czxid', path, czxid: stat.czxid, version: -1 }, ...doomed.map(deletion)]);
+  return masterTransaction([
+    { op: 'check-czxid', path, czxid: stat.czxid, version: -1 },
+    ...doomed.map(deleteZnodeOp),
+  ]);
 }

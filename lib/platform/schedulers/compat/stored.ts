@@ -22,7 +22,7 @@ export interface ZnodeScheduler {
 }
 
 /** Returns the scheduler whose head is at `path`, or null if there is no valid head. */
-export function readScheduler(tree: TreeView, path: string): ZnodeScheduler | null {
+export function readZnodeScheduler(tree: TreeView, path: string): ZnodeScheduler | null {
   const names = parseSchedulerPath(path);
   const znode = names === null ? null : tree.peek(path);
   if (names === null || znode === null) return null;

@@ -20,7 +20,7 @@ import {
 import { readStatusDetails, type api } from '../../../protocol/wire/index.js';
 import { teamFileFault } from '../../store/index.js';
 import type { StoredTask, TaskRecord } from '../records.js';
-import { requestOf } from '../spec.js';
+import { placementRequestOf } from '../spec.js';
 import { producedFiles, type CommitDraft } from './draft.js';
 import { withRights } from './launch-info.js';
 import { timeLimit, type SchedulerPorts } from './ports.js';
@@ -88,7 +88,7 @@ export class RunningAttempts {
   }
 
   add({ id, record }: StoredTask): void {
-    const { cpus, memMb, scalars, group } = requestOf(record.spec);
+    const { cpus, memMb, scalars, group } = placementRequestOf(record.spec);
     const agent = record.agent!;
     const placed = { id: record.task_id, group, agent, cpus, memMb, scalars, preemptible: false };
     // Two tasks share an attempt's id only if a znode of release 0.5.0 was forged. The second then gets an id that

@@ -4,12 +4,12 @@ import { agentFacts } from '../../../client/index.js';
 import { describeConstraint, fieldOf, valueTest } from '../../../client/placement/index.js';
 import type { HostedAgent } from '../../../cluster/master/hosted/index.js';
 import type { TaskRecord } from '../records.js';
-import { requestOf } from '../spec.js';
+import { placementRequestOf } from '../spec.js';
 
 /** Returns a function that says why the task would not fit on an agent even if it were empty, or null. */
 function misfitTest(record: TaskRecord): (agent: HostedAgent) => string | null {
   const { spec } = record;
-  const tests = requestOf(spec).constraints!.map((constraint) => ({
+  const tests = placementRequestOf(spec).constraints!.map((constraint) => ({
     constraint,
     holds: valueTest(constraint),
   }));

@@ -14,7 +14,7 @@ import {
 import type { AgentId } from '../../../base/primitives/index.js';
 import { toMilliseconds, type mesos } from '../../../protocol/wire/index.js';
 import type { StoredTask } from '../records.js';
-import { requestOf } from '../spec.js';
+import { placementRequestOf } from '../spec.js';
 import type { CommitDraft } from './draft.js';
 import type { Needs } from './fit-tree.js';
 import type { TaskKind, WaitingTask, WaitingIndex } from './waiting.js';
@@ -109,7 +109,7 @@ function requestFor(task: StoredTask, { needs }: WaitingTask, { hasUntriedAgent 
   const avoid = new Map<string, number>();
   for (const agentId of failedOn) avoid.set(agentId, (avoid.get(agentId) ?? 0) + 1);
   const avoidsFailures = avoid.size > 0 && hasUntriedAgent(task);
-  return Object.assign(requestOf(spec), { task, durationMs: needs[3], avoid, avoidsFailures });
+  return Object.assign(placementRequestOf(spec), { task, durationMs: needs[3], avoid, avoidsFailures });
 }
 
 function agentRule({ state }: CommitDraft, freeMs: ReadonlyMap<string, number>): PlacementRule {

@@ -21,7 +21,7 @@ import { frameworkInfo } from './launch-info.js';
 import { Launcher, launchCapacity } from './launcher.js';
 import { timeLimit, type SchedulerPorts } from './ports.js';
 import type { QueueQuota } from './quota.js';
-import { ResultSweep, planRemoval, planTeardown } from './retention.js';
+import { ResultSweep, planRemovalStep, planTeardown } from './retention.js';
 import { removedError } from './steps.js';
 import { planWaits } from './waits.js';
 
@@ -155,7 +155,7 @@ export class SchedulerQueue {
     this.launcher.request(null);
     if (head.removing) this.inbox.failAll(removedError(head.name));
     if (head.adoption !== undefined && head.finished_ms === 0 && this.subscribe(draft)) return true;
-    if (head.removing) planRemoval(draft, timeLimit(ports, SLICE_MS));
+    if (head.removing) planRemovalStep(draft, timeLimit(ports, SLICE_MS));
     else
       (this.adoption ??= new ZnodeImport()).step(draft, (path) =>
         ports.logger.warn({ path }, "a znode of an adopted scheduler is no task's record, and is dropped"),

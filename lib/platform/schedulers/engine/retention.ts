@@ -11,7 +11,7 @@ import {
   type TaskPhase,
 } from '../records.js';
 import { identityDigest } from '../spec.js';
-import { asMaster, deletion, fencePath, firstToDelete } from '../znodes.js';
+import { masterTransaction, deleteZnodeOp, fencePath, firstToDelete } from '../znodes.js';
 import type { CommitDraft } from './draft.js';
 
 const RESULT_PHASES: readonly TaskPhase[] = ['SUCCEEDED', 'FAILED'];
@@ -80,14 +80,14 @@ export function planTeardown(draft: CommitDraft): boolean {
 }
 
 /** Plans the next commit of a removal. It fences the replicas first, and deletes the head last. */
-export function planRemoval(draft: CommitDraft, hasTime: () => boolean): void {
+export function planRemovalStep(draft: CommitDraft, hasTime: () => boolean): void {
   const { state, head } = draft;
   const deletes = (top: string): boolean => {
     if (state.tree.exists(top) === null) return false;
-    const doomed = firstToDelete(state.tree, top).map(deletion);
+    const doomed = firstToDelete(state.tree, top).map(deleteZnodeOp);
     // The empty write ties the deletion to this term, so a late one cannot touch a new scheduler of the same name.
     draft.transact(
-      () => asMaster(doomed),
+      () => masterTransaction(doomed),
       () => {},
     );
     return true;

@@ -21,7 +21,7 @@ import {
 import type { SchedulerHead, StoredTask, TaskRecord } from '../records.js';
 import { differingField, hasOtherLimits, identityDigest } from '../spec.js';
 import { unknownTask } from '../task-info.js';
-import { asMaster, creation, deletion, fencePath, holdsLock } from '../znodes.js';
+import { masterTransaction, createZnodeOp, deleteZnodeOp, fencePath, holdsLock } from '../znodes.js';
 import type { CommitDraft, Decided } from './draft.js';
 import { StaleRequest, type ForgottenIds } from './forgotten.js';
 import { checkLaunchable } from './launch-info.js';
@@ -132,11 +132,11 @@ function planActivation(context: PlanningContext, { contender, token }: api.Sche
   const [fence, data, stream] = [fencePath(head.path), `${head.path}/data`, utf8Encode(call.stream)];
   const hasFence = tree.exists(fence) !== null;
   const isSame = head.replica_id === call.replica_id;
-  const transaction = asMaster([
+  const transaction = masterTransaction([
     { op: 'check-czxid', path: contender, czxid: token, version: -1 },
-    ...(hasFence && !isSame ? [deletion(fence)] : []),
-    hasFence && isSame ? { op: 'set', path: fence, data: stream, version: -1 } : creation(fence, stream),
-    ...(tree.exists(data) === null ? [creation(data)] : []),
+    ...(hasFence && !isSame ? [deleteZnodeOp(fence)] : []),
+    hasFence && isSame ? { op: 'set', path: fence, data: stream, version: -1 } : createZnodeOp(fence, stream),
+    ...(tree.exists(data) === null ? [createZnodeOp(data)] : []),
   ]);
   const base = isPaused(state, head) ? resumed(context) : head;
   write(context, transaction, () =>

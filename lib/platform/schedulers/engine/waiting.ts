@@ -1,6 +1,6 @@
 import { countsTasks } from '../../../client/placement/index.js';
 import type { StoredTask } from '../records.js';
-import { requestOf } from '../spec.js';
+import { placementRequestOf } from '../spec.js';
 import { FitTree, outranks, type Needs, type Ranked } from './fit-tree.js';
 
 /** How long a task without a time limit is assumed to run, in order to keep it off agents whose maintenance is due. */
@@ -56,7 +56,7 @@ export class WaitingIndex {
   add({ id, record }: StoredTask, nowMs: number): void {
     const { spec, sequence } = record;
     const { disk = 0, ...scalars } = spec.scalars;
-    const counts = requestOf(spec).constraints!.some(countsTasks);
+    const counts = placementRequestOf(spec).constraints!.some(countsTasks);
     const key = JSON.stringify([
       [spec.role, spec.constraints, counts && spec.group, spec.volumes, spec.ports, scalars],
       [[...new Set(record.failed_on)].sort(), record.agent_protocol],

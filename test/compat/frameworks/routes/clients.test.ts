@@ -4,7 +4,7 @@ import { freePort } from '../../../../chaos/cluster/ports.js';
 import { Balancer } from '../../../../lib/platform/discovery/balancer/balancer.js';
 import { withIpv6 } from '../../../../lib/platform/discovery/balancer/dual-stack.js';
 import { renderConfig } from '../../../../lib/platform/discovery/balancer/haproxy-config.js';
-import { planOf } from '../../../../lib/platform/discovery/balancer/plan.js';
+import { planBalancer } from '../../../../lib/platform/discovery/balancer/plan.js';
 import { AccessLog } from '../../../../lib/platform/discovery/balancer/traffic/access-log.js';
 import { parseAccessLine } from '../../../../lib/workloads/display/index.js';
 import { BalancerTraffic } from '../../../../lib/platform/discovery/balancer/traffic/traffic.js';
@@ -94,7 +94,7 @@ for (const version of HAPROXY_VERSIONS)
     it('are admitted and logged by their own address where lb.clientAddress cannot pass it on', async () => {
       const port = rig.port + 1;
       const web = rig.service('web', { mode: 'tcp', port, allow: ['::1'] }, instances);
-      const plan = withIpv6(planOf([web], { sharedPort: rig.port }), '::1');
+      const plan = withIpv6(planBalancer([web], { sharedPort: rig.port }), '::1');
       const returnPaths = [{ subnet: '10.9.0.0/24', ranges: ['10.9.0.0/16'] }];
       await traffic.load(
         { ...plan, backends: plan.backends.map((one) => ({ ...one, returnPaths })) },

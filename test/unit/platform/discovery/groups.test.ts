@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import {
-  inGroups,
+  withGroupRoutes,
   labelWarnings,
-  planOf,
+  planBalancer,
   renderConfig,
 } from '../../../../lib/platform/discovery/balancer/index.js';
 import { describeService } from '../../../../lib/platform/discovery/describe.js';
@@ -28,9 +28,9 @@ function served(groups: string[], specs: Spec[], httpsPort?: number) {
     ),
   );
   const services = specs.map(({ name }) =>
-    inGroups(describeService(cluster.truth, name)!, groups, [80, httpsPort ?? []].flat()),
+    withGroupRoutes(describeService(cluster.truth, name)!, groups, [80, httpsPort ?? []].flat()),
   );
-  const plan = planOf(services, { sharedPort: 80, httpsPort });
+  const plan = planBalancer(services, { sharedPort: 80, httpsPort });
   const routes = plan.frontends.flatMap(({ port, mode, rules }) =>
     rules.map(
       ({ host, path, backend, redirects }) =>

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { planOf } from '../../../../lib/platform/discovery/balancer/index.js';
+import { planBalancer } from '../../../../lib/platform/discovery/balancer/index.js';
 import { parseSpec } from '../../../../lib/workloads/spec/index.js';
 import { routed } from './samples.js';
 
@@ -8,7 +8,7 @@ const secured = (name: string, secret: string, path: string, created_ms: number)
 
 describe("the load balancer's plan for HTTPS", () => {
   it("gives a host the older service's certificate, and says so", () => {
-    const plan = planOf([secured('new', 'b', '/b', 2), secured('old', 'a', '/a', 1)], {
+    const plan = planBalancer([secured('new', 'b', '/b', 2), secured('old', 'a', '/a', 1)], {
       sharedPort: 80,
       httpsPort: 443,
     });
@@ -20,7 +20,10 @@ describe("the load balancer's plan for HTTPS", () => {
 
   it('does not redirect another route of the same host', () => {
     const acme = routed('acme', { hosts: ['a.test'], path: '/.well-known' });
-    const { frontends } = planOf([secured('site', 'a', '', 1), acme], { sharedPort: 80, httpsPort: 443 });
+    const { frontends } = planBalancer([secured('site', 'a', '', 1), acme], {
+      sharedPort: 80,
+      httpsPort: 443,
+    });
     assert.deepEqual(
       frontends[0]!.rules.map(({ backend, redirects }) => [backend, redirects]),
       [
@@ -31,7 +34,7 @@ describe("the load balancer's plan for HTTPS", () => {
   });
 
   it('warns of a certificate, and keeps its route from plain HTTP, without an HTTPS port', () => {
-    const { frontends, conflicts } = planOf([secured('site', 'a', '', 1)], { sharedPort: 80 });
+    const { frontends, conflicts } = planBalancer([secured('site', 'a', '', 1)], { sharedPort: 80 });
     assert.deepEqual(frontends[0]!.rules, [
       { host: 'a.test', path: '', backend: 'site:http', redirects: true },
     ]);
@@ -39,7 +42,7 @@ describe("the load balancer's plan for HTTPS", () => {
   });
 
   it('gives the HTTPS port to no service', () => {
-    const { frontends, conflicts } = planOf([routed('raw', { mode: 'tcp', port: 443 })], {
+    const { frontends, conflicts } = planBalancer([routed('raw', { mode: 'tcp', port: 443 })], {
       sharedPort: 80,
       httpsPort: 443,
     });

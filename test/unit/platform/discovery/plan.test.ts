@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { listenerKey } from '../../../../lib/platform/discovery/balancer/ownership.js';
-import { planOf } from '../../../../lib/platform/discovery/balancer/plan.js';
+import { planBalancer } from '../../../../lib/platform/discovery/balancer/plan.js';
 import { instance, onAddress, routed, service, withManyHosts } from './samples.js';
 
 describe("the load balancer's plan", () => {
@@ -10,7 +10,7 @@ describe("the load balancer's plan", () => {
       instance('fd00::1', 2),
       instance('10.0.0.3', 3, { ready: false }),
     ];
-    const { backends } = planOf([routed('shop/web', {}, { instances }), service('db', { instances })], {
+    const { backends } = planBalancer([routed('shop/web', {}, { instances }), service('db', { instances })], {
       sharedPort: 80,
     });
     assert.deepEqual(
@@ -22,7 +22,7 @@ describe("the load balancer's plan", () => {
   it("does not multiply one version's hosts by another's paths", () => {
     const large = withManyHosts('large', 20);
     const ports = large.ports.map((one) => ({ ...one, lb: { ...one.lb!, hosts: [], path: `/${one.name}` } }));
-    const { rules } = planOf([{ ...large, earlier: [{ labels: {}, ports }] }], { sharedPort: 80 })
+    const { rules } = planBalancer([{ ...large, earlier: [{ labels: {}, ports }] }], { sharedPort: 80 })
       .frontends[0]!;
     assert.equal(rules.filter(({ path }) => path === '').length, 2000);
     assert.ok(rules.length < 6000, `${rules.length} rules`);
@@ -35,7 +35,7 @@ describe("the load balancer's plan", () => {
       routed('host', { hosts: ['a.test'] }),
       routed('api', { hosts: ['a.test'], path: '/api/' }),
     ];
-    const { rules } = planOf(services, { sharedPort: 80 }).frontends[0]!;
+    const { rules } = planBalancer(services, { sharedPort: 80 }).frontends[0]!;
     assert.deepEqual(
       rules.map(({ backend }) => backend),
       ['api:http', 'host:http', 'wild:http', 'any:http'],
@@ -47,7 +47,7 @@ describe("the load balancer's plan", () => {
       routed('a', { hosts: ['x.test'] }, { created_ms: 2 }),
       routed('b', { hosts: ['x.test'] }),
     ];
-    const { backends, conflicts } = planOf(services, { sharedPort: 80 });
+    const { backends, conflicts } = planBalancer(services, { sharedPort: 80 });
     assert.deepEqual(
       backends.map(({ name }) => name),
       ['b:http'],
@@ -60,14 +60,14 @@ describe("the load balancer's plan", () => {
       routed('a', { hosts: ['x.test', 'y.test'] }, { created_ms: 2 }),
       routed('b', { hosts: ['x.test'] }),
     ];
-    const { frontends, conflicts } = planOf(services, { sharedPort: 80 });
+    const { frontends, conflicts } = planBalancer(services, { sharedPort: 80 });
     const rules = frontends[0]!.rules.map(({ host, backend }) => `${host} ${backend}`);
     assert.deepEqual([rules, conflicts.length], [['x.test b:http', 'y.test a:http'], 1]);
   });
 
   it('keeps a port on loopback while instances of a version that had it on all addresses still run', () => {
     const db = onAddress('db', '127.0.0.1', 5432, { earlier: [routed('db', { mode: 'tcp', port: 5432 })] });
-    const { frontends } = planOf([db], { sharedPort: 80, onDemand: true });
+    const { frontends } = planBalancer([db], { sharedPort: 80, onDemand: true });
     assert.deepEqual(
       frontends.map(({ address, port }) => [address, port]),
       [['127.0.0.1', 5432]],
@@ -77,7 +77,7 @@ describe("the load balancer's plan", () => {
   it('on demand, gives ports 80 and 443 to the older route, and never serves a secured one in plain HTTP', () => {
     const tls = { secret: 'tls', version: 1, allow_http: false };
     const served = (rawMs: number) =>
-      planOf(
+      planBalancer(
         [
           routed('raw', { mode: 'tcp', port: 443 }, { created_ms: rawMs }),
           routed('site', { hosts: ['a.test'], tls }, { created_ms: 2 }),
@@ -94,7 +94,7 @@ describe("the load balancer's plan", () => {
       routed('sly', { path: '/a }\n  bind :22' }),
       routed('fine', { mode: 'tcp', port: 82 }),
     ];
-    const { backends, conflicts } = planOf(services, {
+    const { backends, conflicts } = planBalancer(services, {
       sharedPort: 80,
       obstacles: new Map([[listenerKey({ port: 81 }), 'taken']]),
     });

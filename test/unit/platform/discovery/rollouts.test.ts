@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { planOf } from '../../../../lib/platform/discovery/balancer/plan.js';
+import { planBalancer } from '../../../../lib/platform/discovery/balancer/plan.js';
 import { describeService } from '../../../../lib/platform/discovery/describe.js';
 import { ServiceNames } from '../../../../lib/workloads/dns/service-names.js';
 import { prometheusTargets } from '../../../../lib/platform/discovery/index.js';
@@ -27,7 +27,7 @@ async function running(spec: ServiceInput): Promise<ModelCluster> {
 /** Where the load balancer sends a request for `url`. */
 function serversFor(cluster: ModelCluster, url: string): readonly string[] {
   const { hostname, port, pathname } = new URL(url);
-  const { frontends, backends, conflicts } = planOf([describeService(cluster.truth, 'web')!], {
+  const { frontends, backends, conflicts } = planBalancer([describeService(cluster.truth, 'web')!], {
     sharedPort: 80,
   });
   assert.deepEqual(conflicts, []);

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { planOf } from '../../../../lib/platform/discovery/balancer/plan.js';
+import { planBalancer } from '../../../../lib/platform/discovery/balancer/plan.js';
 import { passwordDigests, passwordWarnings } from '../../../../lib/platform/discovery/index.js';
 import { discoveryService, secretsService, type api } from '../../../../lib/protocol/wire/index.js';
 import { SecuredCluster } from '../../protocol/auth/support/secured-cluster.js';
@@ -94,7 +94,7 @@ describe('the passwords of routes, at a real master', () => {
     ]) {
       const site = (await watch(request)).filter(({ name }) => name === 'stripped');
       assert.deepEqual(
-        planOf(site, { sharedPort: 80 }).backends.map(({ policy }) => policy),
+        planBalancer(site, { sharedPort: 80 }).backends.map(({ policy }) => policy),
         [{ headers: {}, strip_authorization: true }],
       );
     }

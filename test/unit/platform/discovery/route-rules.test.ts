@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { planOf, type Backend } from '../../../../lib/platform/discovery/balancer/plan.js';
+import { planBalancer, type Backend } from '../../../../lib/platform/discovery/balancer/plan.js';
 import { handlingLines } from '../../../../lib/platform/discovery/balancer/rules/lines.js';
 import { NEVER_READY, routed, withTeams, type Teams } from '../orchestrator/claims/teams.js';
 
@@ -10,7 +10,7 @@ const web = (lb: object, more?: object) => routed('red', 'web', lb, more);
 
 /** Each route with its state and its number of servers. */
 function served(cluster: Teams): string[] {
-  const { frontends, backends } = planOf(cluster.catalogue(), { sharedPort: 80 });
+  const { frontends, backends } = planBalancer(cluster.catalogue(), { sharedPort: 80 });
   return frontends
     .flatMap(({ rules }) => rules)
     .map(({ host, path, backend }) => {

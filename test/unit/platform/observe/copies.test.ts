@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { copyFindings } from '../../../../lib/platform/observe/doctor/copies.js';
-import { hasOutlived } from '../../../../lib/platform/observe/doctor/crash-loops.js';
+import { isCrashLoopOver } from '../../../../lib/platform/observe/doctor/crash-loops.js';
 import { blameFullVolume } from '../../../../lib/platform/observe/doctor/full-volumes.js';
 import { serviceFindings } from '../../../../lib/platform/observe/doctor/services.js';
 import { WorkloadEvents } from '../../../../lib/platform/observe/timeline/workload-events.js';
@@ -242,7 +242,7 @@ describe('the finding for a service with volumes', () => {
     const loopOf = (lifetimeMs: number) =>
       [-2, -1, 0].map((n) => ({ launchedMs: (n - 1) * lifetimeMs, timeMs: n * lifetimeMs }));
     assert.deepEqual(
-      [hasOutlived(loopOf(5000), 80_000), hasOutlived(loopOf(120_000), 80_000)],
+      [isCrashLoopOver(loopOf(5000), 80_000), isCrashLoopOver(loopOf(120_000), 80_000)],
       [true, false],
     );
   });

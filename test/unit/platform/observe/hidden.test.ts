@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { isHidden, type DoctorObservation } from '../../../../lib/platform/observe/doctor/hidden.js';
+import { mayStillExist, type DoctorObservation } from '../../../../lib/platform/observe/doctor/hidden.js';
 import { finding } from '../notify/support.js';
 
 const place = { agentId: 'a1', role: 'r', id: 'v' };
@@ -62,7 +62,7 @@ describe('a problem that the doctor no longer lists', () => {
   for (const [code, when, sight] of cases)
     it(`${code} has not ended when ${when}`, () => {
       const verdicts = [sight, {}].map((one) =>
-        isHidden({ ...CLEAR, ...one } as unknown as DoctorObservation, finding(code, 'x')),
+        mayStillExist({ ...CLEAR, ...one } as unknown as DoctorObservation, finding(code, 'x')),
       );
       assert.deepEqual(verdicts, [true, false]);
     });

@@ -11,7 +11,7 @@ import {
   quorumFindings,
   skewFindings,
 } from '../../../../lib/platform/observe/doctor/masters.js';
-import type { Surveyed } from '../../../../lib/platform/observe/doctor/survey.js';
+import type { SurveyedMaster } from '../../../../lib/platform/observe/doctor/survey.js';
 import { eventOf } from '../../../../lib/platform/observe/timeline/event.js';
 import { TimelineHistory, KEPT } from '../../../../lib/platform/observe/timeline/history.js';
 import type { ReplicaStatus } from '../../../../lib/consensus/replica/index.js';
@@ -117,7 +117,7 @@ describe('the history of events', () => {
 });
 
 describe('the doctor', () => {
-  const master = (n: number, roundTripMs: number | null, offsetMs = 0): Surveyed => ({
+  const master = (n: number, roundTripMs: number | null, offsetMs = 0): SurveyedMaster => ({
     id: `m${n}` as MemberId,
     voter: true,
     connected: roundTripMs !== null,

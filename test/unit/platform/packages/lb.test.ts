@@ -4,8 +4,8 @@ import { findPlacement } from '../../../../lib/platform/discovery/balancer/float
 import {
   isSameInstallation,
   loadPackage,
-  needsOf,
-  valuesOf,
+  renderNeeds,
+  parameterValues,
   type PackageInstallation,
 } from '../../../../lib/platform/packages/index.js';
 
@@ -14,7 +14,7 @@ const floatingAddress = '203.0.113.10';
 describe('the package lb', () => {
   const needs = (settings: Record<string, string>) => {
     const found = loadPackage('lb');
-    return needsOf(found, valuesOf(found, settings));
+    return renderNeeds(found, parameterValues(found, settings));
   };
 
   it('needs keepalived and a password only for a floating address', () => {
@@ -48,7 +48,7 @@ describe('the package lb', () => {
   });
 
   it("takes a CDN's list with one subnet on each line", () => {
-    const values = valuesOf(loadPackage('lb'), {
+    const values = parameterValues(loadPackage('lb'), {
       trustedProxies: '10.0.0.0/8\r\n192.0.2.0/24,\n2001:db8::/32\n',
     });
     assert.deepEqual(values['trustedProxies'], ['10.0.0.0/8', '192.0.2.0/24', '2001:db8::/32']);
@@ -56,15 +56,15 @@ describe('the package lb', () => {
 
   it('turns on IPv6 only in a new installation, through any number of upgrades', () => {
     const found = loadPackage('lb');
-    const fresh = valuesOf(found, {});
+    const fresh = parameterValues(found, {});
     const { ipv6: _ipv6, dropClientHeaders: _drop, ...old } = fresh;
-    const upgraded = valuesOf(found, {}, old);
+    const upgraded = parameterValues(found, {}, old);
     const all = [
       fresh,
-      valuesOf(found, {}, fresh),
+      parameterValues(found, {}, fresh),
       upgraded,
-      valuesOf(found, {}, upgraded),
-      valuesOf(found, { ipv6: 'true' }, upgraded),
+      parameterValues(found, {}, upgraded),
+      parameterValues(found, { ipv6: 'true' }, upgraded),
     ];
     assert.deepEqual(
       all.map((one) => one['ipv6']),
@@ -77,9 +77,9 @@ describe('the package lb', () => {
 
   it("drops clients' headers after an upgrade, unless the operator has turned that off", () => {
     const found = loadPackage('lb');
-    const old = { ...valuesOf(found, {}), dropClientHeaders: false };
-    assert.equal(valuesOf(found, {}, old)['dropClientHeaders'], true);
-    assert.equal(valuesOf(found, { dropClientHeaders: 'false' }, old)['dropClientHeaders'], false);
+    const old = { ...parameterValues(found, {}), dropClientHeaders: false };
+    assert.equal(parameterValues(found, {}, old)['dropClientHeaders'], true);
+    assert.equal(parameterValues(found, { dropClientHeaders: 'false' }, old)['dropClientHeaders'], false);
   });
 
   it('runs a `tepui lb` that checks the same', () => {

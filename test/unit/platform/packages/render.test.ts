@@ -12,8 +12,8 @@ import { writePackage } from './support.js';
 
 function render(given: string, settings: Record<string, string> = {}, servers = 'm1:2181') {
   const found = packages.loadPackage(given);
-  const params = packages.valuesOf(found, settings);
-  const needs = packages.needsOf(found, params);
+  const params = packages.parameterValues(found, settings);
+  const needs = packages.renderNeeds(found, params);
   const archives = Object.keys(needs.software).map((key) => [key, { id: key, uri: `/${key}.tar` }] as const);
   const installation = {
     name: 'one',
@@ -28,7 +28,7 @@ function render(given: string, settings: Record<string, string> = {}, servers = 
     api: needs.api && { masters: '192.0.2.3:5060', token: true, tls: true, plaintextToken: false },
     operations: packages.operationsSection(found),
   };
-  return packages.previewOf(found, installation, () => ['192.0.2.2:9092']);
+  return packages.renderPreview(found, installation, () => ['192.0.2.2:9092']);
 }
 
 const REQUIRED: Record<string, Record<string, string>> = {
@@ -51,7 +51,7 @@ describe('a package', () => {
   it('of the catalogue gets more memory or CPUs from each setting that the doctor advises', () => {
     const advised: string[] = [];
     for (const given of ['history', 'kafka', 'postgres', 'ray']) {
-      const params = packages.valuesOf(packages.loadPackage(given), REQUIRED[given] ?? {});
+      const params = packages.parameterValues(packages.loadPackage(given), REQUIRED[given] ?? {});
       const containers = (settings: Record<string, string>) =>
         render(given, { ...REQUIRED[given], ...settings }).flatMap((spec) =>
           [spec, ...(spec.kind === 'service' ? spec.sidecars : [])].map(({ mem, cpus }) => ({
@@ -96,7 +96,7 @@ describe('a package', () => {
   it('postgres has three members unless the hosts are too few, and an upgrade keeps the number', () => {
     const found = packages.loadPackage('postgres');
     const members = (hosts?: number, settings = {}, before?: { members: number }) =>
-      packages.valuesOf(found, settings, before, hosts)['members'];
+      packages.parameterValues(found, settings, before, hosts)['members'];
     assert.deepEqual(
       [1, 2, 3, 50, undefined].map((hosts) => members(hosts)),
       [1, 1, 3, 3, 3],
@@ -162,7 +162,11 @@ describe('a package', () => {
           Object.values(secrets).includes(`packages/${owner}/password`),
         );
       assert.ok(hasPassword({}).every(Boolean) && !hasPassword({ [key]: 'false' }).some(Boolean), name);
-      assert.equal(packages.valuesOf(packages.loadPackage(name), REQUIRED[name] ?? {}, {})[key], false, name);
+      assert.equal(
+        packages.parameterValues(packages.loadPackage(name), REQUIRED[name] ?? {}, {})[key],
+        false,
+        name,
+      );
     }
   });
 
@@ -271,7 +275,9 @@ describe('a package', () => {
 
   it('of the catalogue has a parameter that replaces each of its images', () => {
     for (const name of packages.catalogNames()) {
-      const params = Object.entries(packages.valuesOf(packages.loadPackage(name), REQUIRED[name] ?? {}));
+      const params = Object.entries(
+        packages.parameterValues(packages.loadPackage(name), REQUIRED[name] ?? {}),
+      );
       const mine = `mirror.test:5000/mine:1@sha256:${'0'.repeat(64)}`;
       const images = imagesOf(name);
       for (const image of images) {
@@ -329,14 +335,14 @@ describe('a package', () => {
     it(`refuses ${JSON.stringify(settings)}`, () => assert.throws(() => render('kafka', settings), message));
 
   it('refuses a parameter that is set twice', () =>
-    assert.throws(() => packages.pairsOf('--set', ['a=1', 'a=2'], ['a']), /a is given twice/));
+    assert.throws(() => packages.parseKeyValues('--set', ['a=1', 'a=2'], ['a']), /a is given twice/));
 
   it('keeps parameters that may not change or shrink', () => {
     const kafka = packages.loadPackage('kafka');
-    const before = packages.valuesOf(kafka, { brokers: '2' });
-    assert.equal(packages.valuesOf(kafka, { brokers: '5' }, before)['controllers'], 1);
-    assert.throws(() => packages.valuesOf(kafka, { brokers: '1' }, before), /can only grow/);
-    assert.throws(() => packages.valuesOf(kafka, { disk: '2G' }, before), /cannot change/);
+    const before = packages.parameterValues(kafka, { brokers: '2' });
+    assert.equal(packages.parameterValues(kafka, { brokers: '5' }, before)['controllers'], 1);
+    assert.throws(() => packages.parameterValues(kafka, { brokers: '1' }, before), /can only grow/);
+    assert.throws(() => packages.parameterValues(kafka, { disk: '2G' }, before), /cannot change/);
   });
 
   for (const [what, yaml, message] of [

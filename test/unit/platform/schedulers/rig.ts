@@ -6,7 +6,7 @@ import { CoordinationService, ZnodeServices } from '../../../../lib/cluster/coor
 import { ACCESS_NAMESPACES, encodeReport } from '../../../../lib/cluster/master/index.js';
 import { znodeCallerOf } from '../../../../lib/interfaces/api/index.js';
 import { SchedulersService } from '../../../../lib/platform/schedulers/index.js';
-import { asMaster } from '../../../../lib/platform/schedulers/znodes.js';
+import { masterTransaction } from '../../../../lib/platform/schedulers/znodes.js';
 import { OPEN_ACL, TASK_STATE } from '../../../../lib/consensus/state/index.js';
 import { schedulerHandlers } from '../../../../lib/interfaces/api/grpc/scheduler.js';
 import { serve } from '../../../../lib/interfaces/api/services.js';
@@ -118,7 +118,7 @@ export class SchedulerRig extends World {
       ttlMs: 0,
     } as const;
     const op = this.has(path) ? ({ op: 'set', version: -1 } as const) : create;
-    assert.ok(this.commit(asMaster([{ ...op, path, data }])).ok);
+    assert.ok(this.commit(masterTransaction([{ ...op, path, data }])).ok);
   }
 
   has(path: string): boolean {

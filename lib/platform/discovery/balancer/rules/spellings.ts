@@ -36,7 +36,7 @@ export function exceptionLines({ except = [] }: Spellings = {}): string[] {
  * Returns a function that gives the spellings which a guarded route of this frontend matches. Claims are
  * case-sensitive, so one team may have `/api` and another `/API/users`.
  */
-export function takenSpellings(routes: readonly BalancerRoute[]): (guarded: BalancerRoute) => Spellings {
+export function matchedSpellings(routes: readonly BalancerRoute[]): (guarded: BalancerRoute) => Spellings {
   const enclosing = new EnclosingRoutes<BalancerRoute>();
   const byHost = new Map<string, Set<{ path: string; lower: string; role: string }>>();
   for (const route of routes) {

@@ -15,10 +15,16 @@ import {
   type ListedService,
 } from '../../installation.js';
 import { catalogNames, loadPackage, type Package } from '../../package.js';
-import { pairsOf, parametersOf, valuesOf } from '../../parameters.js';
+import { parseKeyValues, parametersOf, parameterValues } from '../../parameters.js';
 import { softwarePlatform } from '../../platforms.js';
 import { findRecord } from '../../records.js';
-import { needsOf, operationsOf, operationsSection, previewOf, stagesOf } from '../../render.js';
+import {
+  renderNeeds,
+  renderOperations,
+  operationsSection,
+  renderPreview,
+  renderStages,
+} from '../../render.js';
 import { reusableArchives } from '../../reusable.js';
 import { NAME, type PackageNeeds } from '../../schema.js';
 
@@ -63,7 +69,7 @@ function describe(found: Package): api.CatalogPackage {
 }
 
 function archivesOf({ software }: PackageNeeds, pairs: readonly string[]): PackageInstallation['archives'] {
-  const given = Object.entries(pairsOf('archives', pairs, Object.keys(software)));
+  const given = Object.entries(parseKeyValues('archives', pairs, Object.keys(software)));
   return Object.fromEntries(
     given.map(([key, uri]) => {
       if (!ARCHIVE.test(uri))
@@ -98,9 +104,9 @@ function plan(input: PlanInput): Partial<api.InstallPlan> {
     refuse(`the catalogue has ${catalogNames().join(', ')}, and no other package`);
   if (!NAME.test(name)) refuse('the name must be lower-case letters, digits and dashes, at most 40');
   const found = loadPackage(given);
-  const settings = pairsOf('settings', request.settings, Object.keys(parametersOf(found)));
-  const params = valuesOf(found, settings);
-  const needs = needsOf(found, params);
+  const settings = parseKeyValues('settings', request.settings, Object.keys(parametersOf(found)));
+  const params = parameterValues(found, settings);
+  const needs = renderNeeds(found, params);
   if (needs.zookeeper) return { needs_cli: 'it needs a znode and credentials for the ZooKeeper port' };
   if ((needs.api ?? needs.registry) || Object.values(needs.generatedSecrets).includes('certificate'))
     return { needs_cli: 'it needs credentials of its own' };
@@ -133,13 +139,13 @@ function plan(input: PlanInput): Partial<api.InstallPlan> {
   const common = { software, manager: managerOf(name) };
   const find = endpointsIn(services, name, true);
   if (stage > 0) {
-    const stages = stagesOf(found, installation, find);
+    const stages = renderStages(found, installation, find);
     let step = stages.next();
     for (let at = 1; at < stage && step.done !== true; at++) step = stages.next();
     return { ...common, specs: step.value.map(encodeSpec), last: step.done === true };
   }
-  const specs = previewOf(found, installation, find).map(encodeSpec);
-  if (operationsOf(installation, endpointsIn(services, name, false), found).hooks.afterInstall.length > 0)
+  const specs = renderPreview(found, installation, find).map(encodeSpec);
+  if (renderOperations(installation, endpointsIn(services, name, false), found).hooks.afterInstall.length > 0)
     return { needs_cli: 'it runs commands after its services have started' };
   const check = agentCheckOf(installation, needs);
   return {

@@ -4,7 +4,11 @@ import { ShortNames } from '../../../../../lib/agent/network/names/short-names.j
 import { clusterServices, type TaskNameIdentity } from '../../../../../lib/agent/network/names/view.js';
 import { FULL_ACCESS, Permissions, type Access } from '../../../../../lib/protocol/auth/index.js';
 import { TepuiError } from '../../../../../lib/base/primitives/index.js';
-import { inGroups, planOf, type BalancerPlan } from '../../../../../lib/platform/discovery/balancer/index.js';
+import {
+  withGroupRoutes,
+  planBalancer,
+  type BalancerPlan,
+} from '../../../../../lib/platform/discovery/balancer/index.js';
 import { describeService } from '../../../../../lib/platform/discovery/describe.js';
 import type { Caller } from '../../../../../lib/protocol/net/index.js';
 import {
@@ -117,8 +121,8 @@ export class Teams extends Fleet {
 
   /** Of the package `lb`. */
   plan(sharedPort = 80, httpsPort = 443): BalancerPlan {
-    const services = this.catalogue().map((one) => inGroups(one, ['*'], [sharedPort, httpsPort]));
-    return planOf(services, { sharedPort, httpsPort, onDemand: true });
+    const services = this.catalogue().map((one) => withGroupRoutes(one, ['*'], [sharedPort, httpsPort]));
+    return planBalancer(services, { sharedPort, httpsPort, onDemand: true });
   }
 
   /** Gives the service that a name in the cluster network leads to. */
