@@ -18,7 +18,7 @@ const HOST_EVENTS: ReadonlySet<StateEvent['kind']> = new Set([
   'member-changed',
 ]);
 
-/** Answers the agents' question `network`. An agent whose plan is current costs one comparison. */
+/** Sends each agent its plan of the cluster network. An agent whose plan is current costs one comparison. */
 export class NetworkFeed {
   private readonly replica: Replica;
   private readonly waiting: Map<AgentId, (isChanged: boolean) => void> = new Map();

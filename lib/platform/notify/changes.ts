@@ -16,7 +16,7 @@ import type { ReceiverProgress, NotificationReceiver } from './records.js';
 export interface ProblemChange extends api.DoctorFinding {
   readonly id: string;
   readonly sinceMs: number;
-  /** Null while the problem lasts. */
+  /** When the problem ended, or null while it lasts. */
   readonly endedMs: number | null;
 }
 

@@ -35,7 +35,7 @@ const PROXY_HEADERS = [
  * `-`.
  */
 const DROP_PROXY_HEADERS = `http-request del-header '^(${PROXY_HEADERS.join('|').replaceAll('-', '[-_.]')})$' -m reg`;
-/** HAProxy can address only the last 10 values of a header. */
+/** The most proxies that are followed in X-Forwarded-For. HAProxy can address only the last 10 values of a header. */
 const MOST_HOPS = 10;
 /** A condition that excludes 6to4 clients, since HAProxy would match such an address against the IPv4 address in it. */
 export const NOT_6TO4 = '!{ src 2002::/16 }';

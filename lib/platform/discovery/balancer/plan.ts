@@ -23,7 +23,7 @@ export interface Backend {
   /** The name in HAProxy's configuration. It has only safe characters, and differs for every service and port. */
   readonly name: string;
   readonly service: string;
-  /** See `trafficOwner`. */
+  /** The key of the service's counts and access log; see `trafficOwner`. */
   readonly owner: string;
   /** The backend answers with the maintenance page. */
   readonly maintenance?: true | undefined;

@@ -12,7 +12,7 @@ export interface RouteMatch {
 
 export interface BalancerRoute extends RouteMatch {
   readonly service: api.DiscoveredService;
-  /** 0 for the current version, and from 1 on for those in `service.earlier`. */
+  /** The service's version that has the route: 0 for the current version, and from 1 on for `service.earlier`. */
   readonly version: number;
   readonly portName: string;
   /** The load balancer's port. */

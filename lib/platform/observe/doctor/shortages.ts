@@ -76,7 +76,7 @@ export async function fillingVolumeFindings(
     filling.map((one) => [one.place, one.used_bytes, one.used_bytes / one.capacity_bytes]),
   );
   return used.flatMap(({ volume, limitMb }): Finding | [] => {
-    // The volume may have been resized since the agent's forecast.
+    // Use the volume's present size, since it may have been resized after the agent's forecast.
     const growth = { ...byPlace.get(placeKey(volume.place!))!, capacity_bytes: limitMb * MEGABYTE };
     const sizeMb = Math.ceil((growth.used_bytes + ADVISED_DAYS * growth.bytes_per_day) / MEGABYTE);
     if (sizeMb <= limitMb || !seesVolume(access, volume)) return [];

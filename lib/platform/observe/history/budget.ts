@@ -18,7 +18,7 @@ export const FULL_FROM = 0.8;
 const FILL_SECONDS = 30;
 const DAY_SECONDS = 86_400;
 
-/** A store of metrics frees space only a month at a time, so it gets fewer samples long before it is full. */
+/** The interval of samples by how full a metrics store is. Thinning starts early, since space is freed only monthly. */
 const THINNING = [
   { from: 0.65, everyMs: 600_000 },
   { from: 0.5, everyMs: 120_000 },

@@ -11,7 +11,7 @@ import {
 } from '../../orchestrator/index.js';
 import type { StoreDirectory } from './directory.js';
 
-/** Answers the agents' question `history` after each probe of the stores. */
+/** Sends the agents the history stores' addresses and limits, after each probe of the stores. */
 export class HistoryPlanFeed {
   private readonly context: MasterContext;
   private readonly view: OrchestratorView;

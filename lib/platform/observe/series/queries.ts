@@ -4,7 +4,7 @@ import { sampleName, type SampleLabels, type SampleSource } from '../../../workl
 import { SAMPLE_MS } from '../../../cluster/metrics/index.js';
 import type { SeriesKind, Metric, SeriesRequest } from './request.js';
 
-/** `listed` is a metric that every subject has, and `label` names the subject. */
+/** For each source of samples: `listed` is a metric that every subject has, and `label` names the subject. */
 const SOURCES: Readonly<Record<SampleSource, { readonly listed: string; readonly label: string }>> = {
   host: { listed: 'memory_bytes', label: 'host' },
   workload: { listed: 'tasks', label: 'name' },

@@ -179,7 +179,7 @@ function agentStatus(agent: AgentView | null, agentTimeoutMs: number): EventDesc
   ];
 }
 
-/** A longer failover timeout means "never". */
+/** A framework whose failover timeout is longer than this is described as never being removed. */
 const YEAR_MS = 365 * 86_400_000;
 
 function frameworkStatus(framework: FrameworkView | null): EventDescription | null {

@@ -62,7 +62,7 @@ interface Forecast {
 }
 
 const MOST_HOSTS = 50;
-/** Each host's forecast looks at every agent, so a reply has fewer hosts in a large cluster. */
+/** Limits the hosts in one reply for a large cluster, since each host's forecast looks at every agent. */
 const MOST_HOSTS_TIMES_AGENTS = 20_000;
 
 export const FORECAST_HOST_LOSS: OffloadTask<

@@ -187,8 +187,8 @@ export class StoreDisk {
   }
 
   /**
-   * Hard-links a file into `directory`. It is copied instead if that is on another file system, or on one without hard
-   * links.
+   * Hard-links a file into `directory`. If linking fails, as across file systems, the file is
+   * copied instead.
    */
   async linkInto(directory: string, sha256: string): Promise<void> {
     const [from, to] = [this.pathOf(sha256), path.join(directory, sha256)];

@@ -18,7 +18,7 @@ export interface BackendPolicy extends Partial<Omit<Rules, 'basic_auth' | 'rate_
   /** The rate limit. `id` names the route's counters, and stays the same when its rules change. */
   readonly rate?: api.DiscoveredServiceRate & { readonly id: string };
   readonly cookie?: { readonly name: string; readonly key: string; readonly isSecure: boolean };
-  /** `redirect_to` leads from plain HTTP straight to HTTPS on this port. */
+  /** The HTTPS port to which `redirect_to` sends plain HTTP requests, which saves a second redirect. */
   readonly httpsPort?: number;
   /** The backend refuses requests that an application might read as requests for another route. */
   readonly isStrict?: true;

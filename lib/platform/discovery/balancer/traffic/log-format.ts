@@ -1,7 +1,7 @@
 // The format of the access log. Within a field, HAProxy writes tabs, line breaks and all other characters outside
 // printable ASCII as `#XX`, so a client can forge neither a field nor a line.
 
-/** The fields that identify and count a request come first, so that counting reads only the start of a line. */
+/** The fields of a log line. Those that identify and count a request come first, so counting reads only the line's start. */
 const FIELDS = {
   http: '%b %hr %ST %Ta %HPO %HM %ci %s %B %[date(0,ms)]',
   tcp: '%b {|} 0 %Tt - TCP %[var(sess.client)] %s %B %[date(0,ms)]',
