@@ -3,7 +3,7 @@ import { Operator } from '../../client/index.js';
 import { renewalProof, writeCertificate } from '../../cluster/pki/index.js';
 import { loadTls, type TlsFiles } from '../../protocol/net/index.js';
 import { keysService, type api } from '../../protocol/wire/index.js';
-import type { AgentConfig } from './config/schema.js';
+import type { AgentConfig } from './config/agent-config.js';
 
 const CALL_MS = 5_000;
 const RETRY = { firstMs: 500, maxMs: 30_000 };

@@ -2,7 +2,7 @@ import { hashSecret } from '../../protocol/auth/index.js';
 import { TepuiError } from '../../base/primitives/index.js';
 import { decodeText, readInput } from '../../base/documents/input/index.js';
 import type { AuthSettings } from '../../cluster/master/index.js';
-import type { MasterConfig } from './config/schema.js';
+import type { MasterConfig } from './config/master-config.js';
 import { loadAuthModules } from './modules.js';
 
 const MAX_CREDENTIALS_BYTES = 16 << 20;

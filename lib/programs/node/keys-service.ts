@@ -11,7 +11,7 @@ import { keysHandlers, type JoiningAgentStatus, type KeyRing } from '../../clust
 import type { Replica } from '../../consensus/replica/index.js';
 import type { Handlers } from '../../protocol/net/index.js';
 import type { KeysMethods } from '../../protocol/wire/index.js';
-import type { MasterConfig } from './config/schema.js';
+import type { MasterConfig } from './config/master-config.js';
 import { managedLifetimeMs } from './master-certificate.js';
 import { keysDirOf } from './master-keys.js';
 import type { Protection } from './protection.js';

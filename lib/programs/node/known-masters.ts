@@ -3,7 +3,7 @@ import path from 'node:path';
 import type { Logger } from '../../base/primitives/index.js';
 import { checkAddresses } from '../../client/internal/index.js';
 import { replaceFile } from '../../cluster/pki/index.js';
-import type { AgentConfig } from './config/schema.js';
+import type { AgentConfig } from './config/agent-config.js';
 
 /** The masters that an agent tries. Only an agent of `tepui join` learns of others: any other may have to go through a proxy. */
 export class KnownMasters {

@@ -5,7 +5,7 @@ import { z } from 'zod';
 import type { Logger } from '../../base/primitives/index.js';
 import { replaceFile } from '../../cluster/pki/index.js';
 import type { Replica } from '../../consensus/replica/index.js';
-import type { MasterConfig } from './config/schema.js';
+import type { MasterConfig } from './config/master-config.js';
 
 type Addresses = MasterConfig['members'];
 

@@ -14,7 +14,7 @@ import {
 } from '../../cluster/pki/index.js';
 import { parseAddress } from './addresses.js';
 import { listenOf } from './config/listeners.js';
-import type { MasterConfig } from './config/schema.js';
+import type { MasterConfig } from './config/master-config.js';
 import { DEFAULT_LIFETIME_MS } from './config/tls.js';
 import { keysDirOf } from './master-keys.js';
 

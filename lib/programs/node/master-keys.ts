@@ -5,7 +5,7 @@ import { KeyExchange, KeyFile, KeyRing, currentKey } from '../../cluster/pki/ind
 import type { Replica } from '../../consensus/replica/index.js';
 import { channelCredentials, type GrpcServer, type TlsMaterial } from '../../protocol/net/index.js';
 import { peerKeysService } from '../../protocol/wire/index.js';
-import type { MasterConfig } from './config/schema.js';
+import type { MasterConfig } from './config/master-config.js';
 import type { PeerDialing } from '../../platform/store/index.js';
 
 const RETRY_MS = 2_000;

@@ -1,5 +1,5 @@
 import { MASTER_LIMITS, parseMinimum } from '../../cluster/master/index.js';
-import type { MasterConfig } from './config/schema.js';
+import type { MasterConfig } from './config/master-config.js';
 import { treeLimitsOf } from './config/zookeeper.js';
 import { leaderSilenceMs, allowedSilenceMs } from './config/timing.js';
 

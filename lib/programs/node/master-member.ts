@@ -18,7 +18,7 @@ import {
 } from '../../consensus/storage/index.js';
 import { checkReachable } from './addresses.js';
 import type { Listen } from './config/listeners.js';
-import type { MasterConfig } from './config/schema.js';
+import type { MasterConfig } from './config/master-config.js';
 import { ticksOf } from './config/timing.js';
 import { DivergenceGuard } from './divergence.js';
 import { die } from './fatal.js';

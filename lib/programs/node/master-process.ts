@@ -45,7 +45,7 @@ import { CertificateWatch, type LoadedTls, type RenewingListener } from './certi
 import { domainInfoOf } from './config/domain.js';
 import type { Listen } from './config/listeners.js';
 import { flatConfig } from './config/flat.js';
-import type { MasterConfig } from './config/schema.js';
+import type { MasterConfig } from './config/master-config.js';
 import { die } from './fatal.js';
 import { KnownPeers } from './known-peers.js';
 import type { FileLogger } from './logging.js';

@@ -10,7 +10,10 @@ import { stateSavedMs } from '../../platform/backups/index.js';
 import { backupFacts } from './backups/record.js';
 import type { BackupSchedule } from './backups/schedule.js';
 import { redact } from './config/redact.js';
-import { agentSchema, masterSchema, type AgentConfig, type MasterConfig } from './config/schema.js';
+import { agentSchema } from './config/agent-schema.js';
+import { masterSchema } from './config/master-schema.js';
+import type { AgentConfig } from './config/agent-config.js';
+import type { MasterConfig } from './config/master-config.js';
 import type { FileLogger } from './logging.js';
 import { processAnswers } from './process-questions.js';
 

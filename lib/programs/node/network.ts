@@ -4,7 +4,7 @@ import { NetworkLoop } from '../../platform/network/index.js';
 import { ReachLoop } from '../../platform/network/reach/index.js';
 import { NAMESPACE, usesClusterNetwork, type OrchestratorView } from '../../platform/orchestrator/index.js';
 import { networkSettingsOf } from './config/network.js';
-import type { MasterConfig } from './config/schema.js';
+import type { MasterConfig } from './config/master-config.js';
 
 export function networkLoop(context: MasterContext, config: MasterConfig): NetworkLoop {
   return new NetworkLoop(context, {

@@ -4,8 +4,8 @@ import { TepuiError, type Logger } from '../../base/primitives/index.js';
 import { resolveLocalUsers } from '../../base/tools/index.js';
 import type { ConnectionCheck } from '../../protocol/net/index.js';
 import { isLoopback } from './addresses.js';
-import { listenOf } from './config/listeners.js';
-import { LISTENERS, type ListenerName, type MasterConfig } from './config/schema.js';
+import { LISTENERS, type ListenerName, listenOf } from './config/listeners.js';
+import type { MasterConfig } from './config/master-config.js';
 import { findTaskSockets, type TaskSocketSource } from './task-sockets.js';
 
 /** The check for each listener that serves only some users of this host. */

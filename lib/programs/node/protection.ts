@@ -42,7 +42,7 @@ import {
   type NamesQuestion,
   type Question,
 } from '../../protocol/wire/index.js';
-import type { MasterConfig } from './config/schema.js';
+import type { MasterConfig } from './config/master-config.js';
 import { TaskCredentialIssuer } from './task-credentials.js';
 import { RegistryServers, ImageRepositories } from '../../platform/packages/controllers/index.js';
 

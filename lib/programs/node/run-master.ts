@@ -2,8 +2,8 @@ import { lifelineFd, protectWithoutChildren, watchLifeline } from '../../agent/c
 import { SYSTEM } from '../../client/internal/index.js';
 import { authSettingsOf, authWarnings } from './auth-settings.js';
 import { checkApart, checkExposure, isLoopback, parseAddress } from './addresses.js';
-import { listenOf } from './config/listeners.js';
-import { LISTENERS, OFF, OPTIONAL_LISTENERS, type MasterConfig } from './config/schema.js';
+import { LISTENERS, OFF, OPTIONAL_LISTENERS, listenOf } from './config/listeners.js';
+import type { MasterConfig } from './config/master-config.js';
 import { plainPortWarnings } from './zookeeper-ports.js';
 import { checkImportResolved } from './config/zookeeper.js';
 import { keepDescriptors } from './descriptors.js';

@@ -3,7 +3,7 @@ import { TepuiError } from '../../base/primitives/index.js';
 import type { SaslUsers } from '../../cluster/coordination/index.js';
 import { identityOf, identityUri, loadTls, type ServerTlsFiles } from '../../protocol/net/index.js';
 import type { LoadedTls } from './certificates.js';
-import type { MasterConfig } from './config/schema.js';
+import type { MasterConfig } from './config/master-config.js';
 import { saslUsersOf } from './config/zookeeper.js';
 
 /** What was read from files that the configuration of a master names. */

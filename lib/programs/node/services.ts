@@ -45,7 +45,7 @@ import {
 import { AgentCertificateGate, type KeyRing } from '../../cluster/pki/index.js';
 import type { RebootTurns } from '../../platform/reboots/index.js';
 import { unnamedAgentsOf } from './auth-settings.js';
-import type { MasterConfig } from './config/schema.js';
+import type { MasterConfig } from './config/master-config.js';
 import { keysServiceOf } from './keys-service.js';
 import type { Protection } from './protection.js';
 import type { FileStore } from '../../platform/store/index.js';

@@ -10,7 +10,7 @@ import {
 import { voterAddresses, type MasterContext } from '../../cluster/master/index.js';
 import { updateRecords } from '../../consensus/replica/index.js';
 import { ownCodec, type SecretQuestion, type api } from '../../protocol/wire/index.js';
-import type { MasterConfig } from './config/schema.js';
+import type { MasterConfig } from './config/master-config.js';
 
 const CREDENTIALS = ownCodec<api.TaskCredentials>('tepui.v1.TaskCredentials');
 /** The records of ended tasks are harmless, so a new token's commit deletes them only this often. */

@@ -4,7 +4,8 @@ import type { ClientPortOptions } from '../../cluster/zookeeper/index.js';
 import { isLoopback, parseAddress } from './addresses.js';
 import type { LoadedTls } from './certificates.js';
 import { listenOf } from './config/listeners.js';
-import type { ListenerName, MasterConfig } from './config/schema.js';
+import type { ListenerName } from './config/listeners.js';
+import type { MasterConfig } from './config/master-config.js';
 import type { LocalUserChecks } from './open-listeners.js';
 import type { Secrets } from './secrets.js';
 

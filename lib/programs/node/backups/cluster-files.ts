@@ -2,7 +2,7 @@
 import path from 'node:path';
 import { formatKeySet, replaceFile, type KeySet } from '../../../cluster/pki/index.js';
 import type { BackupSource } from '../../../consensus/replica/index.js';
-import type { MasterConfig } from '../config/schema.js';
+import type { MasterConfig } from '../config/master-config.js';
 import type { FileStore } from '../../../platform/store/index.js';
 import { saveVerified } from './directory.js';
 import { portableSettings } from './portable-settings.js';

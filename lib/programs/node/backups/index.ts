@@ -1,6 +1,6 @@
 import type { Clock, Logger, Timers } from '../../../base/primitives/index.js';
 import type { BackupSource, Replica } from '../../../consensus/replica/index.js';
-import type { BackupConfig } from '../config/schema.js';
+import type { BackupConfig } from '../config/backup.js';
 import { BackupDirectory } from './directory.js';
 import { BackupSchedule } from './schedule.js';
 import { verifyInChild } from './verify.js';

@@ -1,6 +1,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import { isRecord } from '../../../base/documents/index.js';
-import { masterSchema, type MasterConfig } from '../config/schema.js';
+import { masterSchema } from '../config/master-schema.js';
+import type { MasterConfig } from '../config/master-config.js';
 
 type Section = Record<string, unknown>;
 

@@ -3,7 +3,7 @@ import path from 'node:path';
 import type { Backups } from '../../../interfaces/api/index.js';
 import type { BackupFacts } from '../../../platform/observe/index.js';
 import { KeyFile } from '../../../cluster/pki/index.js';
-import type { MasterConfig } from '../config/schema.js';
+import type { MasterConfig } from '../config/master-config.js';
 import { keysDirOf } from '../master-keys.js';
 import type { BackupSchedule } from './schedule.js';
 

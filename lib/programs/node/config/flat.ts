@@ -1,5 +1,6 @@
 import { redact } from './redact.js';
-import { masterSchema, type MasterConfig } from './schema.js';
+import { masterSchema } from './master-schema.js';
+import type { MasterConfig } from './master-config.js';
 import { isRecord, shapeOf } from '../../../base/documents/index.js';
 
 /** A master's configuration without its secrets, as texts by dotted key. */

@@ -4,11 +4,12 @@ import { TepuiError } from '../../../base/primitives/index.js';
 import type { CliIo } from '../../../interfaces/cli/index.js';
 import { checkAgent } from '../agent-process.js';
 import { checkMaster } from '../run-master.js';
-import { listenOf } from './listeners.js';
+import { OFF, listenOf } from './listeners.js';
 import { readConfigFile, type ConfigFile } from './file.js';
 import { loadConfig, surroundingsOf, type Overrides } from './load.js';
 import { redact } from './redact.js';
-import { OFF, agentSchema, masterSchema } from './schema.js';
+import { agentSchema } from './agent-schema.js';
+import { masterSchema } from './master-schema.js';
 import { definedKeys, isRecord, shapeOf } from '../../../base/documents/index.js';
 
 export type ProcessKind = 'master' | 'agent';

@@ -12,7 +12,8 @@ import {
   type ExpectedMount,
 } from '../../../agent/control/settings/index.js';
 import { isPathWithin } from '../../../base/primitives/index.js';
-import type { AgentConfig, MasterConfig } from './schema.js';
+import type { AgentConfig } from './agent-config.js';
+import type { MasterConfig } from './master-config.js';
 
 /** Beside a configuration file in /etc, it lists the mounts of the last start. So mounts that a script makes are known too. */
 export const MOUNTS_SUFFIX = '.mounts';

@@ -1,3 +1,5 @@
+import { z } from 'zod';
+
 /** The group's clockwork. tickMs ≤ heartbeatMs, and {@link HEARTBEATS_PER_ELECTION} · heartbeatMs ≤ electionMs. */
 export interface TimingConfig {
   readonly tickMs: number;
@@ -7,6 +9,39 @@ export interface TimingConfig {
   /** Leader leases of the group, 0: none; not given: whatever it has. leaseMs ≤ electionMs. */
   readonly leaseMs?: number | undefined;
 }
+
+export const timingSchema: z.ZodType<TimingConfig, object> = z.strictObject({
+  tickMs: z.number().int().min(5).max(1000).default(20).describe('The resolution of the Raft timers.'),
+  heartbeatMs: z
+    .number()
+    .int()
+    .min(10)
+    .max(10_000)
+    .default(100)
+    .describe('How often the leader sends heartbeats. At least `tickMs`.'),
+  electionMs: z
+    .number()
+    .int()
+    .min(50)
+    .max(60_000)
+    .default(400)
+    .describe('The election timeout. At least 3 times `heartbeatMs`.'),
+  agentTimeoutMs: z
+    .number()
+    .int()
+    .min(1000)
+    .max(3_600_000)
+    .default(15_000)
+    .describe('How long an agent may be silent before it is marked unreachable.'),
+  leaseMs: z
+    .number()
+    .int()
+    .min(0)
+    .optional()
+    .describe(
+      'The leader lease: how long the leader may answer reads without asking a quorum. At most `electionMs`; 0 turns leases off. If absent, the cluster keeps its current setting.',
+    ),
+});
 
 /** An election timeout spans at least so many heartbeats: otherwise a lost one would elect a new leader. */
 export const HEARTBEATS_PER_ELECTION = 3;

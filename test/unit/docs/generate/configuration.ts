@@ -1,4 +1,5 @@
-import { agentSchema, masterSchema } from '../../../../lib/programs/node/config/schema.js';
+import { agentSchema } from '../../../../lib/programs/node/config/agent-schema.js';
+import { masterSchema } from '../../../../lib/programs/node/config/master-schema.js';
 import { childOf, definedKeys, shapeOf, wordsIn, type Shape } from '../../../../lib/base/documents/index.js';
 import { code, prose, table } from './markdown.js';
 

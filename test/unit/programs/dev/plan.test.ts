@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { lookup } from 'node:dns/promises';
-import { agentSchema, masterSchema } from '../../../../lib/programs/node/config/schema.js';
+import { agentSchema } from '../../../../lib/programs/node/config/agent-schema.js';
+import { masterSchema } from '../../../../lib/programs/node/config/master-schema.js';
 import { childSpecs, configFiles, makePlan } from '../../../../lib/programs/dev/plan.js';
 import { OPTIONS, PLAN } from './pictures.js';
 

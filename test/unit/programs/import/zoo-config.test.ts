@@ -7,7 +7,7 @@ import { checkMaster } from '../../../../lib/programs/node/run-master.js';
 import { authority, certificate } from '../../../support/certificates.js';
 import { readConfigFile } from '../../../../lib/programs/node/config/file.js';
 import { loadConfig } from '../../../../lib/programs/node/config/load.js';
-import { masterSchema } from '../../../../lib/programs/node/config/schema.js';
+import { masterSchema } from '../../../../lib/programs/node/config/master-schema.js';
 import { parseProperties } from '../../../../lib/programs/import/properties.js';
 import { translateZooConfig, type TranslatedConfig } from '../../../../lib/programs/import/zoo-config.js';
 import { tempDirectory } from '../../../support/temp-directory.js';

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import path from 'node:path';
-import type { AgentConfig } from '../../../../lib/programs/node/config/schema.js';
+import type { AgentConfig } from '../../../../lib/programs/node/config/agent-config.js';
 import { KnownMasters } from '../../../../lib/programs/node/known-masters.js';
 import { quiet } from '../../../support/quiet.js';
 import { tempDirectory } from '../../../support/temp-directory.js';

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { mkdirSync, readdirSync } from 'node:fs';
 import path from 'node:path';
-import type { MasterConfig } from '../../../../lib/programs/node/config/schema.js';
+import type { MasterConfig } from '../../../../lib/programs/node/config/master-config.js';
 import { KnownPeers } from '../../../../lib/programs/node/known-peers.js';
 import { quiet } from '../../../support/quiet.js';
 import { tempDirectory } from '../../../support/temp-directory.js';

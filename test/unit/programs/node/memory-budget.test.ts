@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { defaultBudgetMb } from '../../../../lib/programs/node/config/memory.js';
-import { masterSchema } from '../../../../lib/programs/node/config/schema.js';
+import { masterSchema } from '../../../../lib/programs/node/config/master-schema.js';
 
 const MASTER = { id: 'm1', dataDir: '/data', members: { m1: 'h1:5070' } };
 

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
 import path from 'node:path';
-import { masterSchema } from '../../../../lib/programs/node/config/schema.js';
+import { masterSchema } from '../../../../lib/programs/node/config/master-schema.js';
 import { checkMaster } from '../../../../lib/programs/node/run-master.js';
 import { authority, certificate } from '../../../support/certificates.js';
 import { tempDirectory } from '../../../support/temp-directory.js';

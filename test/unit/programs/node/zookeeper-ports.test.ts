@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { hostFacts } from '../../../../lib/cluster/metrics/host.js';
-import { masterSchema } from '../../../../lib/programs/node/config/schema.js';
+import { masterSchema } from '../../../../lib/programs/node/config/master-schema.js';
 import { checkMaster } from '../../../../lib/programs/node/run-master.js';
 import { masterLimits } from '../../../../lib/programs/node/master-limits.js';
 import { zooKeeperPortsOf } from '../../../../lib/programs/node/zookeeper-ports.js';

@@ -3,7 +3,8 @@ import { readFileSync } from 'node:fs';
 import type { Command } from 'commander';
 import { buildProgram } from '../../../../../lib/interfaces/cli/program/index.js';
 import { ALL_COMMANDS } from '../../../../../lib/programs/main/command-table.js';
-import { agentSchema, masterSchema } from '../../../../../lib/programs/node/config/schema.js';
+import { agentSchema } from '../../../../../lib/programs/node/config/agent-schema.js';
+import { masterSchema } from '../../../../../lib/programs/node/config/master-schema.js';
 import { shapeOf } from '../../../../../lib/base/documents/index.js';
 import { Harness } from '../harness.js';
 

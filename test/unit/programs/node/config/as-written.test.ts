@@ -7,7 +7,8 @@ import { ALL_COMMANDS } from '../../../../../lib/programs/main/command-table.js'
 import { localPath } from '../../../../../lib/programs/node/config/fields.js';
 import { loadConfig } from '../../../../../lib/programs/node/config/load.js';
 import { literalPath } from '../../../../../lib/programs/node/config/paths.js';
-import { agentSchema, masterSchema } from '../../../../../lib/programs/node/config/schema.js';
+import { agentSchema } from '../../../../../lib/programs/node/config/agent-schema.js';
+import { masterSchema } from '../../../../../lib/programs/node/config/master-schema.js';
 import {
   alternatives,
   childOf,

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { flatConfig } from '../../../../../lib/programs/node/config/flat.js';
-import { masterSchema } from '../../../../../lib/programs/node/config/schema.js';
+import { masterSchema } from '../../../../../lib/programs/node/config/master-schema.js';
 
 describe('the flags that a master shows', () => {
   it('are its configuration by dotted key, without the secrets', () => {

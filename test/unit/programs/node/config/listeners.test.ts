@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { parse } from 'yaml';
 import { listenOf } from '../../../../../lib/programs/node/config/listeners.js';
-import { masterSchema } from '../../../../../lib/programs/node/config/schema.js';
+import { masterSchema } from '../../../../../lib/programs/node/config/master-schema.js';
 
 function listenersOf(text: string): unknown {
   return listenOf(masterSchema.parse({ id: 'm1', dataDir: '/data', ...(parse(text) as object) }));

@@ -9,7 +9,8 @@ import {
   resourcesFlag,
   resourcesOf,
 } from '../../../../../lib/programs/node/config/resources.js';
-import { agentSchema, type AgentConfig } from '../../../../../lib/programs/node/config/schema.js';
+import { agentSchema } from '../../../../../lib/programs/node/config/agent-schema.js';
+import type { AgentConfig } from '../../../../../lib/programs/node/config/agent-config.js';
 import { formatResources, formatValue } from '../../../../../lib/base/resources/index.js';
 import { tempDirectory } from '../../../../support/temp-directory.js';
 

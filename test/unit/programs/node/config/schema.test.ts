@@ -7,7 +7,8 @@ import { FETCHER_LIMITS } from '../../../../../lib/agent/tasks/fetcher/limits.js
 import { CONTAINER_SETTINGS } from '../../../../../lib/agent/common/container-settings.js';
 import { ISOLATION_SETTINGS } from '../../../../../lib/agent/tasks/isolation/settings.js';
 import { defaultBudgetMb } from '../../../../../lib/programs/node/config/memory.js';
-import { agentSchema, masterSchema } from '../../../../../lib/programs/node/config/schema.js';
+import { agentSchema } from '../../../../../lib/programs/node/config/agent-schema.js';
+import { masterSchema } from '../../../../../lib/programs/node/config/master-schema.js';
 import { ticksOf } from '../../../../../lib/programs/node/config/timing.js';
 import { checkConfig } from '../../../../../lib/consensus/raft/config.js';
 import { RAFT_DEFAULTS } from '../../../../../lib/consensus/raft/index.js';
