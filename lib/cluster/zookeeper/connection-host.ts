@@ -3,12 +3,13 @@ import type { SessionHub } from '../coordination/index.js';
 import type { AclIdentity, StateMachine } from '../../consensus/state/index.js';
 import type { Text } from '../../base/offload/index.js';
 import type { ZooKeeperGate } from './access/gate.js';
+import type { ZkAuthSettings } from './access/login-handler.js';
 import type { WaitingLine } from './waiting-line.js';
 import type { ConnectionLimits } from './limits.js';
 import type { OutputBacklog } from './output-buffer.js';
 import type { Availability } from './read-only.js';
 import type { Refusals } from './refusals.js';
-import type { ZkAuthSettings, Reconfigure } from './request-handler.js';
+import type { Reconfigure } from './request-handler.js';
 import type { Counters, TrafficTotals } from './traffic.js';
 import type { Word } from './words/index.js';
 

@@ -1,11 +1,9 @@
 import type { Socket } from 'node:net';
 import { TLSSocket } from 'node:tls';
 import { MalformedError, type SessionId } from '../../base/primitives/index.js';
-import type { AttachResult, AttachedSession, ClientLink, EndCause } from '../coordination/index.js';
+import type { AttachResult, ClientLink, EndCause } from '../coordination/index.js';
 import { onData } from '../../protocol/net/index.js';
 import {
-  FrameLengthError,
-  ZkFrameSplitter,
   JuteReader,
   readConnectRequest,
   readRequestBody,
@@ -18,69 +16,42 @@ import {
 import { endWith } from '../../base/offload/index.js';
 import { ClientAccess } from './access/client-access.js';
 import type { ConnectionHost } from './connection-host.js';
+import type { ConnectionPhase } from './connection-phase.js';
 import { frameOf } from './event-frames.js';
 import { responseTo } from './connect-request.js';
-import { HeldRequests } from './held-requests.js';
-import type { Waiter } from './waiting-line.js';
 import { OutputBuffer } from './output-buffer.js';
 import { isCutOff } from './read-only.js';
 import { remoteOf, type RefusalCause, type RefusalFacts } from './refusals.js';
-import { RequestHandler, type ReplyChannel } from './request-handler.js';
+import type { ReplyChannel } from './reply-channel.js';
+import { RequestHandler } from './request-handler.js';
+import { RequestIntake, type IntakeOwner } from './request-intake.js';
 import { ConnectionTraffic } from './traffic.js';
 import { isWord, type ConnectionView, type Word } from './words/index.js';
 import { Handshake } from './handshake.js';
 
-type Phase =
-  /** The connection waits for its first four bytes, which are either a four-letter word or the length of a frame. */
-  | { readonly kind: 'fresh'; readonly sinceMs: number; readonly head: Buffer }
-  /** The connection waits for the client to read the last output, and ignores further input. */
-  | { readonly kind: 'leaving'; readonly sinceMs: number }
-  /** The connection waits for the first frame, the connect request. */
-  | { readonly kind: 'greeting'; readonly sinceMs: number }
-  /** The connection waits for its session to be opened or attached. */
-  | { readonly kind: 'arriving'; readonly sinceMs: number; readonly handshake: Handshake }
-  | { readonly kind: 'attached'; readonly session: AttachedSession; readonly handler: RequestHandler }
-  | { readonly kind: 'closed' };
-
-/**
- * If the proposal queue is fuller than this fraction (about 2,000 small writes), the member is busy and
- * `outstandingWhileBusy` applies.
- */
-const BUSY_QUEUE_SHARE = 0.02;
-/**
- * The held writes of a client that closed its session and disconnected are not throttled, so they are capped at this
- * multiple of `outstandingBytes`. Ordinary writes never reach the cap. Only short writes that cause a lot of work do
- * (see `extraWorkBytes`).
- */
-const FINAL_WRITES_FACTOR = 4;
 const WORD_BYTES = 4;
 const NOTHING: Buffer = Buffer.alloc(0);
 /** The op code under which the statistics count the connect request. */
 const GREETING = 0;
 
 /**
- * The connection of one ZooKeeper client. It splits the input into requests, applies backpressure, and sends replies
- * and events.
+ * The connection of one ZooKeeper client. It moves through its phases from the handshake to the close, and sends
+ * replies and events. Its `RequestIntake` decides when each request is handled.
  */
-export class ZkServerConnection implements ClientLink, ReplyChannel, ConnectionView, Waiter {
+export class ZkServerConnection implements ClientLink, ReplyChannel, ConnectionView, IntakeOwner {
   private readonly socket: Socket;
   private readonly host: ConnectionHost<ZkServerConnection>;
-  private readonly splitter: ZkFrameSplitter = new ZkFrameSplitter();
-  private phase: Phase;
-  /** Whether new requests are held back. Once `held` is full, the socket is no longer read either. */
-  private paused = false;
-  private readonly held: HeldRequests = new HeldRequests();
-  /** Whether `takeHeld` is running. A held connect request can be answered at once, which calls `resume` again. */
-  private taking = false;
+  phase: ConnectionPhase;
   /** Whether the client has a normal session, and said in its connect request that it accepts read-only mode. */
   private acceptsReadOnly = false;
   /** Whether the connection is to be closed once its buffered output is sent. */
-  private finishing = false;
+  finishing = false;
   /** Whether the session has watch events that are not yet in the output buffer. */
-  private hasEvents = false;
+  hasEvents = false;
   private readonly outbox: OutputBuffer;
+  private readonly intake: RequestIntake<ZkServerConnection>;
   /** The client's principal and rights. Null before the connect request, and if the master has no `auth` configured. */
-  private access: ClientAccess | null = null;
+  access: ClientAccess | null = null;
   readonly traffic: ConnectionTraffic;
   readonly remote: string;
   readonly openedAtMs: number;
@@ -89,6 +60,7 @@ export class ZkServerConnection implements ClientLink, ReplyChannel, ConnectionV
     this.socket = socket;
     this.host = host;
     this.outbox = new OutputBuffer(socket, host.limits, host.backlog, () => host.dirty(this));
+    this.intake = new RequestIntake<ZkServerConnection>(this, socket, host, this.outbox);
     this.traffic = new ConnectionTraffic(host.counters);
     this.remote = remoteOf(socket);
     this.openedAtMs = host.clock.wallMs();
@@ -119,7 +91,7 @@ export class ZkServerConnection implements ClientLink, ReplyChannel, ConnectionV
   }
 
   get reading(): boolean {
-    return !this.paused && this.phase.kind !== 'leaving';
+    return !this.intake.isPaused && this.phase.kind !== 'leaving';
   }
 
   /** The size of the replies and events that are still buffered for the client. */
@@ -149,7 +121,7 @@ export class ZkServerConnection implements ClientLink, ReplyChannel, ConnectionV
       case 'greeting':
       case 'arriving':
     }
-    this.split(chunk);
+    this.intake.push(chunk);
   }
 
   private begin(sinceMs: number, head: Buffer): void {
@@ -160,7 +132,7 @@ export class ZkServerConnection implements ClientLink, ReplyChannel, ConnectionV
     const word = head.toString('latin1', 0, WORD_BYTES);
     if (isWord(word)) return this.answerFourLetterWord(word);
     this.phase = { kind: 'greeting', sinceMs };
-    this.split(head);
+    this.intake.push(head);
   }
 
   /** Answers a four-letter word and closes the connection. Any further input is ignored. */
@@ -177,29 +149,8 @@ export class ZkServerConnection implements ClientLink, ReplyChannel, ConnectionV
     );
   }
 
-  private split(chunk: Buffer): void {
-    this.splitter.limitBytes = this.host.stateMachine().treeLimits.requestBytes;
-    try {
-      this.splitter.pushInPlace(chunk, (bytes, from, to) => {
-        // Hold the request back while events wait, too. A reply would force this connection's events to be written
-        // ahead of their turn, and thousands of clients may ping at once.
-        if (this.held.length > 0 || this.hasEvents || !this.hasCapacity()) this.held.add(bytes, from, to);
-        else this.frame(bytes, from, to);
-      });
-      this.traffic.arrived(this.host.clock.monotonicMs());
-    } catch (error) {
-      if (!(error instanceof MalformedError)) throw error;
-      return this.refuseFrame(error);
-    }
-    this.throttle();
-  }
-
-  private refuseFrame(error: MalformedError): void {
-    // The first bytes of another protocol, such as HTTP or TLS, also read as a huge length. So only a client with a
-    // session counts as sending too large a request.
-    if (error instanceof FrameLengthError && error.lengthBytes > 0 && this.phase.kind === 'attached')
-      this.refuse('request_too_large', { bytes: error.lengthBytes, limitBytes: this.splitter.limitBytes });
-    else this.refuse('malformed', { error: error.message });
+  resume(): void {
+    this.intake.resume();
   }
 
   /** Counts and logs the cause, and closes the connection without a reply. */
@@ -308,7 +259,7 @@ export class ZkServerConnection implements ClientLink, ReplyChannel, ConnectionV
       this.leave();
       this.socket.end(() => this.drop());
     } else {
-      this.throttle();
+      this.intake.throttle();
       this.resume();
     }
   }
@@ -318,7 +269,7 @@ export class ZkServerConnection implements ClientLink, ReplyChannel, ConnectionV
    * `needsTicks` or `dirty` again.
    */
   get isIdle(): boolean {
-    return this.phase.kind === 'attached' && !this.paused && this.unsentBytes === 0;
+    return this.phase.kind === 'attached' && !this.intake.isPaused && this.unsentBytes === 0;
   }
 
   /**
@@ -361,12 +312,7 @@ export class ZkServerConnection implements ClientLink, ReplyChannel, ConnectionV
     const { phase } = this;
     if (phase.kind === 'attached') {
       this.host.totals.dropped++;
-      const wishes = this.held.takeFinalWrites();
-      const mostBytes = FINAL_WRITES_FACTOR * this.host.limits.outstandingBytes;
-      for (const frame of wishes) {
-        const endsSession = frame === wishes.at(-1);
-        if (endsSession || phase.session.waitingBytes <= mostBytes) this.frame(frame, 0, frame.length);
-      }
+      this.intake.runFinalWrites(phase.session);
       phase.session.abandon();
     }
     this.drop();
@@ -383,7 +329,8 @@ export class ZkServerConnection implements ClientLink, ReplyChannel, ConnectionV
     if (bytes !== null) this.traffic.leaves(bytes, this.host.clock.monotonicMs());
   }
 
-  private frame(bytes: Buffer, from: number, to: number): void {
+  /** Handles one frame that the intake has let through: the connect request, or a request of the session. */
+  frame(bytes: Buffer, from: number, to: number): void {
     const { phase } = this;
     switch (phase.kind) {
       case 'greeting':
@@ -466,81 +413,5 @@ export class ZkServerConnection implements ClientLink, ReplyChannel, ConnectionV
       return handler.malformed(xid);
     }
     handler.handle(xid, request);
-  }
-
-  /**
-   * Holds back further requests while the client has too much unread output, has too many outstanding requests, or has
-   * no session yet. The socket is still read until `held` is full, because a disconnect shows only after the bytes that
-   * were sent before it.
-   */
-  private throttle(): void {
-    if (this.phase.kind === 'closed' || (this.held.length === 0 && !this.mustHoldRequests(1))) return;
-    this.paused = true;
-    this.host.needsTicks(this);
-    if (this.held.isFull) this.socket.pause();
-    this.queueUp();
-  }
-
-  /**
-   * Joins the line of connections that wait for space in the proposal queue, if nothing else holds back this
-   * connection's requests.
-   */
-  private queueUp(): void {
-    const { waitingLine } = this.host;
-    if (this.held.length === 0 || this.phase.kind === 'closed') return;
-    if (!waitingLine.admits(this) && !this.mustHoldRequests(0.5)) waitingLine.join(this);
-  }
-
-  resume(): void {
-    if (this.phase.kind === 'attached' && !this.outbox.unsentExceeds(0.5)) this.phase.session.proceed();
-    if (!this.paused || this.taking || this.phase.kind === 'closed' || this.mustHoldRequests(0.5)) return;
-    if (this.takeHeld()) this.paused = false;
-    else this.queueUp();
-    if (!this.held.isFull) this.socket.resume();
-  }
-
-  /**
-   * Processes held requests while there is capacity, and returns false if some remain. This may run during the apply of
-   * an entry, so a malformed frame must not throw.
-   */
-  private takeHeld(): boolean {
-    let taken = 0;
-    this.taking = true;
-    try {
-      taken = this.held.drainWhile(
-        () => this.hasCapacity(),
-        (bytes, from, to) => this.frame(bytes, from, to),
-      );
-    } catch (error) {
-      if (!(error instanceof MalformedError)) throw error;
-      this.refuseFrame(error);
-    }
-    this.taking = false;
-    // The client's pings may be stuck behind the held requests, so processing a held request counts as hearing from the
-    // client.
-    if (taken > 0 && this.phase.kind === 'attached' && !this.finishing) this.phase.session.heard();
-    this.traffic.arrived(this.host.clock.monotonicMs());
-    return this.held.length === 0;
-  }
-
-  private hasCapacity(): boolean {
-    return this.host.waitingLine.admits(this) && !this.mustHoldRequests(1);
-  }
-
-  /**
-   * Returns whether requests must wait: the client has no session yet, a login is being verified, or its outstanding
-   * requests or unsent output exceed the fraction `share` of their limits.
-   */
-  private mustHoldRequests(share: number): boolean {
-    if (this.phase.kind === 'arriving') return true;
-    if (this.access?.verifying === true) return true;
-    if (this.phase.kind === 'attached' && this.phase.handler.verifying) return true;
-    const session = this.phase.kind === 'attached' ? this.phase.session : null;
-    const { outstanding, outstandingWhileBusy, outstandingBytes } = this.host.limits;
-    const busy = this.host.waitingLine.load() > BUSY_QUEUE_SHARE;
-    const most = busy ? Math.min(outstanding, outstandingWhileBusy) : outstanding;
-    if ((session?.depth ?? 0) > most * share || session?.waitsForCapacity === true) return true;
-    if ((session?.waitingBytes ?? 0) > outstandingBytes * share) return true;
-    return this.outbox.unsentExceeds(share);
   }
 }
