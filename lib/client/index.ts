@@ -43,12 +43,8 @@ export type {
   TaskState,
   TaskStatus,
 } from './framework/mesos.js';
-export {
-  Operator,
-  type ListOptions,
-  type ListTasksOptions,
-  type OperatorOptions,
-} from './operator/operator.js';
+export { Operator } from './operator/operator.js';
+export type { ListOptions, ListTasksOptions, OperatorOptions } from './operator/options.js';
 export type {
   AgentSummary,
   Alarm,

@@ -3,7 +3,7 @@ import { decodeSpec } from '../../workloads/spec/compat/index.js';
 import { TepuiError, nextBackoffMs } from '../../base/primitives/index.js';
 import { jobsService, orchestratorService, type api } from '../../protocol/wire/index.js';
 import { camel, type Camel } from './camel.js';
-import type { Operator } from './operator.js';
+import type { Invoker } from './invoker.js';
 import { TaskFiles, type AskAgent } from './task-files.js';
 
 /**
@@ -32,15 +32,11 @@ function jobOf({ spec_json, ...status }: api.JobStatus): JobStatus {
  * `operator.services.apply`. A call that names an unknown job rejects with UNKNOWN_SERVICE.
  */
 export class Jobs {
-  private readonly operator: Pick<Operator, 'invoke'>;
+  private readonly operator: Invoker;
   private readonly pause: (ms: number) => Promise<void>;
   private readonly askAgentOf: AskAgentOf;
 
-  constructor(
-    operator: Pick<Operator, 'invoke'>,
-    pause: (ms: number) => Promise<void>,
-    askAgentOf: AskAgentOf,
-  ) {
+  constructor(operator: Invoker, pause: (ms: number) => Promise<void>, askAgentOf: AskAgentOf) {
     this.askAgentOf = askAgentOf;
     this.operator = operator;
     this.pause = pause;

@@ -1,36 +1,29 @@
 import {
   mesosOperatorService,
   operatorService,
-  relayService,
   schedulersService,
   type agent,
   type Given,
-  type ReadConsistency,
   type ServerStreaming,
   type Unary,
   type master,
 } from '../../protocol/wire/index.js';
-import { TepuiError, randomHex, type ErrorCode, type MemberId } from '../../base/primitives/index.js';
+import { randomHex, type MemberId } from '../../base/primitives/index.js';
+import { AgentRelay } from './agent-relay.js';
+import { changeMembers } from './change-members.js';
 import { clusterStatus, type ClusterStatus } from './cluster-status.js';
-import {
-  checkAddresses,
-  systemPorts,
-  type ConnectionOptions,
-  type ClientPorts,
-} from '../connection/connection.js';
+import { checkAddresses, systemPorts, type ClientPorts } from '../connection/connection.js';
 import { Endpoints } from '../connection/endpoints.js';
 import { EventFeed, type EventHandlers } from './events.js';
-import { ExecSession, type ExecOptions } from './exec.js';
+import type { ExecSession, ExecOptions } from './exec.js';
 import { followStream, type FollowHandlers } from '../connection/follow-stream.js';
-import { PortForward, type ForwardOptions } from './forward/port-forward.js';
-import { ClientTunnel } from './forward/tunnel.js';
+import type { PortForward, ForwardOptions } from './forward/port-forward.js';
 import { Jobs } from './jobs.js';
 import { Logs } from './logs/logs.js';
 import { MemberConnections } from './member-connections.js';
-import { asTepuiError } from '../../protocol/net/index.js';
+import type { ListOptions, ListTasksOptions, OperatorOptions } from './options.js';
 import {
   toAgentSummary,
-  toChangeMembersReply,
   toSdkShape,
   type AgentSummary,
   type ChangeMembersReply,
@@ -42,15 +35,10 @@ import {
   type TaskSummary,
   type TransferLeadershipReply,
 } from './replies.js';
-import {
-  changeMembersRequest,
-  restoreRequest,
-  wholeMs,
-  type ChangeMembersRequest,
-  type RestoreStep,
-} from './requests.js';
+import { wholeMs, type ChangeMembersRequest, type RestoreStep } from './requests.js';
 import { operatorSubscription, type SubscriptionHandlers } from './subscription.js';
 import { READ_TIMEOUT_MS, MasterRequests } from '../connection/requests.js';
+import { sendRestoreStep } from './restore-step.js';
 import { ScheduledTasks } from './scheduled-tasks.js';
 import { Services } from './services.js';
 import { isRead } from './sharing/calls.js';
@@ -62,36 +50,12 @@ import { Volumes } from './sharing/volumes.js';
 import { Weights } from './sharing/weights.js';
 import type { SnapshotSink } from '../connection/snapshot.js';
 import { NamedVolumes } from './named-volumes.js';
-import { TaskFiles, type AskAgent } from './task-files.js';
+import { TaskFiles } from './task-files.js';
 import { VolumeData } from './volume-data.js';
 import { VolumeTrash } from './volume-trash.js';
 
 const { methods } = operatorService;
-
-/** The options of an {@link Operator}. */
-export interface OperatorOptions extends ConnectionOptions {
-  /** How long the SDK keeps trying a request, over all masters, in ms. Default: 10,000. */
-  readonly timeoutMs?: number;
-}
-
-/** The options of a read. */
-export interface ListOptions {
-  /**
-   * LINEARIZABLE, the default, reflects every change that was acknowledged before the read began. LOCAL reads the state
-   * of the connected master, which needs no leader but may be stale.
-   */
-  readonly consistency?: ReadConsistency;
-}
-
-/** The options of `Operator.tasks`. */
-export interface ListTasksOptions extends ListOptions {
-  /** Lists only the tasks of this framework. */
-  readonly frameworkId?: string;
-  /** Lists only the tasks on this agent. */
-  readonly agentId?: string;
-  /** Set to true to also list the completed tasks that the masters still keep. Default: false. */
-  readonly completed?: boolean;
-}
+const STATUS_RETRY_MS = 200;
 
 /**
  * The client for operators and tools. It inspects and changes a cluster, and connects at the first call. Call `close`
@@ -134,7 +98,7 @@ export class Operator {
     this,
     (ms) => this.requests.pause(ms),
     (frameworkId, taskId, endedOn, timeoutMs = this.timeoutMs) =>
-      this.askAgentOf(frameworkId, taskId, timeoutMs, endedOn),
+      this.relay.askAgentOf(frameworkId, taskId, timeoutMs, endedOn),
   );
   /** The built-in orchestrator's services. `services.apply` also creates and changes jobs. */
   readonly services: Services = new Services(
@@ -147,7 +111,7 @@ export class Operator {
     this,
     () => this.ports.world.timers,
     ({ frameworkId, taskId, agentId, ended }) =>
-      this.askAgentOf(frameworkId, taskId, this.timeoutMs, ended ? agentId : ''),
+      this.relay.askAgentOf(frameworkId, taskId, this.timeoutMs, ended ? agentId : ''),
   );
   private readonly ports: ClientPorts;
   private readonly endpoints: Endpoints;
@@ -156,6 +120,7 @@ export class Operator {
   readonly timeoutMs: number;
   private readonly feeds: Set<{ stop(): void }> = new Set();
   private readonly requests: MasterRequests;
+  private readonly relay: AgentRelay;
 
   /**
    * Creates the client without connecting. Throws INVALID_ARGUMENT for a malformed address or token, and TLS if the
@@ -167,6 +132,7 @@ export class Operator {
     this.timeoutMs = options.timeoutMs ?? 10_000;
     this.endpoints = new Endpoints(options.addresses, ports.dial, ports.world);
     this.requests = new MasterRequests(this.endpoints, ports.world, this.timeoutMs);
+    this.relay = new AgentRelay(this.requests, ports.world, this.timeoutMs);
     this.connections = new MemberConnections(ports.dial);
   }
 
@@ -339,46 +305,8 @@ export class Operator {
    * Rejects with QUORUM_AT_RISK if too few reachable voters would remain, and with CHANGE_PENDING while another change
    * is in progress. After OUTCOME_UNKNOWN, use `show` to find out what happened.
    */
-  async changeMembers(change: ChangeMembersRequest): Promise<ChangeMembersReply> {
-    const request = changeMembersRequest(change);
-    if (change.kind === 'show')
-      return toChangeMembersReply(await this.requests.send(methods.changeMembers, request, true));
-    const { clock } = this.ports.world;
-    const deadlineAt = clock.monotonicMs() + this.timeoutMs;
-    // Every change is safe to repeat. A master that is being removed may be unable to confirm its own removal, so after
-    // a lost reply the retry asks another master.
-    for (let lost = false; ;) {
-      try {
-        const leftMs = Math.max(1, deadlineAt - clock.monotonicMs());
-        return toChangeMembersReply(
-          await this.requests.send(
-            methods.changeMembers,
-            request,
-            false,
-            Math.min(leftMs, CHANGE_TIMEOUT_MS),
-          ),
-        );
-      } catch (cause) {
-        const error = asTepuiError(cause);
-        lost ||= error.certainty === 'unknown';
-        if (lost && error.code === 'UNKNOWN_MEMBER' && removesMember(change)) break;
-        if (!lost || !(error.certainty === 'unknown' || UNDECIDED.has(error.code))) throw error;
-        if (this.requests.isClosed || clock.monotonicMs() + CHANGE_RETRY_MS >= deadlineAt) {
-          throw new TepuiError('OUTCOME_UNKNOWN', error.message, { cause: error });
-        }
-        await this.requests.pause(CHANGE_RETRY_MS);
-      }
-    }
-    const now = await this.changeMembers({ kind: 'show', value: true });
-    // UNKNOWN_MEMBER may also refer to the successor `by`, so check that the replacement really happened.
-    if (
-      change.kind === 'replace' &&
-      (!now.voters.includes(change.by) || now.voters.includes(change.member))
-    ) {
-      const message = `the reply was lost, and ${change.by} has not replaced ${change.member}; the voters are ${now.voters.join(', ')}`;
-      throw new TepuiError('OUTCOME_UNKNOWN', message);
-    }
-    return now;
+  changeMembers(change: ChangeMembersRequest): Promise<ChangeMembersReply> {
+    return changeMembers(this.requests, this.ports.world.clock, this.timeoutMs, change);
   }
 
   /**
@@ -388,14 +316,8 @@ export class Operator {
    * Each step is safe to repeat, so the SDK tries one master after another. If `commit` gets no definite reply, the
    * call rejects with OUTCOME_UNKNOWN. Then repeat the step, or check `restored` in `status`.
    */
-  async restoreStep(restore: string, step: RestoreStep): Promise<RestoreReply> {
-    try {
-      return await this.requests.send(methods.restore, restoreRequest(restore, step), true);
-    } catch (cause) {
-      const error = asTepuiError(cause);
-      if (step.kind !== 'commit' || REFUSED_RESTORE.has(error.code)) throw error;
-      throw new TepuiError('OUTCOME_UNKNOWN', `restore ${restore}: ${error.message}`, { cause: error });
-    }
+  restoreStep(restore: string, step: RestoreStep): Promise<RestoreReply> {
+    return sendRestoreStep(this.requests, restore, step);
   }
 
   /**
@@ -413,7 +335,7 @@ export class Operator {
    * the agent do not reply. Default: the client's `timeoutMs`.
    */
   taskFiles(frameworkId: string, taskId: string, timeoutMs: number = this.timeoutMs): TaskFiles {
-    return new TaskFiles(this.askAgentOf(frameworkId, taskId, timeoutMs));
+    return new TaskFiles(this.relay.askAgentOf(frameworkId, taskId, timeoutMs));
   }
 
   /**
@@ -421,8 +343,7 @@ export class Operator {
    * kills the command after 30 s.
    */
   exec(frameworkId: string, taskId: string, options: ExecOptions): Promise<ExecSession> {
-    const ask = this.askAgentOf(frameworkId, taskId, Math.max(this.timeoutMs, EXEC_TIMEOUT_MS));
-    return ExecSession.start(ask, `exec-${randomHex(this.ports.world.random, 16)}`, options);
+    return this.relay.exec(frameworkId, taskId, options);
   }
 
   /**
@@ -430,35 +351,15 @@ export class Operator {
    * once it is listening. Call `close` on the result to stop.
    */
   portForward(options: ForwardOptions): Promise<PortForward> {
-    const { world } = this.ports;
-    const timeoutMs = Math.max(this.timeoutMs, EXEC_TIMEOUT_MS);
-    return PortForward.start(options, {
-      services: this.services,
-      world,
-      tunnelTo: ({ frameworkId, taskId }, onLost) =>
-        new ClientTunnel(
-          this.askAgentOf(frameworkId, taskId, timeoutMs),
-          randomHex(world.random, 16),
-          onLost,
-        ),
-    });
+    return this.relay.portForward(options, this.services);
   }
 
   /**
    * Sends a call of Mesos's v1 agent API through a master. Resolves with the response, or with null if the call has
    * none. A WAIT call that is not answered within a second rejects with DEADLINE, so repeat it to keep waiting.
    */
-  async callAgent(agentId: string, call: agent.Call): Promise<agent.Response | null> {
-    const request = { agent_id: agentId, call };
-    return (
-      (
-        await this.requests.send(
-          relayService.methods.callAgent,
-          request,
-          !/^(?:KILL|REMOVE|WAIT)_/.test(call.type),
-        )
-      ).response ?? null
-    );
+  callAgent(agentId: string, call: agent.Call): Promise<agent.Response | null> {
+    return this.relay.callAgent(agentId, call);
   }
 
   /**
@@ -542,57 +443,4 @@ export class Operator {
       feed.stop();
     };
   }
-
-  /**
-   * Returns a function that sends requests to a task's agent, and retries for `timeoutMs` while the agent is
-   * unreachable. For a task that has ended, `endedOn` names its agent, because the masters may have forgotten the task.
-   */
-  private askAgentOf(frameworkId: string, taskId: string, timeoutMs: number, endedOn = ''): AskAgent {
-    const { clock } = this.ports.world;
-    const task = { framework_id: frameworkId, task_id: taskId, terminal: endedOn !== '' };
-    return async (request) => {
-      const deadlineAt = clock.monotonicMs() + timeoutMs;
-      for (;;) {
-        try {
-          return await this.requests.send(
-            relayService.methods.callAgent,
-            { agent_id: endedOn, task, ...request },
-            true,
-            timeoutMs,
-          );
-        } catch (error) {
-          if (asTepuiError(error).code !== 'AGENT_UNREACHABLE' || clock.monotonicMs() >= deadlineAt)
-            throw error;
-          await this.requests.pause(AGENT_RETRY_MS);
-        }
-      }
-    };
-  }
-}
-
-/** The error codes that prove that the `commit` step of a restore had no effect. */
-const REFUSED_RESTORE: ReadonlySet<ErrorCode> = new Set(['RESTORE_LOST', 'INVALID_ARGUMENT', 'UNSUPPORTED']);
-
-/** The timeout of one attempt to change the membership. It covers an election and the commit of a few log entries. */
-const CHANGE_TIMEOUT_MS = 6000;
-const CHANGE_RETRY_MS = 200;
-const STATUS_RETRY_MS = 200;
-const AGENT_RETRY_MS = 200;
-/**
- * The minimum time for which exec sessions and tunnels retry a request. The client's own timeout applies if it is
- * longer. The minimum lets an agent reconnect to another master, and is below the 30 seconds for which the agent keeps
- * an unread session.
- */
-const EXEC_TIMEOUT_MS = 25_000;
-
-/** The error codes that say nothing about whether an earlier, unanswered attempt took effect. */
-const UNDECIDED: ReadonlySet<ErrorCode> = new Set([
-  'CHANGE_PENDING',
-  'NO_LEADER',
-  'UNREACHABLE',
-  'SHUTTING_DOWN',
-]);
-
-function removesMember({ kind }: ChangeMembersRequest): boolean {
-  return kind === 'remove' || kind === 'replace';
 }

@@ -1,12 +1,17 @@
 // Selects the tasks whose output makes up the logs of a service, a job or a group.
 import { ORCHESTRATOR_ID, TepuiError, appendAt } from '../../../base/primitives/index.js';
 import { viewsService, type api } from '../../../protocol/wire/index.js';
-import type { JobStatus, JobTask } from '../jobs.js';
-import type { Operator } from '../operator.js';
-import type { Service } from '../services.js';
+import type { Invoker } from '../invoker.js';
+import type { JobStatus, JobTask, Jobs } from '../jobs.js';
+import type { Service, Services } from '../services.js';
 import type { LogSource, MergeOptions } from './types.js';
 
-export type LogClient = Pick<Operator, 'invoke' | 'services' | 'jobs' | 'timeoutMs'>;
+/** The members of `Operator` through which logs are read. */
+export interface LogClient extends Invoker {
+  readonly services: Services;
+  readonly jobs: Jobs;
+  readonly timeoutMs: number;
+}
 
 export interface SelectedWorkloads {
   readonly services: readonly Service[];
