@@ -4,7 +4,7 @@ import { WatchTable } from '../../lib/cluster/coordination/watches/index.js';
 import type { ApplyObserver, Command, AclIdentity } from '../../lib/consensus/state/index.js';
 import { Driver } from '../../test/unit/consensus/state/support/driver.js';
 import { Client } from '../../test/unit/consensus/state/zookeeper/client.js';
-import { cost } from '../../test/support/cost.js';
+import { cpuTimeMs } from '../../test/support/cost.js';
 
 export const USER: AclIdentity = { scheme: 'digest', id: 'service:3pFoSQ7Xl5t5nAMCbiqgGoaT0dM=' };
 const ADDRESS: AclIdentity = { scheme: 'ip', id: '10.20.30.40' };
@@ -37,7 +37,7 @@ export class Subject {
   applyMs(commands: readonly Command[]): number {
     const { driver } = this;
     const entry = driver.entry(...commands);
-    return cost(() => {
+    return cpuTimeMs(() => {
       const { events } = driver.stateMachine.apply(++driver.index, driver.term, entry, this.observer);
       for (const event of events) if (event.kind === 'tree-changed') this.history?.append(event);
       this.watches.take(WATCHER);

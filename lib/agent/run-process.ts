@@ -1,6 +1,6 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { TepuiError, type ErrorCode, type Logger } from '../base/primitives/index.js';
-import { resticEnded } from '../workloads/restic/index.js';
+import { waitForResticProcesses } from '../workloads/restic/index.js';
 import { Agent, type StopMode } from './agent.js';
 import { watchLifeline } from './common/lifeline.js';
 import { withConnector, type AgentSetup } from './setup.js';
@@ -58,7 +58,7 @@ async function stop(agent: Agent, mode: StopMode, logger: Logger): Promise<void>
   const deadline = delay(STOP_LIMIT_MS - 1000);
   try {
     await agent.stop(mode);
-    await Promise.race([resticEnded(), deadline]);
+    await Promise.race([waitForResticProcesses(), deadline]);
     process.exit(0);
   } catch (error) {
     die(logger, error);

@@ -23,7 +23,7 @@ export const ORIGIN: ArchiveOrigin = {
 };
 
 /** Returns a pinned state flush of these records, which need not be valid for the state machine. */
-export async function pinned(records: readonly StorageRecord[]): Promise<StateSnapshot> {
+export async function snapshotOfRecords(records: readonly StorageRecord[]): Promise<StateSnapshot> {
   const directory = await openFormed(new MemoryDisk());
   const meta = {
     index: 7,

@@ -38,7 +38,7 @@ export function commandsOf({ text }: Block): Command[] {
 }
 
 /** Masks what differs from run to run in a command's output: commits, ids, numbers, Raft roles and column widths. */
-export function shapeOf(output: string): string {
+export function maskVaryingOutput(output: string): string {
   return output
     .replaceAll(/\+[0-9a-f]{8}(\.modified)?\b/g, '')
     .replaceAll(/\b[0-9a-f]{16,32}\b/g, 'ID')

@@ -4,15 +4,15 @@ import path from 'node:path';
 const NOBODY = 65_534;
 
 /** Runs `work` while `directory` looks like the root of a file system, with a `lost+found` that the user may not read. */
-export function onDiskOfItsOwn<T>(directory: string, work: () => T | Promise<T>): Promise<T> {
-  return besideClosed(directory, 'lost+found', work);
+export function withLostAndFound<T>(directory: string, work: () => T | Promise<T>): Promise<T> {
+  return withUnreadableDirectory(directory, 'lost+found', work);
 }
 
 /**
  * Runs `work` in `directory` while that holds an unreadable subdirectory `name`. Root may read everything, so root
  * switches to another account meanwhile.
  */
-export async function besideClosed<T>(
+export async function withUnreadableDirectory<T>(
   directory: string,
   name: string,
   work: () => T | Promise<T>,

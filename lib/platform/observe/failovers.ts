@@ -6,7 +6,7 @@ import type { StateMachine } from '../../consensus/state/index.js';
 import { agentName } from './names.js';
 import { eventOf, type TimelineEntry } from './timeline/event.js';
 import { lastShellArgument } from './words.js';
-import { listed } from '../../workloads/display/index.js';
+import { formatNames } from '../../workloads/display/index.js';
 
 function describeLoss(lossMs: number | undefined): string {
   if (lossMs === undefined) return 'the writes since the last copy may be lost';
@@ -31,7 +31,7 @@ export function failoverNotices(stateMachine: StateMachine, view: OrchestratorVi
         summary: `The volume ${name} failed over from ${from} to ${to}; ${describeLoss(lossMs)}`,
         evidence: [
           `${isAutomatic ? 'automatically' : 'on request'}, at ${new Date(atMs).toISOString()}`,
-          ...(others.length === 0 ? [] : [`together with ${listed(others)}`]),
+          ...(others.length === 0 ? [] : [`together with ${formatNames(others)}`]),
         ],
         remedy:
           lossMs === 0 ? '' : `If agent ${from} returns with its disk, its trash keeps the lost writes.`,

@@ -13,7 +13,7 @@ import type { OrchestratorView } from '../orchestrator/index.js';
 import { currentState } from '../../consensus/replica/index.js';
 import { agentName } from '../../consensus/state/index.js';
 import { required, type RebootsMethods, type api } from '../../protocol/wire/index.js';
-import { listed } from '../../workloads/display/index.js';
+import { formatNames } from '../../workloads/display/index.js';
 import { readLock, releaseLock, writeLock, writeReboot, type HostLock } from './lock.js';
 import {
   describeDowntime,
@@ -190,7 +190,7 @@ export class RebootTurns {
     if (agent === null || agent.mode.kind === 'active' || services.length === 0) return;
     throw new TepuiError(
       'HOST_BLOCKED',
-      `this host's agent is ${agent.mode.kind}, so its instances of ${listed(services)} would not start again after a reboot: run \`tepui agents reactivate ${shellWord(agentName(agent))}\` first`,
+      `this host's agent is ${agent.mode.kind}, so its instances of ${formatNames(services)} would not start again after a reboot: run \`tepui agents reactivate ${shellWord(agentName(agent))}\` first`,
     );
   }
 

@@ -28,7 +28,7 @@ import {
 } from '../../platform/orchestrator/index.js';
 import { RebuildLoop, rebuildWarnings } from '../../platform/backups/rebuild/index.js';
 import { MasterShutdown, RebootTurns } from '../../platform/reboots/index.js';
-import { resticEnded } from '../../workloads/restic/index.js';
+import { waitForResticProcesses } from '../../workloads/restic/index.js';
 import { DEFAULT_LIMITS, LONGEST_PATH_BYTES, type Refusal } from '../../consensus/state/index.js';
 import { NetworkTransport, type TransportHandlers } from '../../consensus/transport/index.js';
 import type { ConnectionCheck } from '../../protocol/net/index.js';
@@ -384,7 +384,7 @@ export class MasterProcess {
     setTimeout(() => process.exit(1), STOP_LIMIT_MS).unref();
     const deadline = delay(STOP_LIMIT_MS - 1000);
     for (const stop of this.stops.reverse()) await stop();
-    await Promise.race([resticEnded(), deadline]);
+    await Promise.race([waitForResticProcesses(), deadline]);
     this.logger.info({}, 'master stopped');
   }
 

@@ -10,6 +10,6 @@ export { FAILED_CHECKS_BYTES, FAILED_CHECKS_FILE } from './failed-checks.js';
 export { HIDDEN_VALUE } from '../../base/primitives/text/index.js';
 export { isHiddenValue } from './hidden-values.js';
 export { describeHostLoss } from './host-loss.js';
-export { listed } from './lists.js';
+export { formatNames } from './lists.js';
 export { hasFailedLately, isRouteFailing } from './routes.js';
 export { downloadRemedy, replacedVariablesNote, shownReady, shownServiceState } from './services.js';

@@ -1,6 +1,6 @@
 const LISTED = 8;
 
-export function listed(names: readonly string[]): string {
+export function formatNames(names: readonly string[]): string {
   const more = names.length > LISTED ? ` and ${names.length - LISTED} more` : '';
   return names.slice(0, LISTED).join(', ') + more;
 }

@@ -1,4 +1,4 @@
-export { fileNumber, originOf, ownerKey, type SourceFields, type StoredLine } from './lines.js';
+export { fileNumber, logOrigin, ownerKey, type SourceFields, type StoredLine } from './lines.js';
 export type { HistoryPlan, RouteOwners } from './plan.js';
 export { StoreSet } from './store-set.js';
 export { HistoryStore, type StoreAddress, type StoreKind, type StoreState } from './store.js';

@@ -29,7 +29,7 @@ export interface StoredLine extends SourceFields {
   /** The exact bytes, if they are not UTF-8. */
   readonly base64?: string;
   /**
-   * The `originOf` number of the line's log. Repeats of a line have the same origin, file and offset. Readers keep the
+   * The `logOrigin` number of the line's log. Repeats of a line have the same origin, file and offset. Readers keep the
    * longest repeat, because an unfinished line is sent again once it is whole.
    */
   readonly origin: string;
@@ -49,7 +49,7 @@ export interface StoredLine extends SourceFields {
 export const STREAM_FIELDS = ['source', 'kind', 'name', 'targets', 'frameworkId', 'agentId', 'host'] as const;
 
 /** Hashes the names that identify a log to a number, because the stores sort and compare only numbers consistently. */
-export function originOf(...names: readonly string[]): number {
+export function logOrigin(...names: readonly string[]): number {
   return createHash('sha256').update(names.join('\0')).digest().readUIntBE(0, 6);
 }
 

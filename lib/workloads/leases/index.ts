@@ -16,7 +16,7 @@ export {
   mayStartUser,
   newerNotice,
   stageAtAnnouncement,
-  stageUnder,
+  remainingShutdownStage,
   type ShutdownNotice,
   type ShutdownStage,
   type WriterShutdown,

@@ -38,12 +38,15 @@ export function asksToUnseal({ stage, isUnderWay }: WriterShutdown): boolean {
  * Returns the shutdown stage that still holds under these terms. After a restart, terms without grantors end the stage,
  * because they show that the leader has deleted the lease's record.
  */
-export function stageUnder({ grantors }: LeaseTerms, shutdown: WriterShutdown): ShutdownStage | undefined {
+export function remainingShutdownStage(
+  { grantors }: LeaseTerms,
+  shutdown: WriterShutdown,
+): ShutdownStage | undefined {
   return grantors.length === 0 && !shutdown.isUnderWay ? undefined : shutdown.stage;
 }
 
 export function mayStartUser(terms: LeaseTerms, shutdown: WriterShutdown): boolean {
-  return stageUnder(terms, shutdown) !== 'sealed';
+  return remainingShutdownStage(terms, shutdown) !== 'sealed';
 }
 
 /** Returns the newer of two notices, which may arrive out of order. */

@@ -1,5 +1,5 @@
 /** Runs restic for masters, agents and `tepui init --from-backup`. */
-export { RecoveryArchive, isBase, type Doubts, type RecoveryGap } from './archive/archive.js';
+export { RecoveryArchive, isBase, type DamageCheck, type RecoveryGap } from './archive/archive.js';
 export { Chains } from './archive/chains.js';
 export {
   ARCHIVE_WORD,
@@ -27,6 +27,6 @@ export {
   type StoredBackup,
 } from './layout.js';
 export { LOCK_EXPIRY_MS } from './locks.js';
-export { resticEnded } from './process.js';
+export { waitForResticProcesses } from './process.js';
 export { Repository } from './repository.js';
 export { checkStorage, sshTarget } from './storage.js';

@@ -87,7 +87,7 @@ export async function runRestic(
 }
 
 /** Resolves when all restic processes have ended. Await it before exiting, or restic is killed and leaves its lock. */
-export async function resticEnded(): Promise<void> {
+export async function waitForResticProcesses(): Promise<void> {
   await Promise.allSettled(running);
 }
 

@@ -3,7 +3,7 @@ import { z } from 'zod';
 import { command, line, megabytes, seconds, serviceName } from './fields.js';
 import { normalizeSchedule, scheduleFault } from './schedules/schedule.js';
 import { normalizeTimeZone, timeZoneFault } from './schedules/time-zones.js';
-import { refusing } from './workload.js';
+import { issueReporter } from './workload.js';
 
 const section = z.strictObject({
   schedule: z
@@ -62,7 +62,7 @@ export const backup = z
   .union([z.boolean(), section])
   .transform((given, context): false | z.output<typeof section> => {
     if (typeof given === 'boolean') return given && {};
-    const refuse = refusing(context);
+    const refuse = issueReporter(context);
     const { schedule, timeZone = 'UTC', dump } = given;
     const zoneFault = timeZoneFault(timeZone);
     const fault = zoneFault ?? (schedule === undefined ? null : scheduleFault(schedule, timeZone));

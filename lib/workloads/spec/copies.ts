@@ -1,6 +1,6 @@
 import { z } from 'zod';
 import { seconds } from './fields.js';
-import { refusing } from './workload.js';
+import { issueReporter } from './workload.js';
 
 export const DEFAULT_MAX_LOSS = 60;
 /** The lowest `maxLoss`, in seconds. A primary that is cut off writes until its lease ends, which takes half of this. */
@@ -32,7 +32,7 @@ export function checkCopyFields(
   { copies = 1, failover, maxLoss }: z.output<z.ZodObject<typeof copyFields>>,
   context: z.RefinementCtx,
 ): void {
-  const refuse = refusing(context);
+  const refuse = issueReporter(context);
   if (failover === 'automatic' && copies === 1)
     refuse(['failover'], 'needs a copy to switch to; add `copies: 2`, or set it to `manual`');
   if (maxLoss !== undefined && failover === undefined)

@@ -5,7 +5,7 @@ import type { ServiceSpec } from './service.js';
  * Returns whether a spec has a `hostPort` for which an admin may choose a port that no agent offers. A stateful service
  * does not qualify, since its instances must reserve their ports.
  */
-export function canMapAnyPort(spec: ServiceSpec | JobSpec): boolean {
+export function mayUseUnofferedHostPort(spec: ServiceSpec | JobSpec): boolean {
   return (
     spec.kind === 'service' &&
     !spec.stateful &&

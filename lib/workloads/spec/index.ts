@@ -16,7 +16,14 @@ export { launchProblems } from './launch.js';
 export { keepsAddresses, onChangeOf } from './lookup-rules.js';
 export type { LookupSpec } from './lookups.js';
 export { groupOf, inGroup, instanceHostName, looksPublic, serviceLabels } from './dns-labels.js';
-export { checkSpec, identityOf, parseSpec, shapeOfKind, type Checked, type Spec } from './parse.js';
+export {
+  checkSpec,
+  parseSpecIdentity,
+  parseSpec,
+  shapeOfKind,
+  type CheckedSpec,
+  type Spec,
+} from './parse.js';
 export {
   DEFAULT_DEADLINE,
   MOST_DEPENDENCIES,
@@ -59,7 +66,7 @@ export { JOB_PREFIX, sandboxPath, serviceName } from './fields.js';
 export { MARATHON_ANNOTATION, marathonVariables, podVariables } from './marathon/environment.js';
 export { labelRoutes, type LabelRoute } from './marathon/haproxy-labels.js';
 export {
-  assignedTo,
+  assignedServicePort,
   hasServicePorts,
   namedServicePort,
   withoutAssignedPorts,
@@ -76,13 +83,13 @@ export { MOST_PIDS, TUNING_KEYS, dockerKeysInUse, ulimitRange } from './docker-o
 export { GUARD_KEYS, parseRate } from './route-rules.js';
 export { changedGuards } from './route-checks.js';
 export { expandRoutes, firstRuleKey, type LbSpec, type RouteSpec } from './routes.js';
-export { canMapAnyPort } from './host-ports.js';
+export { mayUseUnofferedHostPort } from './host-ports.js';
 export {
   adminOnlyKey,
-  awaitsLostWriter,
+  waitsForUnreachableWriter,
   exclusiveSources,
-  awaitsLostTask,
-  isSoleUser,
+  waitsForUnreachableTask,
+  stopsBeforeSuccessor,
   unreachablePolicy,
   writtenShares,
 } from './sole-users.js';

@@ -1,7 +1,7 @@
 import { z } from 'zod';
 import { normalizeSchedule, scheduleFault } from './schedules/schedule.js';
 import { normalizeTimeZone, timeZoneFault } from './schedules/time-zones.js';
-import { checkWorkload, refuseRepeats, refusing, workloadFields } from './workload.js';
+import { checkWorkload, refuseRepeats, issueReporter, workloadFields } from './workload.js';
 import { CLUSTER_NETWORK } from './names.js';
 import { checkGang, gang } from './gang.js';
 import { JOB_PREFIX, dependency, jobName, line, seconds, serviceName } from './fields.js';
@@ -103,7 +103,7 @@ const fields = z.strictObject({
 });
 
 export const jobSchema = fields.transform((spec, context) => {
-  const refuse = refusing(context);
+  const refuse = issueReporter(context);
   if (spec.schedule !== undefined && spec.parents.length > 0)
     refuse(['parents'], 'do not go with a schedule: remove one');
   const zoneFault = timeZoneFault(spec.timeZone);

@@ -29,7 +29,7 @@ export function shapeOfKind(kind: keyof typeof SCHEMAS): Shape {
   return (precomputed(`shape-${kind}`) as Shape | undefined) ?? shapeOf(SCHEMAS[kind]);
 }
 
-export type Checked =
+export type CheckedSpec =
   | { readonly spec: Spec; readonly problems?: never }
   | { readonly spec?: never; readonly problems: readonly Problem[] };
 
@@ -40,7 +40,7 @@ function withRoutesAdvice(problem: Problem): Problem {
 }
 
 /** Validates a spec and fills in its defaults. Checking the result again changes nothing. */
-export function checkSpec(value: unknown): Checked {
+export function checkSpec(value: unknown): CheckedSpec {
   const kind = (isRecord(value) ? value['kind'] : undefined) ?? 'service';
   if (kind !== 'service' && kind !== 'job' && kind !== 'volume')
     return { problems: [{ path: ['kind'], text: 'must be service, job or volume' }] };
@@ -89,7 +89,7 @@ export function parseSpec(input: unknown): Spec {
  * Returns the kind, name and role in a spec's JSON without validating the rest, or null if those are invalid. Throws
  * INVALID_ARGUMENT for a text that is too long or not JSON.
  */
-export function identityOf(text: string): Pick<Spec, 'kind' | 'name' | 'role'> | null {
+export function parseSpecIdentity(text: string): Pick<Spec, 'kind' | 'name' | 'role'> | null {
   const given = fromJson(text);
   if (!isRecord(given)) return null;
   const value = given['kind'] === 'volume' ? { ...given, kind: 'service', stateful: true } : given;

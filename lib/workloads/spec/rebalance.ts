@@ -3,13 +3,13 @@ import { MARATHON_ANNOTATION } from './marathon/environment.js';
 import type { ServiceSpec } from './service.js';
 import { hasReplicas } from './unreachable.js';
 import { containersOf } from './views.js';
-import { isSoleUser } from './sole-users.js';
+import { stopsBeforeSuccessor } from './sole-users.js';
 
 /** Returns why the service cannot be rebalanced, or null if it can. */
 export function rebalanceObstacle(spec: ServiceSpec): string | null {
   if (!hasReplicas(spec))
     return 'instances that are stateful, are per-agent or have volumes stay on their agents';
-  if (isSoleUser(spec))
+  if (stopsBeforeSuccessor(spec))
     return 'its only instance has a network share, a device or `update.stopFirst`, and would have to stop first';
   if (spec.networkOf !== undefined) return `its instances stay with an instance of ${spec.networkOf}`;
   if (spec.packing === 'binpack')

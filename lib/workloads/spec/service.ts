@@ -19,7 +19,7 @@ import {
   checkProcess,
   checkWorkload,
   refuseRepeats,
-  refusing,
+  issueReporter,
   workloadFields,
   type Refuse,
 } from './workload.js';
@@ -377,7 +377,7 @@ function checkSharing(spec: Fields, refuse: Refuse): void {
 }
 
 export const serviceSchema = fields.transform((spec, context) => {
-  const refuse = refusing(context);
+  const refuse = issueReporter(context);
   const network = checkWorkload(spec, refuse);
   const stateful = spec.stateful ?? spec.volumes.length > 0;
   checkScaling(spec, stateful, refuse);

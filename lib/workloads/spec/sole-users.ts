@@ -40,7 +40,7 @@ function isSingle({ instances, autoscale }: ServiceSpec): boolean {
 }
 
 /** Whether the service's instance must end before its successor starts. */
-export function isSoleUser(spec: ServiceSpec): boolean {
+export function stopsBeforeSuccessor(spec: ServiceSpec): boolean {
   const { strategy, stopFirst } = spec.update;
   return isSingle(spec) && strategy === 'rolling' && (stopFirst || exclusiveSources(spec).length > 0);
 }
@@ -49,7 +49,7 @@ export function isSoleUser(spec: ServiceSpec): boolean {
  * Returns whether an unreachable instance must not be replaced, because it may still write to its network share. It is
  * replaced only if its spec explicitly asks for that.
  */
-export function awaitsLostWriter(spec: ServiceSpec): boolean {
+export function waitsForUnreachableWriter(spec: ServiceSpec): boolean {
   if (!isSingle(spec) || writtenShares(spec).length === 0) return false;
   const { replaceAfter, replaceWhenGone } = spec.unreachable;
   const isDefault =
@@ -61,7 +61,7 @@ export function awaitsLostWriter(spec: ServiceSpec): boolean {
  * Returns whether a job must wait for an unreachable task, which may still write to its network share. This applies to
  * a job that runs one task at a time, and holds back both a retry and the next run.
  */
-export function awaitsLostTask(spec: JobSpec): boolean {
+export function waitsForUnreachableTask(spec: JobSpec): boolean {
   const { count, parallelism = count, gang, overlap, lostAfter } = spec;
   const isSerial = Math.min(count, parallelism) === 1 && gang === undefined && overlap !== 'allow';
   return isSerial && lostAfter === DEFAULT_LOST_AFTER && writtenShares(spec).length > 0;
@@ -69,5 +69,5 @@ export function awaitsLostTask(spec: JobSpec): boolean {
 
 /** Returns the `unreachable` settings that are in effect. They are not stored, since scaling changes them. */
 export function unreachablePolicy(spec: ServiceSpec): ServiceSpec['unreachable'] {
-  return awaitsLostWriter(spec) ? { replaceAfter: 'never', forgetAfter: 'never' } : spec.unreachable;
+  return waitsForUnreachableWriter(spec) ? { replaceAfter: 'never', forgetAfter: 'never' } : spec.unreachable;
 }

@@ -12,9 +12,10 @@ function named(list: unknown, item: unknown): unknown {
 }
 
 /** Applies to `current` the changes that lead from `shown`, which the client has read, to `sent`. */
-export function merged(current: unknown, shown: unknown, sent: unknown): unknown {
+export function threeWayMerge(current: unknown, shown: unknown, sent: unknown): unknown {
   if (same(shown, sent)) return current;
-  if (Array.isArray(sent)) return sent.map((item) => merged(named(current, item), named(shown, item), item));
+  if (Array.isArray(sent))
+    return sent.map((item) => threeWayMerge(named(current, item), named(shown, item), item));
   if (!isRecord(current) || !isRecord(shown) || !isRecord(sent)) return sent;
   const own = (from: Record<string, unknown>, key: string): unknown =>
     Object.hasOwn(from, key) ? from[key] : undefined;
@@ -23,7 +24,7 @@ export function merged(current: unknown, shown: unknown, sent: unknown): unknown
   const restarted = 'cpus' in sent && !same(start(shown), start(sent));
   const entries = Object.keys({ ...current, ...sent }).map((key) => {
     const replaced = restarted && (key === 'command' || key === 'args');
-    return [key, replaced ? sent[key] : merged(own(current, key), own(shown, key), own(sent, key))];
+    return [key, replaced ? sent[key] : threeWayMerge(own(current, key), own(shown, key), own(sent, key))];
   });
   return Object.fromEntries(entries.filter(([, value]) => value !== undefined));
 }

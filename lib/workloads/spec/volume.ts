@@ -2,7 +2,7 @@
 import { z } from 'zod';
 import { backup } from './backup.js';
 import { megabytes, serviceName } from './fields.js';
-import { refusing, workloadFields } from './workload.js';
+import { issueReporter, workloadFields } from './workload.js';
 import { checkCopyFields, copyFields } from './copies.js';
 import { defaultRole } from './default-roles.js';
 
@@ -41,7 +41,7 @@ export const volumeSchema = z
   })
   .transform(({ role = defaultRole(true), size, unlimited = size === undefined, ...rest }, context) => {
     if (role === '*')
-      refusing(context)(['role'], 'cannot be * for a volume, since nothing can be reserved for it');
+      issueReporter(context)(['role'], 'cannot be * for a volume, since nothing can be reserved for it');
     checkCopyFields(rest, context);
     return { ...rest, role, size: size ?? RESERVED_MB, unlimited };
   });

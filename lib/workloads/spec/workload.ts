@@ -67,7 +67,7 @@ type Workload = z.output<z.ZodObject<typeof workloadFields>>;
 type Path = readonly (string | number)[];
 export type Refuse = (path: Path, message: string) => void;
 
-export function refusing(context: z.RefinementCtx): Refuse {
+export function issueReporter(context: z.RefinementCtx): Refuse {
   return (path, message) => context.addIssue({ code: 'custom', path: [...path], message });
 }
 

@@ -4,7 +4,7 @@ import { readFileSync, readdirSync } from 'node:fs';
 import path from 'node:path';
 import { Tree } from '../../../lib/client/index.js';
 import { DevCluster, TEPUI } from '../../support/dev-cluster.js';
-import { blocksOf, commandsOf, shapeOf, type Command } from '../../support/document.js';
+import { blocksOf, commandsOf, maskVaryingOutput, type Command } from '../../support/document.js';
 import { Program } from '../../support/program.js';
 
 const BLOCKS = blocksOf('docs/guides/coordinate-your-services.md');
@@ -44,7 +44,7 @@ describe('the guide "Coordinate your services"', function () {
   async function assertEndsAsShown(program: Program, { output }: Command): Promise<void> {
     const { code, stdout, stderr } = await program.whenEnded;
     assert.equal(code, 0, stderr);
-    assert.equal(shapeOf(stdout), shapeOf(output.join('\n').replaceAll('^C', '')));
+    assert.equal(maskVaryingOutput(stdout), maskVaryingOutput(output.join('\n').replaceAll('^C', '')));
   }
 
   async function run(command: Command): Promise<void> {

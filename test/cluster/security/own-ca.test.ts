@@ -8,7 +8,7 @@ import { GrpcChannel, channelCredentials } from '../../../lib/protocol/net/index
 import { agentService, operatorService, peerService } from '../../../lib/protocol/wire/index.js';
 import { authority, certificate } from '../../support/certificates.js';
 import { TEPUI } from '../../support/dev-cluster.js';
-import { blocksOf, commandsOf, shapeOf, type Block, type Command } from '../../support/document.js';
+import { blocksOf, commandsOf, maskVaryingOutput, type Block, type Command } from '../../support/document.js';
 import { eventually } from '../../support/eventually.js';
 import { Hosts } from '../../support/hosts.js';
 import { processesMentioning } from '../../support/processes.js';
@@ -66,12 +66,12 @@ describe(PAGE, function () {
 
   /** Services that were just started need a moment, so a command may be repeated until it shows what the page does. */
   async function perhapsTwice(host: string, line: string, { output }: Command): Promise<void> {
-    const wanted = shapeOf(hosts.translate(output.join('\n'), host));
+    const wanted = maskVaryingOutput(hosts.translate(output.join('\n'), host));
     let last = '';
     await eventually(
       async () => {
         last = await shell(host === 'client' ? [...exported, line] : [line]);
-        return shapeOf(last) === wanted;
+        return maskVaryingOutput(last) === wanted;
       },
       LIMIT_MS,
       `the output of \`${line}\``,

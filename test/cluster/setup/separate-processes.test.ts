@@ -5,7 +5,7 @@ import { existsSync, mkdirSync, readFileSync, symlinkSync } from 'node:fs';
 import path from 'node:path';
 import { promisify } from 'node:util';
 import { TEPUI } from '../../support/dev-cluster.js';
-import { blocksOf, commandsOf, shapeOf, type Command } from '../../support/document.js';
+import { blocksOf, commandsOf, maskVaryingOutput, type Command } from '../../support/document.js';
 import { eventually } from '../../support/eventually.js';
 import { TIMEOUT_MS } from '../../support/init-cluster.js';
 import { processesMentioning } from '../../support/processes.js';
@@ -86,7 +86,8 @@ describe(PAGE, function () {
   async function perform({ host, line, output }: Command & { readonly host: string }): Promise<void> {
     const typed = translate(line, host);
     const got = await (/^tepui (init|join) /.test(line) ? startService(host, typed) : shell(host, typed));
-    if (output.length > 0) assert.equal(shapeOf(got), shapeOf(translate(output.join('\n'), host)));
+    if (output.length > 0)
+      assert.equal(maskVaryingOutput(got), maskVaryingOutput(translate(output.join('\n'), host)));
   }
 
   const count = async (host: string, command: string, pattern: RegExp): Promise<number> =>

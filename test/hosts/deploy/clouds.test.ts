@@ -5,7 +5,7 @@ import path from 'node:path';
 import { parse } from 'yaml';
 import { condaPackage, pipPackage, runTool } from '../../compat/frameworks/install.js';
 import { tempDirectory } from '../../support/temp-directory.js';
-import { DEPLOY, inToolsRoot, offline, virtualEnvironment } from './support/tools.js';
+import { DEPLOY, inToolsRoot, runOffline, virtualEnvironment } from './support/tools.js';
 
 const CLOUD = path.join(DEPLOY, 'cloud');
 const PROVIDERS = { aws: 'aws=6.46.0', google: 'google=7.9.0', azure: 'azurerm=4.67.0' };
@@ -15,7 +15,7 @@ describe('the cloud templates', () => {
 
   function tofu(module: string, ...args: readonly string[]): string {
     const program = path.join(condaPackage('opentofu=1.11.5'), 'tofu');
-    return offline(program, [`-chdir=${path.join(scratch.path, module)}`, ...args, '-no-color'], {
+    return runOffline(program, [`-chdir=${path.join(scratch.path, module)}`, ...args, '-no-color'], {
       HOME: scratch.path,
     });
   }
@@ -55,7 +55,7 @@ describe('the cloud templates', () => {
     const template = runTool(process.execPath, [path.join(CLOUD, 'cloudformation.mjs')]);
     assert.ok(template.length < 51_200);
     const lint = path.join(virtualEnvironment('cfn-lint==1.64.0'), 'bin/cfn-lint');
-    assert.equal(offline(lint, [saved('tepui.json', template)]).trim(), '');
+    assert.equal(runOffline(lint, [saved('tepui.json', template)]).trim(), '');
   });
 
   it('have a cloud-init file that passes `cloud-init schema`', () => {
@@ -71,9 +71,9 @@ describe('the cloud templates', () => {
     const [, unit, script] = files.map((file) => saved(path.basename(file.path), file.content));
     const rules = 'check --no-cache --isolated --line-length 110 --select E,F,W,I,B,UP'.split(' ');
     assert.match(
-      offline(path.join(pipPackage('ruff==0.17.8'), 'bin/ruff'), [...rules, script!]),
+      runOffline(path.join(pipPackage('ruff==0.17.8'), 'bin/ruff'), [...rules, script!]),
       /All checks passed/,
     );
-    assert.equal(offline('systemd-analyze', ['verify', '--recursive-errors=no', unit!]), '');
+    assert.equal(runOffline('systemd-analyze', ['verify', '--recursive-errors=no', unit!]), '');
   });
 });

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import path from 'node:path';
 import { tempDirectory } from '../../support/temp-directory.js';
-import { DEPLOY, ansibleTools, inToolsRoot, offline } from './support/tools.js';
+import { DEPLOY, ansibleTools, inToolsRoot, runOffline } from './support/tools.js';
 
 describe('the files under deploy/', () => {
   it('have a cookbook that Ruby parses and RuboCop accepts', () => {
@@ -22,7 +22,7 @@ describe('the files under deploy/', () => {
     const rules = '{extends: default, rules: {line-length: disable, braces: disable, comments: disable}}';
     const directories = ['ansible', 'cloud', 'compose', 'salt'].map((name) => path.join(DEPLOY, name));
     assert.equal(
-      offline(path.join(ansibleTools(), 'yamllint'), ['--strict', '-d', rules, ...directories]),
+      runOffline(path.join(ansibleTools(), 'yamllint'), ['--strict', '-d', rules, ...directories]),
       '',
     );
   });

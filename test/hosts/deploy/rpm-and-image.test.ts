@@ -6,7 +6,7 @@ import { debianPackages } from '../../support/debian-packages.js';
 import { Program } from '../../support/program.js';
 import { tempDirectory } from '../../support/temp-directory.js';
 import { PRETEND_0_4, RELEASE, VERSION, packagesDirectory } from './support/packages.js';
-import { DEPLOY, fileIn, inToolsRoot, offline } from './support/tools.js';
+import { DEPLOY, fileIn, inToolsRoot, runOffline } from './support/tools.js';
 
 interface Service {
   readonly command: readonly string[];
@@ -21,7 +21,7 @@ interface RuntimeConfig {
 
 function composeServices(): Record<string, Service> {
   const args = ['--file', path.join(DEPLOY, 'compose/compose.yaml'), 'config', '--format', 'json'];
-  const output = offline(path.join(condaPackage('docker-compose'), 'docker-compose'), args, {
+  const output = runOffline(path.join(condaPackage('docker-compose'), 'docker-compose'), args, {
     JOIN_TOKEN: 'secret',
   });
   return (JSON.parse(output) as { services: Record<string, Service> }).services;

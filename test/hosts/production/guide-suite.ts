@@ -8,7 +8,7 @@ import { SUBNET } from '../../../chaos/hosts/host.js';
 import type { ClusterStatus } from '../../../lib/client/index.js';
 import { debianPackage } from '../deploy/support/packages.js';
 import { runTool } from '../../compat/frameworks/install.js';
-import { blocksOf, commandsOf, shapeOf } from '../../support/document.js';
+import { blocksOf, commandsOf, maskVaryingOutput } from '../../support/document.js';
 import { eventually } from '../../support/eventually.js';
 import { TIMEOUT_MS, type SystemdHost } from '../../../chaos/servers/host.js';
 import { FLOATING_ADDRESS, Outside, SHOP } from './outside.js';
@@ -85,7 +85,8 @@ describe(PAGE, () => {
     if (line.includes('join-tokens')) printed.delete('JOIN_TOKEN');
     for (const [name, pattern] of Object.entries(PLACEHOLDERS))
       if (!printed.has(name)) printed.set(name, pattern.exec(got)![0]);
-    if (output.length > 0) assert.equal(shapeOf(got), shapeOf(translate(output.join('\n'))));
+    if (output.length > 0)
+      assert.equal(maskVaryingOutput(got), maskVaryingOutput(translate(output.join('\n'))));
   }
 
   /** Passes a load balancer, a web server and the database. Resolves with the certificate's serial number. */

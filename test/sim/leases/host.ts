@@ -11,7 +11,7 @@ import {
   mayWrite,
   newerNotice,
   stageAtAnnouncement,
-  stageUnder,
+  remainingShutdownStage,
   type CopyReport,
   type LeaseTerms,
   type ShutdownNotice,
@@ -197,7 +197,7 @@ export class Host {
       (given) => {
         if (number !== this.lastRequest || epoch !== this.epoch) return;
         this.terms = given;
-        this.stage = stageUnder(given, this);
+        this.stage = remainingShutdownStage(given, this);
         this.grants.leaderUntilMs = grantEndMs(askedMs);
       },
     );

@@ -39,7 +39,7 @@ export const MUTANTS: readonly Mutant[] = [
   ['loss', 'a copy that lags is promoted', LEADER, 'isWithinMaxLoss(set, report.lagMs)', 'report.lagMs !== undefined'],
   ['loss', 'a rebooted copy trusts its wall clock', COPY, 'if (snapshot.isEstimate)', 'if (false)'],
   ['loss', "the leader trusts a frozen writer's clock", LEADER, 'laterMs <= 0', 'true'],
-  ['seal', 'a sealed writer starts its users', SHUTDOWN, 'return stageUnder(', 'return true || stageUnder('],
+  ['seal', 'a sealed writer starts its users', SHUTDOWN, 'return remainingShutdownStage(', 'return true || remainingShutdownStage('],
   ['seal', 'a writer unseals without the masters', SHUTDOWN, 'grantors.length === 0 &&', ''],
   ['seal', 'a second shutdown forgets the seal', SHUTDOWN, 'stage ??', ''],
   ['seal', 'a seal outlasts the unsealing', LEADER, 'notice.version >= firstVersionOf(record)', 'true'],

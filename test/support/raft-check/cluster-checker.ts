@@ -7,7 +7,7 @@ import type { RaftNodeView } from '../../../lib/consensus/raft/view.js';
 import { checkEmitted } from './emissions.js';
 import { GroupHistory } from './history.js';
 import { checkConfigurationRule, followLog, readWholeLog } from './log-mirror.js';
-import { holds, newObserver, preVoteKey, type DurableView, type Observer } from './observer.js';
+import { holdsDurably, newObserver, preVoteKey, type DurableView, type Observer } from './observer.js';
 
 /** The input that a Raft node has just handled. `other` is a proposal, a report of the host, or `ready()`. */
 export type Cause =
@@ -137,7 +137,7 @@ export class ClusterChecker {
     const index = this.history.lastCommitted;
     const term = this.history.committedTerm(index) ?? 0;
     assert(
-      index === 0 || hasQuorum(view.configuration, (id) => holds(this.observers.get(id), index, term)),
+      index === 0 || hasQuorum(view.configuration, (id) => holdsDurably(this.observers.get(id), index, term)),
       () => `S9 entry ${index} of term ${term} was committed and is no longer durable on a quorum`,
     );
   }
@@ -185,7 +185,7 @@ export class ClusterChecker {
       () => `S8 leader ${id} of term ${term} commits ${commit} of term ${entryTerm} by counting`,
     );
     assert(
-      hasQuorum(view.configuration, (node) => holds(this.observers.get(node), commit, term)),
+      hasQuorum(view.configuration, (node) => holdsDurably(this.observers.get(node), commit, term)),
       () => `S8 leader ${id} commits ${commit} of term ${term} that no quorum holds durably`,
     );
     for (const other of this.observers.values()) {
@@ -236,7 +236,7 @@ export class ClusterChecker {
       const term = view.termAt(peer.match);
       if (other === undefined || term === null || other.durable.hardState.term > view.term) continue;
       assert(
-        holds(other, peer.match, term),
+        holdsDurably(other, peer.match, term),
         () => `S15 ${view.id} counts ${peer.match} of term ${term} as durable at ${peer.id}, where it is not`,
       );
     }

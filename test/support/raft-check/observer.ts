@@ -70,7 +70,7 @@ export function newObserver(id: NodeId, durable: DurableView): Observer {
  * Returns whether a node durably holds this entry, in its log or its snapshot. A node with a damaged disk always
  * counts.
  */
-export function holds(observer: Observer | undefined, index: LogIndex, term: Term): boolean {
+export function holdsDurably(observer: Observer | undefined, index: LogIndex, term: Term): boolean {
   if (observer === undefined) return false;
   const { durable } = observer;
   return observer.damaged || durable.termAt(index) === term || durable.base().index >= index;

@@ -1,7 +1,7 @@
 import fs from 'node:fs';
 import path from 'node:path';
 import { index, type Clock } from '../../../base/primitives/index.js';
-import { originOf, type RouteOwners, type SourceFields } from '../../../workloads/history/index.js';
+import { logOrigin, type RouteOwners, type SourceFields } from '../../../workloads/history/index.js';
 import {
   FileLog,
   fileStamp,
@@ -72,7 +72,7 @@ export class AccessLogs {
       return { source: 'access', kind: 'service', ...route, ...this.agent };
     };
     return {
-      origin: originOf(this.agent.host ?? '', this.balancer, owner),
+      origin: logOrigin(this.agent.host ?? '', this.balancer, owner),
       get fields() {
         return fields();
       },

@@ -1,5 +1,5 @@
 import fs from 'node:fs';
-import { fileNumber, originOf, type SourceFields } from '../../../workloads/history/index.js';
+import { fileNumber, logOrigin, type SourceFields } from '../../../workloads/history/index.js';
 import { fileStamp, type LogFiles, type LogFileSegment } from '../../../workloads/history/ship/index.js';
 import { readAt, type OpenFile } from '../../common/confined/index.js';
 import { openNewestFirst } from '../../tasks/logs/output.js';
@@ -15,7 +15,7 @@ export function taskOutput(
 ): LogFiles {
   let ids: ReadonlyMap<number, number> = new Map();
   return {
-    origin: originOf(record.id, stream),
+    origin: logOrigin(record.id, stream),
     fields: { source: 'task', ...record.fields, ...agent, stream },
     fullBytes,
     stamp: () => fileStamp(`${record.directory}/${stream}`),

@@ -3,7 +3,7 @@ import {
   CopyGrants,
   NO_TERMS,
   mayStartUser,
-  stageUnder,
+  remainingShutdownStage,
   type CopyRenewal,
   type LeaseTerms,
   type ShutdownNotice,
@@ -157,7 +157,7 @@ export class LocalCopySet {
   }
 
   saveLease(lease: SetState['lease']): void {
-    this.parts.state.save({ lease, shutdown: stageUnder(termsOf(lease), this.shutdown) });
+    this.parts.state.save({ lease, shutdown: remainingShutdownStage(termsOf(lease), this.shutdown) });
   }
 
   hearShutdown(epoch: number, notice: ShutdownNotice): void {

@@ -3,7 +3,7 @@ import type { Command } from 'commander';
 import { formatAge, formatSize, appendAt } from '../../../base/primitives/index.js';
 import { camel } from '../../../client/internal/index.js';
 import { backupsService, type api } from '../../../protocol/wire/index.js';
-import { listed } from '../../../workloads/display/index.js';
+import { formatNames } from '../../../workloads/display/index.js';
 import { withOperator } from '../commands/with-operator.js';
 import { addListingFlags, type ClientFlags, type Context, type CommandRunner } from '../context.js';
 import { EXIT } from '../exit.js';
@@ -70,7 +70,7 @@ export function settingsLines({
 export function warnOfUnsaved({ io }: Context, { unsaved_volumes: names }: api.BackupStatus): void {
   if (names.length > 0)
     io.err(
-      `tepui: warning: backups leave out the volumes of frameworks and of \`tepui volumes create AGENT\`: ${printable(listed(names))}. Save them with \`tepui volumes export\`\n`,
+      `tepui: warning: backups leave out the volumes of frameworks and of \`tepui volumes create AGENT\`: ${printable(formatNames(names))}. Save them with \`tepui volumes export\`\n`,
     );
 }
 

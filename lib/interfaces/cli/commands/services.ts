@@ -92,12 +92,12 @@ async function show(context: Context<ShowFlags>, operator: Operator, name: strin
       'USAGE',
       `${name} has no version ${wanted}; see \`tepui services versions ${name}\``,
     );
-  const [{ stringify }, { withoutDefaults }, { asWritten }] = await Promise.all([
+  const [{ stringify }, { withoutDefaults }, { specFileReplacer }] = await Promise.all([
     import('yaml'),
     import('../../../workloads/spec/index.js'),
     import('../../../workloads/spec-files/read/index.js'),
   ]);
-  context.print(spec, () => stringify(withoutDefaults(spec), asWritten, { lineWidth: 0 }));
+  context.print(spec, () => stringify(withoutDefaults(spec), specFileReplacer, { lineWidth: 0 }));
 }
 
 /** A Compose service can have a volume that its file does not show. The command has done its work, so a failure here is ignored. */

@@ -1,5 +1,5 @@
 import { TepuiError } from '../../../base/primitives/index.js';
-import { canMapAnyPort } from '../../../workloads/spec/index.js';
+import { mayUseUnofferedHostPort } from '../../../workloads/spec/index.js';
 import { authService } from '../../../protocol/wire/index.js';
 import type { ComposeFindings, StepRun } from './steps.js';
 
@@ -27,7 +27,7 @@ export async function hostPortStep({ operator, project }: StepRun): Promise<Comp
     totalNonScalar.flatMap(({ name, text }) => (name === 'ports' ? text : [])),
   );
   const unoffered = wanted
-    .filter(({ spec }) => !isAdmin || !canMapAnyPort(spec))
+    .filter(({ spec }) => !isAdmin || !mayUseUnofferedHostPort(spec))
     .filter(({ hostPort }) => offered.length > 0 && !offered.some((one) => includes(one, hostPort)));
   // Release 0.3.0 accepted a file with a UDP port on one address, so that port is only left out.
   const lines = unoffered

@@ -4,7 +4,7 @@ import type { Operator } from '../../../client/index.js';
 import {
   UNREAD_IMAGE_REMEDY,
   inspectImage,
-  isSoleUser,
+  stopsBeforeSuccessor,
   unreadImageText,
   writesSharedVolume,
   type ImageInspection,
@@ -99,7 +99,8 @@ async function refuseMissingImage(run: StepRun, spec: Spec, failure: string): Pr
   const isDenied = DENIED.test(failure) && spec.constraints.length === 0;
   if (!isDenied && !/manifest unknown|name unknown/.test(failure)) return;
   const stored = await findStoredSpec(operator, spec);
-  const stopsFirst = writesSharedVolume(stored ?? spec) || (spec.kind === 'service' && isSoleUser(spec));
+  const stopsFirst =
+    writesSharedVolume(stored ?? spec) || (spec.kind === 'service' && stopsBeforeSuccessor(spec));
   if (stored !== undefined && (stored.image === spec.image || !stopsFirst)) return;
   throw new TepuiError(
     'BAD_SPEC',

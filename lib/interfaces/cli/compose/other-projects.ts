@@ -5,7 +5,7 @@ import { kindOf, usesSecret, writtenShares, type Spec } from '../../../workloads
 import {
   composeLines,
   isHostDataPath,
-  refusal,
+  badSpecError,
   type ComposeSpecs,
 } from '../../../workloads/spec-files/read/index.js';
 import { volumeAt } from './mount-changes.js';
@@ -92,7 +92,7 @@ export function checkSharing(
       });
     else warnings.push({ path: at, text });
   }
-  if (errors.length > 0) throw refusal(composeLines(source, errors));
+  if (errors.length > 0) throw badSpecError(composeLines(source, errors));
   return { warnings: composeLines(source, warnings), notes: composeLines(source, notes) };
 }
 

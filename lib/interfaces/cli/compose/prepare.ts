@@ -1,5 +1,9 @@
 /** Takes a Compose project through its steps. */
-import { composeSpecs, type Answers, type ComposeSpecs } from '../../../workloads/spec-files/read/index.js';
+import {
+  composeSpecs,
+  type ComposeAnswers,
+  type ComposeSpecs,
+} from '../../../workloads/spec-files/read/index.js';
 import type { FirstImport } from '../volumes/first-import.js';
 import type { LocalEdit } from '../volumes/local-edits.js';
 import { deployedStep } from './deployed.js';
@@ -42,7 +46,7 @@ export interface Prepared {
   readonly edits: readonly LocalEdit[];
 }
 
-export function answered(project: ComposeSpecs, answers: Answers | undefined): ComposeSpecs {
+export function answered(project: ComposeSpecs, answers: ComposeAnswers | undefined): ComposeSpecs {
   return answers === undefined ? project : composeSpecs(project.source, { ...project.answers, ...answers });
 }
 

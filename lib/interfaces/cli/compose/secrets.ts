@@ -1,7 +1,7 @@
 /** Sets the project's secrets, each only if its value has changed. */
 import { createHash } from 'node:crypto';
 import type { Operator } from '../../../client/index.js';
-import { composeLines, refusal } from '../../../workloads/spec-files/read/index.js';
+import { composeLines, badSpecError } from '../../../workloads/spec-files/read/index.js';
 import { secretsService, type api } from '../../../protocol/wire/index.js';
 import type { ComposeAction, ComposeStep } from './steps.js';
 
@@ -42,6 +42,6 @@ export const secretStep: ComposeStep = async ({ operator, project }) => {
       },
     });
   }
-  if (missing.length > 0) throw refusal(composeLines(project.source, missing));
+  if (missing.length > 0) throw badSpecError(composeLines(project.source, missing));
   return { answers: { secretVersions: { ...versions } }, actions };
 };

@@ -1,6 +1,6 @@
 /** What a command finds out and does for a Compose project before it sends the specs. */
 import type { Operator } from '../../../client/index.js';
-import type { Answers, ComposeSpecs } from '../../../workloads/spec-files/read/index.js';
+import type { ComposeAnswers, ComposeSpecs } from '../../../workloads/spec-files/read/index.js';
 import type { Context } from '../context.js';
 import type { ApplyFlags } from '../services/apply-flags.js';
 import type { FirstImport } from '../volumes/first-import.js';
@@ -21,11 +21,11 @@ export interface ComposeAction {
   /** Said if a deployment fails afterwards, since nothing undoes the action. */
   readonly hintAfterFailure?: string;
   /** It is not reached if the masters refuse a dry run of the specs. */
-  perform(): Promise<Answers | undefined>;
+  perform(): Promise<ComposeAnswers | undefined>;
 }
 
 export interface ComposeFindings {
-  readonly answers?: Answers;
+  readonly answers?: ComposeAnswers;
   readonly actions?: readonly ComposeAction[];
   /** Each a whole line. `composeLines` adds file and line. */
   readonly warnings?: readonly string[];

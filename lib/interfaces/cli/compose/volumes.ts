@@ -4,8 +4,8 @@ import { TepuiError, shellLine } from '../../../base/primitives/index.js';
 import type { NamedVolume, Operator } from '../../../client/index.js';
 import {
   composeLines,
-  refusal,
-  type Answers,
+  badSpecError,
+  type ComposeAnswers,
   type VolumeNeed,
 } from '../../../workloads/spec-files/read/index.js';
 import type { Context } from '../context.js';
@@ -39,7 +39,7 @@ export const importStep: ComposeStep = async (run) => {
   const { context, operator, project } = run;
   const docker = context.flags.fromDocker === true ? await findDockerVolumes(context.io, project) : undefined;
   const volumes = await tryListVolumes(operator);
-  const importKeys: Record<string, NonNullable<Answers['importKeys']>[string]> = {};
+  const importKeys: Record<string, NonNullable<ComposeAnswers['importKeys']>[string]> = {};
   const imports: FirstImport[] = [];
   const edits: LocalEdit[] = [];
   const bindDigests: Record<string, string> = {};
@@ -86,7 +86,7 @@ export const importStep: ComposeStep = async (run) => {
 };
 
 function refuseVolume({ project }: StepRun, { at }: VolumeNeed, text: string): never {
-  throw refusal(composeLines(project.source, [{ path: at, text }]));
+  throw badSpecError(composeLines(project.source, [{ path: at, text }]));
 }
 
 /** An empty volume of Docker's is left for the image to fill. */

@@ -4,7 +4,7 @@ import { TepuiError } from '../../../base/primitives/index.js';
 import {
   archiveName,
   type RecoveryArchive,
-  type Doubts,
+  type DamageCheck,
   type StoredBackup,
 } from '../../../workloads/restic/index.js';
 import type { api } from '../../../protocol/wire/index.js';
@@ -86,7 +86,7 @@ function chooseBase(
   archive: RecoveryArchive,
   given: string,
   atMs: number | undefined,
-  doubts: Doubts,
+  doubts: DamageCheck,
 ): StoredBackup {
   const base =
     atMs === undefined ? archive.latestRecovery(Infinity, doubts) : archive.recoveryAt(atMs, doubts);

@@ -3,7 +3,7 @@ import { formatAge } from '../../../base/primitives/index.js';
 import { manualOption, option, optionGiven, type Remedy } from '../../orchestrator/index.js';
 import type { api } from '../../../protocol/wire/index.js';
 import { lastShellArgument, counted } from '../words.js';
-import { listed } from '../../../workloads/display/index.js';
+import { formatNames } from '../../../workloads/display/index.js';
 import { archiveFindings } from './archives.js';
 import { drillFindings } from './drills.js';
 import { CLUSTER, remedyFields, type Finding } from './finding.js';
@@ -30,7 +30,7 @@ export function unsavedVolumeFindings({ unsaved_volumes: names }: api.BackupStat
       subject_kind: 'volume',
       subject: '',
       summary: `Backups leave out ${counted(names.length, 'volume')} of frameworks or of \`tepui volumes create AGENT\``,
-      evidence: [listed(names)],
+      evidence: [formatNames(names)],
       ...remedyFields([
         manualOption(
           'Save them with `tepui volumes export`. If their framework keeps copies itself, ignore this finding.',
@@ -53,7 +53,7 @@ function unconfiguredFindings(subjects: readonly api.BackupSubject[]): Finding[]
       subject_kind: 'volume',
       subject: '',
       summary: `Nothing backs up ${counted(names.length, 'volume')}`,
-      evidence: [listed(names)],
+      evidence: [formatNames(names)],
       ...remedyFields([
         manualOption(
           'Turn backups on, or write `backup: false` on volumes that need none; see docs/guides/backups.md.',

@@ -1,7 +1,7 @@
 // Findings about how the cluster is set up, and about its state as a whole.
 import { memberOf, formatDuration, formatSize } from '../../../base/primitives/index.js';
 import { hasLowDisk, type StateMachine } from '../../../consensus/state/index.js';
-import { listed } from '../../../workloads/display/index.js';
+import { formatNames } from '../../../workloads/display/index.js';
 import { CLUSTER, type Finding } from './finding.js';
 import type { SurveyedMaster } from './survey.js';
 
@@ -59,7 +59,9 @@ export function keyExportFindings(masters: readonly SurveyedMaster[], hasReposit
       severity: 'warning',
       ...CLUSTER,
       summary: 'The exported keys do not fit new snapshots, since a key was rotated',
-      evidence: exports.map(({ id, lacking }) => `the last export on master ${id} lacks ${listed(lacking)}`),
+      evidence: exports.map(
+        ({ id, lacking }) => `the last export on master ${id} lacks ${formatNames(lacking)}`,
+      ),
       remedy: "Export the keys again on a master's host, and keep the earlier file for earlier snapshots.",
       command: 'tepui keys export keys.json',
     },
@@ -72,7 +74,7 @@ export function authFindings(masters: readonly SurveyedMaster[]): Finding[] {
     log: 'refusals are only logged',
   }).flatMap(([mode, words]) => {
     const ids = masters.filter(({ report }) => report?.auth === mode).map(({ id }) => id);
-    return ids.length === 0 ? [] : [`${listed(ids)}: ${words}`];
+    return ids.length === 0 ? [] : [`${formatNames(ids)}: ${words}`];
   });
   if (evidence.length === 0) return [];
   const remedy =

@@ -4,7 +4,7 @@ import { formatDuration, index } from '../../../base/primitives/index.js';
 import { ServiceRecords, desiredJob, type World } from '../../orchestrator/index.js';
 import type { WorkloadShortages } from '../shortages.js';
 import { lastShellArgument } from '../words.js';
-import { listed } from '../../../workloads/display/index.js';
+import { formatNames } from '../../../workloads/display/index.js';
 import type { Finding } from './finding.js';
 import { packageRemedy } from './package-limits.js';
 
@@ -85,7 +85,7 @@ function describeSymptoms(reported: readonly Reported[], nowMs: number): string[
     const own = reported.filter((one) => one.symptom === symptom && one.times_ms.length > 0);
     const times = own.flatMap((one) => one.times_ms).sort((a, b) => a - b);
     if (times.length < (symptom === 'oom' ? LEAST_KILLS : 1)) return [];
-    const hosts = listed([...new Set(own.map(({ host }) => host))].sort());
+    const hosts = formatNames([...new Set(own.map(({ host }) => host))].sort());
     if (symptom === 'oom')
       return `it ran out of memory and was killed at least ${times.length} times on ${hosts}, most recently ${ago(times.at(-1)!)} ago`;
     const what =

@@ -2,7 +2,7 @@
 import { formatDuration, PREVIOUS_RELEASE } from '../../../base/primitives/index.js';
 import type { ReplicaStatus } from '../../../consensus/replica/index.js';
 import { lastShellArgument, counted } from '../words.js';
-import { listed } from '../../../workloads/display/index.js';
+import { formatNames } from '../../../workloads/display/index.js';
 import { CLUSTER, type Finding } from './finding.js';
 import { clockFindings } from './hosts.js';
 import type { SurveyedMaster } from './survey.js';
@@ -48,7 +48,7 @@ export function quorumFindings(masters: readonly SurveyedMaster[], status: Repli
   const [awaited] = status.awaited;
   if (awaited !== undefined) {
     const remedy = `Start every master with release ${PREVIOUS_RELEASE.version} or later. If one is gone for good, remove it:`;
-    const summary = `Writes wait for ${listed(status.awaited)}`;
+    const summary = `Writes wait for ${formatNames(status.awaited)}`;
     const command = `tepui members remove ${lastShellArgument(awaited)}`;
     return [{ ...common, code: 'writes-wait', severity: 'critical', summary, remedy, command }];
   }
@@ -173,7 +173,7 @@ export function versionFindings(masters: readonly SurveyedMaster[]): Finding[] {
   const evidence = releases.map((release) => {
     const ids = masters.filter((one) => releaseOf(one) === release).map(({ id }) => id);
     const who = [
-      ...(ids.length === 0 ? [] : [listed(ids)]),
+      ...(ids.length === 0 ? [] : [formatNames(ids)]),
       ...(agents.has(release) ? [counted(agents.get(release)!, 'agent')] : []),
     ];
     return `${release}: ${who.join(' and ')}`;

@@ -6,7 +6,7 @@ import { parseAddress } from '../../../protocol/net/index.js';
 import type { ServiceView } from '../../orchestrator/index.js';
 import type { api } from '../../../protocol/wire/index.js';
 import { lastShellArgument } from '../words.js';
-import { listed } from '../../../workloads/display/index.js';
+import { formatNames } from '../../../workloads/display/index.js';
 import type { Finding } from './finding.js';
 
 export interface MasterAddressFacts {
@@ -132,7 +132,7 @@ export async function registryFindings(
         subject: name,
         identity: `${name} address`,
         summary: `${name} has moved to ${ip}, so agents cannot pull its images`,
-        evidence: [`the agents look for it at ${listed(known)}`],
+        evidence: [`the agents look for it at ${formatNames(known)}`],
         remedy: 'Run the command, which restarts the registry with a certificate for its new address.',
         command: `tepui upgrade ${lastShellArgument(name.split('/')[0]!)}`,
       },
@@ -187,7 +187,7 @@ function addressFindings(
         subject_kind: 'service',
         subject: name,
         summary: `${name} has the addresses of ${knowsNone ? 'none' : 'only some'} of the present masters`,
-        evidence: [`its spec lacks ${listed(missing)}`],
+        evidence: [`its spec lacks ${formatNames(missing)}`],
         remedy:
           'While all masters are up, run the command, which upgrades the package and restarts its instances in turn.',
         command,

@@ -1,7 +1,7 @@
 // Findings about the problems that a restore of the cluster's state can leave behind.
 import { agentName } from '../names.js';
 import type { ObservedMaster } from '../source.js';
-import { listed } from '../../../workloads/display/index.js';
+import { formatNames } from '../../../workloads/display/index.js';
 import { CLUSTER, type Finding } from './finding.js';
 
 /** Finds the agents that this master has refused because they have seen a later revision than the restored state has. */
@@ -26,7 +26,7 @@ export function missingKeyFindings(keyIds: readonly string[]): Finding[] {
       severity: 'critical',
       ...CLUSTER,
       summary: 'Some secrets cannot be read, so tasks that use them cannot start',
-      evidence: [`they are encrypted with ${listed(keyIds)}, which no master that answers has`],
+      evidence: [`they are encrypted with ${formatNames(keyIds)}, which no master that answers has`],
       remedy:
         'Run `tepui keys import` with an export, or with keys/cluster-keys.json of a former data directory. Otherwise set the secrets again.',
       command: 'tepui secrets --json',

@@ -4,7 +4,7 @@ import { softwareNamedBy, type ServiceView } from '../../orchestrator/index.js';
 import type { Replica } from '../../../consensus/replica/index.js';
 import { softwareChecksum } from '../../../protocol/wire/index.js';
 import { lastShellArgument } from '../words.js';
-import { listed } from '../../../workloads/display/index.js';
+import { formatNames } from '../../../workloads/display/index.js';
 import type { Finding } from './finding.js';
 
 /** Returns the archives' URIs from the installation's record, an annotation in which a user can write any text. */
@@ -52,7 +52,7 @@ function missingFindings(replica: Replica, { spec }: ServiceView): Finding[] {
       subject_kind: 'service',
       subject: spec.name,
       summary: `${isLost ? 'No' : 'Not every'} master has the software of ${spec.name}`,
-      evidence: [`it is missing on ${listed(lacking)}, and in the backups that are made there`],
+      evidence: [`it is missing on ${formatNames(lacking)}, and in the backups that are made there`],
       remedy: isLost
         ? 'Send the software again with the command.'
         : 'Wait for the copy, which needs free disk on each master. If the masters that have the software are down, run the command.',

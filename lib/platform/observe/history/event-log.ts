@@ -1,5 +1,5 @@
 import { randomUUID } from 'node:crypto';
-import { originOf } from '../../../workloads/history/index.js';
+import { logOrigin } from '../../../workloads/history/index.js';
 import {
   dropMarker,
   type ShipmentBatch,
@@ -42,7 +42,7 @@ export class EventLog implements ShippedLog {
     const dropped = Math.max(0, first - from);
     let [text, at] = ['', from + dropped - first];
     if (dropped > 0) {
-      const fields = { source: 'event', origin: originOf(this.id), file: 0, offset: from };
+      const fields = { source: 'event', origin: logOrigin(this.id), file: 0, offset: from };
       const untilMs = events[0]!.timeMs;
       text = dropMarker(fields, {
         reason: 'rotated',
@@ -80,6 +80,6 @@ function encodeEvent(whole: TimelineEntry): string {
     agentId,
     frameworkId,
   };
-  const place = { origin: originOf(eventKey(whole)), file: 0, offset: revision };
+  const place = { origin: logOrigin(eventKey(whole)), file: 0, offset: revision };
   return `${JSON.stringify({ ...fields, ...place, _time: timeMs, _msg: JSON.stringify(whole) })}\n`;
 }

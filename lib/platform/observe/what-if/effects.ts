@@ -1,6 +1,6 @@
 // Describes what a host's loss would do to the masters, volumes, registries and frameworks.
 import { formatAge, formatSize, shellLine } from '../../../base/primitives/index.js';
-import { describeCopy, listed } from '../../../workloads/display/index.js';
+import { describeCopy, formatNames } from '../../../workloads/display/index.js';
 import type { api } from '../../../protocol/wire/index.js';
 import { lastShellArgument, counted } from '../words.js';
 import type { WhatIfHost, HostMaster } from './hosts.js';
@@ -64,7 +64,7 @@ export function quorumEffects(masters: readonly HostMaster[], host: WhatIfHost):
       summary: `${cause}. Tasks on other hosts would run on, but nothing would be replaced or changed until the quorum is back.`,
       remedy:
         elsewhere.length >= majority
-          ? `Start the masters that are down (${listed(down)}), or replace them with \`tepui members replace\`.`
+          ? `Start the masters that are down (${formatNames(down)}), or replace them with \`tepui members replace\`.`
           : 'Run three or five masters, each on a host of its own. `tepui join-tokens create host`, or without `tepui init`, `tepui members add` prints the command for a new one.',
     },
   ];
@@ -172,7 +172,7 @@ export function registryEffect(address: string, users: readonly string[]): Effec
     severity: 'warning',
     subject_kind: 'registry',
     subject: address,
-    summary: `The registry ${address} would be down, so ${listed(users)} could start only on agents that have the image already.`,
+    summary: `The registry ${address} would be down, so ${formatNames(users)} could start only on agents that have the image already.`,
     remedy: 'Keep the images in a registry that does not depend on this host.',
   };
 }

@@ -1,7 +1,7 @@
 // Works out which masters and agents share a host. The state does not record that, so addresses and names are compared.
 import { isIP } from 'node:net';
 import { TepuiError } from '../../../base/primitives/index.js';
-import { listed } from '../../../workloads/display/index.js';
+import { formatNames } from '../../../workloads/display/index.js';
 
 export interface HostAgent {
   readonly id: string;
@@ -86,7 +86,7 @@ export function findHost(hosts: readonly WhatIfHost[], text: string): WhatIfHost
   throw new TepuiError(
     'INVALID_ARGUMENT',
     found.length === 0
-      ? `no host, agent or master is called ${quoted}; the hosts are ${listed(hosts.map(({ name }) => name))}`
-      : `${found.length} hosts are called ${quoted}; name one by its id: ${listed(ids)}`,
+      ? `no host, agent or master is called ${quoted}; the hosts are ${formatNames(hosts.map(({ name }) => name))}`
+      : `${found.length} hosts are called ${quoted}; name one by its id: ${formatNames(ids)}`,
   );
 }

@@ -3,7 +3,7 @@ import type { Access } from '../../../protocol/auth/index.js';
 import { TepuiError } from '../../../base/primitives/index.js';
 import type { Caller } from '../../../protocol/net/index.js';
 import { mapInSlices, parserThread } from '../../../base/offload/index.js';
-import { identityOf, type Spec } from '../../../workloads/spec/index.js';
+import { parseSpecIdentity, type Spec } from '../../../workloads/spec/index.js';
 import type { api } from '../../../protocol/wire/index.js';
 import type { Desired } from '../engine/core.js';
 import { ownerOf, type OwnerKind } from '../engine/records.js';
@@ -65,7 +65,7 @@ export async function readApplication(
 
 /** Refuses a caller without the spec's role early, so that it causes no work. Planning checks all rights again, on the valid spec. */
 function checkRole(access: Access, text: string): void {
-  const identity = identityOf(text);
+  const identity = parseSpecIdentity(text);
   if (identity === null) return;
   const { kind, role, name } = identity;
   if (!access.allows(`${kind}.write`, { role, name }))

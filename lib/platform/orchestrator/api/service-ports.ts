@@ -3,7 +3,7 @@ import { isDeepStrictEqual } from 'node:util';
 import { TepuiError, remembered } from '../../../base/primitives/index.js';
 import { mapInSlices } from '../../../base/offload/index.js';
 import {
-  assignedTo,
+  assignedServicePort,
   hasServicePorts,
   namedServicePort,
   withoutAssignedPorts,
@@ -85,7 +85,7 @@ function newlyNamedPorts(world: World, spec: ServiceSpec): number[] {
 export function lacksServicePorts(world: World, spec: Spec): boolean {
   if (spec.kind !== 'service') return false;
   const assigned = storedService(world, spec.name)?.servicePorts;
-  return unnumbered(spec).some((name) => assignedTo(assigned, name) === undefined);
+  return unnumbered(spec).some((name) => assignedServicePort(assigned, name) === undefined);
 }
 
 /**
@@ -176,7 +176,7 @@ function portsFor(world: World, desired: DesiredService, ledger: () => Ledger): 
   const ports = new Map<string, number>();
   const give = (name: string, port: number): unknown => used.add(ports.set(name, port).get(name));
   for (const name of wanted) {
-    const port = assignedTo(held, name);
+    const port = assignedServicePort(held, name);
     if (port !== undefined && !used.has(port)) give(name, port);
   }
   const before = storedService(world, spec.name);
@@ -197,7 +197,7 @@ function portsFor(world: World, desired: DesiredService, ledger: () => Ledger): 
 /** Returns the numbers in the range that the stored service has, in the order of its ports. */
 function sparePorts({ spec, servicePorts }: DesiredService): number[] {
   return spec.ports
-    .flatMap(({ name, lb }) => lb?.port ?? assignedTo(servicePorts, name) ?? [])
+    .flatMap(({ name, lb }) => lb?.port ?? assignedServicePort(servicePorts, name) ?? [])
     .filter(isInRange);
 }
 

@@ -4,7 +4,12 @@ import { TepuiError } from '../../../base/primitives/index.js';
 import { hasSecret } from '../../../cluster/master/secrets/index.js';
 import { mapInSlices } from '../../../base/offload/index.js';
 import { mergeRanges, reservedRole, roleAndAncestors, type Range } from '../../../base/resources/index.js';
-import { canMapAnyPort, secretReferences, type Problem, type Spec } from '../../../workloads/spec/index.js';
+import {
+  mayUseUnofferedHostPort,
+  secretReferences,
+  type Problem,
+  type Spec,
+} from '../../../workloads/spec/index.js';
 import type { StateMachine } from '../../../consensus/state/index.js';
 import type { api } from '../../../protocol/wire/index.js';
 import type { Desired } from '../engine/core.js';
@@ -39,7 +44,7 @@ export function warningFinder(cluster: Cluster): (spec: Spec, byAdmin: boolean) 
       ...ownWarnings(spec),
       ...fieldWarnings(spec).filter(({ isAdvice }) => !isAdvice),
       ...secretWarnings(spec, cluster),
-      ...(knowsDirectPorts && byAdmin && canMapAnyPort(spec) ? [] : portWarnings(spec, offeredTo)),
+      ...(knowsDirectPorts && byAdmin && mayUseUnofferedHostPort(spec) ? [] : portWarnings(spec, offeredTo)),
     ]
       .slice(0, MOST_PER_SPEC)
       .map((problem) => toWarning(spec, problem));

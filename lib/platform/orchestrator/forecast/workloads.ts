@@ -1,6 +1,6 @@
 // A running service or job as plain data, so that another thread can work out what the loss of a host does to it.
 import {
-  awaitsLostTask,
+  waitsForUnreachableTask,
   containersOf,
   unreachablePolicy,
   wantsRebalancing,
@@ -143,5 +143,5 @@ function runningJob(world: World, owner: Owner): Running {
 function jobTie(spec: JobSpec): ForecastWorkload['tie'] {
   if (spec.sharedVolumes.length > 0) return 'shared-volumes';
   if (spec.retries === 0) return 'no-retries';
-  return awaitsLostTask(spec) ? 'lost-writer' : null;
+  return waitsForUnreachableTask(spec) ? 'lost-writer' : null;
 }

@@ -1,6 +1,6 @@
 // Works out what has become of the task of one attempt.
 import { endedWithHost, type TaskFacts, type World } from '../engine/world.js';
-import { awaitsLostTask, type JobSpec } from '../../../workloads/spec/index.js';
+import { waitsForUnreachableTask, type JobSpec } from '../../../workloads/spec/index.js';
 import type { TaskAttempt, RunRecord, JobTaskRecord } from './records.js';
 
 const ATTEMPTS_KEPT = 50;
@@ -56,7 +56,7 @@ export function attemptVerdict(
       : { kind: 'never-launched' };
   if (task.state === 'TASK_FINISHED') return ended('succeeded', '', true);
   const isUnreachable = task.state === 'TASK_UNREACHABLE';
-  const mayAbandon = isUnreachable && !awaitsLostTask(spec);
+  const mayAbandon = isUnreachable && !waitsForUnreachableTask(spec);
   if (run.stop !== null && (task.terminal || mayAbandon)) return ended('stopped', run.stop);
   if (task.terminal) {
     if (record.timedOut) return ended('failed', TIMED_OUT, false);

@@ -6,7 +6,7 @@ import { ownerOf, partKey } from '../engine/records.js';
 import type { World } from '../engine/world.js';
 import {
   isOneOff,
-  awaitsLostTask,
+  waitsForUnreachableTask,
   withoutLaterDefaults,
   type JobSpec,
   type Spec,
@@ -195,7 +195,7 @@ export class JobView {
       const lost = tasks.find(
         ({ taskIds: [id] }) => id !== undefined && this.world.task(id)?.state === 'TASK_UNREACHABLE',
       );
-      const then = awaitsLostTask(this.spec)
+      const then = waitsForUnreachableTask(this.spec)
         ? 'Its task may still write to a network share. Power the host off and remove the agent, or change lostAfter.'
         : `After ${this.spec.lostAfter} s of that (lostAfter), the attempt counts as failed.`;
       if (lost !== undefined)

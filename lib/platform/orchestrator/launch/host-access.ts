@@ -9,7 +9,12 @@ import {
   parseCapability,
   type HostAccess,
 } from '../../../base/primitives/index.js';
-import { canMapAnyPort, containersOf, type ContainerSpec, type Spec } from '../../../workloads/spec/index.js';
+import {
+  mayUseUnofferedHostPort,
+  containersOf,
+  type ContainerSpec,
+  type Spec,
+} from '../../../workloads/spec/index.js';
 import type { api } from '../../../protocol/wire/index.js';
 import type { EngineAgent, World } from '../engine/world.js';
 
@@ -47,7 +52,7 @@ function containerAccess(container: ContainerSpec, byAdmin: boolean): HostAccess
 
 /** Returns the spec's direct ports: fixed host ports that no agent has among its resources. Only unrestricted specs get them. */
 export function findDirectPorts(world: World, spec: Spec, grant: AuthorGrant): api.TaskLaunchDirectPort[] {
-  if (grant !== UNRESTRICTED || !canMapAnyPort(spec)) return [];
+  if (grant !== UNRESTRICTED || !mayUseUnofferedHostPort(spec)) return [];
   const agents = world.agents();
   return spec.ports.flatMap(({ hostPort: port, protocol }) =>
     port === undefined || agents.some((agent) => hasPort(agent, port)) ? [] : { port, protocol },

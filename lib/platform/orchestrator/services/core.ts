@@ -39,7 +39,7 @@ import { chooseStandbys } from './standbys.js';
 import { stepStateful } from './stateful.js';
 import { markSteady } from './trial.js';
 import { isLeftBehind } from '../volumes/core/copies/members.js';
-import { awaitsLostWriter, isSoleUser } from '../../../workloads/spec/index.js';
+import { waitsForUnreachableWriter, stopsBeforeSuccessor } from '../../../workloads/spec/index.js';
 
 const NOTES_KEPT = 20;
 
@@ -62,7 +62,9 @@ function runPass(pass: Pass): EngineStep {
     const awaited =
       (ordinal !== undefined && desired?.deleted !== true) ||
       mayStillWrite(world, member.instance) ||
-      (member.instance.exclusive !== undefined && desired !== null && awaitsLostWriter(desired.spec));
+      (member.instance.exclusive !== undefined &&
+        desired !== null &&
+        waitsForUnreachableWriter(desired.spec));
     pass.watches.push(...volumeOwners(member.instance.shares ?? []));
     const isGivenUp = member.phase === 'unreachable' && killAtMs !== undefined && !awaited;
     if ((isGivenUp || isLeftBehind(world, pass.records.name, member.instance)) && !pass.isFull)
@@ -130,7 +132,7 @@ function runPass(pass: Pass): EngineStep {
     if (!spec.stateful && member.instance.shares === undefined && member.instance.priority !== spec.priority)
       pass.update(member, { priority: spec.priority });
   return pass.finish({
-    ...(isSoleUser(spec) && { readsCapacities: true }),
+    ...(stopsBeforeSuccessor(spec) && { readsCapacities: true }),
     deliveries: [...deliveries, ...rollout.pull.deliveries, ...routes.deliveries],
     measures: status.autoscale === null ? [] : active.map(({ instance }) => instance.agentId),
   });

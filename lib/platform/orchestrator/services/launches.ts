@@ -11,7 +11,7 @@ import {
   uidNeeds,
 } from '../launch/index.js';
 import {
-  canMapAnyPort,
+  mayUseUnofferedHostPort,
   containersOf,
   exclusiveSources,
   marathonVariables,
@@ -37,7 +37,7 @@ export function instanceWant(
   if (network !== null && 'obstacle' in network) throw new Error(`cannot launch: ${network.obstacle}`);
   const directPorts = findDirectPorts(rollout.pass.world, spec, version.grant);
   // Which ports are direct depends on the agents' resources.
-  if (canMapAnyPort(spec)) rollout.pass.watches.push('agents');
+  if (mayUseUnofferedHostPort(spec)) rollout.pass.watches.push('agents');
   return {
     request: {
       agentId: located?.agentId ?? network?.agentId ?? agentId,

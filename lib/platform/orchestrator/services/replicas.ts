@@ -1,5 +1,5 @@
 // A service of interchangeable instances: new ones start before old ones stop.
-import { hasReplicas, isSoleUser, writesSharedVolume } from '../../../workloads/spec/index.js';
+import { hasReplicas, stopsBeforeSuccessor, writesSharedVolume } from '../../../workloads/spec/index.js';
 import type { Want } from '../engine/core.js';
 import { launchObstacle } from './absent.js';
 import { inKeepingOrder } from './balance.js';
@@ -70,7 +70,7 @@ function endYields({ pass, retries }: Rollout): void {
 function evict(rollout: Rollout, active: readonly ServiceMember[], serving: number): void {
   const { pass, count, retries } = rollout;
   const evicted = active.filter((one) => isActive(one) && rollout.isEvicted(one));
-  if (isSoleUser(rollout.spec) && hasReplicas(rollout.spec)) return evictSoleUser(rollout, evicted);
+  if (stopsBeforeSuccessor(rollout.spec) && hasReplicas(rollout.spec)) return evictSoleUser(rollout, evicted);
   const drained = evicted.filter((one) => !isOnStoppingHost(pass.world, one));
   // While replacements fail, nothing would bring back an instance that stops.
   const overdue =
@@ -121,7 +121,7 @@ function retire(rollout: Rollout, old: readonly ServiceMember[], current: readon
   if (old.length > 0 && lacksAgentForSuccessor(rollout)) return;
   // The writer of a shared volume stops before its successor starts.
   const stopsFirst =
-    writesSharedVolume(spec) || isSoleUser(spec) || old.some((one) => handsOverFiles(rollout, one));
+    writesSharedVolume(spec) || stopsBeforeSuccessor(spec) || old.some((one) => handsOverFiles(rollout, one));
   const minHealthy = Math.min(rollout.minHealthy, stopsFirst ? Math.max(0, count - 1) : count);
   const serving = [...old, ...current].filter((one) => rollout.isServing(one)).length;
   const replacements = current.filter((one) => rollout.isServing(one)).length;

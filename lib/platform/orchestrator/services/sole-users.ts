@@ -1,6 +1,6 @@
 // A service's only instance that writes to a network share, has a device or has `update.stopFirst` ends before its successor starts.
 import { take } from '../../../base/resources/index.js';
-import { exclusiveSources, isSoleUser, type ServiceSpec } from '../../../workloads/spec/index.js';
+import { exclusiveSources, stopsBeforeSuccessor, type ServiceSpec } from '../../../workloads/spec/index.js';
 import { resourcesOf } from '../engine/amounts.js';
 import { splitOwner } from '../engine/records.js';
 import { usableBy } from '../engine/capacities.js';
@@ -19,7 +19,8 @@ const REVIEW_MS = 5_000;
 /** Returns how many instances of the spec may start: 0 or 1 for a sole user, and otherwise no limit. */
 export function placesForSoleUser({ pass, spec: desired }: Rollout, spec: ServiceSpec): number {
   // Use the current number of instances, since an earlier version that fills in may have had another.
-  if (!isSoleUser({ ...spec, instances: desired.instances, autoscale: desired.autoscale })) return Infinity;
+  if (!stopsBeforeSuccessor({ ...spec, instances: desired.instances, autoscale: desired.autoscale }))
+    return Infinity;
   const isTaken = pass.members.some(
     ({ instance }) =>
       (spec.update.stopFirst || instance.exclusive !== undefined) && instance.replacedMs === undefined,
@@ -54,7 +55,7 @@ function awaitsDeleted(pass: Pass, spec: ServiceSpec): boolean {
 
 /** Whether `update.stopFirst` would stop the only instance for a version that no agent can run. Adds a note if so. */
 export function lacksAgentForSuccessor({ pass, spec, desired, count }: Rollout): boolean {
-  if (count === 0 || !spec.update.stopFirst || !isSoleUser(spec)) return false;
+  if (count === 0 || !spec.update.stopFirst || !stopsBeforeSuccessor(spec)) return false;
   const isSuitable = suitabilityTest(desired);
   if (pass.world.agents().some((agent) => takesTasks(agent) && isSuitable(agent))) return false;
   pass.watches.push('agents');

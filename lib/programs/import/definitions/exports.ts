@@ -3,7 +3,7 @@ import { existsSync } from 'node:fs';
 import { TepuiError } from '../../../base/primitives/index.js';
 import { MAX_DEPTH, MAX_FILE_BYTES, decodeText, parseDocuments } from '../../../base/documents/index.js';
 import { readInput } from '../../../base/documents/input/index.js';
-import { listFiles, plain } from '../../../workloads/spec-files/read/index.js';
+import { listFiles, toPlainJson } from '../../../workloads/spec-files/read/index.js';
 import type { ExportedJson } from './definition.js';
 
 const PURPOSE = {
@@ -53,7 +53,10 @@ function parseExport(source: string, bytes: Buffer, maxBytes: number): ExportedJ
       'USAGE',
       `${source} is not JSON, or was cut short, or is nested more than ${MAX_DEPTH} deep; \`jq . FILE\` shows where`,
     );
-  return parseDocuments(source, bytes, PURPOSE).map(({ content }) => ({ source, json: plain(content) }));
+  return parseDocuments(source, bytes, PURPOSE).map(({ content }) => ({
+    source,
+    json: toPlainJson(content),
+  }));
 }
 
 export function tooLarge(source: string, maxBytes: number): TepuiError {

@@ -3,7 +3,7 @@ import type { Clock } from '../../../base/primitives/index.js';
 import { ownerKey, type SourceFields } from '../lines.js';
 import { dropMarker, encodeMessage, type ShippingGap } from './encode.js';
 import type { ShipmentBatch, ShippedLog, ShippingPosition } from './log.js';
-import { LINE_FEED, LONGEST_LINE_BYTES, Window, type LogFileSegment } from './window.js';
+import { LINE_FEED, LONGEST_LINE_BYTES, LogWindow, type LogFileSegment } from './window.js';
 
 export type { LogFileSegment };
 
@@ -95,7 +95,7 @@ export class FileLog implements ShippedLog {
       this.batches.get(key) ??
       this.openAt(from, (segments, offset) =>
         this.encodeLines(
-          new Window(segments, offset, Math.ceil(maxCostBytes / 2) + LONGEST_LINE_BYTES + 1),
+          new LogWindow(segments, offset, Math.ceil(maxCostBytes / 2) + LONGEST_LINE_BYTES + 1),
           segments,
           from,
           maxCostBytes,
@@ -109,10 +109,10 @@ export class FileLog implements ShippedLog {
     return this.openAt(from, (segments, offset) => {
       const last = segments.at(-1)!;
       const tailStart = Math.max(segments.length === 1 ? offset : 0, last.size - LONGEST_LINE_BYTES);
-      const tail = new Window([last], tailStart, LONGEST_LINE_BYTES).data;
+      const tail = new LogWindow([last], tailStart, LONGEST_LINE_BYTES).data;
       const end = tailStart + (tail.lastIndexOf(LINE_FEED) + 1 || tail.length);
       const droppedBytes = segments.reduce((sum, { size }) => sum + size, end - last.size - offset);
-      const sample = new Window(segments, offset, Math.min(droppedBytes, SAMPLE_BYTES)).data;
+      const sample = new LogWindow(segments, offset, Math.min(droppedBytes, SAMPLE_BYTES)).data;
       const gap = { reason: 'throttled', droppedBytes, isEstimated: sample.length < droppedBytes } as const;
       return this.marked(from, [last.file, end, this.plausible(last.changedMs)], gap, sample);
     });
@@ -146,7 +146,7 @@ export class FileLog implements ShippedLog {
   }
 
   private encodeLines(
-    window: Window,
+    window: LogWindow,
     segments: readonly LogFileSegment[],
     from: ShippingPosition,
     maxCostBytes: number,
@@ -203,7 +203,7 @@ export class FileLog implements ShippedLog {
     const gap = { reason: this.isDeleted ? 'deleted' : 'rotated', droppedBytes, isEstimated: true } as const;
     if (segments.length === 0)
       return { ...this.marked(from, [NO_FILE, 0, this.clock.wallMs()], gap), hasMore: false };
-    return this.marked(from, this.start!, gap, new Window(segments, 0, LONGEST_LINE_BYTES).data);
+    return this.marked(from, this.start!, gap, new LogWindow(segments, 0, LONGEST_LINE_BYTES).data);
   }
 
   private startOf(segment: LogFileSegment): ShippingPosition {

@@ -1,6 +1,6 @@
 import fs from 'node:fs';
 import type { Clock } from '../../../base/primitives/index.js';
-import { fileNumber, originOf, type SourceFields } from '../lines.js';
+import { fileNumber, logOrigin, type SourceFields } from '../lines.js';
 import { FileLog, fileStamp, type LogFileSegment } from './file-log.js';
 
 /** Returns the log of this master or agent. Only this thread rotates the files, so they do not change during a read. */
@@ -15,7 +15,7 @@ export function processLog(file: string, fields: SourceFields, clock: Clock): Fi
       for (const fd of fds) fs.closeSync(fd);
     }
   };
-  const origin = originOf(fields.source, fields.host ?? '');
+  const origin = logOrigin(fields.source, fields.host ?? '');
   return new FileLog({ origin, fields, stamp: () => fileStamp(file), withSegments, timeOf }, clock);
 }
 

@@ -26,7 +26,7 @@ const MOST_READS = 40;
  * A stretch of bytes from consecutive files of a log, since a rotation may split a line. Callers must move through it
  * forwards only.
  */
-export class Window {
+export class LogWindow {
   readonly data: Buffer;
   readonly reachesEnd: boolean;
   private readonly pieces: { readonly at: number; readonly file: number; readonly offset: number }[] = [];

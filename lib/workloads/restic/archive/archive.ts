@@ -23,7 +23,7 @@ export interface RecoveryGap {
 }
 
 /** Says whether a backup may be damaged. */
-export type Doubts = (backup: StoredBackup) => boolean;
+export type DamageCheck = (backup: StoredBackup) => boolean;
 
 interface Base {
   readonly backup: StoredBackup;
@@ -77,7 +77,7 @@ export class RecoveryArchive {
   }
 
   /** Returns the base backup and the `replay` that recover to `targetMs`, or undefined if no span contains that time. */
-  recoveryAt(targetMs: number, doubts?: Doubts): StoredBackup | undefined {
+  recoveryAt(targetMs: number, doubts?: DamageCheck): StoredBackup | undefined {
     const bases = this.bases.filter(
       ({ backup, end }) => backup.timeMs <= targetMs && targetMs <= end.untilMs,
     );
@@ -85,7 +85,7 @@ export class RecoveryArchive {
   }
 
   /** Returns the recovery to the latest state at or before `limitMs`, or undefined if there is no base by then. */
-  latestRecovery(limitMs = Infinity, doubts?: Doubts): StoredBackup | undefined {
+  latestRecovery(limitMs = Infinity, doubts?: DamageCheck): StoredBackup | undefined {
     const bases = this.bases.filter(({ backup }) => backup.timeMs <= limitMs);
     return this.chooseRecovery(bases, limitMs === Infinity ? undefined : limitMs, doubts);
   }
@@ -123,7 +123,7 @@ export class RecoveryArchive {
   private chooseRecovery(
     bases: readonly Base[],
     targetMs: number | undefined,
-    doubts: Doubts = () => false,
+    doubts: DamageCheck = () => false,
   ): StoredBackup | undefined {
     const best = furthest(bases);
     if (best === undefined) return undefined;

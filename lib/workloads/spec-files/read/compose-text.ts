@@ -3,12 +3,12 @@
  * available, so a text that needs another step is refused.
  */
 import { loadProjectText } from '../compose/load/index.js';
-import type { Answers } from '../compose/map/index.js';
+import type { ComposeAnswers } from '../compose/map/index.js';
 import { composeLines, composeSpecs, refuseUploads } from './compose.js';
 import type { LoadedSpec } from './loaded.js';
-import { refusal } from './refusal.js';
+import { badSpecError } from './refusal.js';
 
-export type ImageAnswers = Pick<Answers, 'imageVolumes' | 'pathsInContainers' | 'imageStartSeconds'>;
+export type ImageAnswers = Pick<ComposeAnswers, 'imageVolumes' | 'pathsInContainers' | 'imageStartSeconds'>;
 
 /** Returns the specs of a Compose text. The first spec carries the warnings of the whole project. */
 export function loadComposeText(name: string, text: string, answers: ImageAnswers): LoadedSpec[] {
@@ -20,7 +20,7 @@ export function loadComposeText(name: string, text: string, answers: ImageAnswer
       path: ['secrets', key],
       text: 'only `tepui apply` reads a secret from a file or a variable. Store it in the cluster, and write `external: true`',
     }));
-    throw refusal(composeLines(source, problems));
+    throw badSpecError(composeLines(source, problems));
   }
   const leftOut =
     inactiveServices.length === 0
@@ -38,7 +38,7 @@ export function loadComposeText(name: string, text: string, answers: ImageAnswer
           text: 'has a password, which only `tepui apply` stores as a secret. Apply the file with that command',
         },
   );
-  if (passwords.length > 0) throw refusal(composeLines(source, passwords));
+  if (passwords.length > 0) throw badSpecError(composeLines(source, passwords));
   const { loaded, warnings, needs, notes } = specs;
   const isUnread = (service: string): boolean =>
     needs.imageVolumes.includes(service) && answers.imageVolumes?.[service] === undefined;
@@ -47,6 +47,6 @@ export function loadComposeText(name: string, text: string, answers: ImageAnswer
   );
   const otherNotes = answers.imageVolumes === undefined ? notes : composeSpecs(source).notes;
   const ofImages = notes.filter((note) => !otherNotes.includes(note));
-  if (first === undefined) throw refusal(['the project has no active service', ...leftOut]);
+  if (first === undefined) throw badSpecError(['the project has no active service', ...leftOut]);
   return [{ ...first, warnings: [...warnings, ...ofImages, ...leftOut] }, ...rest];
 }

@@ -18,23 +18,23 @@ import {
 import type { LoadedProject } from '../compose/load/index.js';
 import {
   mapProject,
-  type Answers,
-  type Mapped,
+  type ComposeAnswers,
+  type MappedProject,
   type MappedWorkload,
   type ComposeNeeds,
 } from '../compose/map/index.js';
 import type { LoadedSpec } from './loaded.js';
 import { readNative } from './native.js';
-import { refusal } from './refusal.js';
+import { badSpecError } from './refusal.js';
 import { storedKind } from '../../spec/compat/index.js';
 
-export interface ComposeSpecs extends Pick<Mapped, 'roleless' | 'inactive' | 'notes'> {
+export interface ComposeSpecs extends Pick<MappedProject, 'roleless' | 'inactive' | 'notes'> {
   readonly source: LoadedProject;
   /** The project's name in the cluster. */
   readonly group: string;
   /** The manager that the specs are applied with. It keeps a prune from deleting anything outside the project. */
   readonly manager: string;
-  readonly answers: Answers;
+  readonly answers: ComposeAnswers;
   readonly needs: ComposeNeeds;
   readonly loaded: LoadedSpec[];
   /** The project's warnings, each in the form `compose.yaml: line 7: key: text`. */
@@ -86,7 +86,7 @@ export function composeNames(source: LoadedProject): Pick<Spec, 'kind' | 'name'>
 }
 
 /** Maps a project to specs and validates them. Throws BAD_SPEC with every fault. */
-export function composeSpecs(source: LoadedProject, answers: Answers = {}): ComposeSpecs {
+export function composeSpecs(source: LoadedProject, answers: ComposeAnswers = {}): ComposeSpecs {
   const { group, workloads, needs, roleless, inactive, ...mapped } = mapProject(source, answers);
   const [errors, warnings] = [[...mapped.errors], [...mapped.warnings]];
   const refused = new Set(
@@ -128,7 +128,7 @@ export function composeSpecs(source: LoadedProject, answers: Answers = {}): Comp
     // Add the loader's warnings for the same lines, since one may be the cause, such as a variable that is not set.
     const places = new Set(errors.map((one) => placeIn(source, one.at ?? one.path)));
     const causes = source.warnings.filter((line) => places.has(/^.*?: line \d+/.exec(line)?.[0] ?? ''));
-    throw refusal([...composeLines(source, errors), ...causes]);
+    throw badSpecError([...composeLines(source, errors), ...causes]);
   }
   return {
     source,
@@ -148,5 +148,5 @@ export function composeSpecs(source: LoadedProject, answers: Answers = {}): Comp
 export function refuseUploads({ source, needs }: ComposeSpecs): void {
   const text = `the service's files do not fit into a spec, which holds ${MAX_BUNDLE_BYTES / 1024} KiB after compression. Run \`tepui apply\` on the Compose file, or put the files into the image`;
   const problems = needs.uploads.map(({ at }) => ({ path: at, text }));
-  if (problems.length > 0) throw refusal(composeLines(source, problems));
+  if (problems.length > 0) throw badSpecError(composeLines(source, problems));
 }

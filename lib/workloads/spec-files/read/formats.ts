@@ -24,7 +24,7 @@ import {
   readGroup,
   type Translated,
 } from '../../spec/marathon/index.js';
-import { checkSpec, shapeOfKind, shareWarnings, type Checked, type Spec } from '../../spec/index.js';
+import { checkSpec, shapeOfKind, shareWarnings, type CheckedSpec, type Spec } from '../../spec/index.js';
 import { foreignDocument } from './foreign.js';
 import { readNative, type ReadIncluded } from './native.js';
 
@@ -48,7 +48,7 @@ function refused(text: string): Contents {
 }
 
 function single(
-  checked: Checked,
+  checked: CheckedSpec,
   marathon: boolean,
   placeOf: FoundSpec['placeOf'],
   warnings: readonly Problem[] = [],
@@ -74,7 +74,7 @@ function under(step: string | number, { found, problems }: Contents): Contents {
 }
 
 /** Converts parsed YAML to plain JSON values, by replacing each `Unquoted` with its value. */
-export function plain(content: unknown): unknown {
+export function toPlainJson(content: unknown): unknown {
   return JSON.parse(
     JSON.stringify(content, (_, one: unknown) => (one instanceof Unquoted ? one.value : one)),
   );
@@ -90,19 +90,19 @@ function fileWarnings({ spec, warnings = [] }: Translated): Problem[] {
 }
 
 function readApp(content: unknown, group = '', finish = (app: Translated) => app): Contents {
-  const json = plain(coerce(content, shapeOf(appSchema)).value);
+  const json = toPlainJson(coerce(content, shapeOf(appSchema)).value);
   const app = fromApp(json, group);
   return single(finish(app), true, (path) => marathonPath(path, appFields(json)), fileWarnings(app));
 }
 
 function readMarathon(content: Record<string, unknown>): Contents {
   if ('containers' in content) {
-    const pod = fromPod(plain(coerce(content, shapeOf(podSchema)).value));
+    const pod = fromPod(toPlainJson(coerce(content, shapeOf(podSchema)).value));
     return single(pod, true, (path) => marathonPath(path, POD_FIELDS), fileWarnings(pod));
   }
   const has = (...keys: string[]): boolean => keys.some((key) => key in content);
   if (!has('apps', 'groups') || has('cmd', 'args', 'container')) return readApp(content);
-  const { apps, problems, warnings } = readGroup(plain(content));
+  const { apps, problems, warnings } = readGroup(toPlainJson(content));
   const each = apps.map((app, i): Contents => {
     const { found, problems } = readApp(app.json, app.group, (one) => fromGroupApp(app, one));
     return {
@@ -162,7 +162,7 @@ function readChronos(content: Record<string, unknown>): Contents {
   const native = nativeKeyProblems(content);
   if (native.length > 0) return { found: [], problems: native };
   try {
-    const { input, warnings } = translateChronos(plain(content));
+    const { input, warnings } = translateChronos(toPlainJson(content));
     return single(checkSpec(input), false, (path) => path, [...chronosWarnings(content), ...warnings]);
   } catch (error) {
     if (!(error instanceof TepuiError)) throw error;

@@ -38,7 +38,7 @@ import { readContents } from './formats.js';
 import { isDirectory, listFiles } from './list-files.js';
 import type { LoadedSpec } from './loaded.js';
 import type { ReadIncluded } from './native.js';
-import { refusal } from './refusal.js';
+import { badSpecError } from './refusal.js';
 import { readVariables, type VariableSources } from './variable-sources.js';
 import { SpecVariables } from './variables.js';
 
@@ -208,7 +208,7 @@ export function loadSpecFiles(given: readonly string[], options: SpecLoadOptions
   const compose = composeSpecs(source, options.role === undefined ? {} : { role: options.role });
   if (compose.loaded.length === 0) {
     const remedy = source.inactiveServices.length > 0 ? '; choose a profile with --profile' : '';
-    throw refusal([`the project ${source.project.name} has no active service${remedy}`]);
+    throw badSpecError([`the project ${source.project.name} has no active service${remedy}`]);
   }
   return { loaded: compose.loaded, warnings: compose.warnings, compose };
 }
@@ -332,9 +332,9 @@ function joinResults(
     ...rest,
   }));
   const faults = [...results.flatMap((one) => one.faults), ...faultsBetween(loaded), ...waitFaults(loaded)];
-  if (faults.length > 0) throw refusal(faults);
+  if (faults.length > 0) throw badSpecError(faults);
   if (loaded.length === 0 && !mayBeEmpty)
-    throw refusal([`${names.join(', ')}: there is no service or job here`]);
+    throw badSpecError([`${names.join(', ')}: there is no service or job here`]);
   return loaded;
 }
 
@@ -356,19 +356,19 @@ export function withPlaces(error: unknown, loaded: readonly LoadedSpec[]): unkno
     const source = loaded.find(({ spec }) => spec.kind === storedKind(kind) && spec.name === name);
     return source === undefined ? line : `${source.locate(keyPathOf(key))}: ${line}`;
   });
-  return placed.some((line, i) => line !== lines[i]) ? refusal(placed) : error;
+  return placed.some((line, i) => line !== lines[i]) ? badSpecError(placed) : error;
 }
 export type { BuildNeed, VolumeNeed } from '../compose/map/index.js';
-export { DEFAULT_ROLE, type Answers } from '../compose/map/index.js';
+export { DEFAULT_ROLE, type ComposeAnswers } from '../compose/map/index.js';
 export { imageVolumePrefix } from '../compose/map/names.js';
 export { ANCHOR_PATH, isHostDataPath } from '../compose/map/volumes/host-data.js';
-export { refusal } from './refusal.js';
+export { badSpecError } from './refusal.js';
 export { composeLines, composeSpecs, refuseUploads, type ComposeSpecs } from './compose.js';
 export type { LoadedSpec } from './loaded.js';
 export { listFiles } from './list-files.js';
-export { plain } from './formats.js';
+export { toPlainJson } from './formats.js';
 export { readNative } from './native.js';
 export type { VariableSources } from './variable-sources.js';
-export { asWritten, escapeVariables } from './variables.js';
+export { specFileReplacer, escapeVariables } from './variables.js';
 export { localImageName } from '../compose/map/build.js';
 export type { ImageAnswers } from './compose-text.js';

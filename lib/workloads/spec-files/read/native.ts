@@ -8,7 +8,7 @@ import {
   containersOf,
   renderSpec,
   shapeOfKind,
-  type Checked,
+  type CheckedSpec,
   type Spec,
 } from '../../spec/index.js';
 import { asCheck, asCommand, asVariables } from './docker-forms.js';
@@ -128,7 +128,7 @@ function renderProblems(spec: Spec): Problem[] {
 export function readNative(
   content: Section,
   read: ReadIncluded,
-): Checked & { readonly warnings: readonly Problem[] } {
+): CheckedSpec & { readonly warnings: readonly Problem[] } {
   const remarks: Remarks = { problems: [], warnings: [] };
   const { problems, warnings } = remarks;
   // Drop the keys that begin with x-. As in Compose, they hold YAML anchors.

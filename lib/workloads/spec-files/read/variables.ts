@@ -103,7 +103,7 @@ function similarName(name: string, others: readonly string[]): string | undefine
  * A replacer for writing a spec file that reads back unchanged. It escapes variables, and writes a `maxSurge` of 1 as
  * `100%`, since a bare 1 causes a warning.
  */
-export function asWritten(key: unknown, value: unknown): unknown {
+export function specFileReplacer(key: unknown, value: unknown): unknown {
   if (typeof value === 'string') return escapeVariables(value);
   return key === 'maxSurge' && value === 1 ? '100%' : value;
 }

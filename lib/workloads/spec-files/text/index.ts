@@ -4,7 +4,7 @@ import { TepuiError } from '../../../base/primitives/index.js';
 import { keyPathOf } from '../../../base/documents/index.js';
 import { specWarnings, withoutDefaults, type Spec } from '../../spec/index.js';
 import { encodeSpec } from '../../spec/compat/index.js';
-import { asWritten, loadText, withPlaces, type ImageAnswers, type LoadedSpec } from '../read/index.js';
+import { specFileReplacer, loadText, withPlaces, type ImageAnswers, type LoadedSpec } from '../read/index.js';
 
 export type { ImageAnswers } from '../read/index.js';
 export { splitAtHiddenValues } from './hidden-parts.js';
@@ -88,7 +88,7 @@ function readsAs(text: string, spec: Spec): boolean {
 }
 
 function toYaml(spec: Spec, isQuoted: boolean): string {
-  return stringify(withoutDefaults(spec), asWritten, {
+  return stringify(withoutDefaults(spec), specFileReplacer, {
     lineWidth: 0,
     aliasDuplicateObjects: false,
     ...(isQuoted && { defaultStringType: 'QUOTE_DOUBLE', defaultKeyType: 'PLAIN', doubleQuotedAsJSON: true }),

@@ -2,20 +2,24 @@
 import { TepuiError } from '../../../base/primitives/index.js';
 import type { JobInput, JobSpec } from '../job.js';
 import { checkSpec, parseSpec } from '../parse.js';
-import { merged } from '../three-way-merge.js';
+import { threeWayMerge } from '../three-way-merge.js';
 import { fromChronos, toChronos } from './convert.js';
 
 /** Returns the spec to store in place of `stored`, which the caller must validate. Throws INVALID_ARGUMENT. */
-export function updatedJob(stored: JobSpec, input: JobInput): unknown {
+export function mergeChronosUpdate(stored: JobSpec, input: JobInput): unknown {
   const withRole = { role: stored.role, ...input };
   const sent = checkSpec(withRole).spec as JobSpec | undefined;
   if (sent === undefined) return withRole;
   const shown = asListed(stored);
   // A manual job is listed with a schedule that has no repetitions, and stays manual if that comes back unchanged.
   const staysManual = stored.manual && sent.schedule === shown.schedule;
-  if (staysManual) return merged(stored, shown, sent);
+  if (staysManual) return threeWayMerge(stored, shown, sent);
   const schedule = stored.schedule ?? shown.schedule;
-  return merged({ ...stored, manual: false, ...(schedule !== undefined && { schedule }) }, shown, sent);
+  return threeWayMerge(
+    { ...stored, manual: false, ...(schedule !== undefined && { schedule }) },
+    shown,
+    sent,
+  );
 }
 
 function asListed(stored: JobSpec): JobSpec {

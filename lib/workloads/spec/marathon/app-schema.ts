@@ -1,7 +1,7 @@
 import { z } from 'zod';
 import { MOST_EXTRA_CHECKS } from '../checks.js';
 import * as common from './common.js';
-import { ignored, labels, reported, unsupported } from './common.js';
+import { ignoredSection, labels, reportedField, unsupportedField } from './common.js';
 import { REPORTED } from './written.js';
 import { networkNames, networks } from './networks.js';
 import { killSelection, linuxInfo, pullConfig } from './without-effect.js';
@@ -33,7 +33,7 @@ const container = z.looseObject({
       network: z.enum(['BRIDGE', 'HOST', 'NONE', 'USER']).optional(),
       portMappings,
       parameters: z.array(z.looseObject({ key: z.string(), value: z.string() })).default([]),
-      credential: unsupported(
+      credential: unsupportedField(
         "Marathon refuses it too. Put the registry's credentials into the agents' configuration",
       ),
       pullConfig,
@@ -47,7 +47,7 @@ const container = z.looseObject({
           hostPath: z.string().optional(),
           mode: z.enum(['RO', 'RW']).optional(),
           persistent: common.persistent.optional(),
-          external: unsupported(
+          external: unsupportedField(
             'use a persistent volume, or mount the storage on the agents and use hostPath',
           ),
           secret: z.string().optional(),
@@ -135,9 +135,9 @@ export const appSchema = z.looseObject({
     })
     .optional(),
   killSelection,
-  executor: unsupported('services have no custom executors. Write cmd or args', '', '//cmd').default(''),
+  executor: unsupportedField('services have no custom executors. Write cmd or args', '', '//cmd').default(''),
   executorResources: common.executorResources,
-  check: ignored,
+  check: ignoredSection,
   ipAddress: z
     .looseObject({
       networkName: z.string().optional(),
@@ -154,9 +154,9 @@ export const appSchema = z.looseObject({
     .optional(),
   storeUrls: z.array(z.string()).optional(),
   tty: z.boolean().optional(),
-  ...(Object.fromEntries(REPORTED.map((key) => [key, reported])) as Record<
+  ...(Object.fromEntries(REPORTED.map((key) => [key, reportedField])) as Record<
     (typeof REPORTED)[number],
-    typeof reported
+    typeof reportedField
   >),
 });
 

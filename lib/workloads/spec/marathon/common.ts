@@ -17,7 +17,7 @@ export interface MarathonNotes {
 }
 
 /** Returns the schema of an unsupported field that a task may depend on. It accepts only empty and `harmless` values. */
-export function unsupported(remedy: string, ...harmless: unknown[]) {
+export function unsupportedField(remedy: string, ...harmless: unknown[]) {
   const allowed = new Set([[], {}, ...harmless].map(canonicalJson));
   return z
     .unknown()
@@ -26,10 +26,10 @@ export function unsupported(remedy: string, ...harmless: unknown[]) {
 }
 
 /** The schema of a field that Marathon only reports. It is accepted so that a client can send back what it has read. */
-export const reported = z.unknown().optional();
+export const reportedField = z.unknown().optional();
 
 /** The schema of a section that has no effect, and is kept only to be read back. */
-export const ignored = z.record(z.string(), z.unknown()).optional();
+export const ignoredSection = z.record(z.string(), z.unknown()).optional();
 
 export const executorResources = z
   .looseObject({ cpus: z.number().optional(), mem: z.number().optional(), disk: z.number().optional() })

@@ -2,9 +2,9 @@ import { z } from 'zod';
 import { index } from '../../../base/primitives/index.js';
 import { isRecord, type KeyPath, type Problem } from '../../../base/documents/index.js';
 import type { ServiceSpec } from '../service.js';
-import { reported, resolveId } from './common.js';
+import { reportedField, resolveId } from './common.js';
 import { fromApp } from './from-app.js';
-import { parsed } from './reading.js';
+import { parseLeniently } from './reading.js';
 import type { Translated } from './translate.js';
 
 const groupSchema = z.looseObject({
@@ -13,8 +13,8 @@ const groupSchema = z.looseObject({
   groups: z.array(z.unknown()).optional(),
   dependencies: z.array(z.string()).max(256).default([]),
   enforceRole: z.boolean().default(false),
-  pods: reported,
-  version: reported,
+  pods: reportedField,
+  version: reportedField,
 });
 
 export function isInGroup(name: string, group: string): boolean {
@@ -65,7 +65,7 @@ export function readGroup(json: unknown): GroupContent {
         count === MAX_GROUPS + 1 &&
         content.problems.push({ path: at, text: `is beyond the limit of ${MAX_GROUPS} groups` })
       );
-    const { value: group, problems, warnings } = parsed(groupSchema, node);
+    const { value: group, problems, warnings } = parseLeniently(groupSchema, node);
     if (group === undefined) return content.problems.push(...below(at, problems));
     const name = resolveId(group.id, above);
     if (name !== above && !isInGroup(name, above)) return content.problems.push(outside(at, above));

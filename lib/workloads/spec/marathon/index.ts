@@ -7,7 +7,7 @@ export { podSchema } from './pod-schema.js';
 export { appFields, fromApp } from './from-app.js';
 export { fromGroupApp, readGroup, isInGroup, groupExpander, type GroupContent } from './from-group.js';
 export { POD_FIELDS, fromPod, isPod } from './from-pod.js';
-export { withChanges } from './merge.js';
+export { mergeMarathonUpdate } from './merge.js';
 export { marathonRefusals, marathonWarnings, toApp, toPod } from './read-back.js';
 export { endpointsOf } from './to-marathon.js';
 export {

@@ -1,6 +1,6 @@
 import { z } from 'zod';
 import * as common from './common.js';
-import { ignored, labels, reported } from './common.js';
+import { ignoredSection, labels, reportedField } from './common.js';
 import { networkNames, networks } from './networks.js';
 import { killSelection, linuxInfo, pullConfig } from './without-effect.js';
 
@@ -69,7 +69,7 @@ const container = z.looseObject({
     .looseObject({ killGracePeriodSeconds: z.number().default(common.STOP_GRACE_SECONDS) })
     .prefault({}),
   labels,
-  check: ignored,
+  check: ignoredSection,
   linuxInfo,
   tty: z.boolean().optional(),
 });
@@ -124,7 +124,7 @@ export const podSchema = z.looseObject({
   executorResources: common.executorResources,
   linuxInfo,
   legacySharedCgroups: z.boolean().optional(),
-  version: reported,
+  version: reportedField,
 });
 
 export type MarathonPod = z.output<typeof podSchema>;

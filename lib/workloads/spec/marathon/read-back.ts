@@ -8,9 +8,9 @@ import { fromPod, isPod } from './from-pod.js';
 import { plainApp, plainPod } from './to-marathon.js';
 import {
   WRITTEN_ANNOTATION,
-  differences,
+  findDifferences,
   findWritten,
-  holding,
+  applicableDifferences,
   withDifferences,
   type JsonRecord,
 } from './written.js';
@@ -26,13 +26,16 @@ function isFaithful(
 ): boolean {
   const [meant, { spec, written }] = [translate(shown).spec, translate(json)];
   if (meant === undefined || spec === undefined) return false;
-  return differences(json, written).length === 0 && differences(plain(meant, 1), plain(spec, 1)).length === 0;
+  return (
+    findDifferences(json, written).length === 0 &&
+    findDifferences(plain(meant, 1), plain(spec, 1)).length === 0
+  );
 }
 
 function readBack(spec: ServiceSpec, instances: number, sort: typeof APP | typeof POD): JsonRecord {
   const [shown, written] = [sort.plain(spec, instances), findWritten(spec)];
   if (written === undefined) return shown;
-  const held = holding(shown, written.differences);
+  const held = applicableDifferences(shown, written.differences);
   if (written.hash === instanceHash(spec)) return withDifferences(shown, held);
   // The spec was changed outside Marathon's API. Keep what was written only if it still means what the spec says.
   const ignored = held.filter(([[key]]) => !Object.hasOwn(shown, key!));

@@ -62,7 +62,7 @@ function respelled(value: unknown, shape: Shape | undefined, path: KeyPath, warn
   return Object.fromEntries(entries);
 }
 
-export function parsed<T extends z.ZodType>(
+export function parseLeniently<T extends z.ZodType>(
   schema: T,
   json: unknown,
 ): { value?: z.output<T>; problems: Problem[]; warnings: Problem[] } {

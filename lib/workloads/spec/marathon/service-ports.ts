@@ -50,14 +50,14 @@ export function namedServicePort(spec: ServiceSpec, port: PortSpec): number | un
   return typeof written === 'number' && written > 0 ? written : undefined;
 }
 
-export function assignedTo(assigned: AssignedPorts | undefined, name: string): number | undefined {
+export function assignedServicePort(assigned: AssignedPorts | undefined, name: string): number | undefined {
   return assigned !== undefined && Object.hasOwn(assigned, name) ? assigned[name] : undefined;
 }
 
 /** Returns the named or assigned service port for each port of the spec, or 0 where it has none. */
 export function servicePortsOf(spec: ServiceSpec, assigned: AssignedPorts | undefined): number[] {
   const own = hasServicePorts(spec) ? assigned : undefined;
-  return spec.ports.map((port) => namedServicePort(spec, port) ?? assignedTo(own, port.name) ?? 0);
+  return spec.ports.map((port) => namedServicePort(spec, port) ?? assignedServicePort(own, port.name) ?? 0);
 }
 
 /** Whether `lb` is no more than what a service port in Marathon's JSON becomes. */
@@ -97,9 +97,10 @@ export function withServicePorts(
 export function withoutAssignedPorts(spec: ServiceSpec, assigned: AssignedPorts | undefined): ServiceSpec {
   if (assigned === undefined || spec.annotations[MARATHON_ANNOTATION] !== 'app') return spec;
   const free = new Set(Object.values(assigned));
-  for (const { name } of spec.ports) free.delete(assignedTo(assigned, name) ?? 0);
+  for (const { name } of spec.ports) free.delete(assignedServicePort(assigned, name) ?? 0);
   const isEcho = (port: PortSpec): boolean =>
-    isBareRoute(port) && (assignedTo(assigned, port.name) === port.lb!.port || free.has(port.lb!.port!));
+    isBareRoute(port) &&
+    (assignedServicePort(assigned, port.name) === port.lb!.port || free.has(port.lb!.port!));
   if (!spec.ports.some(isEcho)) return spec;
   const ports = spec.ports.map((port) => {
     const { lb: _, ...rest } = port;

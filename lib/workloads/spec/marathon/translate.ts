@@ -6,7 +6,7 @@ import { checkSpec, sizeProblem } from '../parse.js';
 import type { ServiceSpec } from '../service.js';
 import { encodeSpec } from '../compat/index.js';
 import type { MarathonNotes } from './common.js';
-import { parsed, withoutNulls } from './reading.js';
+import { parseLeniently, withoutNulls } from './reading.js';
 import { WRITTEN_ANNOTATION, withWritten, withoutWritten, type JsonRecord } from './written.js';
 
 /** A service with its warnings, or the problems that prevent it. The paths of both are Marathon's fields. */
@@ -45,7 +45,7 @@ interface Mapping<Value> {
 }
 
 /** Adds the annotation that makes a valid spec read back as `written`. If that is too large, it warns instead. */
-export function asWritten(
+export function annotateTranslation(
   spec: ServiceSpec,
   shown: JsonRecord,
   written: JsonRecord,
@@ -71,7 +71,7 @@ export function translate<T extends z.ZodType<JsonRecord>>(
   const definition = isRecord(json) ? { ...json, tasks: undefined, readinessCheckResults: undefined } : {};
   const tooLarge = sizeProblem(JSON.stringify(definition));
   if (tooLarge !== undefined) return { problems: [tooLarge] };
-  const { value, problems, warnings } = parsed(schema, json);
+  const { value, problems, warnings } = parseLeniently(schema, json);
   if (value === undefined) return { problems };
   const notes: MarathonNotes = {
     refuse: (path, text) => problems.push({ path, text }),
@@ -86,5 +86,5 @@ export function translate<T extends z.ZodType<JsonRecord>>(
       problems: checked.problems.map(({ path, text }) => ({ path: marathonPath(path, mapping.names), text })),
     };
   const spec = checked.spec as ServiceSpec;
-  return asWritten(spec, mapping.plain(spec, 1), written, warnings);
+  return annotateTranslation(spec, mapping.plain(spec, 1), written, warnings);
 }

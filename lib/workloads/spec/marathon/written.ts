@@ -71,10 +71,10 @@ function childAt(node: unknown, step: string | number): unknown {
     : undefined;
 }
 
-export function differences(shown: unknown, written: unknown, path: KeyPath = []): Difference[] {
+export function findDifferences(shown: unknown, written: unknown, path: KeyPath = []): Difference[] {
   if (shown === written || (isEmpty(shown) && isEmpty(written)) || isLive(path)) return [];
   const within = (step: string | number): Difference[] =>
-    differences(childAt(shown, step), childAt(written, step), [...path, step]);
+    findDifferences(childAt(shown, step), childAt(written, step), [...path, step]);
   if (Array.isArray(shown) && Array.isArray(written))
     return [...(shown.length > written.length ? shown : written).keys()].flatMap(within);
   if (isRecord(shown) && isRecord(written))
@@ -110,7 +110,7 @@ function replaced(node: unknown, [step, ...rest]: KeyPath, value: unknown, copie
  * Returns the differences that still apply. The removal of a list's item applies even if the item has changed, since
  * its service port may have been assigned since.
  */
-export function holding(shown: JsonRecord, all: readonly Difference[]): Difference[] {
+export function applicableDifferences(shown: JsonRecord, all: readonly Difference[]): Difference[] {
   return all.filter(
     ([path, before, written]) =>
       (written === null && typeof path.at(-1) === 'number') ||
@@ -178,7 +178,7 @@ export function withWritten(
   written: JsonRecord,
   hasWarnings: boolean,
 ): ServiceSpec {
-  const all = differences(shown, written).filter((one) => !isFilledIn(one, written));
+  const all = findDifferences(shown, written).filter((one) => !isFilledIn(one, written));
   if (all.length === 0 && !hasWarnings) return withoutWritten(spec);
   const text = JSON.stringify({ hash: instanceHash(spec), differences: all } satisfies WrittenDefinition);
   return { ...spec, annotations: { ...spec.annotations, [WRITTEN_ANNOTATION]: text } };

@@ -38,7 +38,11 @@ export function ansibleTools(): string {
 }
 
 /** Runs a program without any network, so that it reaches neither cloud metadata nor an update server. */
-export function offline(command: string, args: readonly string[], variables: NodeJS.ProcessEnv = {}): string {
+export function runOffline(
+  command: string,
+  args: readonly string[],
+  variables: NodeJS.ProcessEnv = {},
+): string {
   const env = { ...process.env, CHECKPOINT_DISABLE: '1', AWS_EC2_METADATA_DISABLED: 'true', ...variables };
   return runTool('unshare', ['--net', command, ...args], env);
 }

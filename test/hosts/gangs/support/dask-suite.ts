@@ -2,12 +2,12 @@ import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import tls from 'node:tls';
 import { selfSignedPeer } from '../../../../lib/cluster/pki/index.js';
-import { Installed } from './packages.js';
+import { InstalledPackage } from './packages.js';
 import { GangSite } from './site.js';
 
 describe('the package dask', () => {
   const site = GangSite.forSuite();
-  const dask = new Installed(site, 'dask');
+  const dask = new InstalledPackage(site, 'dask');
   let attempts: number[];
 
   it('finishes a computation that used both agents', async () => {

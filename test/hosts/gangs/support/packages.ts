@@ -8,7 +8,7 @@ import { EXAMPLES, until, type GangSite } from './site.js';
 /** The sum of the squares below 10,000. */
 const SUM = 333_283_335_000;
 
-export class Installed {
+export class InstalledPackage {
   private readonly site: GangSite;
   private readonly name: string;
 

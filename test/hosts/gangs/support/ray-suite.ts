@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { Installed } from './packages.js';
+import { InstalledPackage } from './packages.js';
 import { GangSite } from './site.js';
 
 /** A script that asks Ray's head for its nodes: with the installation's token, with a wrong token, and with none. */
@@ -13,7 +13,7 @@ for change in [{}, {"RAY_AUTH_TOKEN": "0" * 64}, {"RAY_AUTH_MODE": "disabled", "
 
 describe('the package ray', () => {
   const site = GangSite.forSuite();
-  const ray = new Installed(site, 'ray');
+  const ray = new InstalledPackage(site, 'ray');
   let attempts: number[];
 
   it('finishes a computation that used both agents', async () => {

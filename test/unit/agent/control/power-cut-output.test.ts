@@ -7,7 +7,7 @@ import { TimesWriter, markRestart, timesFile } from '../../../../lib/agent/tasks
 import {
   keyBefore,
   mergeMatches,
-  originOf,
+  logOrigin,
   sortKey,
   type LogMatch,
   type StoredLine,
@@ -65,7 +65,7 @@ describe('output after a power cut', () => {
     const log = {
       directory,
       stream: 'stdout',
-      origin: originOf('web', 'stdout'),
+      origin: logOrigin('web', 'stdout'),
       task: 'web',
       taskName: 'web',
     };

@@ -18,7 +18,7 @@ import { NodeTable } from '../../../../lib/consensus/state/tree/nodes.js';
 import { EncodedMessage } from '../../../../lib/protocol/net/index.js';
 import { operatorService, type mesos } from '../../../../lib/protocol/wire/index.js';
 import { Driver, F1, agent, running } from '../../consensus/state/support/driver.js';
-import { cost } from '../../../support/cost.js';
+import { cpuTimeMs } from '../../../support/cost.js';
 import { World, acceptedAt, resources, taskInfo } from './world.js';
 
 function numbered<T extends string>(prefix: string, count: number): T[] {
@@ -48,11 +48,11 @@ describe('In a large and old cluster', () => {
     for (const agentId of numbered<AgentId>('a', 1_000)) {
       for (const id of frameworks) filters.refuse(id, '*', agentId, resources(1, 1024), 3_600_000);
     }
-    const ofRole = cost(() => frameworks.slice(10, 20).forEach((id) => filters.revived(id, ['*'])));
+    const ofRole = cpuTimeMs(() => frameworks.slice(10, 20).forEach((id) => filters.revived(id, ['*'])));
     // Garbage may be collected in one of them.
     const ofAll = Math.min(
       ...[0, 30, 40].map((first) =>
-        cost(() => frameworks.slice(first, first + 10).forEach((id) => filters.revived(id, null))),
+        cpuTimeMs(() => frameworks.slice(first, first + 10).forEach((id) => filters.revived(id, null))),
       ),
     );
     assert.ok(ofAll < 5 * ofRole + 50, `${ofAll} ms, and ${ofRole} ms for a role by name`);
@@ -71,7 +71,7 @@ describe('In a large and old cluster', () => {
         feeds[i % streams]!.reconcile([{ taskId: id, agentId: null }], false);
       }
       let count = 0;
-      const ms = cost(() => {
+      const ms = cpuTimeMs(() => {
         for (const feed of feeds) while (feed.nextUpdate() ?? feed.nextReconciled()) count++;
       });
       assert.equal(count, ids.length);
@@ -121,7 +121,7 @@ describe('In a large and old cluster', () => {
       const driver = new Driver({ removedAgents });
       driver.run(...ids.map((id) => agent(id)));
       driver.run(...ids.slice(0, 1_500).map(remove));
-      const took = cost(() => void driver.run(...ids.slice(1_500, 1_600).map(remove)));
+      const took = cpuTimeMs(() => void driver.run(...ids.slice(1_500, 1_600).map(remove)));
       assert.equal(driver.stateMachine.agents.size, 3_000 - Math.max(0, 1_600 - removedAgents));
       return took;
     };

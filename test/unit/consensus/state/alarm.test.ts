@@ -20,7 +20,7 @@ import {
   running,
   task,
 } from './support/driver.js';
-import { Durable, wholeFlush } from './support/durable.js';
+import { FlushedState, wholeFlush } from './support/durable.js';
 import { SAMPLES } from './support/samples.js';
 
 const DIGESTS = [M1, M2, M3].map((node, i) => ({ node, digest: 'abc'[i]!.repeat(16) }));
@@ -89,7 +89,7 @@ describe('While an alarm stands', () => {
   it('the refusal names the entry and how many members differ, and changes no record but the counters', () => {
     const driver = running('t1');
     driver.done(raise(1));
-    const durable = new Durable();
+    const durable = new FlushedState();
     durable.take(wholeFlush(driver.stateMachine, driver.index, 1));
     const before = durable.contents();
     const [result] = driver.run(launch([task('t2')]));
@@ -161,7 +161,7 @@ describe('An alarm', () => {
   it('survives a restart, is part of the digest, and its end survives as well', () => {
     const driver = new Driver();
     driver.done({ kind: 'checkpoint' });
-    const durable = new Durable();
+    const durable = new FlushedState();
     durable.take(wholeFlush(driver.stateMachine, driver.index, 1));
     const calm = driver.after(durable.load());
     driver.done(raise(1));

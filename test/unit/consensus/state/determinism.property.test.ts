@@ -7,9 +7,9 @@ import {
   DEFAULT_LIMITS,
   StateMachine,
 } from '../../../../lib/consensus/state/index.js';
-import { Durable, wholeFlush } from './support/durable.js';
+import { FlushedState, wholeFlush } from './support/durable.js';
 import { type History, makeHistory } from './support/history.js';
-import { picture } from './support/picture.js';
+import { allViewsOf } from './support/picture.js';
 
 const ENTRIES = 200;
 const RUNS = 6;
@@ -26,9 +26,9 @@ function endFlush(stateMachine: StateMachine, history: History): StateFlush {
 function applyWithRestarts(
   history: History,
   seed: number,
-): { stateMachine: StateMachine; durable: Durable; restarts: number } {
+): { stateMachine: StateMachine; durable: FlushedState; restarts: number } {
   const random = new SeededRandom(seed);
-  const durable = new Durable();
+  const durable = new FlushedState();
   let stateMachine = new StateMachine(DEFAULT_LIMITS);
   let flush: StateFlush | null = null;
   let restarts = 0;
@@ -77,7 +77,7 @@ describe('The state machine is deterministic', function () {
         effects += history.effects;
         skipped += history.skipped;
         const whole = endFlush(history.stateMachine, history);
-        const first = new Durable();
+        const first = new FlushedState();
         first.take(whole);
 
         const replica = new StateMachine(DEFAULT_LIMITS);
@@ -93,7 +93,7 @@ describe('The state machine is deterministic', function () {
           restarted.durable.take(endFlush(restarted.stateMachine, history));
         assert.equal(restarted.durable.meta!.digest, whole.digest);
         assert.deepEqual(restarted.durable.contents(), first.contents());
-        assert.deepEqual(picture(restarted.stateMachine), picture(history.stateMachine));
+        assert.deepEqual(allViewsOf(restarted.stateMachine), allViewsOf(history.stateMachine));
       }),
       { numRuns: RUNS },
     );

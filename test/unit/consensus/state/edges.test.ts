@@ -16,7 +16,7 @@ import {
   update,
   uuid,
 } from './support/driver.js';
-import { Durable, wholeFlush } from './support/durable.js';
+import { FlushedState, wholeFlush } from './support/durable.js';
 import { acl, check, create, set, setAcl } from './zookeeper/client.js';
 
 const COORDINATION = { session: '0000000000000001' as SessionId, attachment: 1 };
@@ -132,7 +132,7 @@ describe('Whatever value of a command is at an edge of what can be said', () => 
       for (const edge of (edgesOf(command) as Command[]).filter(isSayable)) {
         const driver = new Driver();
         for (const before of COMMANDS.slice(0, i)) assert.ok(driver.run(before)[0]!.ok, before.kind);
-        const durable = new Durable();
+        const durable = new FlushedState();
         try {
           for (const commands of [[edge, command], ENDS]) {
             driver.run(...commands);

@@ -8,7 +8,7 @@ import {
 } from '../../../../lib/base/primitives/index.js';
 import { type Command, DEFAULT_LIMITS, StateMachine } from '../../../../lib/consensus/state/index.js';
 import { A1, agent, bytes, Driver, F1, framework, running, update } from './support/driver.js';
-import { Durable, wholeFlush } from './support/durable.js';
+import { FlushedState, wholeFlush } from './support/durable.js';
 import { acl, Client } from './zookeeper/client.js';
 
 const SMALL = { ...DEFAULT_LIMITS, removedAgents: 2, completedFrameworks: 2 };
@@ -64,7 +64,7 @@ describe('A state flush', () => {
     driver.run(set('/a', 'new'), { kind: 'tree-delete', path: '/b', expectedVersion: -1 }, create('/d'));
     driver.run({ kind: 'tree-delete', path: '/d', expectedVersion: -1 }, create('/b', 'again'));
     while (!flush.encodeSlice(1));
-    const durable = new Durable();
+    const durable = new FlushedState();
     durable.take(flush);
     const { tree, revision } = durable.load();
     assert.deepEqual(tree.children('/'), ['a', 'b', 'c']);
@@ -76,7 +76,7 @@ describe('A state flush', () => {
   it('holds only what changed since the one before, and the deletions', () => {
     const driver = new Driver();
     driver.run(create('/a'), create('/b'));
-    const durable = new Durable();
+    const durable = new FlushedState();
     durable.take(wholeFlush(driver.stateMachine, driver.index, 1));
     driver.run({ kind: 'tree-delete', path: '/a', expectedVersion: -1 });
     const flush = wholeFlush(driver.stateMachine, driver.index, 1);
@@ -139,7 +139,7 @@ describe('A state flush', () => {
     const driver = new Driver();
     driver.run(create('/a'));
     assert.ok(driver.stateMachine.usage().changedRecords > 0);
-    const durable = new Durable();
+    const durable = new FlushedState();
     durable.take(wholeFlush(driver.stateMachine, driver.index, 1));
     assert.equal(driver.stateMachine.usage().changedRecords, 0);
     const loaded = driver.after(durable.load());
@@ -150,12 +150,12 @@ describe('A state flush', () => {
 });
 
 describe('A load', () => {
-  function durable(): Durable {
+  function durable(): FlushedState {
     const driver = running('t1');
     driver.done(update('t1', 1, 1));
     driver.done(create('/a'));
     driver.done(create('/a/b'));
-    const kept = new Durable();
+    const kept = new FlushedState();
     kept.take(wholeFlush(driver.stateMachine, driver.index, 1));
     return kept;
   }
@@ -168,7 +168,7 @@ describe('A load', () => {
     const driver = running('t1');
     driver.done({ kind: 'agent-unreachable', agentId: A1, attachment: 1 });
     driver.done({ kind: 'framework-teardown', frameworkId: F1, cause: 'asked', subscription: 0 });
-    const kept = new Durable();
+    const kept = new FlushedState();
     kept.take(wholeFlush(driver.stateMachine, driver.index, 1));
     assert.deepEqual(kept.load().sweeps, [
       { sweep: 'agent-unreachable', id: A1 },
@@ -192,7 +192,7 @@ describe('A load', () => {
     };
     end(driver, 1);
     end(driver, 2);
-    const kept = new Durable();
+    const kept = new FlushedState();
     kept.take(wholeFlush(driver.stateMachine, driver.index, 1));
     const loaded = driver.after(kept.load());
     end(loaded, 3);

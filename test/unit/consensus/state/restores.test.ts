@@ -16,7 +16,7 @@ import {
 } from '../../../../lib/consensus/state/index.js';
 import { ChangeFeed } from '../../../../lib/platform/orchestrator/host/feed.js';
 import { A1, agent, bytes, Driver, F1, framework, launch, M1, M2, SESSION, task } from './support/driver.js';
-import { Durable, wholeFlush } from './support/durable.js';
+import { FlushedState, wholeFlush } from './support/durable.js';
 import { Client } from './zookeeper/client.js';
 
 const CLUSTER = 'c1' as ClusterId;
@@ -61,7 +61,7 @@ function takeSnapshot(clusterId: ClusterId = CLUSTER): Snapshot {
 }
 
 function snapshotOf(driver: Driver): Snapshot {
-  const durable = new Durable();
+  const durable = new FlushedState();
   const flush = wholeFlush(driver.stateMachine, driver.index, 1);
   durable.take(flush);
   const { index, revision, digest } = flush;
@@ -263,7 +263,7 @@ describe('A restore', () => {
 
   it('is followed by a flush of the whole state, from which the same state is loaded', () => {
     const driver = running();
-    const durable = new Durable();
+    const durable = new FlushedState();
     durable.take(wholeFlush(driver.stateMachine, driver.index, 1));
     stage(driver, takeSnapshot());
     settle(driver);
@@ -284,7 +284,7 @@ describe('A restore', () => {
     const flush = driver.stateMachine.beginFlush(driver.index, 1);
     driver.done(COMMIT);
     while (!flush.encodeSlice(1));
-    const durable = new Durable();
+    const durable = new FlushedState();
     durable.take(flush);
     assert.deepEqual(durable.load().tree.children('/'), ['new', 'x']);
   });
@@ -294,7 +294,7 @@ describe('A restore', () => {
       const driver = running();
       stage(driver, takeSnapshot());
       for (let step = 0; step < steps; step++) driver.done(SETTLE);
-      const durable = new Durable();
+      const durable = new FlushedState();
       durable.take(wholeFlush(driver.stateMachine, driver.index, 1));
       const again = driver.after(durable.load());
       for (const one of [driver, again]) {

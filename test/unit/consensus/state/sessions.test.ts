@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import type { SessionId, TaskId } from '../../../../lib/base/primitives/index.js';
 import type { Command, StateLimits, PlainCommand } from '../../../../lib/consensus/state/index.js';
 import { bytes, Driver, F1, SESSION } from './support/driver.js';
-import { Durable, wholeFlush } from './support/durable.js';
+import { FlushedState, wholeFlush } from './support/durable.js';
 import { SAMPLES } from './support/samples.js';
 
 function opened(limits: Partial<StateLimits> = {}): Driver {
@@ -128,7 +128,7 @@ describe('A client session', () => {
     const driver = opened();
     driver.run(call(Number.MAX_SAFE_INTEGER));
     driver.done({ kind: 'session-close', session: SESSION });
-    const durable = new Durable();
+    const durable = new FlushedState();
     durable.take(wholeFlush(driver.stateMachine, driver.index, 1));
     assert.equal(durable.load().sessions.size, 0);
   });

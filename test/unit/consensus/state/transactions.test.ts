@@ -6,7 +6,7 @@ import {
   type TreeTransaction,
 } from '../../../../lib/consensus/state/index.js';
 import { bytes, Driver, SESSION } from './support/driver.js';
-import { Durable, wholeFlush } from './support/durable.js';
+import { FlushedState, wholeFlush } from './support/durable.js';
 import { acl, Client, create, PASSWORD, remove, set, setAcl } from './zookeeper/client.js';
 import { SAMPLES } from './support/samples.js';
 
@@ -63,7 +63,7 @@ describe('The command tree-transaction', () => {
         1,
       ],
     );
-    const durable = new Durable();
+    const durable = new FlushedState();
     durable.take(wholeFlush(driver.stateMachine, driver.index, 1));
     assert.deepEqual(driver.after(durable.load()).run(...commands), first);
   });
@@ -132,7 +132,7 @@ describe('The znodes that a contender creates', () => {
   ] as const) {
     it(`stay once they have got ${what}, also after the state was loaded`, () => {
       const { driver, owner } = locked();
-      const durable = new Durable();
+      const durable = new FlushedState();
       durable.take(wholeFlush(driver.stateMachine, driver.index, 1));
       const loaded = driver.after(durable.load());
       const other = new Client(loaded, 'a3');

@@ -22,7 +22,7 @@ import { COMMAND_NUMBERS, commandNeed, decodeCommand } from '../../../../lib/con
 import { decodeResult } from '../../../../lib/consensus/state/result-codec.js';
 import { State, TABLE as TABLE_NUMBERS } from '../../../../lib/consensus/state/state.js';
 import { Driver, M1, M2, M3, MIB, SESSION, running, update } from './support/driver.js';
-import { Durable, wholeFlush } from './support/durable.js';
+import { FlushedState, wholeFlush } from './support/durable.js';
 import { reserve } from '../../../../lib/base/resources/index.js';
 import { accept, acceptTask, executor, operation, reserved } from './support/accepts.js';
 import { SAMPLES } from './support/samples.js';
@@ -236,7 +236,7 @@ describe('What a newer release wrote', () => {
     driver.done(SECRET);
     driver.done({ kind: 'checkpoint' });
     driver.done({ kind: 'alarm-raise', index: 1, digests: [] });
-    const durable = new Durable();
+    const durable = new FlushedState();
     durable.take(wholeFlush(driver.stateMachine, driver.index, 1));
     const seen = new Set<number>();
     for (const record of durable.records.values()) {

@@ -8,7 +8,7 @@ import {
   type ArchiveContents,
 } from '../../../../lib/consensus/storage/archive/index.js';
 import { CHUNK_BYTES } from '../../../../lib/consensus/storage/index.js';
-import { pinned, record, writeArchive } from '../../../support/archives.js';
+import { snapshotOfRecords, record, writeArchive } from '../../../support/archives.js';
 import { tempDirectory } from '../../../support/temp-directory.js';
 
 const RECORDS = [
@@ -48,7 +48,7 @@ describe('a snapshot file', () => {
   }
 
   it('holds every record once and in order, with a header that describes the state', async () => {
-    const file = await writeArchive(directory.path, await pinned(RECORDS));
+    const file = await writeArchive(directory.path, await snapshotOfRecords(RECORDS));
     const { contents, found } = await read(file);
     assert.deepEqual(
       found,
@@ -66,7 +66,7 @@ describe('a snapshot file', () => {
   });
 
   it('is refused wherever it was truncated', async () => {
-    const file = await writeArchive(directory.path, await pinned([record(1, 'a', 'b'), record(2, 'c', 'd')]));
+    const file = await writeArchive(directory.path, await snapshotOfRecords([record(1, 'a', 'b'), record(2, 'c', 'd')]));
     const whole = readFileSync(file);
     for (let size = 0; size < whole.length; size++) {
       writeFileSync(file, whole.subarray(0, size));
@@ -75,7 +75,7 @@ describe('a snapshot file', () => {
   });
 
   it('is refused whichever byte is wrong', async () => {
-    const file = await writeArchive(directory.path, await pinned([record(1, 'a', 'b'), record(2, 'c', 'd')]));
+    const file = await writeArchive(directory.path, await snapshotOfRecords([record(1, 'a', 'b'), record(2, 'c', 'd')]));
     const whole = readFileSync(file);
     for (let at = 0; at < whole.length; at++) {
       const bytes = Buffer.from(whole);
@@ -86,7 +86,7 @@ describe('a snapshot file', () => {
   });
 
   it('is refused when something follows after its end', async () => {
-    const file = await writeArchive(directory.path, await pinned(RECORDS));
+    const file = await writeArchive(directory.path, await snapshotOfRecords(RECORDS));
     writeFileSync(file, 'x', { flag: 'a' });
     assert.equal(await codeOf(read(file)), 'SNAPSHOT_DAMAGED');
   });

@@ -27,7 +27,7 @@ import {
   settle,
   withDirectory,
 } from './helpers.js';
-import { besideClosed, onDiskOfItsOwn } from '../../../support/unprivileged.js';
+import { withUnreadableDirectory, withLostAndFound } from '../../../support/unprivileged.js';
 
 const refused =
   (code: string, ...parts: string[]) =>
@@ -69,7 +69,7 @@ async function member(): Promise<MemoryDisk> {
 describe('a data directory', () => {
   it('may be a disk of its own, whose lost+found nobody but root may read', () =>
     withDirectory((path) =>
-      onDiskOfItsOwn(path, async () => {
+      withLostAndFound(path, async () => {
         const source = new DirectorySource(path);
         await (await openFormed(source)).close();
         assert.deepEqual(await source.attach(() => undefined).listKv(), ['raft', 'state']);
@@ -78,7 +78,7 @@ describe('a data directory', () => {
 
   it('may hold a directory that only another account can read, such as that of an offline command of root', () =>
     withDirectory((path) =>
-      besideClosed(path, 'reading-12-0', async () => {
+      withUnreadableDirectory(path, 'reading-12-0', async () => {
         const source = new DirectorySource(path);
         const directory = await openFormed(source);
         await source.attach(() => undefined).unflushedBytes();
@@ -89,7 +89,7 @@ describe('a data directory', () => {
 
   it('is refused while its state is unreadable, instead of being taken for one without a state', () =>
     withDirectory((path) =>
-      besideClosed(path, 'state', async () => {
+      withUnreadableDirectory(path, 'state', async () => {
         await assert.rejects(open(new DirectorySource(path)), /EACCES/);
       }),
     ));

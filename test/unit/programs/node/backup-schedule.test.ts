@@ -10,7 +10,7 @@ import {
 } from '../../../../lib/programs/node/backups/schedule.js';
 import { loadArchive } from '../../../../lib/programs/offline/load-archive.js';
 import { archiveBytes } from '../../../../lib/consensus/storage/archive/index.js';
-import { ORIGIN, pinned, record } from '../../../support/archives.js';
+import { ORIGIN, snapshotOfRecords, record } from '../../../support/archives.js';
 import { quiet } from '../../../support/quiet.js';
 import { tempDirectory } from '../../../support/temp-directory.js';
 import { VirtualTime } from '../../../support/virtual-time.js';
@@ -199,7 +199,7 @@ describe('the directory of scheduled backups', () => {
       memberId,
       source: {
         begin: async () => {
-          const snapshot = await pinned([record(1, 'a', 'b')]);
+          const snapshot = await snapshotOfRecords([record(1, 'a', 'b')]);
           const origin = { ...ORIGIN, member: memberId as MemberId };
           return {
             header: { ...origin, index: 7 } as never,

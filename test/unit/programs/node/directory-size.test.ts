@@ -4,7 +4,7 @@ import path from 'node:path';
 import { DirectorySize } from '../../../../lib/programs/node/directory-size.js';
 import { SYSTEM } from '../../../../lib/client/internal/index.js';
 import { tempDirectory } from '../../../support/temp-directory.js';
-import { onDiskOfItsOwn } from '../../../support/unprivileged.js';
+import { withLostAndFound } from '../../../support/unprivileged.js';
 
 describe('the size of a data directory', () => {
   it('counts what may be read: nobody ends a master by asking for it where lost+found is', async () => {
@@ -14,7 +14,7 @@ describe('the size of a data directory', () => {
       writeFileSync(path.join(directory.path, 'pid'), '12');
       writeFileSync(path.join(directory.path, 'raft', 'CURRENT'), '123');
       const size = new DirectorySize(directory.path, SYSTEM.clock);
-      assert.equal(await onDiskOfItsOwn(directory.path, () => size.bytes()), 5);
+      assert.equal(await withLostAndFound(directory.path, () => size.bytes()), 5);
       assert.equal(new DirectorySize(path.join(directory.path, 'gone'), SYSTEM.clock).bytes(), 0);
     } finally {
       directory.remove();

@@ -3,14 +3,14 @@ import { TepuiError } from '../../../../lib/base/primitives/index.js';
 import { loadArchive } from '../../../../lib/programs/offline/load-archive.js';
 import { DEFAULT_LIMITS, StateMachine } from '../../../../lib/consensus/state/index.js';
 import type { StorageRecord } from '../../../../lib/consensus/storage/index.js';
-import { pinned, record, writeArchive } from '../../../support/archives.js';
+import { snapshotOfRecords, record, writeArchive } from '../../../support/archives.js';
 import { tempDirectory } from '../../../support/temp-directory.js';
 
 /** A whole file, every checksum right, whose contents are not what the group had. */
 async function refusal(records: readonly StorageRecord[]): Promise<string> {
   const directory = tempDirectory();
   try {
-    await loadArchive(await writeArchive(directory.path, await pinned(records)));
+    await loadArchive(await writeArchive(directory.path, await snapshotOfRecords(records)));
     return 'fine';
   } catch (error) {
     assert(error instanceof TepuiError);

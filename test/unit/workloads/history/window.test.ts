@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import {
   LONGEST_LINE_BYTES,
-  Window,
+  LogWindow,
   type LogFileSegment,
 } from '../../../../lib/workloads/history/ship/window.js';
 
@@ -17,7 +17,7 @@ function segment(file: number, text: string): LogFileSegment {
 
 describe('a window of a log', () => {
   it('joins a line that a rotation has split, and waits for the end of the last line', () => {
-    const window = new Window([segment(1, 'sent\nfir'), segment(2, 'st\nsec')], 5, 100);
+    const window = new LogWindow([segment(1, 'sent\nfir'), segment(2, 'st\nsec')], 5, 100);
     assert.equal(window.data.toString('utf8', 0, window.endOfLine(0)), 'first\n');
     assert.deepEqual(window.positionAt(0), [1, 5, 0]);
     assert.deepEqual(window.positionAt(6), [2, 3, 0]);
@@ -25,7 +25,7 @@ describe('a window of a log', () => {
   });
 
   it('splits a long line between two characters', () => {
-    const window = new Window([segment(1, `${'a'.repeat(LONGEST_LINE_BYTES - 1)}€\n`)], 0, 1 << 20);
+    const window = new LogWindow([segment(1, `${'a'.repeat(LONGEST_LINE_BYTES - 1)}€\n`)], 0, 1 << 20);
     assert.equal(window.endOfLine(0), LONGEST_LINE_BYTES - 1);
   });
 });

@@ -15,7 +15,7 @@ import {
   readGroup,
   toApp,
   toPod,
-  withChanges,
+  mergeMarathonUpdate,
 } from '../../../../lib/workloads/spec/marathon/index.js';
 import { inMarathonsPlaces, lostFields } from '../../../support/marathon-fields.js';
 
@@ -32,7 +32,7 @@ function store(json: Json): ServiceSpec {
 const read = (spec: ServiceSpec): Json =>
   JSON.parse(JSON.stringify((isPod(spec) ? toPod : toApp)(spec, Number(spec.instances)))) as Json;
 const put = (spec: ServiceSpec, json: Json): ServiceSpec =>
-  withChanges(spec, translate(read(spec)), translate(json)).spec!;
+  mergeMarathonUpdate(spec, translate(read(spec)), translate(json)).spec!;
 
 const app = (more: Json): Json => ({ id: '/a', cmd: 'run', ...more });
 const docker = (more: Json, container: Json = {}): Json => ({

@@ -9,7 +9,7 @@ import {
   readGroup,
   toApp,
   toPod,
-  withChanges,
+  mergeMarathonUpdate,
   groupExpander,
   type Translated,
 } from '../../../../lib/workloads/spec/marathon/index.js';
@@ -141,7 +141,7 @@ describe("Marathon's JSON", () => {
     for (const { spec } of loadSpecs(['examples'])) {
       if (spec.kind === 'job') continue;
       const shown = isPod(spec) ? fromPod(toPod(spec, 2)) : fromApp(toApp(spec, 2));
-      assert.equal(canonicalJson(specOf(withChanges(spec, shown, shown))), canonicalJson(spec));
+      assert.equal(canonicalJson(specOf(mergeMarathonUpdate(spec, shown, shown))), canonicalJson(spec));
     }
   });
 
@@ -172,7 +172,7 @@ describe("Marathon's JSON", () => {
       health: { ...input.health, port: 'http' },
     };
     assert.equal(
-      canonicalJson(specOf(withChanges(current, fromApp(shown), fromApp(sent)))),
+      canonicalJson(specOf(mergeMarathonUpdate(current, fromApp(shown), fromApp(sent)))),
       canonicalJson(parseSpec(expected)),
     );
   });
@@ -197,7 +197,7 @@ describe("Marathon's JSON", () => {
       const read = (text: string) => (isPod(current) ? fromPod : fromApp)(JSON.parse(text));
       const sent = shown.replace('"labels":{}', '"labels":{"a":"b"}');
       assert.equal(
-        canonicalJson(specOf(withChanges(current, read(shown), read(sent)))),
+        canonicalJson(specOf(mergeMarathonUpdate(current, read(shown), read(sent)))),
         canonicalJson(parseSpec({ ...input, labels: { a: 'b' } })),
       );
     }

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { parseSpec, specWarnings, type ServiceSpec } from '../../../../lib/workloads/spec/index.js';
-import { fromApp, toApp, withChanges } from '../../../../lib/workloads/spec/marathon/index.js';
+import { fromApp, toApp, mergeMarathonUpdate } from '../../../../lib/workloads/spec/marathon/index.js';
 import { loadSpecs } from '../../../../lib/workloads/spec-files/read/index.js';
 import { tempDirectory } from '../../../support/temp-directory.js';
 
@@ -53,7 +53,7 @@ describe('the shares and counts of an update', () => {
     const shown = toApp(current, 10);
     assert.deepEqual(shown['upgradeStrategy'], { minimumHealthCapacity: 0.9, maximumOverCapacity: 0.1 });
     const upgradeStrategy = { minimumHealthCapacity: 0.9, maximumOverCapacity: 0.5 };
-    const { spec } = withChanges(
+    const { spec } = mergeMarathonUpdate(
       current,
       fromApp(shown),
       fromApp({ ...shown, instances: 20, upgradeStrategy }),

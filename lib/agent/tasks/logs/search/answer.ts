@@ -3,7 +3,7 @@ import fs from 'node:fs';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import {
   MOST_TASKS,
-  originOf,
+  logOrigin,
   type SearchQuestion,
   type TargetsAnswer,
   type TaskSelector,
@@ -64,7 +64,7 @@ function logsOf(
     .map((stream) => ({
       directory,
       stream,
-      origin: originOf(id, stream),
+      origin: logOrigin(id, stream),
       task,
       taskName,
       startedMs: ended ? startedMs : undefined,

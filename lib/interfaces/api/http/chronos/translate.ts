@@ -1,6 +1,6 @@
 import { TepuiError } from '../../../../base/primitives/index.js';
 import type { OffloadTask } from '../../../../base/offload/index.js';
-import { translateChronos, updatedJob } from '../../../../workloads/spec/chronos/index.js';
+import { translateChronos, mergeChronosUpdate } from '../../../../workloads/spec/chronos/index.js';
 import { decodeSpec, keyed, type JobInput, type JobSpec } from '../../../../workloads/spec/index.js';
 
 export interface TranslatedJob {
@@ -32,7 +32,7 @@ export const CHRONOS_JOB: OffloadTask<string, TranslatedJob> = {
 export const CHRONOS_UPDATE: OffloadTask<{ readonly stored: string; readonly sent: string }, string> = {
   name: 'chronos-update',
   run: ({ stored, sent }) =>
-    JSON.stringify(updatedJob(decodeSpec(stored) as JobSpec, JSON.parse(sent) as JobInput)),
+    JSON.stringify(mergeChronosUpdate(decodeSpec(stored) as JobSpec, JSON.parse(sent) as JobInput)),
 };
 
 function parseBody(text: string): unknown {

@@ -10,7 +10,7 @@ import {
   resolveId,
   toApp,
   toPod,
-  withChanges,
+  mergeMarathonUpdate,
   withServicePorts,
   withoutAssignedPorts,
   withoutNulls,
@@ -122,7 +122,7 @@ function updatedApp(
     const one = fromApp(json, within);
     return one.spec === undefined ? one : { ...one, spec: withoutAssignedPorts(one.spec, current.assigned) };
   };
-  return withChanges(spec, read(shown), read(partial ? overlaid(shown, update) : update, group));
+  return mergeMarathonUpdate(spec, read(shown), read(partial ? overlaid(shown, update) : update, group));
 }
 
 export const NEW_APP = task('new-app', (text: string, warnings) =>
@@ -178,7 +178,7 @@ export const UPDATE_POD = task(
     if (current === undefined) return valid(sent, warnings);
     const spec = decodeSpec(current.spec_json) as ServiceSpec;
     if (sortOf({ spec }) === 'App') throw new MarathonError(409, `'/${name}' is an app: use /v2/apps`);
-    return valid(withChanges(spec, fromPod(toPod(spec, current.desired)), sent), warnings);
+    return valid(mergeMarathonUpdate(spec, fromPod(toPod(spec, current.desired)), sent), warnings);
   },
 );
 

@@ -1,5 +1,5 @@
 // What is stored about a volume's drills, which test a restore of its backup, and how an attempt changes that.
-import type { Doubts } from '../../../../workloads/restic/index.js';
+import type { DamageCheck } from '../../../../workloads/restic/index.js';
 import type { StateMachine } from '../../../../consensus/state/index.js';
 import { readRecord, readSettings } from './records.js';
 
@@ -65,7 +65,7 @@ export function isInDoubt(record: DrillRecord | undefined, backupMs: number): bo
   );
 }
 
-export function drillDoubts(stateMachine: Pick<StateMachine, 'store'>, role: string): Doubts {
+export function drillDoubts(stateMachine: Pick<StateMachine, 'store'>, role: string): DamageCheck {
   return ({ name, timeMs }) => isInDoubt(readDrill(stateMachine, drillKey({ role, name })), timeMs);
 }
 

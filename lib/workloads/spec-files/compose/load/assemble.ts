@@ -1,18 +1,18 @@
 /** Joins the files of a project into one tree, with what they `include` and what their services `extends`. */
 import path from 'node:path';
 import type { VariableLookup } from '../../../../base/documents/index.js';
-import { withEnvFiles } from './env-files.js';
+import { variablesWithEnvFiles } from './env-files.js';
 import { describePlace, type Culprit, type Loading } from './loading.js';
-import { merge, settled } from './merge.js';
+import { merge, withTagsResolved } from './merge.js';
 import { composeFile } from './schema.js';
 import {
   childAt,
-  derived,
+  derivedValue,
   entriesOf,
   itemsOf,
   mapChildren,
   mapField,
-  measure,
+  measureTree,
   textAt,
   withFields,
 } from './tree.js';
@@ -24,7 +24,7 @@ const MAX_CHAIN = 32;
 const RESOURCES = ['services', 'networks', 'volumes', 'secrets', 'configs', 'models'];
 
 /** The base directory for relative paths, and the variables, that the files of one project share. */
-export type Setting = Omit<Scope, 'file'>;
+export type ProjectScope = Omit<Scope, 'file'>;
 
 export class Assembler {
   private readonly loading: Loading;
@@ -38,7 +38,7 @@ export class Assembler {
     this.loading = loading;
   }
 
-  parse(file: string, setting: Setting, culprit: Culprit): YamlTree[] {
+  parse(file: string, setting: ProjectScope, culprit: Culprit): YamlTree[] {
     const { loading } = this;
     return parseTrees(loading.read(file, culprit), { ...setting, file: loading.displayName(file) }, loading);
   }
@@ -134,7 +134,7 @@ export class Assembler {
       loading.abort(entry, `includes are nested more than ${MAX_CHAIN} deep`);
     const directory = textAt(entry, 'project_directory') ?? path.dirname(textAt(files[0])!);
     const named = itemsOf(childAt(entry, 'env_file')).map((file) => ({ file: textAt(file)!, culprit: file }));
-    const variables = withEnvFiles(
+    const variables = variablesWithEnvFiles(
       entry.origin.scope.variables,
       named.length > 0 ? named : directory,
       entry,
@@ -150,7 +150,7 @@ export class Assembler {
     const reference = childAt(service, 'extends');
     if (reference === undefined || reference.tag === 'reset' || service.tag === 'reset') return service;
     const name = textAt(reference, 'service')!;
-    const file = childAt(settled(reference), 'file');
+    const file = childAt(withTagsResolved(reference), 'file');
     const home = file === undefined ? document : this.extendedFile(file);
     const base = childAt(home, 'services', name);
     if (home === undefined || base === undefined || base.tag === 'reset') {
@@ -170,8 +170,8 @@ export class Assembler {
     }
     if (longer.length > MAX_CHAIN)
       loading.abort(reference, `services extend each other more than ${MAX_CHAIN} deep`);
-    const inherited = settled(this.withBase(base, home, longer));
-    loading.count(reference, ...measure(inherited));
+    const inherited = withTagsResolved(this.withBase(base, home, longer));
+    loading.count(reference, ...measureTree(inherited));
     const own = { ...withFields(service, { extends: undefined }), tag: undefined };
     return { ...merge(inherited, own), tag: service.tag };
   }
@@ -196,7 +196,7 @@ export class Assembler {
 
 function mergeAll(documents: readonly YamlTree[]): YamlTree | undefined {
   const [first, ...rest] = documents;
-  return first && rest.reduce((base, over) => settled(merge(base, over)), settled(first));
+  return first && rest.reduce((base, over) => withTagsResolved(merge(base, over)), withTagsResolved(first));
 }
 
 function isFirstFormat(document: YamlTree): boolean {
@@ -218,6 +218,6 @@ function withContext(service: YamlTree, directory: string): YamlTree {
   return mapField(service, 'build', (build) =>
     (textAt(build, 'context') ?? '') !== ''
       ? build
-      : withFields(build, { context: { ...derived(build, directory), written: '.' } }),
+      : withFields(build, { context: { ...derivedValue(build, directory), written: '.' } }),
   );
 }

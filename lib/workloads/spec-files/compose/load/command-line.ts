@@ -1,6 +1,6 @@
 /** Splits a `command` into words as Compose does: with a shell's quotes, but without a shell. */
-import { orBlank, refuseKind, sequence, spelling, text, whole, type Reader } from './readers.js';
-import { derived, isList } from './tree.js';
+import { orBlank, refuseKind, sequence, spelling, text, replacedWhole, type Reader } from './readers.js';
+import { derivedValue, isList } from './tree.js';
 
 const USE_SHELL = 'No shell runs a command: write ["sh", "-c", "…"] for one';
 const ESCAPES: Readonly<Record<string, string>> = { n: '\n', t: '\t' };
@@ -56,11 +56,11 @@ const words: Reader = (tree, loading) => {
   loading.count(tree, split.words.length);
   if (split.operator !== undefined)
     loading.warn(tree, `everything from the ${split.operator} on is dropped, as Compose does. ${USE_SHELL}`);
-  return derived(
+  return derivedValue(
     tree,
-    split.words.map((word) => derived(tree, word)),
+    split.words.map((word) => derivedValue(tree, word)),
   );
 };
 
 /** Reads `command` or `entrypoint`. A key without a value resets an earlier file's value, so that the image's applies. */
-export const commandLine: Reader = orBlank(whole(words), (tree) => ({ ...tree, tag: 'reset' }));
+export const commandLine: Reader = orBlank(replacedWhole(words), (tree) => ({ ...tree, tag: 'reset' }));

@@ -3,15 +3,15 @@ import type { VariableLookup } from '../../../../base/documents/index.js';
 import { checkProject, resourcesUsedBy, secretsOfRoutes, RESOURCE_KINDS } from './consistency.js';
 import { withInherited, withVariables } from './env-files.js';
 import type { Loading } from './loading.js';
-import { absolute } from './paths.js';
+import { absolutePath } from './paths.js';
 import {
   childAt,
-  derived,
+  derivedValue,
   entriesOf,
   itemsOf,
   mapChildren,
   mapField,
-  measure,
+  measureTree,
   sectionFrom,
   textAt,
   withDefaults,
@@ -62,7 +62,7 @@ export function completeProject(
     });
     return [kind, kept];
   });
-  const named = derived(childAt(merged, 'name') ?? merged, name);
+  const named = derivedValue(childAt(merged, 'name') ?? merged, name);
   const tree = withFields(merged, { name: named, services, ...Object.fromEntries(resources) });
   checkProject(tree, inactive, loading);
   return { tree, inactiveServices: [...inactive.keys()] };
@@ -77,7 +77,7 @@ function checkSize(project: YamlTree, serviceCount: number, loading: Loading): v
   const shared = childAt(project, 'x-tepui');
   if (shared === undefined) return;
   // Each service gets a copy of the top-level `x-tepui`, so count its size once for each.
-  const [values, characters] = measure(shared);
+  const [values, characters] = measureTree(shared);
   loading.count(shared, values * serviceCount, characters * serviceCount);
 }
 
@@ -137,7 +137,7 @@ function dependenciesOf(service: YamlTree, inactive: ReadonlyMap<string, YamlTre
     imply(childAt(service, key), /^service:(.*)/, true);
   for (const source of itemsOf(childAt(service, 'volumes_from')))
     imply(source, /^(?!container:)([^:]+)/, false);
-  const completed = mapChildren(derived(written ?? service, dependencies), (dependency, name) =>
+  const completed = mapChildren(derivedValue(written ?? service, dependencies), (dependency, name) =>
     inactive.has(name) && childAt(dependency, 'required')?.value === false
       ? undefined
       : withDefaults(dependency, { condition: 'service_started', required: true }),
@@ -149,6 +149,6 @@ function dependenciesOf(service: YamlTree, inactive: ReadonlyMap<string, YamlTre
 function withLocalDevice(volume: YamlTree, loading: Loading): YamlTree {
   if (textAt(volume, 'driver') !== 'local' || textAt(volume, 'driver_opts', 'o') !== 'bind') return volume;
   return mapField(volume, 'driver_opts', (options) =>
-    mapField(options, 'device', (device) => absolute(device, loading)),
+    mapField(options, 'device', (device) => absolutePath(device, loading)),
   );
 }

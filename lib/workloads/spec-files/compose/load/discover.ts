@@ -2,7 +2,7 @@
 import path from 'node:path';
 import type { VariableLookup } from '../../../../base/documents/index.js';
 import { descriptorAt } from '../../../../base/documents/input/index.js';
-import { withEnvFiles } from './env-files.js';
+import { variablesWithEnvFiles } from './env-files.js';
 import type { ProjectOptions } from './loaded.js';
 import type { Loading } from './loading.js';
 import { DEFAULT_NAMES, defaultFiles } from './recognize.js';
@@ -43,7 +43,7 @@ export function discoverProject(options: ProjectOptions, loading: Loading): Disc
   }));
   const readsDotEnv = named.length === 0 && !/^(?:1|t|true)$/i.test(caller('COMPOSE_DISABLE_ENV_FILE') ?? '');
   const start = directoryOf(paths[0]!);
-  const variables = withEnvFiles(caller, readsDotEnv ? start : named, '', loading);
+  const variables = variablesWithEnvFiles(caller, readsDotEnv ? start : named, '', loading);
 
   const files = paths.flatMap((name) =>
     isDirectory(name) ? filesOfDirectory(name, variables, loading) : [name],
@@ -54,7 +54,9 @@ export function discoverProject(options: ProjectOptions, loading: Loading): Disc
     files,
     directory,
     variables:
-      readsDotEnv && directory !== start ? withEnvFiles(variables, directory, '', loading) : variables,
+      readsDotEnv && directory !== start
+        ? variablesWithEnvFiles(variables, directory, '', loading)
+        : variables,
   };
 }
 

@@ -4,7 +4,7 @@ import { parseEnvFile, parsePlainText, type VariableLookup } from '../../../../b
 import type { Culprit, Loading } from './loading.js';
 import {
   childAt,
-  derived,
+  derivedValue,
   entriesOf,
   itemsOf,
   mapChildren,
@@ -64,7 +64,7 @@ function readEnvFiles(
  * Returns a lookup that tries `outer` first, and then the files in `from`. If `from` is a directory, its `.env` is read
  * if it exists.
  */
-export function withEnvFiles(
+export function variablesWithEnvFiles(
   outer: ComposeVariables,
   from: readonly NamedFile[] | string,
   culprit: Culprit,
@@ -105,14 +105,14 @@ function withFileEntries(
   const entries = new Map([...fromFiles, ...entriesOf(own)]);
   return withFields(service, {
     [fileKey]: undefined,
-    [key]: entries.size === 0 ? own : derived(own ?? reference, entries),
+    [key]: entries.size === 0 ? own : derivedValue(own ?? reference, entries),
   });
 }
 
 /** Fills each entry that has no value from the caller's variable of that name. It stays null if there is none. */
 export function withInherited(section: YamlTree): YamlTree {
   return mapChildren(section, (child, name) =>
-    child.value === null ? derived(child, child.origin.scope.variables(name) ?? null) : child,
+    child.value === null ? derivedValue(child, child.origin.scope.variables(name) ?? null) : child,
   );
 }
 

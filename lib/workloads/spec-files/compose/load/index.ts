@@ -9,7 +9,7 @@ import type { LoadedProject, ProjectOptions } from './loaded.js';
 import { Loading } from './loading.js';
 import type { ComposeProject } from './project.js';
 import { spelling } from './readers.js';
-import { childAt, nearest, toPlain, type YamlOrigin, type YamlTree } from './tree.js';
+import { childAt, nearestTree, toPlain, type YamlOrigin, type YamlTree } from './tree.js';
 import { interpolateTree, parseTrees } from './yaml.js';
 
 export { LOCAL_FILES, type FileFacts, type ProjectFiles } from './files.js';
@@ -120,7 +120,7 @@ function finish(
 ): LoadedProject {
   if (merged === undefined) return loading.abort(label, 'is empty. A Compose file has `services`');
   const { tree, inactiveServices } = completeProject(merged, selection, loading);
-  const originAt = (key: KeyPath): YamlOrigin => nearest(tree, key).origin;
+  const originAt = (key: KeyPath): YamlOrigin => nearestTree(tree, key).origin;
   return {
     project: toPlain(tree) as ComposeProject,
     directory,

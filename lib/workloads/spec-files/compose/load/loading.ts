@@ -2,7 +2,7 @@
 import path from 'node:path';
 import { TepuiError } from '../../../../base/primitives/index.js';
 import { MAX_FILE_BYTES, keyed } from '../../../../base/documents/index.js';
-import { refusal } from '../../read/refusal.js';
+import { badSpecError } from '../../read/refusal.js';
 import type { ProjectFiles } from './files.js';
 import type { YamlOrigin, YamlTree } from './tree.js';
 
@@ -54,11 +54,11 @@ export class Loading {
   /** Stops loading, by throwing this fault together with the earlier ones. */
   abort(culprit: Culprit, text: string): never {
     this.refuse(culprit, text);
-    throw refusal([...this.faults]);
+    throw badSpecError([...this.faults]);
   }
 
   throwFaults(): void {
-    if (this.faults.size > 0) throw refusal([...this.faults]);
+    if (this.faults.size > 0) throw badSpecError([...this.faults]);
   }
 
   count(culprit: Culprit, values: number, characters = 0): void {

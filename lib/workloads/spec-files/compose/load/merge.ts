@@ -2,13 +2,13 @@
 import { WHOLE_LISTS, itemIdentity } from './spec-lists.js';
 import { entriesOf, isList, isSection, mapChildren, textAt, type YamlTree } from './tree.js';
 
-/** The results of `settled`, which it can skip. It runs after each file, and most files change little of the project. */
+/** The trees that `withTagsResolved` can skip. It runs after each file, and most files change little of the project. */
 const alreadySettled = new WeakSet<YamlTree>();
 
 /** Removes the values that `!reset` marks, and all tags, since a tag applies only to the merge of its own file. */
-export function settled(tree: YamlTree): YamlTree {
+export function withTagsResolved(tree: YamlTree): YamlTree {
   if (alreadySettled.has(tree)) return tree;
-  const kept = mapChildren(tree, (child) => (child.tag === 'reset' ? undefined : settled(child)));
+  const kept = mapChildren(tree, (child) => (child.tag === 'reset' ? undefined : withTagsResolved(child)));
   const result = kept.tag === undefined ? kept : { ...kept, tag: undefined };
   if (isList(result.value) || isSection(result.value)) alreadySettled.add(result);
   return result;

@@ -2,9 +2,18 @@
 import path from 'node:path';
 import { quoted } from '../../../../base/documents/index.js';
 import { labels } from './pairs.js';
-import { absolute } from './paths.js';
+import { absolutePath } from './paths.js';
 import type { ComposeMount } from './project.js';
-import { identified, oneOf, refined, section, sequence, shortOrLong, text, type Reader } from './readers.js';
+import {
+  replacedByIdentity,
+  oneOf,
+  refined,
+  section,
+  sequence,
+  shortOrLong,
+  text,
+  type Reader,
+} from './readers.js';
 import { boolean, bytes, fileMode } from './scalars.js';
 import { mapField, sectionFrom, textAt, withDefaults, withFields, type YamlTree } from './tree.js';
 
@@ -74,14 +83,14 @@ const mount: Reader = refined(shortOrLong(short, long), (written, loading) => {
   const hasSource = (textAt(tree, 'source') ?? '') !== '';
   if (textAt(tree, 'type') !== 'bind') return hasSource ? tree : withFields(tree, { source: undefined });
   if (!hasSource) return loading.refuse(tree, 'a bind needs a source: the path to mount');
-  return mapField(tree, 'source', (source) => absolute(source, loading));
+  return mapField(tree, 'source', (source) => absolutePath(source, loading));
 });
 
 function byTarget(item: YamlTree): string {
   return textAt(item, 'target') ?? textAt(item, 'source') ?? '';
 }
 
-export const mounts: Reader = identified(sequence(mount), byTarget);
+export const mounts: Reader = replacedByIdentity(sequence(mount), byTarget);
 
 const shortDevice: Reader = refined(text, (tree, loading) => {
   const [source, target = '', permissions = 'rwm', ...rest] = textAt(tree)!.split(':');
@@ -89,7 +98,7 @@ const shortDevice: Reader = refined(text, (tree, loading) => {
   return sectionFrom(tree, { source, target: target || source, permissions });
 });
 
-export const devices: Reader = identified(
+export const devices: Reader = replacedByIdentity(
   sequence(shortOrLong(shortDevice, section({ source: text, target: text, permissions: text }, 'source'))),
   byTarget,
 );

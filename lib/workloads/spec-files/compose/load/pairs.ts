@@ -1,10 +1,10 @@
 /** Readers for the keys that take either a section or a list of `NAME=value` or `NAME` items. */
 import { Unquoted } from '../../../../base/documents/index.js';
-import { absolute } from './paths.js';
+import { absolutePath } from './paths.js';
 import { list, mapping, oneOrList, refined, refuseKind, sequence, text, type Reader } from './readers.js';
 import { freeValue } from './scalars.js';
 import {
-  derived,
+  derivedValue,
   entriesOf,
   isList,
   isSection,
@@ -25,10 +25,10 @@ export function pairs(reader: Reader): Reader {
       const written = textAt(item)!;
       const end = written.indexOf('=');
       if (written === '') return [];
-      if (end < 0) return [[written, derived(item, BLANK)]];
-      return [[written.slice(0, end), derived(item, written.slice(end + 1))]];
+      if (end < 0) return [[written, derivedValue(item, BLANK)]];
+      return [[written.slice(0, end), derivedValue(item, written.slice(end + 1))]];
     });
-    return mapping(reader)(derived(tree, new Map(entries)), loading);
+    return mapping(reader)(derivedValue(tree, new Map(entries)), loading);
   };
 }
 
@@ -41,7 +41,7 @@ export const variables: Reader = refined(pairs(freeValue), (tree, loading) =>
   ),
 );
 
-const valueOrEmpty: Reader = refined(freeValue, (tree) => derived(tree, tree.value ?? ''));
+const valueOrEmpty: Reader = refined(freeValue, (tree) => derivedValue(tree, tree.value ?? ''));
 
 export const labels: Reader = pairs(valueOrEmpty);
 
@@ -53,11 +53,14 @@ export const extraHosts: Reader = (tree, loading) => {
     ? [...entriesOf(mapping(oneOrList(text))(tree, loading))].flatMap(([host, addresses]) =>
         itemsOf(addresses).map((address) => {
           loading.count(address, 1, host.length);
-          return derived(address, `${host}=${textAt(address)}`);
+          return derivedValue(address, `${host}=${textAt(address)}`);
         }),
       )
     : undefined;
-  return list(refined(text, hostEntries))(written === undefined ? tree : derived(tree, written), loading);
+  return list(refined(text, hostEntries))(
+    written === undefined ? tree : derivedValue(tree, written),
+    loading,
+  );
 };
 
 const hostEntries: Reader = (tree, loading) => {
@@ -65,17 +68,17 @@ const hostEntries: Reader = (tree, loading) => {
   if (addresses === undefined) return loading.refuse(tree, 'must be HOST=ADDRESS, such as db=10.0.0.5');
   const each = addresses.split(',');
   loading.count(tree, each.length);
-  return derived(
+  return derivedValue(
     tree,
-    each.map((address) => derived(tree, `${host}=${address.replace(/^\[(.+)\]$/, '$1')}`)),
+    each.map((address) => derivedValue(tree, `${host}=${address.replace(/^\[(.+)\]$/, '$1')}`)),
   );
 };
 
 /** Reads `build.ssh`, as a list of `default` and `ID=PATH` items. */
 export const sshKeys: Reader = refined(pairs(valueOrEmpty), (tree, loading) => {
   const items = [...entriesOf(tree)].map(([id, file]) => ({
-    ...derived(file, file.value === '' ? id : `${id}=${textAt(absolute(file, loading))}`),
+    ...derivedValue(file, file.value === '' ? id : `${id}=${textAt(absolutePath(file, loading))}`),
     identity: id,
   }));
-  return derived(tree, items);
+  return derivedValue(tree, items);
 });

@@ -7,7 +7,7 @@ const WINDOWS_PATH = /^(?:[a-z]:[\\/]|\\\\)/i;
 const REMOTE = /:\/\/|^(?:github\.com\/|git@)/;
 
 /** Makes a path absolute that has already been read as text. An empty path stays empty. */
-export const absolute: Reader = (tree, loading) => {
+export const absolutePath: Reader = (tree, loading) => {
   const written = textAt(tree) ?? '';
   const { directory, variables } = tree.origin.scope;
   if (written.includes('\0')) return loading.refuse(tree, 'a path cannot contain a zero byte');
@@ -19,11 +19,11 @@ export const absolute: Reader = (tree, loading) => {
   return { ...tree, value: path.resolve(home, `./${written.slice(1)}`), written };
 };
 
-export const localPath: Reader = refined(text, absolute);
+export const localPath: Reader = refined(text, absolutePath);
 
 export const buildContext: Reader = refined(text, (tree, loading) => {
   const written = textAt(tree)!;
-  return REMOTE.test(written) || written.startsWith('service:') ? tree : absolute(tree, loading);
+  return REMOTE.test(written) || written.startsWith('service:') ? tree : absolutePath(tree, loading);
 });
 
 /** Reads the path of a Compose file that `include` or `extends` names, and refuses a remote one. */
@@ -33,5 +33,5 @@ export const composePath: Reader = refined(text, (tree, loading) =>
         tree,
         'Compose files are not fetched from Git or from a registry. Download it, and name the copy',
       )
-    : absolute(tree, loading),
+    : absolutePath(tree, loading),
 );

@@ -2,9 +2,18 @@
 import { isIP } from 'node:net';
 import { quoted } from '../../../../base/documents/index.js';
 import type { ComposePort } from './project.js';
-import { identified, refined, scalar, section, sequence, shortOrLong, text, type Reader } from './readers.js';
+import {
+  replacedByIdentity,
+  refined,
+  scalar,
+  section,
+  sequence,
+  shortOrLong,
+  text,
+  type Reader,
+} from './readers.js';
 import { integer } from './scalars.js';
-import { childAt, derived, mapField, sectionFrom, textAt, withDefaults } from './tree.js';
+import { childAt, derivedValue, mapField, sectionFrom, textAt, withDefaults } from './tree.js';
 
 const MAX_PORT = 65_535;
 const SHORT_FORM = /^(?:(?:(.*):)?([^:]*):)?([^:/]*)(?:\/([^:]*))?$/;
@@ -47,7 +56,7 @@ const short: Reader = refined(text, (tree, loading) => {
       protocol,
     }),
   );
-  return derived(tree, ports);
+  return derivedValue(tree, ports);
 });
 
 const long: Reader = refined(
@@ -71,7 +80,7 @@ const long: Reader = refined(
     ),
 );
 
-export const ports: Reader = identified(sequence(shortOrLong(short, long)), (port) =>
+export const ports: Reader = replacedByIdentity(sequence(shortOrLong(short, long)), (port) =>
   JSON.stringify([
     textAt(port, 'host_ip') ?? '0.0.0.0',
     ...['published', 'target', 'protocol'].map((key) => childAt(port, key)?.value),

@@ -2,9 +2,9 @@
 import { editDistance } from '../../../../base/primitives/index.js';
 import { Unquoted, eitherOf, isBlank, quoted } from '../../../../base/documents/index.js';
 import type { Loading } from './loading.js';
-import { settled } from './merge.js';
+import { withTagsResolved } from './merge.js';
 import {
-  derived,
+  derivedValue,
   entriesOf,
   isList,
   isSection,
@@ -53,7 +53,7 @@ export function scalar(
     const value = convert(text, tree, loading);
     return value === undefined
       ? loading.refuse(tree, `must be ${expected}, not ${quoted(text)}`)
-      : derived(tree, value);
+      : derivedValue(tree, value);
   };
 }
 
@@ -71,12 +71,12 @@ export function refined(reader: Reader, refine: Reader): Reader {
 }
 
 /** Wraps a reader so that its value replaces an earlier file's value instead of being merged into it. */
-export function whole(reader: Reader): Reader {
+export function replacedWhole(reader: Reader): Reader {
   return refined(reader, (tree) => ({ ...tree, isWhole: true }));
 }
 
 /** Wraps the reader of a list so that an item replaces an earlier item with the same identity. */
-export function identified(reader: Reader, identify: (item: YamlTree) => string): Reader {
+export function replacedByIdentity(reader: Reader, identify: (item: YamlTree) => string): Reader {
   return refined(reader, (tree) => {
     const byIdentity = new Map(itemsOf(tree).map((item) => [identify(item), item]));
     return { ...tree, value: [...byIdentity].map(([identity, item]) => ({ ...item, identity })) };
@@ -91,9 +91,9 @@ export function sequence(reader: Reader): Reader {
   return (tree, loading) => {
     if (!isList(tree.value)) return refuseKind(tree, 'a list, with "- " before each item', loading);
     const items = tree.value.flatMap((item) =>
-      item.tag === 'reset' ? [] : (reader(settled(item), loading) ?? []),
+      item.tag === 'reset' ? [] : (reader(withTagsResolved(item), loading) ?? []),
     );
-    return derived(
+    return derivedValue(
       tree,
       items.flatMap((item) => (isList(item.value) ? item.value : item)),
     );
@@ -102,12 +102,12 @@ export function sequence(reader: Reader): Reader {
 
 /** Returns a reader of lists that drops repeated items. */
 export function list(reader: Reader): Reader {
-  return identified(sequence(reader), (item) => JSON.stringify(toPlain(item)));
+  return replacedByIdentity(sequence(reader), (item) => JSON.stringify(toPlain(item)));
 }
 
 export function oneOrList(reader: Reader): Reader {
   const readList = list(reader);
-  return (tree, loading) => readList(isList(tree.value) ? tree : derived(tree, [tree]), loading);
+  return (tree, loading) => readList(isList(tree.value) ? tree : derivedValue(tree, [tree]), loading);
 }
 
 /** Returns a reader of a section whose keys the user chooses. */
@@ -119,7 +119,7 @@ export function mapping(reader: Reader): Reader {
 }
 
 /** Returns a reader of a section of named things, such as services or volumes. It also checks the names. */
-export function named(reader: Reader): Reader {
+export function namedMapping(reader: Reader): Reader {
   return (tree, loading) => {
     for (const [name, child] of entriesOf(tree))
       if (!/^[\w.-]+$/.test(name))

@@ -1,7 +1,7 @@
 /** Reads numbers, sizes, durations and file modes as Compose does. */
 import { Unquoted, isBlank } from '../../../../base/documents/index.js';
 import { scalar, text, type Reader } from './readers.js';
-import { derived, type YamlTree } from './tree.js';
+import { derivedValue, type YamlTree } from './tree.js';
 
 const DECIMAL = /^[-+]?(?:\.\d+|\d+(?:\.\d*)?)(?:e[-+]?\d+)?$/i;
 const SECONDS: Readonly<Record<string, number>> = {
@@ -104,14 +104,14 @@ function printedByCompose(written: string, tree: YamlTree): string {
 /** Reads the value of a variable or a label. An unquoted number is respelled as Compose does it: `3.10` becomes `3.1`. */
 export const freeValue: Reader = (tree, loading) => {
   const { value } = tree;
-  if (isBlank(value)) return derived(tree, null);
+  if (isBlank(value)) return derivedValue(tree, null);
   if (!(value instanceof Unquoted)) return text(tree, loading);
-  if (typeof value.value === 'boolean') return derived(tree, String(value.value));
+  if (typeof value.value === 'boolean') return derivedValue(tree, String(value.value));
   const printed = printedByCompose(value.text, tree);
   if (printed !== value.text)
     loading.warn(
       tree,
       'is read as a number or a date, and passed on in another spelling, as Compose does. Put it in quotes to keep it',
     );
-  return derived(tree, printed);
+  return derivedValue(tree, printed);
 };

@@ -6,10 +6,10 @@ import { buildContext, composePath, localPath } from './paths.js';
 import { ports } from './ports.js';
 import type * as P from './project.js';
 import {
-  identified,
+  replacedByIdentity,
   list,
   mapping,
-  named,
+  namedMapping,
   oneOf,
   oneOrList,
   orBlank,
@@ -20,14 +20,14 @@ import {
   shortOrLong,
   spelling,
   text,
-  whole,
+  replacedWhole,
   type Reader,
   type Readers,
 } from './readers.js';
 import { boolean, bytes, duration, fileMode, freeValue, integer, number } from './scalars.js';
 import {
   childAt,
-  derived,
+  derivedValue,
   isList,
   isSection,
   itemsOf,
@@ -44,7 +44,10 @@ const count = integer(0);
 /** Returns a reader that also accepts a short form, which stands for the value of `key` in the long form. */
 function abbreviating(key: string, long: Reader): Reader {
   return (tree, loading) =>
-    long(isSection(tree.value) ? tree : sectionFrom(tree, { [key]: derived(tree, tree.value) }), loading);
+    long(
+      isSection(tree.value) ? tree : sectionFrom(tree, { [key]: derivedValue(tree, tree.value) }),
+      loading,
+    );
 }
 
 function emptyIfBlank(reader: Reader): Reader {
@@ -52,7 +55,7 @@ function emptyIfBlank(reader: Reader): Reader {
 }
 
 /** Returns a reader that accepts a list of names, or a section with settings for each name. */
-function references(reader: Reader, unset: Reader = (tree) => derived(tree, null)): Reader {
+function references(reader: Reader, unset: Reader = (tree) => derivedValue(tree, null)): Reader {
   return pairs(orBlank(reader, unset));
 }
 
@@ -61,14 +64,14 @@ function fileReferences(directory: string): Reader {
     { source: text, target: text, uid: text, gid: text, mode: fileMode },
     'source',
   );
-  return identified(
+  return replacedByIdentity(
     sequence(abbreviating('source', reference)),
     (item) => textAt(item, 'target') ?? `${directory}/${textAt(item, 'source')}`,
   );
 }
 
 const ulimits = mapping(
-  whole(shortOrLong(integer(), section({ soft: integer(), hard: integer() }, 'soft', 'hard'))),
+  replacedWhole(shortOrLong(integer(), section({ soft: integer(), hard: integer() }, 'soft', 'hard'))),
 );
 
 const build = section<P.Build>({
@@ -101,7 +104,7 @@ const build = section<P.Build>({
 
 const healthTest: Reader = (tree, loading) => {
   const test = sequence(text)(
-    isList(tree.value) ? tree : derived(tree, [derived(tree, 'CMD-SHELL'), tree]),
+    isList(tree.value) ? tree : derivedValue(tree, [derivedValue(tree, 'CMD-SHELL'), tree]),
     loading,
   );
   if (itemsOf(test).length === 0 || /^(?:CMD|CMD-SHELL|NONE)$/.test(textAt(test, 0)!)) return test;
@@ -110,7 +113,7 @@ const healthTest: Reader = (tree, loading) => {
 
 const healthcheck = section<P.Healthcheck>({
   disable: boolean,
-  test: whole(healthTest),
+  test: replacedWhole(healthTest),
   interval: duration,
   timeout: duration,
   retries: count,
@@ -122,7 +125,7 @@ const deviceRequest = refined(
   section<P.DeviceRequest>({
     capabilities: texts,
     count: (tree, loading) =>
-      spelling(tree)?.toLowerCase() === 'all' ? derived(tree, -1) : integer(-1)(tree, loading),
+      spelling(tree)?.toLowerCase() === 'all' ? derivedValue(tree, -1) : integer(-1)(tree, loading),
     device_ids: texts,
     driver: text,
     options: labels,
@@ -136,7 +139,7 @@ const deviceRequest = refined(
 );
 
 const gpus: Reader = (tree, loading) =>
-  list(deviceRequest)(tree.value === 'all' ? derived(tree, [sectionFrom(tree, {})]) : tree, loading);
+  list(deviceRequest)(tree.value === 'all' ? derivedValue(tree, [sectionFrom(tree, {})]) : tree, loading);
 
 const updateConfig = section<P.UpdateConfig>({
   parallelism: count,
@@ -287,7 +290,10 @@ const service = section<P.ComposeService & Record<'extends' | 'env_file' | 'labe
   dns_search: addresses,
   domainname: text,
   entrypoint: commandLine,
-  env_file: identified(oneOrList(abbreviating('path', envFile)), (item) => textAt(item, 'path') ?? ''),
+  env_file: replacedByIdentity(
+    oneOrList(abbreviating('path', envFile)),
+    (item) => textAt(item, 'path') ?? '',
+  ),
   environment: variables,
   expose: texts,
   extends: abbreviating('service', section({ service: text, file: composePath }, 'service')),
@@ -339,7 +345,7 @@ const service = section<P.ComposeService & Record<'extends' | 'env_file' | 'labe
   stop_signal: text,
   storage_opt: options,
   sysctls: labels,
-  tmpfs: identified(oneOrList(text), (item) => textAt(item)!.split('=')[0]!),
+  tmpfs: replacedByIdentity(oneOrList(text), (item) => textAt(item)!.split('=')[0]!),
   tty: boolean,
   ulimits,
   use_api_socket: boolean,
@@ -353,7 +359,9 @@ const service = section<P.ComposeService & Record<'extends' | 'env_file' | 'labe
 
 /** Returns a reader of microseconds, which are written as a number or as a duration. */
 function microseconds(): Reader {
-  const fromDuration = refined(duration, (tree) => derived(tree, Math.round((tree.value as number) * 1e6)));
+  const fromDuration = refined(duration, (tree) =>
+    derivedValue(tree, Math.round((tree.value as number) * 1e6)),
+  );
   return (tree, loading) => (/[a-z]$/.test(spelling(tree) ?? '') ? fromDuration : number)(tree, loading);
 }
 
@@ -368,7 +376,7 @@ function resource<T>(keys: Omit<Readers<T>, 'name' | 'external' | 'labels'>): Re
     labels,
     ...keys,
   });
-  return named(
+  return namedMapping(
     emptyIfBlank(
       refined(reader, (tree, loading) => {
         const external = childAt(tree, 'external');
@@ -379,7 +387,7 @@ function resource<T>(keys: Omit<Readers<T>, 'name' | 'external' | 'labels'>): Re
             external,
             'its name differs from `name`. Keep `name`, and write `external: true`',
           );
-        return withFields(tree, { name, external: derived(external, true) });
+        return withFields(tree, { name, external: derivedValue(external, true) });
       }),
     ),
   );
@@ -387,7 +395,7 @@ function resource<T>(keys: Omit<Readers<T>, 'name' | 'external' | 'labels'>): Re
 
 const ipam = section<P.ComposeNetwork['ipam']>({
   driver: text,
-  config: identified(
+  config: replacedByIdentity(
     sequence(section({ subnet: text, ip_range: text, gateway: text, aux_addresses: options })),
     (item) => textAt(item, 'subnet') ?? '',
   ),
@@ -403,7 +411,7 @@ export const composeFile: Reader = section<P.ComposeProject & Record<'version' |
   version: () => undefined,
   name: text,
   include: sequence(abbreviating('path', include)),
-  services: named(emptyIfBlank(service)),
+  services: namedMapping(emptyIfBlank(service)),
   networks: resource<P.ComposeNetwork>({
     driver: text,
     driver_opts: options,
@@ -422,7 +430,7 @@ export const composeFile: Reader = section<P.ComposeProject & Record<'version' |
     template_driver: text,
   }),
   configs: resource<P.Config>({ file: localPath, environment: text, content: text, template_driver: text }),
-  models: named(
+  models: namedMapping(
     section<P.Model>({ name: text, model: text, context_size: count, runtime_flags: sequence(text) }),
   ),
 });

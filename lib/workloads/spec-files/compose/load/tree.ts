@@ -70,13 +70,13 @@ export function textAt(tree: YamlTree | undefined, ...path: KeyPath): string | u
 }
 
 /** Returns the tree at the path, or the nearest enclosing tree if the path does not exist. */
-export function nearest(tree: YamlTree, [step, ...rest]: KeyPath): YamlTree {
+export function nearestTree(tree: YamlTree, [step, ...rest]: KeyPath): YamlTree {
   const child = step === undefined ? undefined : childAt(tree, step);
-  return child === undefined ? tree : nearest(child, rest);
+  return child === undefined ? tree : nearestTree(child, rest);
 }
 
 /** Creates a value with the origin of `source`, so that messages about it point there. */
-export function derived(source: YamlTree, value: YamlValue): YamlTree {
+export function derivedValue(source: YamlTree, value: YamlValue): YamlTree {
   return { value, origin: source.origin };
 }
 
@@ -84,7 +84,7 @@ type Fields = Readonly<Record<string, string | number | boolean | null | YamlTre
 
 /** Creates a section with the origin of `source`. Undefined fields are left out. */
 export function sectionFrom(source: YamlTree, fields: Fields): YamlTree {
-  return withFields(derived(source, NO_ENTRIES), fields);
+  return withFields(derivedValue(source, NO_ENTRIES), fields);
 }
 
 /** Sets keys of a section, and removes those that are undefined. */
@@ -92,7 +92,7 @@ export function withFields(tree: YamlTree, fields: Fields): YamlTree {
   const entries = new Map(entriesOf(tree));
   for (const [key, field] of Object.entries(fields)) {
     if (field === undefined) entries.delete(key);
-    else entries.set(key, typeof field === 'object' && field !== null ? field : derived(tree, field));
+    else entries.set(key, typeof field === 'object' && field !== null ? field : derivedValue(tree, field));
   }
   return { ...tree, value: entries };
 }
@@ -138,7 +138,7 @@ export function toPlain({ value }: YamlTree): unknown {
     : value;
 }
 
-export function measure(tree: YamlTree): [values: number, characters: number] {
+export function measureTree(tree: YamlTree): [values: number, characters: number] {
   const children = isSection(tree.value) ? [...tree.value.values()] : itemsOf(tree);
-  return children.map(measure).reduce(([a, b], [c, d]) => [a + c, b + d], [1, textAt(tree)?.length ?? 0]);
+  return children.map(measureTree).reduce(([a, b], [c, d]) => [a + c, b + d], [1, textAt(tree)?.length ?? 0]);
 }

@@ -8,7 +8,7 @@ import type { SpecDraft } from './draft.js';
  * What `apply` has learnt from the cluster and from its own steps. It maps the project again after each new answer.
  * `--validate` has no answers.
  */
-export interface Answers {
+export interface ComposeAnswers {
   /** Whether some master or agent does not know the spec keys of command level 17 yet. */
   readonly lacksLevel17?: boolean;
   /** The project's stored services and jobs, by their names in the cluster. */
@@ -138,7 +138,7 @@ export interface ComposeFrame {
   readonly workloads: ReadonlyMap<string, ComposeWorkload>;
   /** The specs of the project's volumes, which correspond to no service. */
   readonly extras: { readonly at: KeyPath; readonly content: Record<string, unknown> }[];
-  readonly answers: Answers;
+  readonly answers: ComposeAnswers;
   readonly needs: ComposeNeeds;
   /** One line for each choice of the mapper that `apply` shows. Unlike warnings, notes do not fail `--strict`. */
   readonly notes: string[];

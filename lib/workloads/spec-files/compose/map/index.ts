@@ -10,7 +10,7 @@ import { mapDeploy } from './deploy.js';
 import { mapDockerWays } from './docker-ways.js';
 import {
   noNeeds,
-  type Answers,
+  type ComposeAnswers,
   type ComposeFrame,
   type ComposeNeeds,
   type ComposeWorkload,
@@ -45,7 +45,7 @@ export interface MappedWorkload {
   readonly originOf: (key: KeyPath) => KeyPath;
 }
 
-export interface Mapped {
+export interface MappedProject {
   readonly group: string;
   readonly workloads: readonly MappedWorkload[];
   /** The names of the workloads that `x-tepui` gives no role. */
@@ -95,7 +95,7 @@ function mapIdentities(frame: ComposeFrame): void {
   }
 }
 
-export function mapProject(loaded: LoadedProject, answers: Answers = {}): Mapped {
+export function mapProject(loaded: LoadedProject, answers: ComposeAnswers = {}): MappedProject {
   const mapped = runPasses(loaded, answers);
   const isAboutPwd = ({ path }: Problem): boolean =>
     loaded.startsWithPwd(path) || loaded.startsWithPwd([...path, 'source']);
@@ -110,7 +110,7 @@ export function mapProject(loaded: LoadedProject, answers: Answers = {}): Mapped
   return { ...assumed, warnings: [...assumed.warnings.filter((one) => !isAboutPwd(one)), ...doubts] };
 }
 
-function runPasses(loaded: LoadedProject, answers: Answers): Mapped {
+function runPasses(loaded: LoadedProject, answers: ComposeAnswers): MappedProject {
   const { project } = loaded;
   const group = asLabel(project.name);
   const errors: Problem[] = [];

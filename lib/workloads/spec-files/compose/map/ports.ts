@@ -61,14 +61,17 @@ export function mapPorts(frame: ComposeFrame): void {
     )
       mapExposed(one);
   for (const [{ workload, at }, publication] of published)
-    if (publication !== undefined && 'hostPort' in publication) stopFirst(workload, at);
+    if (publication !== undefined && 'hostPort' in publication) stopOldInstanceFirst(workload, at);
 }
 
 /**
  * Makes an update stop an old instance before it starts the new one, which needs the same port. It does nothing if the
  * user has chosen an order, or if the kind of service implies one.
  */
-export function stopFirst({ service, instances, overrides, draft }: ComposeWorkload, at: KeyPath): void {
+export function stopOldInstanceFirst(
+  { service, instances, overrides, draft }: ComposeWorkload,
+  at: KeyPath,
+): void {
   const isChosen = service.deploy?.update_config !== undefined || choosesUpdateOrder(overrides);
   if (
     isChosen ||

@@ -6,7 +6,7 @@ import { appendAt } from '../../../../base/primitives/index.js';
 import type { ComposeFrame, ComposeWorkload } from './frame.js';
 import { asLabel, referenceTo } from './names.js';
 import { copyOverrides, overrideValue } from './overrides.js';
-import { stopFirst } from './ports.js';
+import { stopOldInstanceFirst } from './ports.js';
 import { allowsVolumes } from './volumes/project-volumes.js';
 
 const PREFIX = 'service:';
@@ -37,7 +37,7 @@ export function mapSharedNetworks(frame: ComposeFrame): void {
     for (const host of owner.service.extra_hosts ?? []) user.draft.add('extraHosts', host, at);
     // Stop old instances first. Two versions of the joining service would compete for a port, and a second instance of
     // the owner would get traffic without that service beside it.
-    if (user.kind === 'service') for (const one of [owner, user]) stopFirst(one, at);
+    if (user.kind === 'service') for (const one of [owner, user]) stopOldInstanceFirst(one, at);
   }
   for (const [owner, users] of usersByOwner) keepWithVolumes(frame, owner, users);
 }

@@ -1,7 +1,7 @@
 /** Decides whether each service of the project becomes a service or a job, and how many instances it has. */
 import type { ComposeProject, ComposeService } from '../load/index.js';
 import { SpecDraft } from './draft.js';
-import type { Answers, ComposeWorkload } from './frame.js';
+import type { ComposeAnswers, ComposeWorkload } from './frame.js';
 import { asLabel } from './names.js';
 import { overrideValue, overridesFor, overridesIn } from './overrides.js';
 
@@ -12,7 +12,7 @@ const WORKER_NAME =
 export function workloadsOf(
   project: ComposeProject,
   group: string,
-  { deployed }: Answers,
+  { deployed }: ComposeAnswers,
 ): Map<string, ComposeWorkload> {
   const conditions = new Map<string, Set<string>>();
   for (const { depends_on: dependencies = {} } of Object.values(project.services))

@@ -11,7 +11,7 @@ function hex(bytes: Uint8Array): string {
 }
 
 /** Stands for the state on disk, by holding the records of the last complete flush. */
-export class Durable {
+export class FlushedState {
   readonly records: Map<string, StateRecord> = new Map();
   meta: LoadMeta | null = null;
 

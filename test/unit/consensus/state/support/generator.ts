@@ -29,7 +29,7 @@ import {
 } from '../../../../../lib/consensus/state/index.js';
 import { makeAmounts, type FirstVersion, bytes, M1, M2, M3, MIB } from './driver.js';
 import { newerCommand } from './newer-commands.js';
-import { coordination, transactionOp } from './coordination.js';
+import { randomCoordinationCommand, transactionOp } from './coordination.js';
 
 const MEMBERS: readonly NodeId[] = [M1, M2, M3];
 const ROLES = ['batch', 'service'] as const;
@@ -107,7 +107,7 @@ export class Generator {
     const { alarm } = this.stateMachine;
     // Clear an alarm soon, since it blocks nearly all other commands.
     if (alarm !== null && chance(this.random, 0.5)) return { kind: 'alarm-clear', index: alarm.index + 1 };
-    if (chance(this.random, 0.25)) return coordination(this.random, this.stateMachine, this.somePath());
+    if (chance(this.random, 0.25)) return randomCoordinationCommand(this.random, this.stateMachine, this.somePath());
     const roll = below(this.random, 14);
     if (roll < 1) return this.cluster();
     if (roll < 2) return this.session();

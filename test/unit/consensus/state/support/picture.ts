@@ -3,7 +3,7 @@ import type { StateMachine } from '../../../../../lib/consensus/state/index.js';
 /**
  * Returns everything that the views of a state machine show, so that derived data is compared as well as the records.
  */
-export function picture(stateMachine: StateMachine): unknown {
+export function allViewsOf(stateMachine: StateMachine): unknown {
   const { tree, sessions, agents, frameworks, tasks, roles, checkpoints, cluster } = stateMachine;
   const nodes = (path: string): unknown[] => {
     const names = tree.children(path) ?? [];

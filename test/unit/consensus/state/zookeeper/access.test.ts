@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { allows, COMMAND_LEVEL, PERMISSION } from '../../../../../lib/consensus/state/index.js';
 import { resolveAcl } from '../../../../../lib/consensus/state/tree/schemes.js';
 import { Driver } from '../support/driver.js';
-import { Durable, wholeFlush } from '../support/durable.js';
+import { FlushedState, wholeFlush } from '../support/durable.js';
 import { SAMPLES } from '../support/samples.js';
 import { acl, check, Client, create, remove, set, setAcl } from './client.js';
 
@@ -114,7 +114,7 @@ describe('Access to nodes', () => {
     const list = acl(-1, 'world', 'anyone');
     client.create('/n', 'persistent', list);
     assert.deepEqual(driver.stateMachine.tree.acl('/n'), list);
-    const durable = new Durable();
+    const durable = new FlushedState();
     durable.take(wholeFlush(driver.stateMachine, driver.index, 1));
     assert.deepEqual(durable.load().tree.acl('/n'), list);
   });

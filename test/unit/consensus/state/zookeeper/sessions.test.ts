@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import type { SessionId } from '../../../../../lib/base/primitives/index.js';
 import { bytes, Driver, M2 } from '../support/driver.js';
-import { Durable, wholeFlush } from '../support/durable.js';
+import { FlushedState, wholeFlush } from '../support/durable.js';
 import { SAMPLES } from '../support/samples.js';
 import { Client, create, PASSWORD, remove } from './client.js';
 
@@ -129,7 +129,7 @@ describe('Coordination sessions', () => {
         client.multi(remove(double), create('/1', 'ephemeral'), remove('/none')).at(-1),
         'NO_NODE',
       );
-      const durable = new Durable();
+      const durable = new FlushedState();
       durable.take(wholeFlush(driver.stateMachine, driver.index, driver.term));
       for (const { coordination } of [driver.stateMachine, durable.load()])
         assert.equal(coordination.ephemeralWeightOf(client.session), 3);

@@ -5,7 +5,7 @@ import {
   toChronos,
   translateChronos,
 } from '../../../../../lib/workloads/spec/chronos/convert.js';
-import { updatedJob } from '../../../../../lib/workloads/spec/chronos/update.js';
+import { mergeChronosUpdate } from '../../../../../lib/workloads/spec/chronos/update.js';
 import { covers } from '../../../../../lib/workloads/spec/chronos/kept-fields.js';
 import { isOneOff, parseSpec, type JobSpec } from '../../../../../lib/workloads/spec/index.js';
 import { JobRig } from './rig.js';
@@ -55,7 +55,7 @@ describe("an update in Chronos's JSON", () => {
   const own = (more: object): JobSpec =>
     parseSpec({ kind: 'job', name: 'own', command: 'true', count: 3, role: 'a', ...more }) as JobSpec;
   const updated = (stored: JobSpec, more: object): JobSpec =>
-    parseSpec(updatedJob(stored, fromChronos({ ...toChronos(stored), ...more }))) as JobSpec;
+    parseSpec(mergeChronosUpdate(stored, fromChronos({ ...toChronos(stored), ...more }))) as JobSpec;
 
   it('changes nothing if it sends back what was listed', () => {
     const keys = { secrets: { A: 'b' }, missed: 'all', retryDelay: 3, priority: 60, env: { B: 'c' } };
@@ -70,7 +70,7 @@ describe("an update in Chronos's JSON", () => {
       [SMALL, FULL],
       [FULL, SMALL],
     ])
-      assert.deepEqual(parseSpec(updatedJob(specOf(before), fromChronos(after))), specOf(after));
+      assert.deepEqual(parseSpec(mergeChronosUpdate(specOf(before), fromChronos(after))), specOf(after));
   });
 
   it('keeps the role unless it names one', () => {
@@ -92,7 +92,7 @@ describe("an update in Chronos's JSON", () => {
 
   it('is refused for a job whose listing Chronos could not read', () => {
     const stored = own({ manual: true, constraints: ['hostname UNIQUE'] });
-    assert.throws(() => updatedJob(stored, fromChronos({ ...SMALL, name: 'own' })), /tepui apply/);
+    assert.throws(() => mergeChronosUpdate(stored, fromChronos({ ...SMALL, name: 'own' })), /tepui apply/);
   });
 });
 

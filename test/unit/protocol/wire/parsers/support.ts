@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import fc from 'fast-check';
 import { TepuiError, type ErrorCode } from '../../../../../lib/base/primitives/index.js';
-import { cost } from '../../../../support/cost.js';
+import { cpuTimeMs } from '../../../../support/cost.js';
 
 /** `PARSER_SEED` replays or varies a run, and `PARSER_RUNS` lengthens it. */
 const PARAMETERS = {
@@ -27,7 +27,7 @@ export function parsedOrRefused<T>(codes: readonly ErrorCode[], parse: () => T):
 const STALL_MS = 2_000;
 
 export function assertNoStall(what: string, codes: readonly ErrorCode[], parse: () => unknown): void {
-  const ms = cost(() => void parsedOrRefused(codes, parse));
+  const ms = cpuTimeMs(() => void parsedOrRefused(codes, parse));
   assert.ok(ms < STALL_MS, `${what} took ${Math.round(ms)} ms of processor time`);
 }
 

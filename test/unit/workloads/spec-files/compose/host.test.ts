@@ -4,14 +4,14 @@ import path from 'node:path';
 import { parse, stringify } from 'yaml';
 import { LOCAL_FILES, loadProject } from '../../../../../lib/workloads/spec-files/compose/load/index.js';
 import type { ServiceSpec } from '../../../../../lib/workloads/spec/index.js';
-import { composeSpecs, type Answers } from '../../../../../lib/workloads/spec-files/read/index.js';
+import { composeSpecs, type ComposeAnswers } from '../../../../../lib/workloads/spec-files/read/index.js';
 import { tempDirectory } from '../../../../support/temp-directory.js';
 
 const image = 'app:1';
 
 function read(
   services: object,
-  answers: Answers = {},
+  answers: ComposeAnswers = {},
 ): { specs: ServiceSpec[]; warnings: string; notes: string } {
   const scratch = tempDirectory();
   try {

@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { loadProjectText } from '../../../../../lib/workloads/spec-files/compose/load/index.js';
 import { instanceHash, type JobSpec, type ServiceSpec } from '../../../../../lib/workloads/spec/index.js';
-import { composeSpecs, type Answers } from '../../../../../lib/workloads/spec-files/read/index.js';
+import { composeSpecs, type ComposeAnswers } from '../../../../../lib/workloads/spec-files/read/index.js';
 
-function map(services: string, top = '', answers: Answers = {}) {
+function map(services: string, top = '', answers: ComposeAnswers = {}) {
   const { loaded, warnings, needs } = composeSpecs(
     loadProjectText('f', `name: shop\nservices:\n${services.replaceAll(/^/gm, '  ')}\n${top}`),
     answers,

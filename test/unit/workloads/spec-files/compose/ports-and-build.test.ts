@@ -7,7 +7,7 @@ import { withArgumentsInCacheKeys } from '../../../../../lib/interfaces/cli/buil
 import { buildOrder } from '../../../../../lib/interfaces/cli/build/order.js';
 import { LOCAL_FILES, loadProject } from '../../../../../lib/workloads/spec-files/compose/load/index.js';
 import { instanceHash, type ServiceSpec } from '../../../../../lib/workloads/spec/index.js';
-import { composeSpecs, type Answers } from '../../../../../lib/workloads/spec-files/read/index.js';
+import { composeSpecs, type ComposeAnswers } from '../../../../../lib/workloads/spec-files/read/index.js';
 import { tempDirectory } from '../../../../support/temp-directory.js';
 
 const image = 'app:1';
@@ -17,7 +17,7 @@ describe("a Compose file's", () => {
 
   after(() => scratch.remove());
 
-  function read(services: object, answers?: Answers, more: object = {}) {
+  function read(services: object, answers?: ComposeAnswers, more: object = {}) {
     fs.writeFileSync(path.join(scratch.path, 'compose.yaml'), stringify({ name: 'shop', services, ...more }));
     const options = {
       paths: ['compose.yaml'],

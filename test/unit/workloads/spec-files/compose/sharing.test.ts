@@ -7,7 +7,7 @@ import { LOCAL_FILES, loadProject } from '../../../../../lib/workloads/spec-file
 import { parseSpec, type Spec } from '../../../../../lib/workloads/spec/index.js';
 import {
   composeSpecs,
-  type Answers,
+  type ComposeAnswers,
   type ComposeSpecs,
 } from '../../../../../lib/workloads/spec-files/read/index.js';
 import { tempDirectory } from '../../../../support/temp-directory.js';
@@ -17,12 +17,12 @@ const app = (keys: object, top: object = {}): object => ({
   ...top,
 });
 const specsOf = ({ loaded }: ComposeSpecs): Spec[] => loaded.map(({ spec }) => spec);
-const deployed = (...specs: Spec[]): Answers => ({ deployed: new Map(specs.map((one) => [one.name, one])) });
+const deployed = (...specs: Spec[]): ComposeAnswers => ({ deployed: new Map(specs.map((one) => [one.name, one])) });
 
 describe('a Compose project', () => {
   const scratch = tempDirectory();
 
-  function read(files: object[], answers: Answers = {}, projectName = 'shop'): ComposeSpecs {
+  function read(files: object[], answers: ComposeAnswers = {}, projectName = 'shop'): ComposeSpecs {
     const paths = files.map((_, i) => path.join(scratch.path, `${i}.yaml`));
     files.forEach((content, i) => fs.writeFileSync(paths[i]!, stringify(content)));
     const options = { paths, workingDirectory: scratch.path, environment: {}, projectName };
@@ -187,7 +187,7 @@ describe('a Compose project', () => {
     const named = (more: object = {}): object[] => [
       app({ volumes: ['data:/data'] }, { volumes: { data: { name: 'shop-data', ...more } } }),
     ];
-    const beside = (original: object[], files: object[], answers: Answers = {}) =>
+    const beside = (original: object[], files: object[], answers: ComposeAnswers = {}) =>
       checkSharing(read(files, answers, 'staging'), specsOf(read(original)));
 
     it("does not begin to write to the first one's volume, unless that is external", () => {
@@ -201,7 +201,7 @@ describe('a Compose project', () => {
     it('is refused a path above the first one too, and is told of data that a deleted project has left', () => {
       const below = [{ ...named()[0], ...app({ volumes: ['data:/data/17'] }) }];
       assert.throws(() => beside(below, named()), /has the data of shop\/app.*read-only or at another path/);
-      const notes = (answers: Answers): string =>
+      const notes = (answers: ComposeAnswers): string =>
         checkSharing(read(named(), answers), [], {
           usedVolumes: new Set(['volumes/shop-data']),
         }).notes!.join();

@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { loadProjectText } from '../../../../../lib/workloads/spec-files/compose/load/index.js';
 import type { Spec } from '../../../../../lib/workloads/spec/index.js';
-import { composeSpecs, type Answers } from '../../../../../lib/workloads/spec-files/read/index.js';
+import { composeSpecs, type ComposeAnswers } from '../../../../../lib/workloads/spec-files/read/index.js';
 
-function map(keys: Record<string, object>, answers: Answers = {}): { specs: Spec[]; warnings: string } {
+function map(keys: Record<string, object>, answers: ComposeAnswers = {}): { specs: Spec[]; warnings: string } {
   const services = Object.fromEntries(
     Object.entries(keys).map(([key, one]) => [key, { image: 'app', ...one }]),
   );
@@ -12,7 +12,7 @@ function map(keys: Record<string, object>, answers: Answers = {}): { specs: Spec
   return { specs: loaded.map(({ spec }) => spec), warnings: warnings.join('\n') };
 }
 
-const deployedAs = (specs: readonly Spec[]): Answers => ({
+const deployedAs = (specs: readonly Spec[]): ComposeAnswers => ({
   deployed: new Map(specs.map((one) => [one.name, one])),
 });
 const ONCE = { restart: 'no', command: 'run' };
@@ -60,7 +60,7 @@ describe("Compose's keys that tune a container", () => {
 });
 
 describe('a Compose service with restart: "no"', () => {
-  const kindOf = (keys: Record<string, object>, answers?: Answers): string =>
+  const kindOf = (keys: Record<string, object>, answers?: ComposeAnswers): string =>
     map(keys, answers).specs[0]!.kind;
 
   it('is no job if it looks like a worker', () => {

@@ -6,7 +6,7 @@ import path from 'node:path';
 import { parse, stringify } from 'yaml';
 import { LOCAL_FILES, loadProject } from '../../../../../lib/workloads/spec-files/compose/load/index.js';
 import { instanceHash, type ServiceSpec } from '../../../../../lib/workloads/spec/index.js';
-import { composeSpecs, type Answers } from '../../../../../lib/workloads/spec-files/read/index.js';
+import { composeSpecs, type ComposeAnswers } from '../../../../../lib/workloads/spec-files/read/index.js';
 import { tempDirectory } from '../../../../support/temp-directory.js';
 
 const image = 'app:1';
@@ -28,7 +28,7 @@ describe("a Compose file's volumes and local files", () => {
 
   function read(
     project: object,
-    answers: Answers = {},
+    answers: ComposeAnswers = {},
   ): { specs: Record<string, ServiceSpec>; warnings: string; notes: string } {
     put('compose.yaml', stringify(project));
     const options = {
@@ -514,7 +514,7 @@ describe("a Compose file's volumes and local files", () => {
   describe('with a writable directory of source code', () => {
     const bind = { type: 'bind', source: './src', target: '/app' };
     const web = { image, volumes: [bind] };
-    const deployedWith = (volume: unknown): Answers => ({
+    const deployedWith = (volume: unknown): ComposeAnswers => ({
       deployed: new Map([['shop/web', mounting(volume).specs['web']!]]),
     });
 

@@ -1,7 +1,7 @@
 /** Checks binds whose source is on the agent: absolute paths, and Docker's own files. */
 import { isCommonHostPath } from '../../../../../base/primitives/index.js';
 import type { ComposeFrame } from '../frame.js';
-import type { Use } from './use.js';
+import type { MountUse } from './use.js';
 
 const ENGINE_SOCKET = /(?:^|\/)(?:docker|podman|containerd)\.sock$|^\/var\/lib\/docker(?:\/|$)/;
 
@@ -10,7 +10,11 @@ export function isEnginePath(source: string): boolean {
 }
 
 /** Reports an error and returns true if the source is Docker's socket or data directory. */
-export function refuseEngineBind(frame: ComposeFrame, { at, mount, owner }: Use, written: string): boolean {
+export function refuseEngineBind(
+  frame: ComposeFrame,
+  { at, mount, owner }: MountUse,
+  written: string,
+): boolean {
   if (!isEnginePath(mount.source!)) return false;
   frame.error(
     at,
@@ -19,7 +23,11 @@ export function refuseEngineBind(frame: ComposeFrame, { at, mount, owner }: Use,
   return true;
 }
 
-export function describeAgentPath(frame: ComposeFrame, { at, readOnly, mount }: Use, written: string): void {
+export function describeAgentPath(
+  frame: ComposeFrame,
+  { at, readOnly, mount }: MountUse,
+  written: string,
+): void {
   if (isCommonHostPath(written)) return;
   const flag = readOnly ? '--read-only-path' : '--path';
   const creation =

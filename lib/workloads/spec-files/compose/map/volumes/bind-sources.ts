@@ -5,9 +5,9 @@ import type { KeyPath } from '../../../../../base/documents/index.js';
 import type { ComposeFrame } from '../frame.js';
 import { OVERRIDES } from '../overrides.js';
 import { boundDirectory } from './driver-options.js';
-import type { Use } from './use.js';
+import type { MountUse } from './use.js';
 
-export function withBindSource(frame: ComposeFrame, use: Use): Use {
+export function withBindSource(frame: ComposeFrame, use: MountUse): MountUse {
   const { mount, at, readOnly } = use;
   if (mount.type === 'bind') return fromWorkingDirectory(frame, use, [...at, 'source']);
   const bound = boundDirectory(frame, mount);
@@ -15,7 +15,7 @@ export function withBindSource(frame: ComposeFrame, use: Use): Use {
   const key = ['volumes', mount.source!, 'driver_opts', 'device'];
   const written = mount.volume?.subpath ? `${bound.device}/${mount.volume.subpath}` : bound.device;
   const source = posix.resolve(frame.loaded.directoryAt(key), written);
-  const bind: Use = {
+  const bind: MountUse = {
     ...use,
     mount: { ...mount, type: 'bind', source },
     written,
@@ -24,7 +24,7 @@ export function withBindSource(frame: ComposeFrame, use: Use): Use {
   return fromWorkingDirectory(frame, bind, key);
 }
 
-function fromWorkingDirectory(frame: ComposeFrame, use: Use, key: KeyPath): Use {
+function fromWorkingDirectory(frame: ComposeFrame, use: MountUse, key: KeyPath): MountUse {
   const { loaded, answers } = frame;
   const { mount, owner, target } = use;
   if (!loaded.startsWithPwd(key) || answers.pwdIsOnAgent === true) return use;
@@ -43,7 +43,10 @@ function fromWorkingDirectory(frame: ComposeFrame, use: Use, key: KeyPath): Use 
  * Returns whether a `${PWD}` bind is deployed as a path on the agent, as earlier releases did it, so that its data is
  * there. A new mount counts too if it lies within such a writable path.
  */
-function isDeployedOnAgent({ answers: { deployed } }: ComposeFrame, { owner, target, mount }: Use): boolean {
+function isDeployedOnAgent(
+  { answers: { deployed } }: ComposeFrame,
+  { owner, target, mount }: MountUse,
+): boolean {
   const own = deployed?.get(owner.name)?.mounts.find(({ path }) => path === target);
   if (own !== undefined) return own.source.startsWith('/');
   return [...(deployed?.values() ?? [])].some(({ mounts }) =>

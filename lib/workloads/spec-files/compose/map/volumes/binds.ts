@@ -12,7 +12,7 @@ import {
   type DataRoot,
 } from './data-binds.js';
 import { allowsVolumes, type ProjectVolumes } from './project-volumes.js';
-import type { Use } from './use.js';
+import type { MountUse } from './use.js';
 
 export type Bind =
   | { readonly kind: 'agent' }
@@ -22,7 +22,7 @@ export type Bind =
 const CHOOSE_DATA = 'give the bind `x-tepui: {kind: data}` in the long syntax';
 
 /** Reports an `x-tepui` of a mount that would have no effect. */
-export function checkChoice(frame: ComposeFrame, use: Use): void {
+export function checkChoice(frame: ComposeFrame, use: MountUse): void {
   const { mount, at } = use;
   if (mount[OVERRIDES] === undefined) return;
   const kind = chosenKind(use);
@@ -36,7 +36,7 @@ export function checkChoice(frame: ComposeFrame, use: Use): void {
 export function checkBind(
   frame: ComposeFrame,
   projectVolumes: ProjectVolumes,
-  use: Use,
+  use: MountUse,
   data: DataBinds,
 ): Bind | undefined {
   const { at, mount, target, readOnly } = use;

@@ -8,7 +8,7 @@ import { asLabel } from '../names.js';
 import { overrideValue, overridesIn } from '../overrides.js';
 import { looksLikeData } from './data-paths.js';
 import { allowsVolumes, type ProjectVolumes } from './project-volumes.js';
-import type { Use } from './use.js';
+import type { MountUse } from './use.js';
 
 /** A local directory or file that has a volume of its own. */
 export interface DataRoot {
@@ -24,24 +24,24 @@ export interface DataRoot {
 const PLACEHOLDERS: ReadonlySet<string> = new Set(['.gitkeep', '.keep', '.gitignore']);
 const CONFIGURATION_TARGET = /\/etc(?:\/|$)|^\/docker-entrypoint/;
 
-export function writtenSource({ loaded }: ComposeFrame, { at, mount, written }: Use): string {
+export function writtenSource({ loaded }: ComposeFrame, { at, mount, written }: MountUse): string {
   return written ?? loaded.writtenPath([...at, 'source']) ?? mount.source!;
 }
 
 /** Returns the bind's `x-tepui.kind`, if the user has set it. `checkChoice` validates the value. */
-export function chosenKind({ mount }: Use): unknown {
+export function chosenKind({ mount }: MountUse): unknown {
   return overrideValue(overridesIn(mount), 'service', 'kind');
 }
 
 export class DataBinds {
   private readonly frame: ComposeFrame;
   private readonly projectVolumes: ProjectVolumes;
-  private readonly usesBySource: Map<string, Set<Use>> = new Map();
+  private readonly usesBySource: Map<string, Set<MountUse>> = new Map();
   private readonly candidates: Map<string, DataRoot> = new Map();
   private readonly dataSources: Set<string> = new Set();
 
   /** `uses` are the mounts of all services, without those of `volumes_from`. */
-  constructor(frame: ComposeFrame, projectVolumes: ProjectVolumes, uses: readonly Use[]) {
+  constructor(frame: ComposeFrame, projectVolumes: ProjectVolumes, uses: readonly MountUse[]) {
     this.frame = frame;
     this.projectVolumes = projectVolumes;
     const takenNames = new Set<string>();
@@ -59,7 +59,7 @@ export class DataBinds {
    * Returns the data root whose volume serves the bind, or undefined if the bind is copied. That is the outermost data
    * directory around it, so that services share the files that they share under Docker.
    */
-  rootOf(use: Use): DataRoot | undefined {
+  rootOf(use: MountUse): DataRoot | undefined {
     const source = use.mount.source!;
     const own = this.candidates.get(source);
     if (own === undefined || chosenKind(use) === 'config') return undefined;
@@ -80,7 +80,7 @@ export class DataBinds {
    * Returns whether a bind that would count as data stays a copy of local files because it is deployed as one. A volume
    * would no longer receive the local edits.
    */
-  staysCopy(use: Use): boolean {
+  staysCopy(use: MountUse): boolean {
     const candidate = this.candidates.get(use.mount.source!);
     if (candidate === undefined || !hasFiles(candidate.content) || chosenKind(use) !== undefined)
       return false;
@@ -90,7 +90,7 @@ export class DataBinds {
   }
 
   /** Returns the nearest data directory that contains the bind's source, if there is one. */
-  dataAbove({ mount }: Use): DataRoot | undefined {
+  dataAbove({ mount }: MountUse): DataRoot | undefined {
     return this.candidates.get(parentsOf(mount.source!).find((path) => this.dataSources.has(path)) ?? '');
   }
 
@@ -98,7 +98,7 @@ export class DataBinds {
    * Finds a bind of a parent directory that does not share this bind's volume, and so shows other files at its path.
    * Returns that bind and the path in its container.
    */
-  staleView(use: Use): { readonly outer: Use; readonly target: string } | undefined {
+  staleView(use: MountUse): { readonly outer: MountUse; readonly target: string } | undefined {
     const source = use.mount.source!;
     const same = [...this.usesBySource.get(source)!];
     return parentsOf(source)
@@ -112,7 +112,7 @@ export class DataBinds {
   }
 
   /** Returns the other services' binds of the directories above this bind's source. */
-  private outerBinds({ mount, owner }: Use): Use[] {
+  private outerBinds({ mount, owner }: MountUse): MountUse[] {
     return parentsOf(mount.source!)
       .flatMap((parent) => [...(this.usesBySource.get(parent) ?? [])])
       .filter((other) => other.owner !== owner);
@@ -142,7 +142,7 @@ export class DataBinds {
       if (!writtenSource(this.frame, outer).startsWith('~')) this.dataSources.add(outer.mount.source!);
   }
 
-  private holdsData(candidate: DataRoot, use: Use): boolean {
+  private holdsData(candidate: DataRoot, use: MountUse): boolean {
     const { source, written, content } = candidate;
     if (chosenKind(use) === 'data') return true;
     if (use.readOnly) return false;
@@ -152,7 +152,7 @@ export class DataBinds {
     return allowsVolumes(use.owner);
   }
 
-  private looksLikeConfiguration(content: DataRoot['content'], use: Use): boolean {
+  private looksLikeConfiguration(content: DataRoot['content'], use: MountUse): boolean {
     const source = use.mount.source!;
     if (!hasFiles(content) || looksLikeData(source, use.target, content)) return false;
     if (content === 'file') return true;
@@ -161,7 +161,7 @@ export class DataBinds {
     return CONFIGURATION_TARGET.test(use.target) && !hasState(this.frame.loaded.files, source);
   }
 
-  followsEdits({ mount }: Use): boolean {
+  followsEdits({ mount }: MountUse): boolean {
     return this.candidates.get(mount.source!)?.followsEdits === true;
   }
 
@@ -174,7 +174,7 @@ function hasFiles(content: DataRoot['content']): content is 'file' | 'directory'
   return content === 'file' || content === 'directory';
 }
 
-export function isDeployedAsCopy({ answers }: ComposeFrame, { owner, target }: Use): boolean {
+export function isDeployedAsCopy({ answers }: ComposeFrame, { owner, target }: MountUse): boolean {
   const mount = answers.deployed?.get(owner.name)?.mounts.find(({ path }) => path === target);
   return mount !== undefined && !mount.readOnly && mount.source.startsWith(`${BUNDLE_DIRECTORY}/`);
 }

@@ -5,7 +5,7 @@ import type { ComposeFrame, ComposeWorkload } from '../frame.js';
 import { asLabel } from '../names.js';
 import { OVERRIDES } from '../overrides.js';
 import { isCifsOption } from './cifs-options.js';
-import type { Use } from './use.js';
+import type { MountUse } from './use.js';
 
 const SHARE_TYPES: ReadonlyMap<string, 'nfs' | 'cifs'> = new Map([
   ['nfs', 'nfs'],
@@ -47,7 +47,11 @@ export function boundDirectory(
   return isBind && device ? { device, readOnly: options.includes('ro') } : undefined;
 }
 
-export function mapShare(frame: ComposeFrame, user: ComposeWorkload, { mount, target, readOnly }: Use): void {
+export function mapShare(
+  frame: ComposeFrame,
+  user: ComposeWorkload,
+  { mount, target, readOnly }: MountUse,
+): void {
   const key = mount.source!;
   const at = ['volumes', key, 'driver_opts'];
   const { type: written = '', device = '', o = '', ...others } = driverOptions(frame, mount);

@@ -10,12 +10,12 @@ import { asLabel, imageVolumePrefix } from '../names.js';
 import { overrideValue } from '../overrides.js';
 import type { ProjectVolumes } from './project-volumes.js';
 import { lenderOf } from './mounts.js';
-import type { Use } from './use.js';
+import type { MountUse } from './use.js';
 
 /** With these keys of `x-tepui`, the user decides where the service keeps files, or that its instances may move. */
 const OWN_CHOICES = ['stateful', 'volumes', 'sharedVolumes', 'mounts', 'tmpfs', 'autoscale'];
 
-export type ImageVolume = [name: string, use: Use];
+export type ImageVolume = [name: string, use: MountUse];
 
 /**
  * Returns the volumes for the VOLUME paths of a service's image, and those that it gets through `volumes_from`. `known`
@@ -25,7 +25,7 @@ export function imageVolumes(
   frame: ComposeFrame,
   projectVolumes: ProjectVolumes,
   workload: ComposeWorkload,
-  uses: readonly Use[],
+  uses: readonly MountUse[],
   known: ReadonlyMap<ComposeWorkload, readonly ImageVolume[]>,
 ): ImageVolume[] {
   const byTarget = new Map<string, ImageVolume>();
@@ -46,7 +46,7 @@ function ownVolumes(
   frame: ComposeFrame,
   projectVolumes: ProjectVolumes,
   workload: ComposeWorkload,
-  uses: readonly Use[],
+  uses: readonly MountUse[],
 ): ImageVolume[] {
   const { service, key, name } = workload;
   const targets = [
@@ -67,7 +67,7 @@ function ownVolumes(
     ? 'absolute paths, and no constraint on node.hostname'
     : findObstacle(workload);
   if (obstacle === undefined) frame.needs.imageVolumes.push(name);
-  return paths.sort().flatMap((target): [string, Use][] => {
+  return paths.sort().flatMap((target): [string, MountUse][] => {
     const subject = `${name}: the image's VOLUME ${target}`;
     if (obstacle !== undefined) {
       frame.notes.push(

@@ -8,7 +8,7 @@ import { imageVolumes, type ImageVolume } from './image-volumes.js';
 import { ProjectVolumes } from './project-volumes.js';
 import { isShare, mapShare } from './driver-options.js';
 import { lenderOf, usesByWorkload } from './mounts.js';
-import type { Use } from './use.js';
+import type { MountUse } from './use.js';
 
 export function mapVolumes(frame: ComposeFrame): void {
   const projectVolumes = new ProjectVolumes(frame);
@@ -31,13 +31,13 @@ function mapMounts(
   frame: ComposeFrame,
   projectVolumes: ProjectVolumes,
   workload: ComposeWorkload,
-  uses: readonly Use[],
+  uses: readonly MountUse[],
   ofImages: readonly ImageVolume[],
-  bindOf: (use: Use) => Bind | undefined,
+  bindOf: (use: MountUse) => Bind | undefined,
 ): void {
   const { draft, service } = workload;
   const local: LocalFile[] = configsWithBorrowed(frame, workload, uses);
-  const volumes: [name: string, use: Use][] = [];
+  const volumes: [name: string, use: MountUse][] = [];
   for (const use of uses) {
     const { mount, at, target, readOnly } = use;
     const { type, source = '' } = mount;
@@ -85,7 +85,7 @@ function mapMounts(
 function configsWithBorrowed(
   frame: ComposeFrame,
   workload: ComposeWorkload,
-  uses: readonly Use[],
+  uses: readonly MountUse[],
 ): LocalFile[] {
   const configs = configsOf(frame, workload);
   const taken = new Set([...configs, ...uses].map(({ target }) => target));
@@ -110,7 +110,7 @@ function bindVolume(
   projectVolumes: ProjectVolumes,
   { key, source, written, content, followsEdits }: DataRoot,
   user: ComposeWorkload,
-  { at }: Use,
+  { at }: MountUse,
 ): string {
   const isFile = content === 'file';
   const hasFiles = isFile || content === 'directory';
@@ -122,7 +122,7 @@ function bindVolume(
   );
 }
 
-function tmpfsOf({ mount: { tmpfs: { size, mode } = {} }, target, readOnly }: Use): string {
+function tmpfsOf({ mount: { tmpfs: { size, mode } = {} }, target, readOnly }: MountUse): string {
   const options = [
     ...(size ? [`size=${size}`] : []),
     ...(mode ? [`mode=${mode.toString(8)}`] : []),
@@ -139,8 +139,8 @@ function anonymous(
   frame: ComposeFrame,
   projectVolumes: ProjectVolumes,
   user: ComposeWorkload,
-  { owner, target, at }: Use,
-  uses: readonly Use[],
+  { owner, target, at }: MountUse,
+  uses: readonly MountUse[],
 ): string {
   const isInBind = uses.some((one) => one.mount.type === 'bind' && target.startsWith(`${one.target}/`));
   if (!isInBind && owner === user && typeof user.instances === 'number' && user.instances > 1)
@@ -159,7 +159,7 @@ function anonymous(
 function mountVolumes(
   frame: ComposeFrame,
   { draft, instances, service, at: serviceAt }: ComposeWorkload,
-  volumes: readonly [string, Use][],
+  volumes: readonly [string, MountUse][],
 ): void {
   if (volumes.length > 0 && instances === 'per-agent')
     return frame.error(

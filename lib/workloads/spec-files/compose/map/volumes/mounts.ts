@@ -1,7 +1,7 @@
 import { posix } from 'node:path';
 import type { ComposeFrame, ComposeWorkload } from '../frame.js';
 import { withBindSource } from './bind-sources.js';
-import type { Use } from './use.js';
+import type { MountUse } from './use.js';
 
 /** The most mounts of one service, which is more than a spec can hold. It stops `volumes_from` from multiplying them. */
 const MOST_USES = 256;
@@ -10,9 +10,9 @@ const MOST_USES = 256;
  * Returns each service's mounts, including those of its `volumes_from`. The services named there come before it in the
  * result. The loader has refused cycles.
  */
-export function usesByWorkload(frame: ComposeFrame): Map<ComposeWorkload, Use[]> {
+export function usesByWorkload(frame: ComposeFrame): Map<ComposeWorkload, MountUse[]> {
   const workloads = [...frame.workloads.values()];
-  const known = new Map<ComposeWorkload, Use[]>();
+  const known = new Map<ComposeWorkload, MountUse[]>();
   // Use a stack, because a chain of `volumes_from` can be too long for recursion.
   const pending = workloads.toReversed();
   for (let next = pending.pop(); next !== undefined; next = pending.pop()) {
@@ -35,10 +35,10 @@ export function lenderOf({ workloads }: ComposeFrame, entry: string): ComposeWor
 function collectUses(
   frame: ComposeFrame,
   workload: ComposeWorkload,
-  known: ReadonlyMap<ComposeWorkload, Use[]>,
-): Use[] {
+  known: ReadonlyMap<ComposeWorkload, MountUse[]>,
+): MountUse[] {
   const { service, at } = workload;
-  const byTarget = new Map<string, Use>();
+  const byTarget = new Map<string, MountUse>();
   for (const [i, entry] of (service.volumes_from ?? []).entries()) {
     const [name = '', mode] = entry.split(':');
     const other = lenderOf(frame, entry);

@@ -2,7 +2,7 @@ import type { KeyPath } from '../../../../../base/documents/index.js';
 import type { ComposeMount } from '../../load/index.js';
 import type { ComposeWorkload } from '../frame.js';
 
-export interface Use {
+export interface MountUse {
   readonly mount: ComposeMount;
   readonly at: KeyPath;
   /** The service that lists the mount. With `volumes_from`, that is not the service that gets it. */
