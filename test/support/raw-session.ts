@@ -148,7 +148,7 @@ export class RawSession {
     await this.until(() => this.isClosed);
   }
 
-  /** Whether the server closes the connection within `ms`. */
+  /** Returns whether the server closes the connection within `ms`. */
   async closesWithin(ms: number): Promise<boolean> {
     if (this.isClosed) return true;
     await Promise.race([once(this.socket, 'close'), new Promise((resolve) => setTimeout(resolve, ms))]);

@@ -5,7 +5,7 @@ const KEEP_MS = 1000;
 
 let own: { readonly readMs: number; readonly matches: (address: string) => boolean } | null = null;
 
-/** Whether the address leads to this host. */
+/** Returns whether the address leads to this host. */
 export function isOwnAddress(address: string): boolean {
   if (own === null || performance.now() - own.readMs > KEEP_MS) {
     const assigned = Object.values(networkInterfaces()).flatMap((list = []) =>

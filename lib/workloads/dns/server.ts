@@ -38,7 +38,7 @@ export class DnsServer {
     this.tcp.on('error', () => {});
   }
 
-  /** The sockets that it listens on, for another process to adopt. */
+  /** The server's listening sockets, for another process to adopt. */
   get listeners(): (Server | UdpSocket)[] {
     return [...(this.tcp.listening ? [this.tcp] : []), ...(this.udp === null ? [] : [this.udp])];
   }

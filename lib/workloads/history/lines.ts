@@ -61,7 +61,7 @@ export function fileNumber(firstMs: number, ino: number): number {
   return firstMs === 0 ? ino % 1e15 : (firstMs % 9e12) * 1000 + (ino % 1000);
 }
 
-/** Whether a `fileNumber` was made from a time. */
+/** Returns whether a `fileNumber` was made from a time. */
 export function hasFirstTime(file: number): boolean {
   return file >= 1e15;
 }

@@ -21,7 +21,7 @@ export interface LeasedSet {
   readonly epoch: number;
   readonly primary: string;
   readonly copies: readonly string[];
-  /** The most time of writes that an automatic failover may lose, or null if failover is manual. */
+  /** An automatic failover may lose the writes of at most this much time. Null if failover is manual. */
   readonly maxLossMs: number | null;
   readonly isFailingOver: boolean;
   /** Whether the primary's host has announced a shutdown to the masters, and has not returned. */
@@ -149,7 +149,7 @@ export function isNoticeInForce(set: RecordedSet, notice: ShutdownNotice | undef
   return record !== undefined && notice !== undefined && notice.version >= firstVersionOf(record);
 }
 
-/** Whether the copy with this notice has every write, however old its snapshot is. */
+/** Returns whether the copy with this notice has every write, however old its snapshot is. */
 export function isSealed(set: RecordedSet, notice: ShutdownNotice | undefined): boolean {
   return notice?.isSealed === true && isNoticeInForce(set, notice);
 }

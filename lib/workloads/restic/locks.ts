@@ -9,7 +9,7 @@ export const LOCK_EXPIRY_MS: number = 30 * 60_000;
 const HOLDER =
   /already locked (?:exclusively )?by PID (\d+) on (\S*) by [^]*?\((?:(\d+)h)?(?:(\d+)m)?[\d.]+\S*s ago\)/;
 
-/** Whether restic's output names a lock that has expired, or whose process on this host is gone. */
+/** Returns whether restic's output names a lock that has expired, or whose process on this host is gone. */
 export function namesDeadLock(stderr: string): boolean {
   const [, pid, host, hours = 0, minutes = 0] = HOLDER.exec(stderr) ?? [];
   if (pid === undefined) return false;

@@ -102,7 +102,7 @@ function unsetPort(
   return `reads $${unset}, which the spec does not set. ${remedy}`;
 }
 
-/** Whether a value has `$NAME`, `${NAME}` or `$(NAME)` for a variable that the container sets. */
+/** Returns whether a value has `$NAME`, `${NAME}` or `$(NAME)` for a variable that the container sets. */
 function namesVariable(value: string, { env, secrets }: ContainerSpec): boolean {
   return [...value.matchAll(/\$[{(]?(\w+)/g)].some(
     ([, name]) => Object.hasOwn(env, name!) || Object.hasOwn(secrets, name!),

@@ -28,7 +28,7 @@ export function instanceHostName(service: string, ordinal: number): string {
   return serviceLabels(`${service}-${ordinal}`);
 }
 
-/** Whether a host name is likely to mean something outside the cluster, as `github.com` does. */
+/** Returns whether a host name is likely to mean something outside the cluster, as `github.com` does. */
 export function looksPublic(host: string): boolean {
   const last = host.slice(host.lastIndexOf('.') + 1);
   return last !== host && (/^[a-z]{2}$/.test(last) || OUTSIDE_DOMAINS.has(last));

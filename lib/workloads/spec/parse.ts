@@ -70,7 +70,7 @@ export function sizeProblem(json: string): Problem | undefined {
 const MAX_PROBLEMS_SHOWN = 20;
 const UNIT_ADVICE = /, or a (?:size|duration) such as \w+/;
 
-/** Like {@link checkSpec}, for an object or its JSON text. Throws INVALID_ARGUMENT, which names every bad key. */
+/** Validates an object or its JSON text like {@link checkSpec}, but throws INVALID_ARGUMENT, which names every bad key. */
 export function parseSpec(input: unknown): Spec {
   const value = typeof input === 'string' ? fromJson(input) : input;
   const { spec, problems } = checkSpec(value);

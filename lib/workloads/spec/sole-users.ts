@@ -39,7 +39,7 @@ function isSingle({ instances, autoscale }: ServiceSpec): boolean {
   return instances !== 'per-agent' && (autoscale?.max ?? instances) <= 1;
 }
 
-/** Whether the service's instance must end before its successor starts. */
+/** Returns whether the service's instance must end before its successor starts. */
 export function stopsBeforeSuccessor(spec: ServiceSpec): boolean {
   const { strategy, stopFirst } = spec.update;
   return isSingle(spec) && strategy === 'rolling' && (stopFirst || exclusiveSources(spec).length > 0);

@@ -7,7 +7,7 @@ interface Kind {
   readonly sharedVolumes: readonly unknown[];
 }
 
-/** Whether the service's instances are interchangeable, and bound to no agent. */
+/** Returns whether the service's instances are interchangeable, and bound to no agent. */
 export function hasReplicas({ stateful, instances, sharedVolumes }: Kind): boolean {
   return !stateful && instances !== 'per-agent' && sharedVolumes.length === 0;
 }

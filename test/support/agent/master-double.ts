@@ -113,7 +113,7 @@ export class MasterDouble {
       connection.deliver({ kind: 'executor-exit-committed', run: exit.run, revision: ++this.revision });
   }
 
-  /** Whether a terminal update of the task is committed. */
+  /** Returns whether a terminal update of the task is committed. */
   hasEnded(ref: TaskRef): boolean {
     return this.updatesOf(ref).some(({ state, uuid }) => isTerminal(state) && this.committed.has(uuid));
   }

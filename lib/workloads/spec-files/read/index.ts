@@ -255,7 +255,7 @@ function findProject(given: readonly string[], options: SpecLoadOptions): Loaded
   return null;
 }
 
-/** Whether a command without `-f` has a project to work on. */
+/** Returns whether a command without `-f` has a project to work on. */
 export function hasComposeFile(environment: SpecLoadOptions['environment'] = {}): boolean {
   return Boolean(environment['COMPOSE_FILE']) || defaultFiles('.', LOCAL_FILES).length > 0;
 }

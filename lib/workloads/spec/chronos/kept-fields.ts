@@ -33,7 +33,7 @@ function isInert(key: string): boolean {
   return WITHOUT_EFFECT.has(key) || !CHRONOS_FIELDS.includes(key);
 }
 
-/** Whether `whole` has all that `part` has. Its objects may have more keys, but its lists no more items. */
+/** Returns whether `whole` has all that `part` has. Its objects may have more keys, but its lists no more items. */
 export function covers(whole: unknown, part: unknown): boolean {
   if (Array.isArray(part))
     return (

@@ -18,7 +18,7 @@ import {
 const APP = { plain: plainApp, translate: fromApp };
 const POD = { plain: plainPod, translate: fromPod };
 
-/** Whether `json` is a normalized definition that means the same as `shown`. */
+/** Returns whether `json` is a normalized definition that means the same as `shown`. */
 function isFaithful(
   json: JsonRecord,
   shown: JsonRecord,

@@ -60,7 +60,7 @@ export function servicePortsOf(spec: ServiceSpec, assigned: AssignedPorts | unde
   return spec.ports.map((port) => namedServicePort(spec, port) ?? assignedServicePort(own, port.name) ?? 0);
 }
 
-/** Whether `lb` is no more than what a service port in Marathon's JSON becomes. */
+/** Returns whether a port's `lb` is a plain TCP route, which is what a service port in Marathon's JSON becomes. */
 export function isBareRoute({ lb }: PortSpec): boolean {
   return lb?.mode === 'tcp' && lb.address === undefined && lb.allow === undefined;
 }

@@ -58,7 +58,7 @@ export function cronDoubts(schedule: string): string[] {
   return doubts;
 }
 
-/** Whether a step, range or list would also be valid as hours. */
+/** Returns whether a step, range or list would also be valid as hours. */
 function couldBeHours(field: string): boolean {
   const numbers = field.match(/\d+/g) ?? [];
   return /[/,-]/.test(field) && numbers.every((one) => Number(one) < 24);

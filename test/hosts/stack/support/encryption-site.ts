@@ -46,13 +46,13 @@ export class EncryptionSite extends NetworkSite {
       .split('\n');
   }
 
-  /** Whether the host, or its instance of the service `inside`, gets the page. */
+  /** Returns whether the host, or its instance of the service `inside`, gets the page. */
   async fetches(host: DaemonHost, target: string, inside?: string): Promise<boolean> {
     const enter = inside === undefined ? '' : `nsenter --net --mount --target ${this.pids(inside).at(-1)}`;
     return (await host.sh(`${enter} curl -s --noproxy '*' -m 3 http://${target}/${MARKER} || :`)) === PAGE;
   }
 
-  /** Whether the marker crosses the hosts' link while `action` runs. */
+  /** Returns whether the marker crosses the hosts' link while `action` runs. */
   async leaks(action: () => Promise<unknown>): Promise<boolean> {
     const tcpdump = spawn('tcpdump', '-i hub -n -U --immediate-mode -B 8192 -s 2000 -Z root -w -'.split(' '));
     const socket = createSocket('udp4');

@@ -48,9 +48,9 @@ export interface LoadedProject {
   locate(key: KeyPath): SourceLine;
   /** Returns a path as it was written, such as `./data`, if the key's value was made absolute. */
   writtenPath(key: KeyPath): string | undefined;
-  /** Whether the value was written as `${PWD}/…`. */
+  /** Returns whether the value was written as `${PWD}/…`. */
   startsWithPwd(key: KeyPath): boolean;
-  /** Whether the value uses a variable that `.env` or the caller has set. */
+  /** Returns whether the value uses a variable that `.env` or the caller has set. */
   isFilled(key: KeyPath): boolean;
   /** Returns the absolute base directory for relative paths in the file that has this key, such as those in `x-tepui`. */
   directoryAt(key: KeyPath): string;

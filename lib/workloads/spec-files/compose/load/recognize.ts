@@ -32,7 +32,7 @@ export function defaultFiles(directory: string, files: ProjectFiles): string[] {
   return main.length === 0 ? [] : [...main, ...first(OVERRIDE_NAMES)];
 }
 
-/** Whether a text is meant for Compose, even if it has faults. No spec has `services` or `include`. */
+/** Returns whether a text is meant for Compose, even if it has faults. No spec has `services` or `include`. */
 export function isComposeText(text: string): boolean {
   if (!/services|include|networks|volumes|secrets|configs|models/.test(text)) return false;
   const content = parseOutline(text);

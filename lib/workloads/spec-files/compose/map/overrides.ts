@@ -137,7 +137,7 @@ export function overrideOrigin(
   return has(overridesIn(frame.project), key) ? [OVERRIDES, ...key] : undefined;
 }
 
-/** Whether `x-tepui` says how many instances run during an update. */
+/** Returns whether `x-tepui` says how many instances run during an update. */
 export function choosesUpdateOrder({ update }: ComposeWorkload['overrides']): boolean {
   return isRecord(update) && Object.keys(update).some((key) => /^(?:strategy|minHealthy|maxSurge)/.test(key));
 }

@@ -135,8 +135,8 @@ export class DataBinds {
     if (writers.length === 0) return;
     takenNames.add(this.projectVolumes.nameOf(key));
     this.dataSources.add(source);
-    // Other services' binds of the parent directories become data too, unless this bind follows edits: then so must
-    // they.
+    // Other services' binds of the parent directories become data too. The exception is a bind that follows local
+    // edits, whose parent directories must go on following edits.
     if (followsEdits) return;
     for (const outer of writers.flatMap((use) => this.outerBinds(use)))
       if (!writtenSource(this.frame, outer).startsWith('~')) this.dataSources.add(outer.mount.source!);
