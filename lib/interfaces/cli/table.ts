@@ -48,9 +48,13 @@ function aligned(columns: readonly Column[], rows: readonly (readonly string[])[
   return `${lines.map(line).join('\n')}\n`;
 }
 
+let numberFormat: Intl.NumberFormat | undefined;
+
 /** 1234567 as 1,234,567. */
 export function count(value: number): string {
-  return value.toLocaleString('en-US', { maximumFractionDigits: 2 });
+  // With options, `toLocaleString` would set up a format for each call, which takes far longer than using one.
+  numberFormat ??= new Intl.NumberFormat('en-US', { maximumFractionDigits: 2 });
+  return numberFormat.format(value);
 }
 
 /** "1.5 / 4": used of total. */

@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import { mock } from 'node:test';
 import { TepuiError } from '../../../../../lib/base/primitives/index.js';
 import { Harness, answerStatus } from '../harness.js';
 
@@ -64,6 +65,19 @@ describe('tepui agents, frameworks, tasks, members', () => {
     harness.group.answers.set('listAgents', () => ({ index: 9, items: [AGENT] }));
     harness.group.answers.set('listFrameworks', () => ({ index: 9, items: [FRAMEWORK] }));
     harness.group.answers.set('listTasks', () => ({ index: 9, items: [TASK] }));
+  });
+
+  it('set up at most one number format, however many rows they print', async () => {
+    const items = Array.from({ length: 1000 }, (_, i) => ({ ...TASK, id: `task-${i}` }));
+    harness.group.answers.set('listTasks', () => ({ index: 9, items }));
+    const setUps = [mock.method(Intl, 'NumberFormat'), mock.method(Number.prototype, 'toLocaleString')];
+    try {
+      assert.match((await harness.run('tasks')).out, /^task-999 .* 0\.1 +32 MB /m);
+      const count = setUps.reduce((sum, one) => sum + one.mock.callCount(), 0);
+      assert.ok(count <= 1, `${count} number formats were set up`);
+    } finally {
+      for (const one of setUps) one.mock.restore();
+    }
   });
 
   it('print the same with `list` as without a verb, wherever the flags stand', async () => {
