@@ -1,4 +1,4 @@
-import type { AgentId } from '../../base/primitives/index.js';
+import type { AgentId, TimerHandle } from '../../base/primitives/index.js';
 import type { Checks } from './checks/checks.js';
 import { taskProcess } from './processes/names.js';
 import type { StartOrder } from './processes/order.js';
@@ -26,6 +26,12 @@ export interface CommandOptions extends RestartOptions {
   readonly onTaskRemoved: (task: TaskToRun) => void;
 }
 
+/**
+ * A scheduler's task reports TASK_RUNNING only after this long. Its scheduler counts it as running from its launch, and
+ * a shorter task then costs the masters one update instead of two.
+ */
+const SHORT_TASK_MS = 250;
+
 /** Runs tasks that have a command: one process each at a time, whose start and exit are the task's updates. */
 export class CommandTasks implements TaskRunner {
   private readonly options: CommandOptions;
@@ -35,6 +41,8 @@ export class CommandTasks implements TaskRunner {
   private readonly restarts: TaskRestarter;
   /** Those whose process is not started again. */
   private readonly stopping: WeakSet<AgentTask> = new WeakSet();
+  /** The schedulers' tasks that run and have yet to report that, with the timers of those reports. */
+  private readonly unreported: Map<AgentTask, TimerHandle> = new Map();
   private closed = false;
   /** How the executor of the task's pod failed, if it did. */
   private readonly podFailure: (task: AgentTask) => AgentTaskStatus | null;
@@ -97,11 +105,15 @@ export class CommandTasks implements TaskRunner {
 
   close(): void {
     this.closed = true;
+    for (const timer of this.unreported.values()) timer.cancel();
     this.restarts.close();
     this.options.products.close();
   }
 
-  removed({ record }: AgentTask): void {
+  removed(task: AgentTask): void {
+    const { record } = task;
+    this.unreported.get(task)?.cancel();
+    this.unreported.delete(task);
     this.processes.release(taskProcess(record.task));
     this.options.onTaskRemoved(record.task);
   }
@@ -115,7 +127,8 @@ export class CommandTasks implements TaskRunner {
       onStarted: () => {
         this.checks.start(task);
         this.restarts.started(task);
-        this.reportRunning(task);
+        if (task.record.task.work === undefined) this.reportRunning(task);
+        else this.reportRunningLater(task);
         this.reportRestarts(task);
         if (task.record.killGraceMs !== null) this.reportKilling(task);
       },
@@ -131,8 +144,8 @@ export class CommandTasks implements TaskRunner {
   }
 
   private ended(task: AgentTask, ending: Ending): void {
-    // It ran, though nobody may have seen it running.
-    if (ending.kind === 'exited') this.reportRunning(task);
+    // A framework learns that the task ran, even if nobody saw it running.
+    if (ending.kind === 'exited' && task.record.task.work === undefined) this.reportRunning(task);
     if (task.record.task.restartPolicy === undefined)
       return this.endWithProducts(
         task,
@@ -173,6 +186,14 @@ export class CommandTasks implements TaskRunner {
   private reportRunning(task: AgentTask): void {
     this.reportStarting(task);
     if (!hasRun(task)) this.ledger.update(task, this.checks.annotate(task, runningStatus()));
+  }
+
+  private reportRunningLater(task: AgentTask): void {
+    const timer = this.options.timers.after(SHORT_TASK_MS, () => {
+      this.unreported.delete(task);
+      if (task.phase === 'active') this.reportRunning(task);
+    });
+    this.unreported.set(task, timer);
   }
 
   private reportKilling(task: AgentTask): void {

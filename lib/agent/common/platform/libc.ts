@@ -21,6 +21,20 @@ const PROTOTYPES = {
   mount: 'int mount(const char *from, const char *to, const char *type, unsigned long flags, void *data)',
   pipe: 'int pipe(void *fds)',
   poll: 'int poll(void *fds, unsigned long count, int timeout)',
+  posix_spawn:
+    'int posix_spawn(void *pid, const char *file, void *actions, void *attributes, const char **argv, const char **env)',
+  posix_spawn_file_actions_addchdir_np:
+    'int posix_spawn_file_actions_addchdir_np(void *actions, const char *path)',
+  posix_spawn_file_actions_addclose: 'int posix_spawn_file_actions_addclose(void *actions, int fd)',
+  posix_spawn_file_actions_adddup2: 'int posix_spawn_file_actions_adddup2(void *actions, int from, int to)',
+  posix_spawn_file_actions_addopen:
+    'int posix_spawn_file_actions_addopen(void *actions, int fd, const char *path, int flags, unsigned int mode)',
+  posix_spawn_file_actions_destroy: 'int posix_spawn_file_actions_destroy(void *actions)',
+  posix_spawn_file_actions_init: 'int posix_spawn_file_actions_init(void *actions)',
+  posix_spawnattr_init: 'int posix_spawnattr_init(void *attributes)',
+  posix_spawnattr_setflags: 'int posix_spawnattr_setflags(void *attributes, short flags)',
+  posix_spawnattr_setsigdefault: 'int posix_spawnattr_setsigdefault(void *attributes, const void *signals)',
+  posix_spawnattr_setsigmask: 'int posix_spawnattr_setsigmask(void *attributes, const void *signals)',
   prctl: 'int prctl(int option, ...)',
   ptsname_r: 'int ptsname_r(int fd, void *name, size_t length)',
   removexattr: 'int removexattr(const char *path, const char *name)',
@@ -63,9 +77,8 @@ export async function libcInThread(name: Name, ...args: unknown[]): Promise<numb
 
 function load(name: Name): NativeFunction {
   koffi ??= require('koffi') as typeof Koffi;
-  const call = functions.get(name) ?? koffi.load(null).func(PROTOTYPES[name]);
-  functions.set(name, call);
-  return call;
+  if (!functions.has(name)) functions.set(name, koffi.load(null).func(PROTOTYPES[name]));
+  return functions.get(name)!;
 }
 
 export function closeOnExec(fd: number, closes: boolean): void {

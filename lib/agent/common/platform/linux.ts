@@ -58,12 +58,23 @@ function membersOf(tasks: readonly TaskMark[]): number[] {
     if (leaderIsOurs || readStat(leader.pid)?.startTime === leader.startTime) ours.add(leader.pid);
   }
   const carriesMark = markedBy(tasks);
-  return liveProcesses()
+  return statsOf(possibleMembers(tasks))
     .filter(
       ({ pid, group, session, startTime }) =>
         ours.has(group) || ours.has(session) || (Number(startTime) >= earliest && carriesMark(pid)),
     )
     .map(({ pid }) => pid);
+}
+
+/** Linux hands pids out in a circle, so the descendants of a recent leader have pids between its own and the latest one. */
+function possibleMembers(tasks: readonly TaskMark[]): number[] {
+  const pids = allPids();
+  const leaders = tasks.map(({ leader, isRecent }) => (isRecent === true ? (leader?.pid ?? NaN) : NaN));
+  const latest = Number(readProc('/proc/sys/kernel/ns_last_pid'));
+  // A leader above the latest pid shows that the circle has begun again.
+  if (!leaders.every((pid) => pid <= latest)) return pids;
+  const first = leaders.reduce((a, b) => Math.min(a, b), latest);
+  return pids.filter((pid) => pid >= first && pid <= latest);
 }
 
 function ownerOfOtherEnd(leaders: readonly number[], connection: AcceptedConnection): number | undefined {
@@ -87,14 +98,20 @@ function onlyOne(pids: readonly number[]): number | undefined {
 }
 
 function liveProcesses(): ProcessStat[] {
-  const found: ProcessStat[] = [];
-  for (const name of fs.readdirSync('/proc')) {
-    const pid = Number(name);
-    if (!Number.isInteger(pid) || pid === process.pid) continue;
-    const stat = readStat(pid);
-    if (stat !== undefined && !stat.zombie) found.push(stat);
-  }
-  return found;
+  return statsOf(allPids());
+}
+
+/** Lists the pids of the host, without that of this process. */
+function allPids(): number[] {
+  return fs
+    .readdirSync('/proc')
+    .map(Number)
+    .filter((pid) => Number.isInteger(pid) && pid !== process.pid);
+}
+
+/** Leaves out the processes that have ended. */
+function statsOf(pids: readonly number[]): ProcessStat[] {
+  return pids.flatMap((pid) => readStat(pid) ?? []).filter(({ zombie }) => !zombie);
 }
 
 /** A descendant that left the session (a daemon) still has its mark, and usually the environment it was started with. */

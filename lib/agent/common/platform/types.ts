@@ -34,6 +34,8 @@ export interface TaskMark {
    * moment. Else the leader must still be there with the right start time for its group to be believed.
    */
   readonly leaderIsOurs: boolean;
+  /** The leader started so recently that the host cannot have gone through all its pids since. */
+  readonly isRecent?: boolean;
   /** `NAME=value` of a variable that every process of the task was started with, and no other process. */
   readonly variable?: string;
   /** See `markProcess`. */

@@ -3,7 +3,7 @@ import { EventEmitter, once } from 'node:events';
 import { constants } from 'node:os';
 import { TepuiError } from '../../../base/primitives/index.js';
 import { RELAY_CHUNK_BYTES, type agent, type api } from '../../../protocol/wire/index.js';
-import { reap } from '../supervisor/reaper.js';
+import { disown, reap } from '../supervisor/reaper.js';
 import type { InnerCommand } from '../isolation/types.js';
 import { signalNumber } from '../../common/platform/signal-names.js';
 import { drain, type NestedOutput, type Stdio } from './stdio.js';
@@ -47,12 +47,14 @@ export class NestedProcess {
         detached: true,
       });
       child.once('error', (error) => this.notStarted(error));
-      const finish = child.pid === undefined ? undefined : command.follow(child.pid);
-      if (finish !== undefined)
-        reap(child, (code, signal) => {
+      if (child.pid !== undefined) {
+        const finish = command.follow(child.pid);
+        disown(child);
+        reap(child.pid, (code, signal) => {
           finish();
           this.exited(signal === null ? code! << 8 : signalNumber(signal)!);
         });
+      }
       this.pid = child.pid;
     } catch (error) {
       this.notStarted(error as Error);

@@ -16,7 +16,7 @@ import type { Supervisor, SupervisorEvents, Limitation, SpawnOrder } from './por
 import {
   MessageReader,
   PROTOCOL_VERSION,
-  encodeMessage,
+  sendMessage,
   type FromSupervisor,
   type ToSupervisor,
 } from './protocol.js';
@@ -95,7 +95,7 @@ export class SupervisorClient implements Supervisor {
       this.close();
       return Promise.resolve();
     }
-    state.socket.write(encodeMessage({ op: 'shut-down' }));
+    sendMessage(state.socket, { op: 'shut-down' });
     return new Promise((resolve) => {
       const timer = this.options.timers.after(deadlineMs, () => this.close());
       this.whenGone.push(() => {
@@ -115,7 +115,7 @@ export class SupervisorClient implements Supervisor {
   }
 
   private send(message: ToSupervisor): void {
-    if (this.state.kind === 'connected') this.state.socket.write(encodeMessage(message));
+    if (this.state.kind === 'connected') sendMessage(this.state.socket, message);
   }
 
   private seek(): void {

@@ -61,6 +61,11 @@ export class Journal {
     this.append({ op: 'task', task }, done);
   }
 
+  /** Works like `write`, for a record that nothing waits for. It shares the next sync, if one comes soon. */
+  note(task: JournalTask, done: Appended): void {
+    this.append({ op: 'task', task }, done, 'with-next');
+  }
+
   forget(ref: TaskRef): void {
     // Not waited for: a forgotten task that comes back is forgotten again by the agent.
     this.append({ op: 'forgotten', ref }, () => {}, 'with-next');

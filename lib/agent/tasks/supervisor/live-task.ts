@@ -34,6 +34,8 @@ export class LiveTask {
   /** See `SpawnOrder.relaysSignals`. */
   relaysSignals = false;
   stop: Stop | undefined;
+  /** When this supervisor began to spawn it (monotonic). */
+  spawnedMs: number | undefined;
   /** Whether its pid has gone to another process. That cannot happen to a child, which keeps it until it is collected. */
   isReplaced: () => boolean = () => false;
   private readonly clock: Clock;

@@ -150,7 +150,7 @@ export interface SupervisorEvents {
    */
   onTasks(tasks: readonly HeldTask[]): void;
   onStarted(ref: TaskRef, pid: number): void;
-  /** The task has ended, and no process of it is left. The end is durable unless the disk refused it. */
+  /** The task has ended, and no process of it is left. */
   onEnded(ref: TaskRef, outcome: ProcessOutcome): void;
   /** The connection is lost. `onTasks` follows when a supervisor is found or started. */
   onDown(reason: string): void;

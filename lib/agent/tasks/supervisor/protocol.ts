@@ -1,3 +1,4 @@
+import type { Writable } from 'node:stream';
 import { TepuiError } from '../../../base/primitives/index.js';
 import type { TaskRef } from '../../common/types.js';
 import type { HeldTask, Limitation, ProcessOutcome, SpawnOrder } from './port.js';
@@ -30,6 +31,15 @@ export type FromSupervisor =
 
 /** One `hello` of 20,000 tasks takes about 4 MiB. */
 const FRAME_LIMIT_BYTES = 32 << 20;
+
+/** Sends the message in one write with all others of this turn of the event loop. */
+export function sendMessage(socket: Writable, message: ToSupervisor | FromSupervisor): void {
+  if (socket.writableCorked === 0) {
+    socket.cork();
+    setImmediate(() => socket.uncork());
+  }
+  socket.write(encodeMessage(message));
+}
 
 export function encodeMessage(message: ToSupervisor | FromSupervisor): Buffer {
   const text = JSON.stringify(message);

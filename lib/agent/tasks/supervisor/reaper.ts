@@ -1,5 +1,4 @@
 import type { ChildProcess } from 'node:child_process';
-import { must } from '../../../base/primitives/index.js';
 import { libc } from '../../common/platform/libc.js';
 import { signalName } from '../../common/platform/signal-names.js';
 
@@ -10,16 +9,17 @@ const WNOHANG = 1;
 const children = new Map<number, OnExit>();
 const status = new Int32Array(1);
 
-/**
- * Collects the child's exit in place of Node, which reports a death by a real-time signal as exit code 0. Must be
- * called in the turn of the spawn.
- */
-export function reap(child: ChildProcess, onExit: OnExit): void {
+/** Collects the exit of a child that Node does not wait for. Must be called in the turn of the spawn. */
+export function reap(pid: number, onExit: OnExit): void {
   if (!process.listeners('SIGCHLD').includes(collect)) {
     process.on('SIGCHLD', collect);
     setImmediate(collect);
   }
-  children.set(must(child.pid, 'a child that runs has a pid'), onExit);
+  children.set(pid, onExit);
+}
+
+/** Keeps Node from collecting the child's exit, since it reports a death by a real-time signal as exit code 0. */
+export function disown(child: ChildProcess): void {
   // libuv waits only for children whose handle is open. Node has no public way to close it.
   (child as unknown as { _handle: { close(): void } })._handle.close();
 }

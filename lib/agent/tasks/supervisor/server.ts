@@ -6,7 +6,7 @@ import type { ProcessOutcome } from './port.js';
 import {
   MessageReader,
   PROTOCOL_VERSION,
-  encodeMessage,
+  sendMessage,
   type FromSupervisor,
   type ToSupervisor,
 } from './protocol.js';
@@ -118,7 +118,7 @@ export class SupervisorServer {
 
   private send(message: FromSupervisor): void {
     if (this.agent === undefined) return;
-    this.agent.write(encodeMessage(message));
+    sendMessage(this.agent, message);
     if (this.agent.writableLength > UNREAD_LIMIT_BYTES) this.agent.destroy();
   }
 }

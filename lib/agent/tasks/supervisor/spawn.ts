@@ -1,14 +1,17 @@
 import { spawn, type ChildProcess } from 'node:child_process';
 import fs from 'node:fs';
+import path from 'node:path';
 import type { Readable } from 'node:stream';
 import { giveRoot, makeRoot, removeFile } from '../../common/confined/index.js';
 import { createCgroup, entryOf } from '../../common/platform/cgroup-files.js';
+import { posixSpawn } from '../../common/platform/posix-spawn.js';
 import { markProcess } from '../../common/platform/rlimits.js';
 import { throughHelper } from './exec/command.js';
-import { fitsPrologue, withPrologue } from './exec/prologue.js';
+import { fitsHostTools, throughHostTools } from './exec/host-tools.js';
+import { canBeWrapped, fitsPrologue, withPrologue } from './exec/prologue.js';
 import { openOutput, ownerOf, type OutputFiles, type Piping } from './output.js';
 import type { ProcessCommand, ProcessUser, SpawnOrder } from './port.js';
-import { reap } from './reaper.js';
+import { disown, reap } from './reaper.js';
 
 export interface SpawnEvents {
   /** The program is being executed, as leader of its own session and process group. */
@@ -27,33 +30,42 @@ const FIRST_EXTRA_FD = 3;
 /** Beyond those that shell scripts can name, and those that Node, as the helper, closes on exec. */
 const FIRST_SPARE_FD = 32;
 
-/** Starts the process of a task in its sandbox. */
+/**
+ * Starts the process of a task in its sandbox, in the cheapest way that applies the whole order. A direct start costs
+ * about 1 ms of CPU time, the host's tools 5 ms, and the helper, which is a Node process, 50 ms.
+ */
 export const spawnTask: SpawnTask = (order, events, piping) => {
   const opened: OutputFiles = { written: [], spare: [] };
-  const fillers: number[] = [];
   const unmark = markProcess(order.mark);
   try {
     openSandbox(order, piping, opened);
     for (const cgroup of order.cgroups ?? []) createCgroup(cgroup);
-    if (opened.spare.length > 0) occupyBelow(FIRST_SPARE_FD + opened.spare.length, fillers);
-    if (needsHelper(order)) startThroughHelper(order, opened, events);
-    else startDirectly(order, opened, events);
+    if (fitsDirectStart(order)) startDirectly(order, opened, events);
+    else if (fitsToolStart(order)) startThroughTools(order, opened, events);
+    else startThroughHelper(order, opened, events);
   } catch (error) {
     const { code, message } = error as NodeJS.ErrnoException;
     events.onFailed(code ?? 'INVALID', message);
   } finally {
     unmark();
-    for (const fd of [...opened.written, ...opened.spare, ...fillers]) fs.closeSync(fd);
+    for (const fd of [...opened.written, ...opened.spare]) fs.closeSync(fd);
   }
 };
 
-/** The helper is a Node process and costs about 50 ms of CPU, so it is used only for what `spawn` and a shell cannot do. */
-function needsHelper(order: SpawnOrder): boolean {
-  const { groups = [], rlimits = [], namespaces = [], mounts = [], cgroups = [] } = order;
-  if (order.noNewPrivs === true || groups.some((group) => group !== order.gid)) return true;
-  if (order.workingDir !== undefined) return true;
-  if (rlimits.length + namespaces.length + mounts.length > 0) return true;
-  return cgroups.length > 0 && !fitsPrologue(order);
+/** Whether the order has steps that may fail for a cause in the task's spec. Only the helper can report such a cause. */
+function hasSetup({ rlimits = [], namespaces = [], mounts = [], workingDir }: SpawnOrder): boolean {
+  return workingDir !== undefined || rlimits.length + namespaces.length + mounts.length > 0;
+}
+
+function fitsDirectStart(order: SpawnOrder): boolean {
+  const { groups = [], cgroups = [] } = order;
+  if (hasSetup(order) || order.noNewPrivs === true || groups.some((group) => group !== order.gid))
+    return false;
+  return cgroups.length === 0 || fitsPrologue(order);
+}
+
+function fitsToolStart(order: SpawnOrder): boolean {
+  return !hasSetup(order) && fitsHostTools(order) && canBeWrapped(order);
 }
 
 function startDirectly(order: SpawnOrder, opened: OutputFiles, events: SpawnEvents): void {
@@ -61,24 +73,47 @@ function startDirectly(order: SpawnOrder, opened: OutputFiles, events: SpawnEven
   for (const entry of entries) opened.written.push(fs.openSync(entry, 'w'));
   const fds = entries.map((_, i) => FIRST_EXTRA_FD + i);
   const command = fds.length === 0 ? order : withPrologue(order, fds);
-  const child = start(command, order.sandbox, stdioOf(opened.written, opened.spare), userOf(order), events);
-  if (child.pid === undefined) return;
-  reap(child, (code, signal) => events.onExited(code, signal));
-  events.onStarted(child.pid);
+  start(command, order.sandbox, opened, userOf(order), events);
+}
+
+/** The tools isolate the process before they take the task's user, so that user can never trace a process that is half set up. */
+function startThroughTools(
+  { mark: _inherited, ...order }: SpawnOrder,
+  opened: OutputFiles,
+  events: SpawnEvents,
+): void {
+  start(throughHostTools(order), '/', opened, undefined, events);
+}
+
+function start(
+  command: ProcessCommand,
+  cwd: string,
+  opened: OutputFiles,
+  user: ProcessUser | undefined,
+  events: SpawnEvents,
+): void {
+  const { file, argv, env } = command;
+  const fds = new Map([
+    ...opened.written.map((fd, i) => [1 + i, fd] as const),
+    ...opened.spare.map((fd, i) => [FIRST_SPARE_FD + i, fd] as const),
+  ]);
+  // `fork` can take another user, search the task's PATH, run a script without `#!`, and say why a start fails.
+  const needsFork = process.platform !== 'linux' || !path.isAbsolute(file) || !isOwnUser(user);
+  const pid =
+    (needsFork ? undefined : posixSpawn({ file, argv, env, cwd, fds })) ??
+    fork(command, cwd, opened.written, opened.spare, user, events).pid;
+  if (pid === undefined) return;
+  reap(pid, (code, signal) => events.onExited(code, signal));
+  events.onStarted(pid);
 }
 
 function startThroughHelper(order: SpawnOrder, opened: OutputFiles, events: SpawnEvents): void {
-  const child = start(
-    throughHelper(order, FIRST_EXTRA_FD),
-    '/',
-    stdioOf([...opened.written, 'pipe'], opened.spare),
-    undefined,
-    events,
-  );
+  const command = throughHelper(order, FIRST_EXTRA_FD);
+  const child = fork(command, '/', [...opened.written, 'pipe'], opened.spare, undefined, events);
   const { pid } = child;
   if (pid === undefined) return;
   const exit = new Promise<Parameters<SpawnEvents['onExited']>>((resolve) =>
-    reap(child, (...how) => resolve(how)),
+    reap(pid, (...how) => resolve(how)),
   );
   let report = '';
   (child.stdio[FIRST_EXTRA_FD] as Readable)
@@ -94,39 +129,59 @@ function startThroughHelper(order: SpawnOrder, opened: OutputFiles, events: Spaw
     });
 }
 
+/** Starts the command with Node's `spawn`. If the child has a pid, the caller must collect its exit. */
+function fork(
+  { file, argv, env }: ProcessCommand,
+  cwd: string,
+  files: readonly Stdio[],
+  spare: readonly number[],
+  user: ProcessUser | undefined,
+  events: SpawnEvents,
+): ChildProcess {
+  const gap = spare.length === 0 ? 0 : FIRST_SPARE_FD - 1 - files.length;
+  const stdio: Stdio[] = [
+    'ignore',
+    ...files,
+    ...Array.from({ length: gap }, (): Stdio => 'ignore'),
+    ...spare,
+  ];
+  const fillers: number[] = [];
+  try {
+    if (spare.length > 0) occupyBelow(stdio.length, fillers);
+    // `detached` calls setsid(2), so that no signal meant for other processes reaches the task.
+    const child = spawn(file, argv.slice(1), {
+      argv0: argv[0] ?? file,
+      cwd,
+      env,
+      detached: true,
+      stdio,
+      ...user,
+    });
+    child.on('error', (error: NodeJS.ErrnoException) =>
+      events.onFailed(error.code ?? 'INVALID', error.message),
+    );
+    if (child.pid === undefined) return child;
+    // A thousand tasks with long arguments would fill the supervisor's memory.
+    child.spawnargs.length = 0;
+    disown(child);
+    return child;
+  } finally {
+    for (const fd of fillers) fs.closeSync(fd);
+  }
+}
+
 /** libuv reports a failed exec through a new pipe, which the child would overwrite if it had one of these numbers. */
 function occupyBelow(limit: number, fillers: number[]): void {
   do fillers.push(fs.openSync('/dev/null', 'r'));
   while (fillers.at(-1)! < limit - 1);
 }
 
-function stdioOf(files: readonly Stdio[], spare: readonly number[]): Stdio[] {
-  const gap = spare.length === 0 ? 0 : FIRST_SPARE_FD - 1 - files.length;
-  return ['ignore', ...files, ...Array.from({ length: gap }, (): Stdio => 'ignore'), ...spare];
-}
-
-function start(
-  { file, argv, env }: ProcessCommand,
-  cwd: string,
-  stdio: Stdio[],
-  user: ProcessUser | undefined,
-  events: SpawnEvents,
-): ChildProcess {
-  const child = spawn(file, argv.slice(1), {
-    argv0: argv[0] ?? file,
-    cwd,
-    env,
-    // setsid(2): a session and group of its own, so that no signal meant for others reaches it.
-    detached: true,
-    stdio,
-    ...user,
-  });
-  child.on('error', (error: NodeJS.ErrnoException) =>
-    events.onFailed(error.code ?? 'INVALID', error.message),
-  );
-  // A thousand tasks with long arguments would fill the supervisor's memory.
-  if (child.pid !== undefined) child.spawnargs.length = 0;
-  return child;
+/** Whether taking this user would change nothing. A switch by root also drops the supplementary groups. */
+function isOwnUser(user: ProcessUser | undefined): boolean {
+  if (user === undefined) return true;
+  const { uid, gid } = user;
+  if (uid !== process.getuid!() || gid !== process.getgid!()) return false;
+  return uid !== 0 || process.getgroups!().every((group) => group === gid);
 }
 
 function userOf({ uid, gid }: SpawnOrder): ProcessUser | undefined {

@@ -2,7 +2,9 @@ import type { Clock, Logger, Timers } from '../../../base/primitives/index.js';
 import type { Platform, TaskMark } from '../../common/platform/index.js';
 import { killProcess } from './signals.js';
 
-interface EndedTask extends Omit<TaskMark, 'leaderIsOurs'> {
+interface EndedTask extends Omit<TaskMark, 'leaderIsOurs' | 'isRecent'> {
+  /** When its leader was about to be spawned (monotonic). Absent for an adopted task. */
+  readonly spawnedMs?: number | undefined;
   /** When the pid of its leader became free (monotonic): the end may be long past when a disk was full. */
   readonly endedMs: number;
 }
@@ -57,7 +59,11 @@ export class Sweeper {
   private round(batch: readonly Waiting[], n: number): void {
     const startedMs = this.clock.monotonicMs();
     const left = this.platform.membersOf(
-      batch.map(({ task }) => ({ ...task, leaderIsOurs: startedMs - task.endedMs < PID_REST_MS })),
+      batch.map(({ task }) => ({
+        ...task,
+        leaderIsOurs: startedMs - task.endedMs < PID_REST_MS,
+        isRecent: startedMs - (task.spawnedMs ?? -Infinity) < PID_REST_MS,
+      })),
     );
     const tookMs = this.clock.monotonicMs() - startedMs;
     for (const pid of left) killProcess(pid, 'SIGKILL');

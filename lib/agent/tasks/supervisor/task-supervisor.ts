@@ -54,13 +54,13 @@ const EXIT_FILES_AT_ONCE = 8;
 /**
  * Owns the processes of all tasks of one agent.
  *
- *     order ─► intent synced ─► spawn ─► running ─► exit ─► group killed ─► exit.json ─► swept ─► exit synced ─► reported
+ *     order ─► intent synced ─► spawn ─► running ─► exit ─► group killed ─► exit.json ─► swept ─► reported
  *
  * A key is started at most once until it is forgotten: any record of it, whatever its state, makes a repeated order void.
  */
 export class TaskSupervisor {
   private readonly options: TaskSupervisorOptions;
-  /** Tasks between order and recorded end. Those not here have an outcome in the journal. */
+  /** The tasks between their order and their end. Those not here have an outcome in the journal. */
   private readonly live: Map<string, LiveTask> = new Map<string, LiveTask>();
   private readonly groups: Groups;
   private readonly strays: Strays;
@@ -149,7 +149,7 @@ export class TaskSupervisor {
     if (this.options.journal.tasks.has(key) && !this.live.has(key)) this.options.journal.forget(ref);
   }
 
-  /** Calls back when every task has ended and its end is recorded. */
+  /** Calls back when every task has ended. */
   empty(callback: () => void): void {
     if (this.live.size === 0) callback();
     else this.whenEmpty.push(callback);
@@ -183,6 +183,7 @@ export class TaskSupervisor {
     const { maxRunMs } = order;
     task.relaysSignals = order.relaysSignals === true;
     task.stop = order.stop;
+    task.spawnedMs = this.options.clock.monotonicMs();
     this.options.spawn(
       { ...order, env },
       {
@@ -201,9 +202,8 @@ export class TaskSupervisor {
     const { journal, platform, reports } = this.options;
     const record = this.record(key);
     const startTime = platform.startTime(pid) ?? 'unknown';
-    // This write is not awaited. If the supervisor dies first, the task's processes can still be found by their
-    // environment.
-    journal.write({ ...record, started: { pid, startTime } }, () => {});
+    // If the supervisor dies before this is written, the task's processes can still be found by their environment.
+    journal.note({ ...record, started: { pid, startTime } }, () => {});
     task.running(pid);
     reports.onStarted(record.ref, pid);
   }
@@ -239,8 +239,11 @@ export class TaskSupervisor {
     // Cgroups list their processes, which spares a look through all those of the host.
     if (cgroups.length > 0) return this.release(key, outcome);
     const leader = started === undefined ? {} : { leader: started };
-    const { endedMs } = must(this.live.get(key), () => `task ${key} is swept after its end was recorded`);
-    this.options.sweeper.sweep({ ...leader, variable: runVariable(run), mark, endedMs }, () =>
+    const { spawnedMs, endedMs } = must(
+      this.live.get(key),
+      () => `task ${key} is swept after its end was recorded`,
+    );
+    this.options.sweeper.sweep({ ...leader, variable: runVariable(run), mark, spawnedMs, endedMs }, () =>
       this.release(key, outcome),
     );
   }
@@ -264,16 +267,16 @@ export class TaskSupervisor {
   private conclude(key: string, outcome: ProcessOutcome): void {
     const record = this.record(key);
     if (record.piping !== undefined) closeOutput(record.piping);
-    this.options.journal.write({ ...record, outcome }, (error) => {
-      // The end is reported all the same: the intent on the disk keeps the task from starting again.
-      if (error !== null) {
-        this.options.logger.error({ error: error.message, ...record.ref }, 'cannot record the end of a task');
-        this.recordLater(key);
-      }
-      this.live.delete(key);
-      this.options.reports.onEnded(record.ref, outcome);
-      if (this.live.size === 0) for (const callback of this.whenEmpty.splice(0)) callback();
+    // The report need not wait for this record. The synced intent keeps the task from starting again, and the agent
+    // syncs the end before it tells the masters.
+    this.options.journal.note({ ...record, outcome }, (error) => {
+      if (error === null) return;
+      this.options.logger.error({ error: error.message, ...record.ref }, 'cannot record the end of a task');
+      this.recordLater(key);
     });
+    this.live.delete(key);
+    this.options.reports.onEnded(record.ref, outcome);
+    if (this.live.size === 0) for (const callback of this.whenEmpty.splice(0)) callback();
   }
 
   private recordLater(key: string): void {

@@ -10,13 +10,23 @@ const SHELL_NAME = /^[A-Za-z_]\w*$/;
 
 /** Whether the command can be started by a shell without noticing. A missing program is left to a start that reports why. */
 export function fitsPrologue(order: SpawnOrder): boolean {
-  const { file, argv, env } = order;
+  const { env } = order;
   if (Object.keys(env).some((name) => RUN_CODE.test(name))) return false;
-  if (file === '/bin/sh' && argv[0] === 'sh') return true;
-  if (argv[0] !== file || file.startsWith('-')) return false;
   return (
-    Object.keys(env).every((name) => SHELL_NAME.test(name) && !SHELL_VARIABLES.test(name)) && isFound(order)
+    isShellLine(order) ||
+    (Object.keys(env).every((name) => SHELL_NAME.test(name) && !SHELL_VARIABLES.test(name)) &&
+      canBeWrapped(order))
   );
+}
+
+/** Whether another program can execute the command in its place. It cannot rename the program, or report a missing one. */
+export function canBeWrapped(order: SpawnOrder): boolean {
+  const { file, argv } = order;
+  return isShellLine(order) || (argv[0] === file && !file.startsWith('-') && isFound(order));
+}
+
+function isShellLine({ file, argv }: ProcessCommand): boolean {
+  return file === '/bin/sh' && argv[0] === 'sh';
 }
 
 /** A shell that enters cgroups through files that it inherits, closes them, and becomes the command. It costs about 1 ms. */
