@@ -1,4 +1,5 @@
 // Starts Tepui with the load of each row.
+import { chmodSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
 import { PYTHON_CLIENT, toolsPython } from '../../test/compat/clients/conformance/python-tools.js';
 import { DevCluster } from '../../test/support/dev-cluster.js';
@@ -49,6 +50,8 @@ export async function startTepui(program: string, masters: number, row: Row): Pr
   const secure = row === 'secure';
   const cluster = await DevCluster.start({ masters, agents: AGENTS, program, secure, limits: secure });
   try {
+    // As for an installed agent, a team's user may pass through the directories above its sandbox.
+    chmodSync(cluster.dir, 0o755);
     const system = await tepuiSystem(cluster);
     const { grpc } = cluster.announcement.masters.find(({ http }) => system.url.endsWith(http!))!;
     const load = await LOADS[row]({ cluster, addresses: [grpc], url: system.url });

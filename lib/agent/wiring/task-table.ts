@@ -104,8 +104,8 @@ export function makeTable(options: AgentOptions, parts: TableParts): AgentTaskTa
       inside: (command) =>
         containers.inside(must(containers.get(taskProcess(task)), 'the task runs'), command, 'check'),
     }),
-    onTaskRemoved: (task) => sandboxes.retire(sandboxOf(directory, task)),
-    onExecutorRemoved: (run) => sandboxes.retire(executorSandboxOf(directory, run)),
+    onTaskRemoved: (task) => void sandboxes.retire(sandboxOf(directory, task)),
+    onExecutorRemoved: (run) => void sandboxes.retire(executorSandboxOf(directory, run)),
   });
 }
 

@@ -34,7 +34,7 @@ export async function swapFile(
 
 export function swapFileSync(
   file: string,
-  content: string,
+  content: string | Uint8Array,
   { mode, flush, flushDirectory, draft = `${file}.new`, owner }: SyncSwapOptions = {},
 ): void {
   fs.rmSync(draft, { force: true });

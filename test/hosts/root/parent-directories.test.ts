@@ -42,40 +42,47 @@ describe('the directories above sandboxes and volumes', () => {
     return parents;
   }
 
-  function start(parents: ParentDirectories, uid: number, more: object = { task: {} }): Container {
+  async function start(
+    parents: ParentDirectories,
+    uid: number,
+    more: object = { task: {} },
+  ): Promise<Container> {
     const container = { ...more } as Container;
-    parents.prepare(container, { uid } as SpawnOrder);
+    await parents.prepare(container, { uid } as SpawnOrder);
     return container;
   }
 
   const passing = (parent: string): number[] =>
     [ANN, BOB].filter((uid) => spawnSync('/bin/sh', ['-c', `cd ${parent}`], { uid, gid: uid }).status === 0);
 
-  it("admit the user of tasks without an image until the last of them has ended, and no image's user", () => {
+  it("admit the user of tasks without an image until the last of them has ended, and no image's user", async () => {
     const parents = recovered(true);
-    const [first, second] = [start(parents, ANN), start(parents, ANN)];
-    start(parents, BOB, { task: IMAGE });
+    const [first, second] = [await start(parents, ANN), await start(parents, ANN)];
+    await start(parents, BOB, { task: IMAGE });
     parents.vacate(first);
+    await parents.destroy();
     assert.deepEqual([passing(tasks), passing(volumes)], [[ANN], []]);
     parents.vacate(second);
+    await parents.destroy();
     assert.deepEqual(passing(tasks), []);
   });
 
-  it('admit a running executor to the volume of a later task', () => {
+  it('admit a running executor to the volume of a later task', async () => {
     const parents = recovered(true);
-    const executor = start(parents, ANN, { executor: {} });
+    const executor = await start(parents, ANN, { executor: {} });
     used = [tasks, volumes];
     parents.update(executor);
     assert.deepEqual([passing(tasks), passing(volumes)], [[ANN], [ANN]]);
     parents.vacate(executor);
+    await parents.destroy();
     assert.deepEqual([passing(tasks), passing(volumes)], [[], []]);
   });
 
-  it('are open on an agent that cannot run images, until it starts its first', () => {
+  it('are open on an agent that cannot run images, until it starts its first', async () => {
     const parents = recovered(false);
-    start(parents, ANN);
+    await start(parents, ANN);
     assert.deepEqual(passing(tasks), [ANN, BOB]);
-    start(parents, 0, { task: IMAGE });
+    await start(parents, 0, { task: IMAGE });
     assert.deepEqual([passing(tasks), passing(volumes)], [[ANN], []]);
   });
 });

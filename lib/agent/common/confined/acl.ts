@@ -1,4 +1,5 @@
 import fs from 'node:fs';
+import { libcInThread } from '../platform/libc.js';
 import { ACCESS_ACL, NO_ID, TAG, decodeAcl, encodeAcl, type PosixAclEntry } from '../platform/posix-acl.js';
 import { hasCode } from './directory.js';
 import { HAS_XATTRS, getXattr, setXattr } from './xattrs.js';
@@ -32,15 +33,26 @@ export function admit(root: string, uids: readonly number[]): boolean {
 
 /** Lets these users list and enter `root`, and nobody else but its owner. Returns false if that needs a list which `root` cannot have. */
 export function admitOnly(root: string, uids: readonly number[]): boolean {
+  if (HAS_XATTRS && writeAcl(root, entriesForOnly(uids))) return true;
+  if (uids.length === 0) fs.chmodSync(root, 0o700);
+  return uids.length === 0;
+}
+
+/** Works like `admitOnly` without blocking the event loop. Returns false if that fails for any reason. */
+export async function admitOnlyInThread(root: string, uids: readonly number[]): Promise<boolean> {
+  const [wanted, present] = [encodeAcl(entriesForOnly(uids)), readAcl(root, fs.statSync(root).mode)];
+  if (present === undefined) return false;
+  if (wanted.equals(encodeAcl(present))) return true;
+  return (await libcInThread('setxattr', root, ACCESS_ACL, wanted, wanted.length, 0)) === 0;
+}
+
+function entriesForOnly(uids: readonly number[]): PosixAclEntry[] {
   const guests = [...new Set(uids)].map((id) => ({ tag: TAG.USER, permissions: READ_AND_SEARCH, id }));
-  const entries = [
+  return [
     { tag: TAG.OWNER, permissions: 7, id: NO_ID },
     ...[TAG.OWNING_GROUP, TAG.OTHER].map((tag) => ({ tag, permissions: 0, id: NO_ID })),
     ...(guests.length === 0 ? [] : [...guests, { tag: TAG.MASK, permissions: READ_AND_SEARCH, id: NO_ID }]),
   ];
-  if (HAS_XATTRS && writeAcl(root, entries)) return true;
-  if (guests.length === 0) fs.chmodSync(root, 0o700);
-  return guests.length === 0;
 }
 
 /** Undoes `admit` for this user. */

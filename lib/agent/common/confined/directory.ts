@@ -29,7 +29,7 @@ export class Directory {
 
   entry(name: string | Buffer): Buffer {
     const bytes = Buffer.from(name);
-    if (/^\.{0,2}$|\//.test(bytes.toString('latin1')))
+    if (!isFileName(bytes.toString('latin1')))
       throw new Error(`${JSON.stringify(bytes.toString())} is not the name of a file`);
     return Buffer.concat([this.path, Buffer.from('/'), bytes]);
   }
@@ -95,6 +95,10 @@ export function pin(file: string): number {
 
 export function pathOfDescriptor(fd: number): string {
   return `/proc/self/fd/${fd}`;
+}
+
+export function isFileName(name: string): boolean {
+  return !/^\.{0,2}$|\//.test(name);
 }
 
 export function partsOf(file: string): string[] {

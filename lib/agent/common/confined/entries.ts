@@ -1,6 +1,6 @@
 import { randomUUID } from 'node:crypto';
 import fs from 'node:fs';
-import { Directory, hasCode, isRoot, partsOf, within } from './directory.js';
+import { Directory, hasCode, isFileName, isRoot, partsOf, within } from './directory.js';
 import type { FileOwner } from './roots.js';
 
 /** A link, or an empty directory or file to mount something on. */
@@ -35,7 +35,7 @@ export function removeFile(root: string, relative: string): void {
 }
 
 /** Looks first, since the file is usually missing and an exception costs more than the look. */
-function unlinkIfPresent(file: Buffer): void {
+function unlinkIfPresent(file: fs.PathLike): void {
   if (fs.lstatSync(file, { throwIfNoEntry: false }) !== undefined)
     succeeds(() => fs.unlinkSync(file), 'ENOENT');
 }
@@ -49,7 +49,7 @@ export function makeDirectories(root: string, relative: string, owner: FileOwner
 
 /** Opens a new file for appending. A file of that name is never reused: it could be a hard link to one of root's. */
 export function createFile(root: string, name: string, owner?: FileOwner): number {
-  const fd = atEntry(root, name, undefined, (file) => {
+  const fd = atPath(root, name, (file) => {
     unlinkIfPresent(file);
     return fs.openSync(file, O_WRONLY | O_APPEND | O_CREAT | O_EXCL, 0o644);
   });
@@ -176,9 +176,14 @@ function atEntry<T>(
   }
 }
 
-function ifPresent<T>(root: string, relative: string, use: (file: Buffer) => T): T | undefined {
+/** Calls `use` with a path that leads to the entry without a link. No task can change `root`, so a plain name is simply appended. */
+function atPath<T>(root: string, relative: string, use: (file: fs.PathLike) => T): T {
+  return isFileName(relative) ? use(`${root}/${relative}`) : atEntry(root, relative, undefined, use);
+}
+
+function ifPresent<T>(root: string, relative: string, use: (file: fs.PathLike) => T): T | undefined {
   try {
-    return atEntry(root, relative, undefined, use);
+    return atPath(root, relative, use);
   } catch (error) {
     if (hasCode(error, 'ENOENT', 'ENOTDIR', 'EACCES', 'ENAMETOOLONG')) return undefined;
     throw error;

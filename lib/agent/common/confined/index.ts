@@ -1,4 +1,4 @@
-export { admit, admitOnly, closeToOthers, dismiss, mayEnter } from './acl.js';
+export { admit, admitOnly, admitOnlyInThread, closeToOthers, dismiss, mayEnter } from './acl.js';
 export {
   addEntry,
   continueFile,
@@ -17,7 +17,16 @@ export { enterOwnMountNamespace, mountFrom, mountInto, mountOverName, mountWitho
 export { mayRead, openOwnEntry, type OwnEntry } from './own-entry.js';
 export { entriesOf, openConfined, readAt, type OpenFile, type Sandbox } from './read.js';
 export { removeEntries, removeTree } from './remove.js';
-export { giveFiles, giveRoot, makeRoot, moveEntries, moveRoot, openToAll } from './roots.js';
+export {
+  giveFiles,
+  giveRoot,
+  makeRoot,
+  makeRootInThread,
+  moveEntries,
+  moveRoot,
+  openToAll,
+  openToAllInThread,
+} from './roots.js';
 export type { Extent, TreeEntry, Xattrs } from './tree.js';
 export { TreeMirror } from './tree-mirror.js';
 export { TreeReader } from './tree-reader.js';

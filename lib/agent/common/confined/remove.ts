@@ -6,6 +6,8 @@ import { Directory, hasCode, isRoot } from './directory.js';
 const MAX_DEPTH = 32;
 /** A tree that still has entries after this many passes is being written to. */
 const MAX_PASSES = 5;
+/** A directory up to this size is listed in one call. */
+const SMALL_DIRECTORY_BYTES = 4096;
 /** What a task's rename or new file causes. The next pass sees the result. */
 const CHANGED = ['ENOENT', 'ENOTDIR', 'ELOOP', 'ENOTEMPTY', 'EEXIST'];
 
@@ -51,8 +53,12 @@ export async function removeEntries(root: string, keep: (name: string) => boolea
 
 async function empty(pass: Pass, directory: Directory, depth: number): Promise<void> {
   await makeWritable(directory);
-  // latin1 keeps the bytes of a name that is not UTF-8.
-  for await (const { name } of await fs.opendir(directory.path, { encoding: 'latin1', bufferSize: 256 }))
+  // latin1 keeps the bytes of a name that is not UTF-8. Reading a directory in parts takes four trips to a thread.
+  const entries =
+    directory.stat().size <= SMALL_DIRECTORY_BYTES
+      ? await fs.readdir(directory.path, { encoding: 'latin1', withFileTypes: true })
+      : await fs.opendir(directory.path, { encoding: 'latin1', bufferSize: 256 });
+  for await (const { name } of entries)
     if (depth > 0 || !pass.keep(name)) await remove(pass, directory, Buffer.from(name, 'latin1'), depth);
 }
 

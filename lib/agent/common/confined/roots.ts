@@ -5,16 +5,31 @@ import { Directory, hasCode, isRoot, within } from './directory.js';
 
 // The top directory of a tree. Its parent is the agent's, so its own path can be trusted.
 
+const OPEN_TO_ALL = 0o055;
+
 export interface FileOwner {
   readonly uid: number;
   readonly gid: number;
 }
 
+// The functions that tasks' starts use look before they write. A write waits for a hanging disk even if it changes nothing.
+
 /** Makes it, if it is missing, so that only its owner can enter. */
 export function makeRoot(root: string, owner?: Partial<FileOwner>): void {
-  makeParent(path.dirname(root));
-  fs.mkdirSync(root, { recursive: true, mode: 0o700 });
+  if (fs.statSync(root, { throwIfNoEntry: false })?.isDirectory() !== true) {
+    makeParent(path.dirname(root));
+    fs.mkdirSync(root, { recursive: true, mode: 0o700 });
+  }
   if (owner !== undefined) giveRoot(root, owner);
+}
+
+/** Works like `makeRoot` without blocking the event loop. */
+export async function makeRootInThread(root: string, owner: Partial<FileOwner> = {}): Promise<void> {
+  if (!fs.existsSync(root)) {
+    await makeParentInThread(path.dirname(root));
+    await fs.promises.mkdir(root, { recursive: true, mode: 0o700 });
+  }
+  if (needsOwner(root, owner)) await fs.promises.chown(root, owner.uid, owner.gid);
 }
 
 /** Whatever the umask, tasks of other users must get through it. */
@@ -25,9 +40,22 @@ function makeParent(directory: string): void {
   openToAll(directory);
 }
 
+async function makeParentInThread(directory: string): Promise<void> {
+  if (fs.existsSync(directory)) return;
+  await makeParentInThread(path.dirname(directory));
+  await fs.promises.mkdir(directory, { recursive: true });
+  await openToAllInThread(directory);
+}
+
 /** Changes the owner of the directory and of nothing in it. An agent without root keeps it. */
-export function giveRoot(root: string, { uid, gid }: Partial<FileOwner>): void {
-  if (uid !== undefined && gid !== undefined && isRoot()) fs.chownSync(root, uid, gid);
+export function giveRoot(root: string, owner: Partial<FileOwner>): void {
+  if (needsOwner(root, owner)) fs.chownSync(root, owner.uid, owner.gid);
+}
+
+function needsOwner(root: string, owner: Partial<FileOwner>): owner is FileOwner {
+  if (owner.uid === undefined || owner.gid === undefined || !isRoot()) return false;
+  const { uid, gid } = fs.statSync(root);
+  return uid !== owner.uid || gid !== owner.gid;
 }
 
 /**
@@ -48,7 +76,14 @@ export async function giveFiles(
 
 /** Lets every user of the host list and enter it. */
 export function openToAll(root: string): void {
-  fs.chmodSync(root, fs.statSync(root).mode | 0o055);
+  const { mode } = fs.statSync(root);
+  if ((mode | OPEN_TO_ALL) !== mode) fs.chmodSync(root, mode | OPEN_TO_ALL);
+}
+
+/** Works like `openToAll` without blocking the event loop. */
+export async function openToAllInThread(root: string): Promise<void> {
+  const { mode } = fs.statSync(root);
+  if ((mode | OPEN_TO_ALL) !== mode) await fs.promises.chmod(root, mode | OPEN_TO_ALL);
 }
 
 /** Renames it. An agent without root can give a directory another parent only if its owner may write to it. */

@@ -1,41 +1,42 @@
 import fs from 'node:fs';
-import path from 'node:path';
-import { syncDirectorySync } from '../../../base/tools/index.js';
+import { promisify } from 'node:util';
+import { swapFile, swapFileSync } from '../../../base/tools/index.js';
 
 type Done = (error: Error | null) => void;
 
 /** The few file operations that the record log is made of; tests put failing ones in their place. */
 export interface FileIo {
-  /** Opens for reading and writing; creates the file when `create` is set (and empties it). */
-  open(file: string, create: boolean): number;
+  /** Opens an existing file for reading and writing. */
+  open(file: string): number;
   close(fd: number): void;
   readAll(fd: number): Buffer;
   truncate(fd: number, sizeBytes: number): void;
   /** Writes all of `bytes` at `position`. */
   write(fd: number, bytes: Uint8Array, position: number, done: Done): void;
-  /** Writes all of `bytes` at the start of the file, at once. */
-  writeNow(fd: number, bytes: Uint8Array): void;
   /** Once called back without an error, what was written survives loss of power. */
   sync(fd: number, done: Done): void;
   syncNow(fd: number): void;
-  /** Replaces `to` by `from`, and syncs their directory. */
-  replace(from: string, to: string): void;
+  /** Creates the file with this content, durably and in one step. */
+  create(file: string, bytes: Uint8Array): void;
+  /** Works like `create` without blocking the event loop, and opens the new file. */
+  replace(file: string, bytes: Uint8Array): Promise<number>;
 }
 
+const DURABLE = { mode: 0o600, flush: true, flushDirectory: true };
+
 export const diskIo: FileIo = {
-  open: (file, create) => fs.openSync(file, create ? 'w+' : 'r+', 0o600),
-  close: (fd) => fs.closeSync(fd),
+  open: (file) => fs.openSync(file, 'r+'),
+  // Closing a replaced file frees its blocks, which waits for the disk.
+  close: (fd) => fs.close(fd, () => {}),
   readAll: (fd) => fs.readFileSync(fd),
   truncate: (fd, sizeBytes) => fs.ftruncateSync(fd, sizeBytes),
   write: writeAll,
-  writeNow: (fd, bytes) => {
-    for (let at = 0; at < bytes.length;) at += fs.writeSync(fd, bytes, at, bytes.length - at, at);
-  },
   sync: (fd, done) => fs.fdatasync(fd, done),
   syncNow: (fd) => fs.fsyncSync(fd),
-  replace: (from, to) => {
-    fs.renameSync(from, to);
-    syncDirectorySync(path.dirname(to));
+  create: (file, bytes) => swapFileSync(file, bytes, DURABLE),
+  replace: async (file, bytes) => {
+    await swapFile(file, bytes, DURABLE);
+    return promisify(fs.open)(file, 'r+');
   },
 };
 

@@ -113,10 +113,8 @@ export class RecordLog {
     this.isDue = false;
     clearTimeout(this.waitTimer);
     this.waitTimer = undefined;
-    if (this.broken || this.sizeBytes >= this.compactAtBytes) {
-      const error = this.rewrite();
-      return void setImmediate(() => this.finishBatch(done, error));
-    }
+    if (this.broken || this.sizeBytes >= this.compactAtBytes)
+      return void this.rewrite().then((error) => setImmediate(() => this.finishBatch(done, error)));
     const frame = encodeFrame(records);
     this.io.write(this.fd, frame, this.sizeBytes, (writeError) => {
       if (writeError !== null) return this.finishBatch(done, writeError);
@@ -138,13 +136,14 @@ export class RecordLog {
   }
 
   /** Replaces the file by one that holds the present state; the rename is the commit point. */
-  private rewrite(): Error | null {
+  private async rewrite(): Promise<Error | null> {
     try {
-      const [fd, size] = writeWhole(this.io, this.options, this.options.snapshot());
+      const bytes = encodeWhole(this.options, this.options.snapshot());
+      const fd = await this.io.replace(this.options.file, bytes);
       this.io.close(this.fd);
       this.fd = fd;
-      this.sizeBytes = size;
-      this.compactAtBytes = nextCompaction(this.options, size);
+      this.sizeBytes = bytes.length;
+      this.compactAtBytes = nextCompaction(this.options, bytes.length);
       return null;
     } catch (error) {
       return error as Error;
@@ -163,8 +162,9 @@ function openLog(
   const io = options.io ?? diskIo;
   const fd = openExisting(io, options.file);
   if (fd === undefined) {
-    const [fresh, size] = writeWhole(io, options, []);
-    return { log: make(fresh, size, options.format), records: [], tornBytes: 0 };
+    const empty = encodeWhole(options, []);
+    io.create(options.file, empty);
+    return { log: make(io.open(options.file), empty.length, options.format), records: [], tornBytes: 0 };
   }
   const bytes = io.readAll(fd);
   const { records, goodBytes, tail } = scanFrames(bytes);
@@ -180,7 +180,7 @@ function openLog(
 
 function openExisting(io: FileIo, file: string): number | undefined {
   try {
-    return io.open(file, false);
+    return io.open(file);
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code === 'ENOENT') return undefined;
     throw error;
@@ -200,28 +200,13 @@ function checkHeader(options: RecordLogOptions, header: Header | undefined): Hea
   return header;
 }
 
-function writeWhole(
-  io: FileIo,
-  options: RecordLogOptions,
-  records: readonly unknown[],
-): [fd: number, sizeBytes: number] {
-  const temporary = `${options.file}.new`;
+function encodeWhole(options: RecordLogOptions, records: readonly unknown[]): Buffer {
   const header: Header = { kind: options.kind, format: options.format };
   const frames = [encodeFrame([header])];
   for (let i = 0; i < records.length; i += REWRITE_BATCH) {
     frames.push(encodeFrame(records.slice(i, i + REWRITE_BATCH)));
   }
-  const bytes = Buffer.concat(frames);
-  const fd = io.open(temporary, true);
-  try {
-    io.writeNow(fd, bytes);
-    io.syncNow(fd);
-    io.replace(temporary, options.file);
-  } catch (error) {
-    io.close(fd);
-    throw error;
-  }
-  return [fd, bytes.length];
+  return Buffer.concat(frames);
 }
 
 function storageError(file: string, cause: unknown): TepuiError {

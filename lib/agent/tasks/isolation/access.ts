@@ -1,6 +1,12 @@
 import fs from 'node:fs';
 import type { Logger } from '../../../base/primitives/index.js';
-import { admit, closeToOthers, makeRoot, openToAll } from '../../common/confined/index.js';
+import {
+  admit,
+  closeToOthers,
+  makeRootInThread,
+  openToAll,
+  openToAllInThread,
+} from '../../common/confined/index.js';
 import type { SpawnOrder } from '../supervisor/port.js';
 import type { SandboxSettings } from '../logs/settings.js';
 import type { Platform } from '../../common/platform/index.js';
@@ -50,10 +56,10 @@ export class AccessIsolator implements Isolator {
     for (const directory of open) this.attempt(directory, () => closeToOthers(directory));
   }
 
-  prepare(container: Container, order: SpawnOrder): SpawnOrder {
-    makeRoot(container.sandbox, order);
+  async prepare(container: Container, order: SpawnOrder): Promise<SpawnOrder> {
+    await makeRootInThread(container.sandbox, order);
     if (this.options.settings.private) this.admitReaders(container.sandbox);
-    else openToAll(container.sandbox);
+    else await openToAllInThread(container.sandbox);
     this.admitTo([container.sandbox, ...this.options.sharedWith(container)], container);
     return order;
   }

@@ -3,8 +3,9 @@
 // access to that parent.
 import fs from 'node:fs';
 import type { Logger } from '../../../base/primitives/index.js';
+import { Semaphore } from '../../../base/tools/index.js';
 import { hasImage } from '../../../protocol/wire/index.js';
-import { admitOnly, makeRoot, openToAll } from '../../common/confined/index.js';
+import { admitOnly, admitOnlyInThread, makeRoot, openToAll } from '../../common/confined/index.js';
 import type { Platform } from '../../common/platform/index.js';
 import { usersBelow } from '../../common/platform/process-users.js';
 import type { SpawnOrder } from '../supervisor/port.js';
@@ -37,6 +38,8 @@ export class ParentDirectories implements Isolator {
   private readonly passages: Map<Container, Passage> = new Map();
   /** For each directory, the number of running containers for which each uid may enter it. */
   private readonly counts: Map<string, Map<number, number>> = new Map();
+  /** Lets one change at a time be written in a thread, each from the counts as they are by then. */
+  private readonly changes: Semaphore = new Semaphore(1);
   private runsImages = false;
   private hasWarned = false;
 
@@ -62,7 +65,7 @@ export class ParentDirectories implements Isolator {
     for (const parent of [ofSandboxes, ...ofVolumes()]) if (fs.existsSync(parent)) this.tryApply(parent);
   }
 
-  prepare(container: Container, order: SpawnOrder): SpawnOrder {
+  async prepare(container: Container, order: SpawnOrder): Promise<SpawnOrder> {
     const parents = this.options.usedBy(container);
     if (!isInImage(container)) this.replace(container, { uids: [order.uid ?? 0], parents });
     else if (!this.runsImages) {
@@ -70,7 +73,7 @@ export class ParentDirectories implements Isolator {
       this.runsImages = true;
       for (const parent of this.counts.keys()) this.tryApply(parent);
     }
-    for (const parent of new Set(parents)) this.apply(parent);
+    for (const parent of new Set(parents)) await this.applyInThread(parent);
     return order;
   }
 
@@ -81,11 +84,20 @@ export class ParentDirectories implements Isolator {
     const added = this.options.usedBy(container).filter((parent) => !before.parents.includes(parent));
     if (added.length === 0) return;
     this.replace(container, { uids: before.uids, parents: [...before.parents, ...added] });
-    for (const parent of added) this.tryApply(parent);
+    for (const parent of added) {
+      // The executor gets its task at once. A change that is under way may undo this one, so another follows it.
+      this.tryApply(parent);
+      this.applySoon(parent);
+    }
   }
 
   vacate(container: Container): void {
-    for (const parent of this.replace(container, undefined)) this.tryApply(parent);
+    for (const parent of this.replace(container, undefined)) this.applySoon(parent);
+  }
+
+  /** Resolves when the changes that `vacate` has begun are written. */
+  destroy(): Promise<void> {
+    return this.changes.run(() => Promise.resolve());
   }
 
   /** Replaces a container's passage. Returns the directories that have lost a user. */
@@ -114,16 +126,34 @@ export class ParentDirectories implements Isolator {
     return this.counts.get(parent)!;
   }
 
-  private apply(parent: string): void {
-    const { platform, accountsFor, logger } = this.options;
+  /** Returns the users that may enter the directory, or null if all may. */
+  private usersOf(parent: string): number[] | null {
+    const { platform, accountsFor } = this.options;
     const [accounts, ofTasks] = [accountsFor(parent), this.countsOf(parent).keys()];
-    if (!this.runsImages || accounts.includes('*')) return openToAll(parent);
-    if (admitOnly(parent, [...ofTasks, ...accounts.flatMap((name) => platform.userIds(name)?.uid ?? [])]))
-      return;
+    if (!this.runsImages || accounts.includes('*')) return null;
+    return [...ofTasks, ...accounts.flatMap((name) => platform.userIds(name)?.uid ?? [])];
+  }
+
+  /** Works like `apply`. The change that a start or an exit causes does not block the event loop. */
+  private applyInThread(parent: string): Promise<void> {
+    return this.changes.run(async () => {
+      const uids = this.usersOf(parent);
+      if (uids === null || !(await admitOnlyInThread(parent, uids))) this.apply(parent);
+    });
+  }
+
+  private applySoon(parent: string): void {
+    this.applyInThread(parent).catch((error: unknown) => this.failed(parent, error));
+  }
+
+  private apply(parent: string): void {
+    const uids = this.usersOf(parent);
+    if (uids === null) return openToAll(parent);
+    if (admitOnly(parent, uids)) return;
     openToAll(parent);
     if (this.hasWarned) return;
     this.hasWarned = true;
-    logger.warn(
+    this.options.logger.warn(
       { directory: parent },
       "the file system has no POSIX ACLs, so the host's accounts can reach containers' files while a task without an image runs",
     );
@@ -137,8 +167,12 @@ export class ParentDirectories implements Isolator {
     try {
       change();
     } catch (error) {
-      this.options.logger.warn({ directory, error: String(error) }, 'cannot set who may enter a directory');
+      this.failed(directory, error);
     }
+  }
+
+  private failed(directory: string, error: unknown): void {
+    this.options.logger.warn({ directory, error: String(error) }, 'cannot set who may enter a directory');
   }
 }
 

@@ -1,7 +1,9 @@
 import { createHash, randomBytes } from 'node:crypto';
 import fs from 'node:fs';
 import path from 'node:path';
+import { promisify } from 'node:util';
 import type { Logger } from '../../../base/primitives/index.js';
+import { Semaphore } from '../../../base/tools/index.js';
 import { listSandboxes, type AgentDirectory } from '../../common/names.js';
 import type { SandboxDescription } from './describe.js';
 
@@ -15,6 +17,8 @@ export interface SandboxRecord extends SandboxDescription {
   readonly startedMs?: number;
 }
 
+const writeFile = promisify(fs.writeFile);
+
 /** Whose output each sandbox has. A record is a file out of the task's reach, which lasts as long as the sandbox. */
 export class SandboxRecords {
   /** Hears of a record that is new, or whose sandbox is about to be deleted. */
@@ -26,6 +30,7 @@ export class SandboxRecords {
   private readonly logger: Logger;
   /** By the path of the sandbox. */
   private readonly records: Map<string, SandboxRecord> = new Map();
+  private readonly writes: Semaphore = new Semaphore(1);
   private realTasks = '';
 
   constructor(directory: AgentDirectory, logger: Logger) {
@@ -69,7 +74,7 @@ export class SandboxRecords {
     const stored = { id: randomBytes(8).toString('hex'), ...description };
     const record = { ...stored, directory: this.realPath(sandbox), ended: false };
     this.records.set(sandbox, record);
-    this.attempt(() => fs.writeFileSync(this.fileOf(sandbox), JSON.stringify(stored)));
+    this.write(() => writeFile(this.fileOf(sandbox), JSON.stringify(stored)));
     this.listener?.(record, false);
   }
 
@@ -79,7 +84,7 @@ export class SandboxRecords {
     this.records.delete(sandbox);
     this.records.set(aside, record);
     record.directory = this.realPath(aside);
-    this.attempt(() => fs.renameSync(this.fileOf(sandbox), this.fileOf(aside)));
+    this.write(() => fs.promises.rename(this.fileOf(sandbox), this.fileOf(aside)));
   }
 
   retired(sandbox: string): void {
@@ -92,7 +97,7 @@ export class SandboxRecords {
     if (record === undefined) return;
     this.records.delete(sandbox);
     this.listener?.(record, true);
-    this.attempt(() => fs.unlinkSync(this.fileOf(sandbox)));
+    this.write(() => fs.promises.unlink(this.fileOf(sandbox)));
     this.noteLoss(sandbox);
   }
 
@@ -103,8 +108,8 @@ export class SandboxRecords {
       if (endedMs <= this.deletedUntilMs) return;
       const until = new Date(Math.ceil(Math.min(endedMs, Date.now()) / 60_000) * 60_000);
       this.deletedUntilMs = until.getTime();
-      fs.writeFileSync(`${this.directory}.deleted`, '');
-      fs.utimesSync(`${this.directory}.deleted`, until, until);
+      this.write(() => writeFile(`${this.directory}.deleted`, ''));
+      this.write(() => fs.promises.utimes(`${this.directory}.deleted`, until, until));
     });
   }
 
@@ -124,15 +129,24 @@ export class SandboxRecords {
     return path.join(this.directory, digest.slice(0, 32));
   }
 
-  /** No task fails for want of its record, as on a full disk. */
+  /** Changes a file after all earlier changes. Nothing waits for that, so a hanging disk blocks no start or exit. */
+  private write(change: () => Promise<void>): void {
+    this.writes.run(change).catch((error: unknown) => this.failed(error));
+  }
+
   private attempt(action: () => void): void {
     try {
       action();
     } catch (error) {
-      this.logger.warn(
-        { error: String(error) },
-        'cannot keep the record of a sandbox, so searches may miss its output',
-      );
+      this.failed(error);
     }
+  }
+
+  /** No task fails for want of its record, as on a full disk. */
+  private failed(error: unknown): void {
+    this.logger.warn(
+      { error: String(error) },
+      'cannot keep the record of a sandbox, so searches may miss its output',
+    );
   }
 }

@@ -77,11 +77,6 @@ export class PreparingSupervisor implements Supervisor {
   }
 
   run(order: StartOrder): void {
-    try {
-      if (order.again !== true) this.sandboxes.renew(order.sandbox, order);
-    } catch (error) {
-      return this.events?.onEnded(refOf(order), notPrepared(error));
-    }
     void this.prepareAndRun(order);
   }
 
@@ -132,6 +127,8 @@ export class PreparingSupervisor implements Supervisor {
   private async prepare({ uris, again, ...order }: StartOrder, signal: AbortSignal): Promise<SpawnOrder> {
     if (again === true) return this.containers.restart(order, signal);
     const { sandbox, uid, gid, groups = [] } = order;
+    await this.sandboxes.renew(sandbox, order);
+    signal.throwIfAborted();
     const user = uid === undefined || gid === undefined ? undefined : { uid, gid, groups };
     const preparation = this.preparing.get(taskKey(order))!;
     const onOver = (): void => void (preparation.fetching = false);

@@ -9,7 +9,8 @@ import {
   type TimerHandle,
   type Timers,
 } from '../../../base/primitives/index.js';
-import { removeTree } from '../../common/confined/index.js';
+import { Semaphore } from '../../../base/tools/index.js';
+import { makeRootInThread, removeTree } from '../../common/confined/index.js';
 import type { SandboxDescription } from '../logs/describe.js';
 import type { SandboxRecords } from '../logs/records.js';
 import type { SandboxSettings } from '../logs/settings.js';
@@ -38,6 +39,8 @@ export class Sandboxes {
   private readonly ended: Map<string, number> = new Map();
   /** By the directory of their framework. The supervisor may be about to create one of them there. */
   private readonly inUse: Map<string, Set<string>> = new Map();
+  /** Renames and new directories take turns, so that a deletion never meets the next sandbox of the same path. */
+  private readonly naming: Semaphore = new Semaphore(1);
   private timer: TimerHandle | null = null;
   private deleting = false;
   private closed = false;
@@ -76,34 +79,33 @@ export class Sandboxes {
     this.trim();
   }
 
-  /** Makes way for a new process. What an earlier task of that id, or an interrupted fetch, left there is kept beside it. */
-  renew(sandbox: string, process?: TaskRef): void {
+  /** Makes an empty sandbox for a new process. What an earlier task of that id, or an interrupted fetch, left there is kept beside it. */
+  renew(sandbox: string, process?: TaskRef): Promise<void> {
     const { owners } = this.ports;
-    this.ended.delete(sandbox);
-    if (fs.existsSync(sandbox)) {
-      const aside = moveAside(sandbox);
-      owners?.records.moved(sandbox, aside);
-      this.retire(aside);
-    }
     const description = process && owners?.describe(process);
-    if (description !== undefined) owners?.records.created(sandbox, description);
+    this.ended.delete(sandbox);
     index(this.inUse, path.dirname(sandbox), sandbox);
+    return this.naming.run(async () => {
+      if (fs.existsSync(sandbox)) {
+        const aside = await moveAside(sandbox);
+        owners?.records.moved(sandbox, aside);
+        await this.retire(aside);
+      }
+      if (description !== undefined) owners?.records.created(sandbox, description);
+      await makeRootInThread(sandbox);
+    });
   }
 
-  /** Its task or executor is gone. */
-  retire(sandbox: string): void {
+  /** Starts the retention of a sandbox whose task or executor is gone. Never rejects. */
+  async retire(sandbox: string): Promise<void> {
     const nowMs = this.ports.clock.wallMs();
     unindex(this.inUse, path.dirname(sandbox), sandbox);
     this.ended.delete(sandbox);
     this.ended.set(sandbox, nowMs);
     this.ports.owners?.records.retired(sandbox);
-    try {
-      // The next agent process takes this for the time of the end.
-      fs.lutimesSync(sandbox, nowMs / 1000, nowMs / 1000);
-    } catch {
-      // The task never got a sandbox.
-    }
     this.trim();
+    // The next agent process takes this for the time of the end. A task that never started has no sandbox.
+    await fs.promises.lutimes(sandbox, nowMs / 1000, nowMs / 1000).catch(() => {});
   }
 
   /** Deletes the oldest sandbox that a full disk may delete. False if there is none. */
@@ -146,10 +148,13 @@ export class Sandboxes {
   }
 
   private async delete(sandbox: string): Promise<void> {
+    const inPlace = ({ code }: NodeJS.ErrnoException): string | null => (code === 'ENOENT' ? null : sandbox);
     try {
       this.ports.owners?.records.deleting(sandbox);
-      await deleteSandbox(sandbox);
-      if (!this.closed && !this.inUse.has(path.dirname(sandbox))) removeIfEmpty(path.dirname(sandbox));
+      // The rename frees the path for a new task. A full disk may refuse it, and that is when deleting matters most.
+      const directory = await this.naming.run(() => moveAside(sandbox).catch(inPlace));
+      if (directory !== null) await removeTree(directory);
+      await this.naming.run(() => this.removeIfUnused(path.dirname(sandbox)));
       this.deletions.succeeded++;
     } catch (error) {
       this.deletions.failed++;
@@ -157,18 +162,15 @@ export class Sandboxes {
     }
   }
 
+  private async removeIfUnused(directory: string): Promise<void> {
+    // This fails if the framework has other sandboxes.
+    if (!this.closed && !this.inUse.has(directory)) await fs.promises.rmdir(directory).catch(() => {});
+  }
+
   private isDue(ageMs: number): boolean {
     const { maxCount, maxAgeMs, minAgeMs, minFreePercent } = this.settings;
     if (this.ended.size > maxCount || ageMs >= maxAgeMs) return true;
     return ageMs >= minAgeMs && freePercent(this.directory.tasks) < minFreePercent;
-  }
-}
-
-function removeIfEmpty(directory: string): void {
-  try {
-    fs.rmdirSync(directory);
-  } catch {
-    // It has other sandboxes, or never had one.
   }
 }
 
@@ -182,20 +184,8 @@ function freePercent(directory: string): number {
 }
 
 /** Returns the new path. The suffix is one that `fileName` never yields. */
-function moveAside(sandbox: string): string {
+async function moveAside(sandbox: string): Promise<string> {
   const aside = `${sandbox.replace(/~[0-9a-f]{12}$/, '')}~${randomBytes(6).toString('hex')}`;
-  fs.renameSync(sandbox, aside);
+  await fs.promises.rename(sandbox, aside);
   return aside;
-}
-
-/** Frees the path at once, since a new task may need it while the deletion goes on. */
-async function deleteSandbox(sandbox: string): Promise<void> {
-  if (!fs.existsSync(sandbox)) return;
-  let directory = sandbox;
-  try {
-    directory = moveAside(sandbox);
-  } catch {
-    // A full disk may refuse the new name, and that is when deleting matters most.
-  }
-  await removeTree(directory);
 }

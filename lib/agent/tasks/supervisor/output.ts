@@ -2,7 +2,7 @@
 import fs from 'node:fs';
 import net from 'node:net';
 import path from 'node:path';
-import { continueFile, createFile, removeFile } from '../../common/confined/index.js';
+import { continueFile, createFile, makeRoot, removeFile } from '../../common/confined/index.js';
 import { markRestart } from '../logs/times.js';
 import { libc } from '../../common/platform/libc.js';
 import type { ProcessUser, Rotation, SpawnOrder } from './port.js';
@@ -40,6 +40,7 @@ const finishers = new Map<string, () => void>();
 export function openOutput(order: SpawnOrder, piping: Piping | undefined, files: OutputFiles): void {
   const { sandbox, appendsOutput } = order;
   const owner = ownerOf(order);
+  if (piping !== undefined) makeRoot(path.dirname(piping.pipes));
   for (const name of NAMES) {
     const open = (): number => {
       const fd = (appendsOutput === true ? continueFile : createFile)(sandbox, name, owner);
@@ -51,7 +52,6 @@ export function openOutput(order: SpawnOrder, piping: Piping | undefined, files:
       continue;
     }
     const pipe = `${piping.pipes}.${name}`;
-    fs.mkdirSync(path.dirname(pipe), { recursive: true, mode: 0o700 });
     libc('mkfifo', pipe, 0o600);
     const spare = fs.openSync(pipe, O_RDONLY | O_NONBLOCK);
     files.spare.push(spare);

@@ -42,7 +42,7 @@ describe('sandboxes of ended tasks', () => {
     sandboxes.load([sandboxFor('living')]);
     await eventually(() => left().length === 3, 5000);
     assert.deepEqual(left(), ['living', 'new', 'old']);
-    sandboxes.retire(sandboxFor('living'));
+    await sandboxes.retire(sandboxFor('living'));
     await eventually(() => left().length === 2, 5000);
     assert.deepEqual(left(), ['living', 'new']);
   });
@@ -55,7 +55,7 @@ describe('sandboxes of ended tasks', () => {
       const first = collector(settings);
       for (const id of ['earlier', 'later']) {
         make(id, 0);
-        first.retire(sandboxFor(id));
+        await first.retire(sandboxFor(id));
         time.advance(25_000);
       }
       first.close();
@@ -72,11 +72,11 @@ describe('sandboxes of ended tasks', () => {
     make('other', 2000);
     const sandboxes = collector({ maxCount: 2 });
     sandboxes.load([]);
-    sandboxes.renew(sandboxFor('again'));
+    await sandboxes.renew(sandboxFor('again'));
     make('again', 1000);
     for (const id of ['x', 'y']) {
       make(id, 3000);
-      sandboxes.retire(sandboxFor(id));
+      await sandboxes.retire(sandboxFor(id));
     }
     await eventually(() => left().length === 3, 5000);
     assert.deepEqual(left(), ['again', 'x', 'y']);
@@ -93,7 +93,7 @@ describe('sandboxes of ended tasks', () => {
       fs.mkdirSync(cache, { recursive: true });
       fs.writeFileSync(`${cache}/file`, 'x');
       for (const directoryOfCache of [cache, `${sandbox}/cache`]) fs.chmodSync(directoryOfCache, 0o555);
-      collector({ maxCount: 0 }, agentDirectory(own.path)).retire(sandbox);
+      await collector({ maxCount: 0 }, agentDirectory(own.path)).retire(sandbox);
       await eventually(() => !fs.existsSync(path.dirname(sandbox)), 5000);
     } finally {
       if (asRoot) process.seteuid!(0);
@@ -104,12 +104,12 @@ describe('sandboxes of ended tasks', () => {
   it("take their framework's directory with the last of them, unless a task is about to start there", async () => {
     const sandboxes = collector({ maxCount: 0 });
     make('first', 1000);
-    sandboxes.renew(sandboxFor('starting'));
-    sandboxes.retire(sandboxFor('first'));
+    await sandboxes.renew(sandboxFor('starting'));
+    await sandboxes.retire(sandboxFor('first'));
     await eventually(() => sandboxes.deletions.succeeded === 1, 5000);
     assert.deepEqual(fs.readdirSync(directory.tasks), ['F1']);
     make('starting', 2000);
-    sandboxes.retire(sandboxFor('starting'));
+    await sandboxes.retire(sandboxFor('starting'));
     await eventually(() => sandboxes.deletions.succeeded === 2, 5000);
     assert.deepEqual(fs.readdirSync(directory.tasks), []);
   });

@@ -43,10 +43,7 @@ describe('what an agent does before its disk has answered', () => {
         if (disk === 'full') setImmediate(done, NO_SPACE);
         else diskIo.write(fd, bytes, at, done);
       },
-      writeNow: (fd, bytes) => {
-        if (disk === 'full') throw NO_SPACE;
-        diskIo.writeNow(fd, bytes);
-      },
+      replace: (file, bytes) => (disk === 'full' ? Promise.reject(NO_SPACE) : diskIo.replace(file, bytes)),
       sync: (fd, done) => {
         if (disk === 'fails') setImmediate(done, new Error('EIO'));
         else if (disk === 'stalls') stalled.push(() => diskIo.sync(fd, done));
@@ -70,7 +67,7 @@ describe('what an agent does before its disk has answered', () => {
       sandboxOf: () => assert.fail('no task here has a check'),
       probeTarget: () => assert.fail('no task here has a check'),
       products: {
-        collect: () => assert.fail("no task here is a scheduler's"),
+        collect: (_, status, done) => done(status),
         hurry: () => {},
         close: () => {},
       },
@@ -143,6 +140,27 @@ describe('what an agent does before its disk has answered', () => {
     await diskAnswers();
     assert.deepEqual(sent, ['RUNNING']);
   });
+
+  for (const [ranMs, updates] of [
+    [249, ['FINISHED']],
+    [250, ['RUNNING', 'FINISHED']],
+  ] as const) {
+    it(`has the updates ${updates.join(' and ')} of a scheduler's task that runs for ${ranMs} ms`, async () => {
+      const work = { hasInputs: false, outputs: [], largeInputs: [] };
+      table.launch({ kind: 'launch', task: { ...task, work }, revision: 1 });
+      await eventually(() => supervisor.orders.length === 1, LIMIT_MS);
+      await settle();
+      time.advance(ranMs);
+      supervisor.exit(task, 0);
+      await settle();
+      time.advance(1);
+      const [record] = checkpoint.model.tasks.values();
+      assert.deepEqual(
+        record!.pending.map(({ state }) => state),
+        updates,
+      );
+    });
+  }
 
   it('is not to forget a task whose last update is committed', async () => {
     table.launch({ kind: 'launch', task, revision: 1 });

@@ -200,10 +200,8 @@ describe('record log', () => {
         write: (fd, bytes, at, done) =>
           broken && failing === 'write' ? refuse(done) : diskIo.write(fd, bytes, at, done),
         sync: (fd, done) => (broken && failing === 'sync' ? refuse(done) : diskIo.sync(fd, done)),
-        open: (name, create) => {
-          if (broken) throw new Error('ENOSPC');
-          return diskIo.open(name, create);
-        },
+        replace: (name, bytes) =>
+          broken ? Promise.reject(new Error('ENOSPC')) : diskIo.replace(name, bytes),
       };
       const state: string[] = [];
       const add = (log: RecordLog, record: string): Promise<void> => {

@@ -1,9 +1,13 @@
 import assert from 'node:assert/strict';
+import { subscribe, unsubscribe } from 'node:diagnostics_channel';
 import fs from 'node:fs';
 import path from 'node:path';
 import { withOwnHelper } from '../../../../../lib/agent/tasks/supervisor/exec/command.js';
 import type { SpawnOrder } from '../../../../../lib/agent/tasks/supervisor/port.js';
 import { spawnTask } from '../../../../../lib/agent/tasks/supervisor/spawn.js';
+import { posixSpawn } from '../../../../../lib/agent/common/platform/posix-spawn.js';
+import { hasSystemTools } from '../../../../../lib/agent/common/platform/system-tools.js';
+import { reap } from '../../../../../lib/agent/tasks/supervisor/reaper.js';
 import { isTimesFile } from '../../../../../lib/agent/tasks/logs/times.js';
 import { refOf } from '../../../../../lib/agent/common/types.js';
 import { shellTask } from '../../../../support/agent/master-double.js';
@@ -38,6 +42,61 @@ describe('the start of a task’s process', () => {
     if (process.platform !== 'linux') this.skip();
     assert.equal(await run('kill -34 $$'), 'SIG34');
     assert.equal(await run('kill -34 $$', { rlimits: NOFILE }), 'SIG34');
+  });
+
+  for (const [kind, more] of [
+    ['an ordinary task', {}],
+    ['a task with no_new_privs', { noNewPrivs: true }],
+  ] as const) {
+    it(`forks no Node process for ${kind}, which gets a session, default signals and only its own descriptors`, async function () {
+      if (!hasSystemTools()) this.skip();
+      let forks = 0;
+      const count = (): number => forks++;
+      subscribe('child_process', count);
+      const line = `grep -E '^Sig(Ign|Blk)' /proc/self/status; ls /proc/$$/fd; cut -d' ' -f6 /proc/$$/stat | grep -cx $$; pwd`;
+      const code = await run(line, { ...more, rotation: { maxBytes: 4096, maxFiles: 1 } });
+      unsubscribe('child_process', count);
+      assert.deepEqual([code, forks], [0, 0]);
+      await eventually(() => read('stdout').endsWith(`${fs.realpathSync(directory.path)}\n`), 5000);
+      const none = '0'.repeat(16);
+      assert.deepEqual(read('stdout').split(/\s+/).slice(0, -2), [
+        'SigBlk:',
+        none,
+        'SigIgn:',
+        none,
+        '0',
+        '1',
+        '2',
+        '32',
+        '33',
+        '1',
+      ]);
+    });
+
+    it(`runs a script without #! for ${kind}, and refuses a missing program and a NUL`, async () => {
+      const file = path.join(directory.path, 'script');
+      fs.writeFileSync(file, 'exit 4', { mode: 0o755 });
+      assert.equal(await run('', { ...more, file, argv: [file] }), 4);
+      assert.equal(await run('', { ...more, file: '/no/such', argv: ['/no/such'] }), 'ENOENT');
+      assert.equal(await run('true', { ...more, env: { A: 'a\0b' } }), 'ERR_INVALID_ARG_VALUE');
+    });
+  }
+
+  it('gives a program the descriptors that it asks for, even if two change places', async function () {
+    if (process.platform !== 'linux') this.skip();
+    const [a, b] = ['a', 'b'].map((name) => fs.openSync(path.join(directory.path, name), 'w')) as [
+      number,
+      number,
+    ];
+    const argv = ['sh', '-c', `echo first > /dev/fd/${a}; echo second > /dev/fd/${b}`];
+    const fds = new Map([
+      [a, b],
+      [b, a],
+    ]);
+    const pid = posixSpawn({ file: '/bin/sh', argv, env: {}, cwd: '/', fds })!;
+    await new Promise((exited) => reap(pid, exited));
+    for (const fd of [a, b]) fs.closeSync(fd);
+    assert.deepEqual([read('a'), read('b')], ['second\n', 'first\n']);
   });
 
   it('applies rlimits, and keeps the program’s name, environment and directory', async () => {

@@ -179,7 +179,7 @@ describe('the task supervisor’s tasks', () => {
   it('are reported as ended while the disk refuses to record that, which is tried again without another sweep', async () => {
     const write = journal.write.bind(journal);
     let full = true;
-    journal.write = (task, done) =>
+    journal.note = (task, done) =>
       full && task.outcome !== undefined
         ? write(task, () => done(new TepuiError('STORAGE', 'the disk is full')))
         : write(task, done);
@@ -187,6 +187,7 @@ describe('the task supervisor’s tasks', () => {
     events.onStarted(PID);
     events.onExited(0, null);
     assert.equal((await ended()).kind, 'exited');
+    await new Promise((written) => write(journal.tasks.values().next().value!, written));
     let recorded = false;
     full = false;
     journal.write = (task, done) => {
