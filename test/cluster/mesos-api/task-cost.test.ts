@@ -3,11 +3,12 @@
 import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import path from 'node:path';
-import { grpcLoad, httpLoad, type Load } from '../../../bench/tasks/loads.js';
+import { grpcLoad, httpLoad, schedulerLoad, type Load } from '../../../bench/tasks/loads.js';
 import { costOf, type Cost } from '../../../bench/tasks/measure.js';
 import { tepuiSystem, type System } from '../../../bench/tasks/systems.js';
 import { agentDirectory } from '../../../lib/agent/common/names.js';
 import { FRAME_HEAD_BYTES } from '../../../lib/agent/tasks/checkpoint/frames.js';
+import { Scheduler } from '../../../lib/client/index.js';
 import { DevCluster } from '../../support/dev-cluster.js';
 
 const TASKS = 1500;
@@ -81,4 +82,50 @@ describe('a task with a custom executor', function () {
       }
     });
   }
+});
+
+describe("a scheduler's command", function () {
+  this.timeout(300_000);
+  let cluster: DevCluster;
+  let system: System;
+
+  before(async () => {
+    cluster = await DevCluster.start({ masters: 3, agents: 1 });
+    system = await tepuiSystem(cluster);
+  });
+  after(() => cluster.stop());
+
+  it('shares Raft entries, syncs and messages with the other commands of a stream', async () => {
+    const load = await schedulerLoad(cluster.grpcAddresses);
+    const costs: Cost[] = [];
+    while (costs.length < 3) costs.push(await costOf(system, 250, false, () => load.run(250)));
+    await load.close();
+    const least = (count: (cost: Cost) => number): number => Math.min(...costs.map(count));
+    const counts = {
+      entries: least(({ entries }) => entries!),
+      leader: least(({ parts }) => parts['leader']!.readsAndWrites),
+      agents: least(({ parts }) => parts['agents']!.readsAndWrites),
+      supervisors: least(({ parts }) => parts['supervisors']!.readsAndWrites),
+    };
+    console.log('COUNTS', counts);
+    for (const [name, most] of Object.entries({ entries: 0.4, leader: 6, agents: 14, supervisors: 25 }))
+      assert.ok(counts[name as keyof typeof counts] <= most, `${name}: ${JSON.stringify(counts)}`);
+  });
+
+  it('has its small inputs copied by a process that earlier tasks have used', async function () {
+    if (process.platform !== 'linux') this.skip();
+    const scheduler = await Scheduler.start({ addresses: cluster.grpcAddresses, name: 'inputs' });
+    const file = path.join(cluster.dir, 'text');
+    fs.writeFileSync(file, 'some text');
+    const inputs = { text: await scheduler.upload(file) };
+    const agent = cluster.announcement.agents[0]!.pid;
+    const command = `grep -q 'some text' text && cat /proc/${agent}/task/${agent}/children > $TEPUI_RESULT`;
+    const children = async (id: string): Promise<string> =>
+      (await scheduler.run({ id, command, inputs, cpus: 0.1, memMb: 32 })).value!.text();
+    const first = await children('first');
+    assert.equal(await children('second'), first);
+    // The agent's other child is the task supervisor.
+    assert.equal(first.trim().split(' ').length, 2);
+    await scheduler.remove();
+  });
 });

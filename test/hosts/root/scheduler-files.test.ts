@@ -83,6 +83,28 @@ describe("the files, values and logs of a scheduler's tasks, on a root agent of 
     );
   });
 
+  it("belong to each team's own user when two teams take turns with small inputs", async () => {
+    const command =
+      'stat -c %u:%g file tree tree/file | sort -u > $TEPUI_RESULT; echo $(id -u):$(id -g) >> $TEPUI_RESULT';
+    fs.mkdirSync(path.join(cluster.dir, 'tree'));
+    const file = cluster.write('tree/file', 'small');
+    const owners: string[] = [];
+    for (const [i, token] of [tokens.ann, tokens.bob, tokens.ann].entries()) {
+      const scheduler = await Scheduler.start({ ...cluster.connection(token), name: `small${i}` });
+      open.push(scheduler);
+      const inputs = { file: await scheduler.upload(file), tree: await scheduler.upload(path.dirname(file)) };
+      const [ofFiles, ofTask, more] = (await scheduler.run({ ...SMALL, command, inputs }))
+        .value!.text()
+        .split('\n');
+      assert.deepEqual([ofFiles, more], [ofTask, '']);
+      owners.push(ofTask!);
+    }
+    assert.deepEqual(
+      owners.map((owner) => owner === owners[0]),
+      [true, false, true],
+    );
+  });
+
   it('are stored once the master is back', async () => {
     const scheduler = await start('outage');
     const command = 'touch ready; until [ -e go ]; do sleep 0.02; done; seq 500000 > out';

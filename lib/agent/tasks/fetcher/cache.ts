@@ -19,6 +19,8 @@ export type CacheDownload = (fd: number, signal: AbortSignal) => Promise<number>
 export interface CachedFile {
   /** Open for reading until `release`. */
   readonly fd: number;
+  /** Only the agent's user can open it. */
+  readonly path: string;
   readonly mode: number;
   release(): Promise<void>;
 }
@@ -79,7 +81,7 @@ export class Cache {
       const handle = await fs.open(entry.file, 'r');
       const release = async (): Promise<void> =>
         void (await Promise.all([handle.close(), this.leave(entry)]));
-      return { fd: handle.fd, mode, release };
+      return { fd: handle.fd, path: entry.file, mode, release };
     } catch (error) {
       if (!signal.aborted) await this.evict(entry);
       await this.leave(entry);

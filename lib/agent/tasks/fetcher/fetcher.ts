@@ -3,8 +3,9 @@ import fs from 'node:fs';
 import { promisify } from 'node:util';
 import type { Logger } from '../../../base/primitives/index.js';
 import { announceBulkWork } from '../../../base/tools/index.js';
-import { makeRoot } from '../../common/confined/index.js';
+import { makeRootInThread } from '../../common/confined/index.js';
 import { Cache, PLAIN_MODE, type CachedFile, type CacheDownload } from './cache.js';
+import { Copiers, areSmallInputs } from './copiers.js';
 import { inputItems, openInput, type TaskInputs } from './inputs.js';
 import { fetchError, itemOf, type Item, type Uri } from './item.js';
 import { FIRST_CACHE_FD, type FetchPlacement, type User } from './job.js';
@@ -71,6 +72,7 @@ class ProcessFetcher implements Fetcher {
   private readonly readUpload: FetcherOptions['readUpload'];
   private readonly cache: Cache;
   private readonly workers: Workers;
+  private readonly copiers: Copiers = new Copiers();
   /** The bytes of each running download from the masters, by its id. */
   private readonly received: Map<string, number> = new Map();
   private readonly fetches = { succeeded: 0, failed: 0 };
@@ -134,7 +136,7 @@ class ProcessFetcher implements Fetcher {
     onStarted: (label: string) => void,
   ): Promise<void> {
     const { limits } = this;
-    makeRoot(sandbox, user);
+    await makeRootInThread(sandbox, user);
     const files: CachedFile[] = [];
     try {
       const placements: FetchPlacement[] = [];
@@ -153,6 +155,10 @@ class ProcessFetcher implements Fetcher {
             : this.openCached(item, user ?? null, signal));
         placements.push({ item, cached: { fd: FIRST_CACHE_FD + files.length, mode: file.mode } });
         files.push(file);
+      }
+      if (areSmallInputs(items)) {
+        const copies = items.map((item, i) => ({ item, path: files[i]!.path, mode: files[i]!.mode }));
+        return await this.copiers.run({ sandbox, inputs: copies, user: user ?? null }, signal, onStarted);
       }
       const job = { work: { kind: 'sandbox', placements }, user: user ?? null, limits } as const;
       await this.workers.run({ job, cwd: sandbox, fds: files.map(({ fd }) => fd), signal, onStarted });

@@ -30,6 +30,13 @@ export interface Job {
   readonly limits: FetcherLimits;
 }
 
+/** A job for a worker that stays: it puts a few cached inputs into a sandbox, in order. */
+export interface CopyJob {
+  readonly sandbox: string;
+  readonly inputs: readonly { readonly item: Item; readonly path: string; readonly mode: number }[];
+  readonly user: User | null;
+}
+
 export type FetchReport =
   | { readonly kind: 'started'; readonly label: string }
   /** `mode`: the permissions for a copy of what was written to the cache. */

@@ -1,7 +1,7 @@
-import { spawn } from 'node:child_process';
+import { spawn, type ChildProcess } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
 import { Semaphore, demoteIfLong } from '../../../base/tools/index.js';
-import type { Job, FetchReport } from './job.js';
+import type { CopyJob, Job, FetchReport } from './job.js';
 
 /** The only variables that a worker inherits: it runs as the task's user. */
 const INHERITED = ['NODE_EXTRA_CA_CERTS', 'NODE_USE_SYSTEM_CA', 'SSL_CERT_FILE', 'SSL_CERT_DIR'];
@@ -33,34 +33,59 @@ export class Workers {
   }
 }
 
-function runProcess({ job, cwd, fds, signal, onStarted }: FetchRun): Promise<Done> {
-  const main = fileURLToPath(new URL('./worker/main.js', import.meta.url));
-  return new Promise((resolve, reject) => {
-    const child = spawn(process.execPath, [...NODE_FLAGS, main], {
-      cwd,
-      env: Object.fromEntries(INHERITED.map((name) => [name, process.env[name]])),
-      // Ctrl-C in the agent's terminal must not look like a failed download.
-      detached: true,
-      stdio: ['ignore', 'ignore', 'ignore', 'ipc', ...fds],
-    });
-    demoteIfLong(child);
-    let last: FetchReport | undefined;
-    const kill = (): void => void child.kill('SIGKILL');
-    signal.addEventListener('abort', kill, { once: true });
-    child.on('message', (report: FetchReport) => {
-      last = report;
-      if (report.kind === 'started') onStarted?.(report.label);
-    });
-    child.on('error', (error) => {
-      if (child.pid === undefined) reject(new Error(`cannot start a fetcher process: ${error.message}`));
-    });
-    child.on('close', (code, killedBy) => {
-      signal.removeEventListener('abort', kill);
-      if (signal.aborted) reject(signal.reason);
-      else if (last?.kind === 'done') resolve(last);
-      else if (last?.kind === 'failed') reject(new Error(last.cause));
-      else reject(new Error(`the fetcher process exited with ${killedBy ?? `code ${code}`}`));
-    });
-    if (child.pid !== undefined) child.send(job);
+/** Starts a worker process with the program `worker/NAME.js`. */
+export function startWorker(name: 'main' | 'copier', cwd: string, fds: readonly number[]): ChildProcess {
+  const main = fileURLToPath(new URL(`./worker/${name}.js`, import.meta.url));
+  return spawn(process.execPath, [...NODE_FLAGS, main], {
+    cwd,
+    env: Object.fromEntries(INHERITED.map((variable) => [variable, process.env[variable]])),
+    // Ctrl-C in the agent's terminal must not look like a failed download.
+    detached: true,
+    stdio: ['ignore', 'ignore', 'ignore', 'ipc', ...fds],
   });
+}
+
+function runProcess({ job, cwd, fds, signal, onStarted }: FetchRun): Promise<Done> {
+  const child = startWorker('main', cwd, fds);
+  demoteIfLong(child);
+  return runJob(child, job, signal, onStarted);
+}
+
+/** Sends the job to the worker. Settles when the worker has exited, or has finished a `CopyJob`. An abort kills the worker. */
+export async function runJob(
+  child: ChildProcess,
+  job: Job | CopyJob,
+  signal: AbortSignal,
+  onStarted: FetchRun['onStarted'],
+): Promise<Done> {
+  const kill = (): void => void child.kill('SIGKILL');
+  signal.addEventListener('abort', kill, { once: true });
+  const listeners: [event: string, listener: Parameters<ChildProcess['off']>[1]][] = [];
+  const on = (...listener: (typeof listeners)[number]): void => {
+    listeners.push(listener);
+    child.on(...listener);
+  };
+  try {
+    return await new Promise((resolve, reject) => {
+      let last: FetchReport | undefined;
+      on('message', (report: FetchReport) => {
+        last = report;
+        if (report.kind === 'started') onStarted?.(report.label);
+        if (report.kind === 'done' && 'inputs' in job && !signal.aborted) resolve(report);
+      });
+      on('error', (error: Error) => {
+        if (child.pid === undefined) reject(new Error(`cannot start a fetcher process: ${error.message}`));
+      });
+      on('close', (code: number | null, killedBy: string | null) => {
+        if (signal.aborted) reject(signal.reason);
+        else if (last?.kind === 'done') resolve(last);
+        else if (last?.kind === 'failed') reject(new Error(last.cause));
+        else reject(new Error(`the fetcher process exited with ${killedBy ?? `code ${code}`}`));
+      });
+      if (child.pid !== undefined) child.send(job);
+    });
+  } finally {
+    signal.removeEventListener('abort', kill);
+    for (const listener of listeners) child.off(...listener);
+  }
 }
