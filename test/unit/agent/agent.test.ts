@@ -156,6 +156,7 @@ describe('agent', () => {
     rig.master.launch(task);
     await states(['FAILED']);
     assert.match(rig.master.lastOf(task)!.message, /limit/);
+    await eventually(() => ordered().length > 0, LIMIT_MS);
     assert.deepEqual(ordered(), ['first']);
   });
 

@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import { execSync } from 'node:child_process';
 import { subscribe, unsubscribe } from 'node:diagnostics_channel';
 import fs from 'node:fs';
 import path from 'node:path';
@@ -59,16 +60,15 @@ describe('the start of a task’s process', () => {
       assert.deepEqual([code, forks], [0, 0]);
       await eventually(() => read('stdout').endsWith(`${fs.realpathSync(directory.path)}\n`), 5000);
       const none = '0'.repeat(16);
+      // Whatever started the tests may have left descriptors open, which every child inherits.
+      const inherited = execSync('ls /proc/$$/fd; true', { encoding: 'utf8' }).trim().split('\n');
+      const fds = [...inherited, '32', '33'].sort();
       assert.deepEqual(read('stdout').split(/\s+/).slice(0, -2), [
         'SigBlk:',
         none,
         'SigIgn:',
         none,
-        '0',
-        '1',
-        '2',
-        '32',
-        '33',
+        ...fds,
         '1',
       ]);
     });
