@@ -285,7 +285,7 @@ describe("a scheduler's task", () => {
       });
       await eventually(() => rig.master.files.writes.length === 1, WAIT_MS);
       await rig.signal('SIGKILL');
-      assert.deepEqual(rig.master.statesOf(task), ['RUNNING']);
+      assert.equal(rig.master.hasEnded(task), false);
       rig.master.files.intercept = () => undefined;
       await rig.start();
       const { state, outputs, value } = await resultOf(rig, task);

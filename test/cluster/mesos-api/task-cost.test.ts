@@ -112,6 +112,26 @@ describe("a scheduler's command", function () {
       assert.ok(counts[name as keyof typeof counts] <= most, `${name}: ${JSON.stringify(counts)}`);
   });
 
+  // A task that outlasts 250 ms on a busy host has one more update, and a tick may acknowledge some. So the best round counts.
+  for (const [title, cpus, isChain, most] of [
+    ['alone takes four Raft entries: its submission, launch, end and result', 0.1, true, 4],
+    ['that waits for a slot shares an entry with the result of the task before it', 3, false, 2.5],
+  ] as const) {
+    it(title, async () => {
+      const scheduler = await Scheduler.start({ addresses: cluster.grpcAddresses, name: `cpus-${cpus * 10}` });
+      const run = (): Promise<unknown> => scheduler.run({ command: 'true', cpus, memMb: 32 });
+      const work = async (): Promise<void> => {
+        if (isChain) for (let i = 0; i < 10; i++) await run();
+        else await Promise.all(Array.from({ length: 10 }, run));
+      };
+      const entries: number[] = [];
+      while (entries.length < 12) entries.push((await costOf(system, 10, false, work)).entries!);
+      await scheduler.remove();
+      console.log('COUNTS', entries);
+      assert.ok(Math.min(...entries) <= most, `${entries.join(', ')} entries for a task`);
+    });
+  }
+
   it('has its small inputs copied by a process that earlier tasks have used', async function () {
     if (process.platform !== 'linux') this.skip();
     const scheduler = await Scheduler.start({ addresses: cluster.grpcAddresses, name: 'inputs' });

@@ -69,6 +69,8 @@ export class RunningAttempts {
    * one log entry.
    */
   private readonly unacknowledged: Set<string> = new Set();
+  /** The ended attempts whose outcomes are stored. Their acknowledgements wait for the scheduler's next commit or tick. */
+  private readonly released: Set<string> = new Set();
 
   constructor(ports: SchedulerPorts, wake: () => void) {
     this.ports = ports;
@@ -147,6 +149,15 @@ export class RunningAttempts {
     this.unacknowledged.clear();
   }
 
+  /** Acknowledges the last updates of ended attempts. Call it in the turn of a commit, so that they share its Raft entry. */
+  acknowledgeEnded(state: StateMachine, frameworkId: string): void {
+    for (const taskId of this.released) {
+      const view = state.tasks.peek(frameworkId as FrameworkId, taskId as TaskId);
+      if (view !== null) this.acknowledge(state, view);
+    }
+    this.released.clear();
+  }
+
   stop(): void {
     for (const { timer } of this.byId.values()) timer?.cancel();
   }
@@ -190,7 +201,8 @@ export class RunningAttempts {
     this.unacknowledged.delete(taskId);
     const view = state.tasks.peek(head.framework_id as FrameworkId, taskId as TaskId);
     if (view === null) return;
-    if (!isTerminal(view.state) && view.kill === null)
+    if (isTerminal(view.state)) return void this.released.add(taskId);
+    if (view.kill === null)
       this.send(
         { kind: 'task-kill', frameworkId: view.frameworkId, taskId: view.taskId, graceMs: OWN_GRACE },
         taskId,

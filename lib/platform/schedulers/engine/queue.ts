@@ -264,6 +264,7 @@ export class SchedulerQueue {
       this.launcher.unpark(haveAgentsChanged);
       this.agentEpoch = epoch;
       this.attempts.acknowledgeRunning(state, head.framework_id);
+      this.attempts.acknowledgeEnded(state, head.framework_id);
       if (haveAgentsChanged || nowMs >= this.waitsDueMs)
         this.waitsDueMs = planWaits(ports, draft, this.launcher) ? nowMs + SETTLED_WAITS_MS : 0;
       if (contenderCount(state.tree, head.path) > 0) this.attendedMs = nowMs;
@@ -324,6 +325,7 @@ export class SchedulerQueue {
     let [left, isUnknown, hasFailed] = [commands.length, false, false];
     this.isCommitting = true;
     this.waitsDueMs = 0;
+    this.attempts.acknowledgeEnded(draft.state, draft.head.framework_id);
     for (const { command, listeners } of commands) {
       this.propose(command, (outcome) => {
         for (const listener of listeners) listener(outcome);

@@ -64,6 +64,7 @@ describe('a persistent volume', () => {
       { executorVolumes: [use('w', 'data')] },
     );
     for (const one of [beside, apart]) await rig.states(one, ['STARTING']);
+    await eventually(() => rig.supervisor.orders.length >= 3, LIMIT_MS);
     assert.equal(rig.supervisor.orders.length, 3);
     assert.equal(fs.existsSync(path.join(order.sandbox, 'data')), false);
 

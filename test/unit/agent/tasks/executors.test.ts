@@ -24,6 +24,7 @@ describe('an executor', () => {
     const grace = { shutdown_grace_period: { nanoseconds: '2500000000' } };
     const first = rig.launch('t', grace, { framework: { checkpoint: true } });
     rig.launchBeside(first, 'u');
+    await rig.orderOf(first);
     await rig.settled();
     const [{ env, sandbox, argv }] = rig.supervisor.orders as [(typeof rig.supervisor.orders)[0]];
     assert.equal(rig.supervisor.orders.length, 1);
