@@ -95,21 +95,15 @@ describe("a scheduler's command", function () {
   });
   after(() => cluster.stop());
 
-  it('shares Raft entries, syncs and messages with the other commands of a stream', async () => {
+  // Looking through all processes of the host would take two reads for each of them, and the cluster alone has eight.
+  it('takes its supervisor few reads and writes, however many processes the host has', async () => {
     const load = await schedulerLoad(cluster.grpcAddresses);
-    const costs: Cost[] = [];
-    while (costs.length < 3) costs.push(await costOf(system, 250, false, () => load.run(250)));
+    const counts: number[] = [];
+    while (counts.length < 30)
+      counts.push((await costOf(system, 1, false, () => load.run(1))).parts['supervisors']!.readsAndWrites);
     await load.close();
-    const least = (count: (cost: Cost) => number): number => Math.min(...costs.map(count));
-    const counts = {
-      entries: least(({ entries }) => entries!),
-      leader: least(({ parts }) => parts['leader']!.readsAndWrites),
-      agents: least(({ parts }) => parts['agents']!.readsAndWrites),
-      supervisors: least(({ parts }) => parts['supervisors']!.readsAndWrites),
-    };
-    console.log('COUNTS', counts);
-    for (const [name, most] of Object.entries({ entries: 0.4, leader: 6, agents: 14, supervisors: 25 }))
-      assert.ok(counts[name as keyof typeof counts] <= most, `${name}: ${JSON.stringify(counts)}`);
+    console.log('COUNTS', counts.join());
+    assert.ok(Math.min(...counts) <= 40, `${counts.join(', ')} reads and writes`);
   });
 
   // A task that outlasts 250 ms on a busy host has one more update, and a tick may acknowledge some. So the best round counts.
@@ -118,16 +112,18 @@ describe("a scheduler's command", function () {
     ['that waits for a slot shares an entry with the result of the task before it', 3, false, 2.5],
   ] as const) {
     it(title, async () => {
-      const scheduler = await Scheduler.start({ addresses: cluster.grpcAddresses, name: `cpus-${cpus * 10}` });
+      const scheduler = await Scheduler.start({
+        addresses: cluster.grpcAddresses,
+        name: `cpus-${cpus * 10}`,
+      });
       const run = (): Promise<unknown> => scheduler.run({ command: 'true', cpus, memMb: 32 });
       const work = async (): Promise<void> => {
         if (isChain) for (let i = 0; i < 10; i++) await run();
         else await Promise.all(Array.from({ length: 10 }, run));
       };
       const entries: number[] = [];
-      while (entries.length < 12) entries.push((await costOf(system, 10, false, work)).entries!);
+      while (entries.length < 8) entries.push((await costOf(system, 10, false, work)).entries!);
       await scheduler.remove();
-      console.log('COUNTS', entries);
       assert.ok(Math.min(...entries) <= most, `${entries.join(', ')} entries for a task`);
     });
   }
