@@ -71,10 +71,7 @@ export class GangBarrier implements Isolator {
     proceed(call);
   }
 
-  /**
-   * Waiting at the barrier counts as progress, so the start timeout does not apply. The gang's `startTimeLimit` bounds
-   * the wait.
-   */
+  /** Whether the task waits at the barrier, where the gang's `startTimeLimit` applies instead of the start timeout. */
   isProgressing(container: Container): boolean {
     return this.waiting.has(container);
   }

@@ -22,7 +22,7 @@ export interface CommandOptions extends RestartOptions {
   readonly destroyContainer: (task: TaskToRun) => Promise<void>;
   readonly products: Pick<ProductCollector, 'collect' | 'hurry' | 'close'>;
   readonly taskOrder: (agentId: AgentId, task: TaskToRun) => StartOrder | Unrunnable;
-  /** The records of a command task are gone; its sandbox is only of interest to people. */
+  /** Called when a command task's records are removed. The agent no longer needs its sandbox. */
   readonly onTaskRemoved: (task: TaskToRun) => void;
 }
 
@@ -39,7 +39,7 @@ export class CommandTasks implements TaskRunner {
   private readonly processes: Processes;
   private readonly checks: Checks;
   private readonly restarts: TaskRestarter;
-  /** Those whose process is not started again. */
+  /** The tasks whose process must not be restarted. */
   private readonly stopping: WeakSet<AgentTask> = new WeakSet();
   /** The schedulers' tasks that run and have yet to report that, with the timers of those reports. */
   private readonly unreported: Map<AgentTask, TimerHandle> = new Map();
@@ -93,12 +93,12 @@ export class CommandTasks implements TaskRunner {
     this.processes.interrupt(taskProcess(launched), launched.killGraceMs, cause);
   }
 
-  /** The masters have said which tasks they no longer want. */
+  /** Called when the masters have said which tasks they no longer want. */
   confirmed(): void {
     this.restarts.confirmed();
   }
 
-  /** An update of the task is committed. */
+  /** Called when one of the task's updates is committed. */
   committed(task: AgentTask): void {
     this.reportRestarts(task);
   }

@@ -173,8 +173,8 @@ function executorOf(
 }
 
 /**
- * A read-only volume that is not among the resources counts as shared: it belongs to another task, and a job reads it
- * meanwhile.
+ * Adds sharing and size limits to a launch's volumes. A read-only volume that is not among the resources counts as
+ * shared: it belongs to another task, and a job reads it meanwhile.
  */
 function attachedVolumes(
   uses: readonly VolumeUse[],

@@ -16,7 +16,7 @@ export function admit(root: string, uids: readonly number[]): boolean {
   const entries = readAcl(root, mode);
   if (entries === undefined) return false;
   const mask = (mode >> 3) & 7;
-  // A wider mask must not bring back what the present one hides.
+  // Apply the current mask to the entries, so that the wider mask below does not restore permissions that it hid.
   const kept = entries
     .filter(({ tag }) => tag !== TAG.MASK)
     .map((one) =>
@@ -73,7 +73,7 @@ export function mayEnter(directory: string, uid: number, groups: readonly number
   return groups.includes(gid) || readAcl(directory, mode)?.some(names) === true;
 }
 
-/** Shuts out others, and the owning group unless it may write. Users that the list names keep their access. */
+/** Removes the access of others, and of the owning group unless it may write. Users named in the ACL keep theirs. */
 export function closeToOthers(root: string): void {
   const { mode } = fs.statSync(root);
   const entries = readAcl(root, mode);
@@ -86,10 +86,10 @@ export function closeToOthers(root: string): void {
   );
 }
 
-/** The entries for named users and groups that `admit` cannot have made. */
+/** Returns the entries for named users and groups that `admit` cannot have made. */
 export function entriesBeyondAdmission(acl: Buffer): PosixAclEntry[] {
   return decodeAcl(acl).filter(
-    // A chmod between two admissions leaves the earlier users with fewer permissions.
+    // A subset of what `admit` grants is still its work, since a chmod between two calls narrows the earlier entries.
     ({ tag, permissions }) =>
       tag === TAG.GROUP || (tag === TAG.USER && (permissions & ~READ_AND_SEARCH) !== 0),
   );

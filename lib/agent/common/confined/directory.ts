@@ -1,14 +1,14 @@
 import fs from 'node:fs';
 
 const { O_DIRECTORY, O_NOFOLLOW, O_NONBLOCK, O_RDONLY } = fs.constants;
-/** Linux only. It names a file without opening it, so a device, a named pipe or a FUSE server notices nothing. */
+/** Linux's flag to refer to a file without opening it, so that a device, named pipe or FUSE server notices nothing. */
 export const O_PATH = 0o10000000;
 const LINUX = process.platform === 'linux';
 const AS_DIRECTORY = (LINUX ? O_PATH : O_RDONLY) | O_DIRECTORY;
 
 /** An open directory. A path that `entry` returns is safe for every call that does not follow its last part. */
 export class Directory {
-  /** On Linux it leads to this directory whatever has been renamed since, which makes each call on it an `*at` call. */
+  /** The directory's path. On Linux it goes through the descriptor, so it survives renames, like an `*at` call. */
   readonly path: Buffer;
   private readonly fd: number;
 
@@ -17,12 +17,12 @@ export class Directory {
     this.path = LINUX ? Buffer.from(pathOfDescriptor(this.fd)) : path;
   }
 
-  /** `root` is a path that no task can change, so links in it are the operator's and are followed. */
+  /** Opens `root`, following links. No task may be able to change that path, so any link in it is the operator's. */
   static open(root: string): Directory {
     return new Directory(Buffer.from(root), AS_DIRECTORY);
   }
 
-  /** Throws ENOTDIR or ELOOP for a link. */
+  /** Opens a subdirectory. Throws ENOTDIR or ELOOP if it is a link. */
   child(name: string | Buffer): Directory {
     return new Directory(this.entry(name), AS_DIRECTORY | O_NOFOLLOW);
   }
@@ -55,7 +55,7 @@ export class Directory {
     }
   }
 
-  /** Differs across a mount point. The device number would not, for a bind mount of the same file system. */
+  /** Returns the id of the directory's mount. Unlike the device number, it also differs across a bind mount. */
   mountId(): string {
     const info = LINUX ? fs.readFileSync(`/proc/self/fdinfo/${this.fd}`, 'latin1') : '';
     return /^mnt_id:\s*(\d+)$/m.exec(info)?.[1] ?? String(this.stat().dev);

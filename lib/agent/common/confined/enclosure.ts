@@ -1,14 +1,14 @@
-// The view of the host that a drill without an image gets. It usually has the Unix user of production's processes.
+// Restricts the files that a drill without an image sees, since it usually has the Unix user of production's tasks.
 import fs from 'node:fs';
 import { libc } from '../platform/libc.js';
 import { O_PATH, hasCode, pathOfDescriptor } from './directory.js';
 import { MS, bind } from './mount.js';
 
-/** No task can replace any of these paths. */
+/** The paths to hide and to keep. No task may be able to replace any of them. */
 export interface Enclosure {
-  /** They appear empty. */
+  /** The directories that appear empty. */
   readonly hidden: readonly string[];
-  /** They stay as they are, also within a hidden directory. */
+  /** The directories that stay as they are, even inside a hidden one. */
   readonly kept: readonly string[];
 }
 
@@ -17,7 +17,7 @@ const DEVICES = ['null', 'zero', 'full', 'random', 'urandom'].map((name) => `/de
 const DESCRIPTORS = { fd: '', stdin: '/0', stdout: '/1', stderr: '/2' } as const;
 const READ_ONLY = MS.RDONLY | MS.NOSUID | MS.NODEV;
 
-/** Makes all else read-only. The process must have mount and pid namespaces of its own. */
+/** Applies an enclosure, and makes all else read-only. The process must have its own mount and pid namespaces. */
 export function encloseFiles({ hidden, kept }: Enclosure, mountPoints: readonly string[]): void {
   const held = [...kept, ...DEVICES].map((file) => {
     bind(file, file);
@@ -43,7 +43,7 @@ function makeReadOnly(point: string): void {
   try {
     libc('mount', null, point, null, MS.REMOUNT | MS.BIND | READ_ONLY, null);
   } catch (error) {
-    // Another mount covers it, it is gone, or it is a user's private FUSE mount.
+    // Ignore a mount that is covered by another, is gone, or is a user's private FUSE mount.
     if (!hasCode(error, 'EINVAL', 'ENOENT', 'EACCES', 'ESTALE')) throw error;
   }
 }

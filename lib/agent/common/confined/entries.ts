@@ -8,7 +8,7 @@ export type ConfinedEntry = 'directory' | 'file' | { readonly linkTo: string };
 
 const { O_APPEND, O_CREAT, O_EXCL, O_NOFOLLOW, O_NONBLOCK, O_RDONLY, O_RDWR, O_WRONLY } = fs.constants;
 
-/** Returns false if the name is taken. Missing directories before it are made for the owner of `root`. */
+/** Creates an entry, and any missing parents for the owner of `root`. Returns false if the name is taken. */
 export function addEntry(root: string, relative: string, entry: ConfinedEntry): boolean {
   return atEntry(root, relative, fs.statSync(root), (file) =>
     succeeds(() => {
@@ -19,12 +19,12 @@ export function addEntry(root: string, relative: string, entry: ConfinedEntry): 
   );
 }
 
-/** Of the entry itself, also if it is a link. Undefined if it is missing, or if the way to it is closed or has a link. */
+/** Like `lstat`. Returns undefined if the entry is missing, or a parent is inaccessible or a link. */
 export function statEntry(root: string, relative: string): fs.Stats | undefined {
   return ifPresent(root, relative, (file) => fs.lstatSync(file));
 }
 
-/** Leaves whatever is not a link. */
+/** Removes the entry if it is a symbolic link. */
 export function removeLink(root: string, relative: string): void {
   ifPresent(root, relative, (file) => fs.lstatSync(file).isSymbolicLink() && fs.unlinkSync(file));
 }
@@ -40,7 +40,7 @@ function unlinkIfPresent(file: fs.PathLike): void {
     succeeds(() => fs.unlinkSync(file), 'ENOENT');
 }
 
-/** Makes what is missing of a path, as directories of `owner`. Its last part may be a file that is there. */
+/** Creates the missing parts of a path as directories of `owner`. The last part may be an existing file. */
 export function makeDirectories(root: string, relative: string, owner: FileOwner): void {
   atEntry(root, relative, owner, (file, parent, name) => {
     if (fs.lstatSync(file, { throwIfNoEntry: false }) === undefined) enter(parent, name, owner).close();
@@ -62,7 +62,7 @@ export function createFile(root: string, name: string, owner?: FileOwner): numbe
   }
 }
 
-/** Like `createFile`, but goes on in a plain file that has no other name and belongs to `owner`, or else to this user. */
+/** Appends to a regular file with one link that belongs to `owner` (default: this user). Otherwise calls `createFile`. */
 export function continueFile(root: string, name: string, owner?: FileOwner): number {
   const isOwn = (stats: fs.Stats | undefined): boolean =>
     stats?.isFile() === true && stats.nlink === 1 && stats.uid === (owner?.uid ?? process.getuid?.());
@@ -72,7 +72,7 @@ export function continueFile(root: string, name: string, owner?: FileOwner): num
       try {
         return fs.openSync(file, O_WRONLY | O_APPEND | O_NOFOLLOW | O_NONBLOCK);
       } catch (error) {
-        // It has become a link, or a pipe without a reader.
+        // The file has become a link, or a pipe without a reader.
         if (['ELOOP', 'ENXIO'].includes((error as NodeJS.ErrnoException).code ?? '')) return undefined;
         throw error;
       }
@@ -86,11 +86,11 @@ export function continueFile(root: string, name: string, owner?: FileOwner): num
 export interface RewriteOptions {
   readonly owner: FileOwner;
   readonly mode: number;
-  /** Keeps the inode of a plain file that is the owner's and has no other name. A reader may then see a part of the change. */
+  /** Whether to keep the inode of the owner's regular file, if it has one link. A reader may then see a partial change. */
   readonly inPlace: boolean;
 }
 
-/** Gives a path this content, and returns false if it had it already. Whatever else has the name is replaced, not followed. */
+/** Gives a file this content, and returns false if it already had it. Anything else at the path is replaced, not followed. */
 export function rewriteFile(
   root: string,
   relative: string,
@@ -98,7 +98,7 @@ export function rewriteFile(
   { owner, mode, inPlace }: RewriteOptions,
 ): boolean {
   const fill = (fd: number): void => {
-    // First, so that no set-uid bit applies to the new content.
+    // Set the mode first, so that no set-uid bit applies to the new content.
     fs.fchmodSync(fd, mode);
     for (let at = 0; at < content.length;) at += fs.writeSync(fd, content, at, content.length - at, at);
     fs.ftruncateSync(fd, content.length);
@@ -131,7 +131,7 @@ export function rewriteFile(
   });
 }
 
-/** Undefined unless it is a plain file of `owner` without another name. */
+/** Opens a regular file that belongs to `owner` and has one link. Returns undefined for anything else. */
 function openOwnFile(file: Buffer, owner: FileOwner, access: number): number | undefined {
   const isOwn = (stats: fs.Stats | undefined): boolean =>
     stats?.isFile() === true && stats.nlink === 1 && stats.uid === owner.uid;
@@ -149,12 +149,12 @@ function openOwnFile(file: Buffer, owner: FileOwner, access: number): number | u
   return undefined;
 }
 
-/** Both names are directly in `root`. */
+/** Renames an entry. Both names are directly in `root`. */
 export function renameEntry(root: string, from: string, to: string): void {
   within(Directory.open(root), (directory) => fs.renameSync(directory.entry(from), directory.entry(to)));
 }
 
-/** Without an owner, no directory is made. */
+/** Calls `use` with the entry, reached without following links. Creates missing parents only if `owner` is given. */
 function atEntry<T>(
   root: string,
   relative: string,

@@ -14,7 +14,7 @@ export class FileSync {
     this.beforeWrite = beforeWrite;
   }
 
-  /** Holes are not read, and stay holes. Zeros stand for what is cut off the source meanwhile. */
+  /** Makes `copy` equal to `source`. Holes are not read, and stay holes. If the source shrinks, zeros fill the rest. */
   sync(source: number, copy: number, size: number): void {
     fs.ftruncateSync(copy, size);
     for (let offset = 0; offset < size; offset += CHUNK_BYTES) {

@@ -7,16 +7,16 @@ import type { Extent } from './tree.js';
 const SEEK_DATA = 3;
 const SEEK_HOLE = 4;
 export const SECTOR_BYTES = 512;
-/** The last of so many extents takes the rest of the file, with its holes. */
+/** The most extents per file. The last extent takes the rest of the file, including its holes. */
 const MAX_EXTENTS = 100_000;
 const EXTENTS_PER_TURN = 1_000;
 
-/** Infinity if only a hole follows. */
+/** Returns the offset of the next data, or Infinity if only a hole follows. */
 export function nextData(fd: number, offset: number): number {
   return seek(fd, offset, SEEK_DATA);
 }
 
-/** Undefined for a file without holes. Extents are whole sectors, as GNU tar needs them, except at the file's end. */
+/** Returns a file's extents, or undefined if it has no holes. Except at the end, they are whole sectors, as GNU tar needs. */
 export async function findExtents(fd: number, size: number): Promise<Extent[] | undefined> {
   const extents: Extent[] = [];
   for (let data = nextData(fd, 0); data < size;) {

@@ -1,8 +1,9 @@
 import { DISK_WORK, ToolError, runTool } from '../../../base/tools/index.js';
 
 /**
- * The bytes or inodes that each tree takes on its disk. GNU `du` walks by descriptor, follows no link and, with -x, enters no other
- * file system. A tree is left out if it is missing, or if a rename in it made `du` give up. Rejects with ENOENT without `du`.
+ * Measures the bytes or inodes that each tree takes on its disk. GNU `du` walks by descriptor, follows no link and,
+ * with -x, enters no other file system. A tree is left out if it is missing, or if a rename in it made `du` give up.
+ * Rejects with ENOENT without `du`.
  */
 export async function measureTrees(
   roots: readonly string[],
@@ -11,7 +12,7 @@ export async function measureTrees(
 ): Promise<Map<string, number>> {
   const sizes = new Map<string, number>();
   const [flag, factor] = unit === 'bytes' ? ['-k', 1024] : ['--inodes', 1];
-  // One task must not keep the trees after its own from being measured.
+  // If `du` gives up at a tree, continue after that tree, so that one task cannot keep the others from being measured.
   for (
     let rest = roots;
     rest.length > 0;
@@ -22,7 +23,7 @@ export async function measureTrees(
   return sizes;
 }
 
-/** Its exit code is ignored: a file that vanishes makes it fail, but it still prints the sums. */
+/** Runs `du` and ignores its exit code: it fails when a file vanishes, but still prints the sums. */
 async function du(flag: string, roots: readonly string[], signal: AbortSignal): Promise<string> {
   const call = {
     ...DISK_WORK,

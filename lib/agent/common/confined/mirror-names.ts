@@ -6,7 +6,7 @@ import { TreeWarnings, type Attributes } from './tree.js';
 import { XattrWriter } from './xattr-writer.js';
 import { removePortableXattrs } from './xattrs.js';
 
-/** The target of a file is its content in the pool. */
+/** An entry of the mirrored tree. A file's `target` is the path of its content in the pool. */
 export type MirroredEntry = Attributes &
   ({ readonly type: 'directory' } | { readonly type: 'symlink' | 'file'; readonly target: string });
 

@@ -18,7 +18,7 @@ export const MS = {
 const MS_NOSYMFOLLOW = 256;
 const MNT_DETACH = 2;
 
-/** Later mounts of this process do not reach the host. */
+/** Enters a new mount namespace, so that this process's later mounts do not reach the host. */
 export function enterOwnMountNamespace(): void {
   libc('unshare', CLONE_NEWNS);
   libc('mount', null, '/', null, MS.REC | MS.SLAVE, null);
@@ -29,7 +29,7 @@ export function mountInto(source: string, target: string, readOnly: boolean): vo
   pinned(target, (onto) => (readOnly ? bindReadOnly(source, onto) : bind(source, onto)));
 }
 
-/** Mounts a file read-only on a name that no task can replace. If that is a link, the mount covers the link itself. */
+/** Mounts a file read-only on a name that no task can replace. If the name is a link, the mount covers the link itself. */
 export function mountOverName(source: string, target: string): void {
   const fd = fs.openSync(target, O_PATH | fs.constants.O_NOFOLLOW);
   try {
@@ -48,7 +48,7 @@ export function mountFrom(source: string, mountPoint: string): void {
   });
 }
 
-/** Shows a root read-only and without its mounts, for a program that walks by path. The kernel follows no link in it. */
+/** Mounts `root` read-only, without submounts and with `nosymfollow`, for a program that walks it by path. */
 export function mountWithoutLinks(root: string, mountPoint: string): void {
   if (!protectsHardLinks()) throw new Error('the sysctl fs.protected_hardlinks is not 1');
   libc('mount', root, mountPoint, null, MS.BIND, null);
@@ -60,7 +60,7 @@ export function mountWithoutLinks(root: string, mountPoint: string): void {
     MS.REMOUNT | MS.BIND | MS.RDONLY | MS.NOSUID | MS.NODEV | MS_NOSYMFOLLOW,
     null,
   );
-  // Older kernels ignore the flag.
+  // Check that `nosymfollow` is set, since older kernels ignore the flag.
   const id = within(Directory.open(mountPoint), (top) => top.mountId());
   const line = fs
     .readFileSync('/proc/self/mountinfo', 'utf8')
@@ -74,7 +74,10 @@ export function bind(source: string, target: string): void {
   libc('mount', source, target, null, MS.BIND | MS.REC, null);
 }
 
-/** A mount is made read-only by its name, and a task could rename the target. A bind mount inherits its source's flags. */
+/**
+ * Makes the source read-only and then binds it, so the mount inherits the flag. Remounting the target would go by its
+ * name, which a task could change.
+ */
 function bindReadOnly(source: string, target: string): void {
   bind(source, source);
   libc('mount', null, source, null, MS.REMOUNT | MS.BIND | MS.RDONLY | MS.NOSUID | MS.NODEV, null);

@@ -3,10 +3,10 @@ import fs from 'node:fs';
 import { Directory, hasCode, isRoot, partsOf } from './directory.js';
 import type { FileOwner } from './roots.js';
 
-/** Its user calls `close`. */
+/** An open file or directory. The caller must `close` it. */
 export type OwnEntry = { close(): void } & (
   | { readonly type: 'file'; readonly fd: number; readonly stats: fs.Stats }
-  /** `path` leads to the directory whatever has been renamed since, so it can be the root of a `TreeReader`. */
+  /** `path` leads to the directory even after renames, so it can be the root of a `TreeReader`. */
   | { readonly type: 'directory'; readonly path: string }
 );
 
@@ -47,7 +47,7 @@ export function openOwnEntry(root: string, relative: string): OwnEntry | string 
   }
 }
 
-/** Whether `user` could read an entry itself. A hard link or a rename may have brought in an entry of anyone's. */
+/** Whether `user` could read an entry itself. A hard link or a rename may have brought in another user's entry. */
 export function mayRead({ uid, gid, mode }: Permissions, isDirectory: boolean, user: FileOwner): boolean {
   if (!isRoot() || user.uid === 0 || uid === user.uid) return true;
   const needed = isDirectory ? 0o5 : 0o4;

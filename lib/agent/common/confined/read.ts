@@ -9,17 +9,17 @@ export interface Sandbox {
   readonly volumes: readonly string[];
 }
 
-/** An open regular file or directory. Its owner closes `fd`. */
+/** An open regular file or directory. The caller closes `fd`. */
 export interface OpenFile {
   readonly fd: number;
   readonly stats: fs.Stats;
-  /** A path that leads to it. On Linux it does so whatever has been renamed since. */
+  /** A path to the open file. On Linux it stays valid after renames. */
   readonly handle: string;
 }
 
 const { O_RDONLY, O_NONBLOCK } = fs.constants;
 const MACOS_O_NOFOLLOW_ANY = 0x20000000;
-/** All get one answer, so that a link reveals nothing about the host. */
+/** The errors that all count as a missing file, so that a link reveals nothing about the host. */
 const ABSENT = new Set([
   'ENOENT',
   'ENOTDIR',
@@ -56,7 +56,7 @@ export function readAt({ fd, stats }: OpenFile, offset: number, maxBytes: number
   return buffer.subarray(0, fs.readSync(fd, buffer, 0, buffer.length, offset));
 }
 
-/** The entries of an open directory, with links as links. */
+/** Yields the entries of an open directory, without following links. */
 export async function* entriesOf({ handle }: OpenFile): AsyncGenerator<{ name: string; stats: fs.Stats }> {
   for await (const { name } of await fs.promises.opendir(handle)) {
     const stats = await fs.promises.lstat(`${handle}/${name}`).catch(() => null);
@@ -64,11 +64,11 @@ export async function* entriesOf({ handle }: OpenFile): AsyncGenerator<{ name: s
   }
 }
 
-/** Whether it could be a hard link to a file that the sandbox's user may not read. */
+/** Whether the file could be a hard link to one that the sandbox's user may not read. */
 export function mayBeForeign(stats: fs.Stats, uid: number, gid: number): boolean {
   if (!isRoot() || !stats.isFile() || uid === 0 || stats.uid === uid) return false;
   if ((stats.mode & (stats.gid === gid ? 0o040 : 0o004)) !== 0) return false;
-  // Where anyone can make such a link, the count proves nothing: the task may have removed it since the open.
+  // Without `protected_hardlinks` the link count proves nothing: the task may have removed its link since the open.
   return stats.nlink > 1 || !protectsHardLinks();
 }
 
@@ -76,7 +76,7 @@ export function protectsHardLinks(): boolean {
   return orElse(false, () => fs.readFileSync('/proc/sys/fs/protected_hardlinks', 'latin1').trim() === '1');
 }
 
-/** A device or a named pipe is never opened, which could have effects or block. */
+/** Opens a regular file or directory. It never opens a device or named pipe, which could block or have side effects. */
 function openOnLinux(real: string): OpenFile | null {
   const at = pin(real);
   try {

@@ -2,9 +2,9 @@ import { randomUUID } from 'node:crypto';
 import fs from 'node:fs/promises';
 import { Directory, hasCode, isRoot } from './directory.js';
 
-/** A deeper directory is moved to the top of the tree first, so neither descriptors nor paths grow with the depth. */
+/** The deepest recursion. A deeper directory is first moved to the top, so descriptors and paths stay bounded. */
 const MAX_DEPTH = 32;
-/** A tree that still has entries after this many passes is being written to. */
+/** The most passes over a tree. A tree that still has entries after them is being written to. */
 const MAX_PASSES = 5;
 /** A directory up to this size is listed in one call. */
 const SMALL_DIRECTORY_BYTES = 4096;
@@ -38,7 +38,7 @@ export async function removeTree(root: string): Promise<void> {
   throw new Error(`${root} cannot be emptied: a process keeps writing to it`);
 }
 
-/** One pass of `removeTree` that leaves `root`, and those of its own entries that `keep` chooses. */
+/** Runs one pass of `removeTree`, but leaves `root` and those of its direct entries that `keep` selects. */
 export async function removeEntries(root: string, keep: (name: string) => boolean): Promise<void> {
   const top = Directory.open(root);
   try {
@@ -95,7 +95,7 @@ async function removeDirectory(pass: Pass, parent: Directory, name: Buffer, dept
   await fs.rmdir(parent.entry(name));
 }
 
-/** An agent without root cannot otherwise empty a directory that a task made read-only, as package caches are. */
+/** Makes a directory writable. An agent without root could not otherwise empty a read-only one, as in package caches. */
 async function makeWritable(directory: Directory): Promise<void> {
   const { mode, uid } = directory.stat();
   if (!isRoot() && uid === process.geteuid?.() && (mode & 0o700) !== 0o700)

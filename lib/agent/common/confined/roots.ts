@@ -3,7 +3,7 @@ import path from 'node:path';
 import { DISK_WORK, runTool } from '../../../base/tools/index.js';
 import { Directory, hasCode, isRoot, within } from './directory.js';
 
-// The top directory of a tree. Its parent is the agent's, so its own path can be trusted.
+// Operations on a tree's top directory. Its parent belongs to the agent, so its own path can be trusted.
 
 const OPEN_TO_ALL = 0o055;
 
@@ -74,7 +74,7 @@ export async function giveFiles(
   });
 }
 
-/** Lets every user of the host list and enter it. */
+/** Lets every user of the host list and enter `root`. */
 export function openToAll(root: string): void {
   const { mode } = fs.statSync(root);
   if ((mode | OPEN_TO_ALL) !== mode) fs.chmodSync(root, mode | OPEN_TO_ALL);
@@ -86,14 +86,14 @@ export async function openToAllInThread(root: string): Promise<void> {
   if ((mode | OPEN_TO_ALL) !== mode) await fs.promises.chmod(root, mode | OPEN_TO_ALL);
 }
 
-/** Renames it. An agent without root can give a directory another parent only if its owner may write to it. */
+/** Renames the directory. Unless the agent is root, a directory must be writable to move to another parent. */
 export function moveRoot(root: string, to: string): void {
   const { mode } = fs.statSync(root);
   if (!isRoot() && (mode & 0o200) === 0) fs.chmodSync(root, mode | 0o200);
   fs.renameSync(root, to);
 }
 
-/** Moves what is in `from`, which no task can enter, into `root`, and gives that its mode. What `root` has already stays. */
+/** Moves the entries of `from`, which no task can enter, into `root`, and copies its mode. Existing entries are kept. */
 export function moveEntries(from: string, root: string): void {
   within(Directory.open(from), (source) =>
     within(Directory.open(root), (target) => {

@@ -9,16 +9,16 @@ import { CHANGED, attributes, refuseForeignLink } from './tree-reader.js';
 import { MAX_TREE_DEPTH, shown, type Attributes, type Xattrs } from './tree.js';
 import { getXattr, isPortable, listXattrs, type Inode } from './xattrs.js';
 
-/** A second change within the granularity of timestamps, which can be a second, leaves ctime as it is. */
+/** How old a ctime must be to be trusted. A second change within the timestamps' granularity, up to 1 s, does not alter it. */
 const SETTLED_MS = 2000;
-/** ext4, XFS and btrfs set ctime at the first write through mmap to a clean page. tmpfs, for one, does not. */
+/** The file systems that set ctime at the first mmap write to a clean page: ext4, XFS and btrfs. tmpfs does not. */
 const RELIABLE_CTIME = new Set([0xef53, 0x58465342, 0x9123683e]);
 const WRITE_BACK_AND_WAIT = 7;
 const ENTRY_BYTES = 4096;
 const INDEX = 'index';
 
 export interface MirrorOptions {
-  /** Called before the copy grows by about so much. It may throw. */
+  /** Called before the copy grows by about `bytes`. It may throw. */
   readonly beforeWrite: (bytes: number) => void;
   readonly wallMs: () => number;
 }
@@ -27,11 +27,11 @@ export interface MirrorOptions {
 interface Content {
   readonly file: string;
   readonly attributes: Attributes;
-  /** The copy is current while the inode has this ctime. Null if that would prove nothing. */
+  /** The copy is current while the inode has this ctime. Null if the ctime cannot be trusted. */
   readonly ctimeNs: bigint | null;
 }
 
-/** What one mirror leaves for the next. It is not synced, so a pool must not outlive the agent's process. */
+/** The state that a mirror saves for the next. It is not synced, so a pool must not outlive the agent's process. */
 interface Index {
   readonly contents: Map<string, Content>;
   readonly built: readonly MirroredEntry[];
@@ -39,7 +39,7 @@ interface Index {
 
 interface Pass {
   readonly mountId: string;
-  /** Set where a task can make a hard link to a file that it may not read. */
+  /** The root's stats, for its owner. Set only on a host where a task can hard-link a file that it may not read. */
   readonly linker: fs.Stats | null;
   readonly trustsCtime: boolean;
   readonly quietSinceMs: number;
@@ -59,7 +59,7 @@ export class TreeMirror {
   private readonly built: readonly MirroredEntry[];
   /** The files of the pool that this mirror has written. */
   private readonly copied: Set<string> = new Set();
-  /** Of the last pass. A directory comes before its entries. */
+  /** The entries of the last pass. A directory comes before its entries. */
   private listing: MirroredEntry[] = [];
 
   /** `pool` is a directory that no task can reach. It is empty, or as `build` has left it. */
@@ -71,7 +71,10 @@ export class TreeMirror {
     ({ contents: this.contents, built: this.built } = readIndex(pool));
   }
 
-  /** With `quietSinceMs` it is a final pass, and returns the quoted path of an entry that has changed since then, or null. */
+  /**
+   * Copies what has changed. With `quietSinceMs` the pass is final, and returns the quoted path of an entry changed
+   * since then, or null.
+   */
   pass(quietSinceMs: number = Infinity): string | null {
     this.listing = [];
     return within(Directory.open(this.root), (top) => {
@@ -88,7 +91,7 @@ export class TreeMirror {
     });
   }
 
-  /** Makes `target`, beside the pool, the tree of the last pass. A later mirror of the same pool and target goes on from there. */
+  /** Builds the last pass's tree at `target`, beside the pool. A later mirror of that pool and target continues from it. */
   build(target: string): void {
     const { built, listing, contents, copied } = this;
     updateTree(target, built, listing, copied, () => this.options.beforeWrite(ENTRY_BYTES));
@@ -173,7 +176,7 @@ export class TreeMirror {
     }
   }
 
-  /** A time in the future is from before the clock was set back. */
+  /** Notes an entry that changed after `quietSinceMs`. A future ctime is ignored, since it predates a reset of the clock. */
   private checkQuiet(pass: Pass, path: string, { ctimeMs }: fs.BigIntStats): void {
     if (ctimeMs > pass.quietSinceMs && ctimeMs <= this.options.wallMs()) pass.changed ??= shown(path);
   }
@@ -186,7 +189,7 @@ function readIndex(pool: string): Index {
     : { contents: new Map(), built: [] };
 }
 
-/** An inode's number may be used again during a pass. */
+/** Identifies an inode. The birth time is included, because an inode number may be reused during a pass. */
 function inodeKey({ dev, ino, birthtimeNs }: fs.BigIntStats): string {
   return `${dev}-${ino}-${birthtimeNs}`;
 }

@@ -19,11 +19,11 @@ import {
 import { HAS_XATTRS, NOT_PORTABLE_NOTE, getXattr, isPortable, listXattrs, type Inode } from './xattrs.js';
 
 const READ_BYTES = 64 << 10;
-/** Beyond so many files whose other names are yet to come, a hard link is read as a file of its own. */
+/** The most files remembered for hard links that are yet to come. Beyond it, a hard link is read as a separate file. */
 const MAX_LINKED_FILES = 200_000;
-/** Of the values of one entry. With their names and the text of ACLs, they fit into the header that an import accepts. */
+/** The most bytes in one entry's attribute values. With names and ACL text, they fit the header that an import accepts. */
 const MAX_XATTRS_BYTES = 512 << 10;
-/** What a rename or deletion during the walk causes. */
+/** The errors that a rename or deletion during the walk causes. */
 export const CHANGED: readonly string[] = ['ENOENT', 'ENOTDIR', 'ELOOP', 'EINVAL', 'ENODATA'];
 
 const read = promisify(fs.read);
@@ -35,7 +35,7 @@ interface Linked {
 }
 
 interface ReadOptions {
-  /** Default: true. */
+  /** Whether to read extended attributes. Default: true. */
   readonly xattrs?: boolean;
   /** Gives files with holes their `extents`. */
   readonly sparse?: boolean;
@@ -54,7 +54,7 @@ export class TreeReader {
   private readonly linked: Map<string, Linked> = new Map();
   private sum = 0n;
   private mountId = '';
-  /** Set where a task can make a hard link to a file that it may not read. */
+  /** The root's stats, for its owner. Set only on a host where a task can hard-link a file that it may not read. */
   private linker: fs.Stats | null = null;
 
   constructor(root: string, options: ReadOptions = {}) {
@@ -62,12 +62,12 @@ export class TreeReader {
     this.root = root;
   }
 
-  /** Of the names, modes, contents and extended attributes that were read so far, in whichever order. */
+  /** A digest of the names, modes, contents and extended attributes read so far. It does not depend on their order. */
   get digest(): string {
     return BigInt.asUintN(256, this.sum).toString(16);
   }
 
-  /** A directory comes before its entries. A file's `data` must be read to its end before the next entry. */
+  /** Yields the entries, each directory before its content. Read a file's `data` to its end before the next entry. */
   async *entries(): AsyncGenerator<TreeEntry> {
     const top = Directory.open(this.root);
     try {
@@ -156,7 +156,7 @@ export class TreeReader {
     }
   }
 
-  /** If the file shrinks while it is read, the rest is filled with zeros. */
+  /** Yields a file's data. If the file shrinks while it is read, the rest is filled with zeros. */
   private async *readData(
     fd: number,
     size: number,
@@ -178,7 +178,7 @@ export class TreeReader {
     await this.hashHole(hash, size - at);
   }
 
-  /** A copy has the same digest wherever its file system puts holes. */
+  /** Hashes a hole as zeros, so that a copy has the same digest wherever its file system puts holes. */
   private async hashHole(hash: Hash, length: number): Promise<void> {
     if (length === 0) return;
     const zeros = Buffer.alloc(Math.min(length, READ_BYTES));
@@ -241,7 +241,7 @@ export function attributes(path: string, { mode, uid, gid, mtimeNs }: fs.BigIntS
   return { path, mode: Number(mode) & 0o7777, uid: Number(uid), gid: Number(gid), mtimeNs };
 }
 
-/** Empty if there are none. */
+/** Returns a digest of the attributes, or an empty string if there are none. */
 function hashXattrs(xattrs: Xattrs | undefined): string {
   if (xattrs === undefined || xattrs.size === 0) return '';
   const hash = createHash('sha256');
@@ -249,7 +249,7 @@ function hashXattrs(xattrs: Xattrs | undefined): string {
   return `\0${hash.digest('hex')}`;
 }
 
-/** Each agent sets a root's mode and admits users to it, so two good copies may differ in that. */
+/** Drops the root's ACL entries that the agent manages. Each agent sets its own, so two good copies may differ there. */
 function withoutAgentsAccess(xattrs: Xattrs): Xattrs {
   const rest = new Map(xattrs);
   const entries = entriesBeyondAdmission(xattrs.get(ACCESS_ACL) ?? Buffer.alloc(0));

@@ -21,7 +21,7 @@ const ENTRY_BYTES = 256;
 
 const write = promisify(fs.write);
 
-/** An open directory on the way to the current entry. It gets its attributes when it is left. */
+/** An open directory on the path to the current entry. It gets its attributes when the writer leaves it. */
 interface Level {
   readonly name: string;
   readonly directory: Directory;
@@ -84,7 +84,7 @@ export class TreeWriter {
     }
   }
 
-  /** Its ACLs wait with its mode, since they may let others in. */
+  /** Creates a directory. Its ACLs and mode are set only when the writer leaves it, since they may let others in. */
   private addDirectory(parts: readonly string[], entry: Attributes): void {
     const level = this.enter(parts);
     this.xattrs.writePlain(level.directory, entry);
@@ -115,7 +115,7 @@ export class TreeWriter {
       while (offset === end) {
         const extent = extents![next++]!;
         [offset, end] = [extent.offset, extent.offset + extent.length];
-        // The shortest extent takes a whole block of the disk.
+        // Count whole blocks, since even the shortest extent takes one on disk.
         const blocks = Math.ceil(end / BLOCK_BYTES) - Math.floor(offset / BLOCK_BYTES);
         this.count(blocks * BLOCK_BYTES - extent.length);
       }
@@ -162,7 +162,7 @@ export class TreeWriter {
         fs.mkdirSync(directory.entry(bytes), 0o700);
       }
       const level = this.push(name, directory.child(bytes));
-      // For a directory that the archive does not list.
+      // Set defaults, in case the archive does not list this directory.
       if (isNew)
         level.attributes = { ...level.attributes, uid: attributes.uid, gid: attributes.gid, mode: 0o755 };
     }
@@ -209,8 +209,9 @@ function partsInside(path: string): string[] {
 }
 
 /**
- * As text, because Node takes a negative number for the present. A fraction gets a margin, so that rounding errors cannot cost it
- * a microsecond. Node 20 drops the margin and Node 26 keeps it, so whole seconds, which are exact, get none.
+ * Returns the mtime in seconds for `utimes`, as text because Node takes a negative number for the current time. A
+ * fraction gets a margin, so that rounding cannot cost it a microsecond. Node 20 drops the margin and Node 26 keeps it,
+ * so whole seconds, which are exact, get none.
  */
 export function seconds({ mtimeNs }: Pick<Attributes, 'mtimeNs'>): string {
   const time = Number(mtimeNs / 1000n) / 1e6;

@@ -1,19 +1,19 @@
 // What `TreeReader` gives and `TreeWriter` takes. Paths and link targets are latin1, which keeps bytes that are not UTF-8.
 
-/** A walk holds two descriptors for each level. */
+/** The deepest tree that can be walked. A walk holds two descriptors for each level. */
 export const MAX_TREE_DEPTH = 200;
 
 /** Extended attributes by name, POSIX ACLs included. */
 export type Xattrs = ReadonlyMap<string, Buffer>;
 
 export interface Attributes {
-  /** From the root, whose own path is empty. */
+  /** The path relative to the root, whose own path is empty. */
   readonly path: string;
   readonly mode: number;
   readonly uid: number;
   readonly gid: number;
   readonly mtimeNs: bigint;
-  /** Absent if they were not read. */
+  /** The extended attributes. Absent if they were not read. */
   readonly xattrs?: Xattrs | undefined;
 }
 
@@ -31,20 +31,23 @@ export type TreeEntry = Attributes &
         readonly type: 'file';
         readonly size: number;
         readonly data: AsyncIterable<Buffer>;
-        /** In ascending order. If set, `data` has only their bytes, and none of its buffers spans two of them. */
+        /** A sparse file's extents, in order. If set, `data` has only their bytes, and no buffer spans two extents. */
         readonly extents?: readonly Extent[] | undefined;
       }
   );
 
 export interface WriteOptions {
-  /** Asked for each entry. If not, it loses its `security.*` and `trusted.*` attributes, and a file its set-id bits. */
+  /**
+   * Asked for each entry. If false, the entry loses its `security.*` and `trusted.*` attributes, and a file its set-id
+   * bits.
+   */
   readonly keepsPrivileges: () => boolean;
-  /** An extended attribute that cannot be set is an error, and not only a warning. */
+  /** If true, an extended attribute that cannot be set is an error instead of a warning. */
   readonly exact?: boolean;
   readonly maxBytes: number;
 }
 
-/** A path for a message. */
+/** Quotes and shortens a path for a message. */
 export function shown(path: string): string {
   return JSON.stringify(
     Buffer.from(path || '.', 'latin1')

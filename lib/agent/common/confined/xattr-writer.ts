@@ -25,7 +25,7 @@ export class XattrWriter {
     this.notes = notes;
   }
 
-  /** All but ACLs. A later write or change of owner would remove a file's capabilities. */
+  /** Sets all attributes but ACLs. Call it after writing and chown, either of which removes a file's capabilities. */
   writePlain(inode: Inode, { path, xattrs }: Attributes): void {
     for (const [name, value] of xattrs ?? []) {
       if (isAcl(name)) continue;
@@ -57,7 +57,7 @@ export class XattrWriter {
       const why = CAUSES[code];
       if (why === undefined)
         throw new Error(`cannot set ${shown(name)} on ${shown(path)}: ${code}`, { cause });
-      // The agent admits the next task's users again.
+      // Losing the root's ACL is harmless if the agent made it, since it admits the next task's users again.
       const isAgentsOwn = path === '' && name === ACCESS_ACL && entriesBeyondAdmission(value).length === 0;
       if (this.options.exact === true && !isAgentsOwn)
         throw new Error(
@@ -70,13 +70,13 @@ export class XattrWriter {
   }
 }
 
-/** Beside an ACL, the group's bits are the mask, which may allow more than the owning group had. */
+/** Returns a safe mode for a file that loses its ACL. The group's bits were the mask, which may exceed the group's rights. */
 function modeWithoutAcl(mode: number, acl: Buffer): number {
   const group = decodeAcl(acl).find(({ tag }) => tag === TAG.OWNING_GROUP)?.permissions ?? 0;
   return mode & (~0o070 | (group << 3));
 }
 
-/** By its kind, so that an archive cannot make the warnings many. */
+/** Describes an attribute by its kind instead of its name, so that an archive cannot cause countless warnings. */
 function describeXattr(name: string): string {
   if (isAcl(name)) return 'an ACL';
   return name === 'security.capability' ? 'a file capability' : `a ${name.split('.', 1)[0]}.* attribute`;

@@ -9,7 +9,7 @@ const MAX_XATTR_BYTES = 65_536;
 export const NOT_PORTABLE_NOTE =
   'left out an attribute that belongs to a host or file system, such as an SELinux label';
 
-/** XFS shows root each ACL a second time, under these names. */
+/** Matches the names under which XFS shows each ACL to root a second time. */
 const ACL_ALIAS = /^trusted\.SGI_ACL_(?:FILE|DEFAULT)$/;
 const HOST_LABEL = /^security\.(?:selinux$|ima$|evm$|SMACK64)/;
 
@@ -21,13 +21,13 @@ export interface Inode {
   readonly isSymlink?: boolean;
 }
 
-/** Whether it means the same on another host. */
+/** Whether an attribute means the same on another host. */
 export function isPortable(name: string): boolean {
   if (name.includes('\0') || HOST_LABEL.test(name) || ACL_ALIAS.test(name)) return false;
   return isAcl(name) || /^(?:user|trusted|security)\./.test(name);
 }
 
-/** Sorted. Linux lists `trusted.*` only to root. */
+/** Returns the names of an inode's attributes, sorted. Linux lists `trusted.*` only to root. */
 export function listXattrs({ path, isSymlink }: Inode): string[] {
   if (!HAS_XATTRS) return [];
   try {

@@ -4,7 +4,7 @@ import { orElse } from '../../../base/primitives/index.js';
 
 /** One cgroup of a container. With cgroups v1 a container has one in each hierarchy. */
 export interface Cgroup {
-  /** Absolute. */
+  /** The cgroup's absolute path. */
   readonly path: string;
   /** The file, relative to `path`, to which a process writes 0 to enter. */
   readonly entry: string;
@@ -30,21 +30,21 @@ export function writeControl(cgroup: string, file: string, value: string): void 
   }
 }
 
-/** Undefined if the cgroup is gone or has no such file. */
+/** Reads a control file. Returns undefined if the cgroup is gone or has no such file. */
 export function readControl(cgroup: string, file: string): string | undefined {
   const control = path.join(cgroup, file);
-  // Callers try the names of both versions, and an exception costs ten times as much as this look.
+  // Callers try the names of both cgroup versions, and an exception costs ten times as much as this check.
   if (!fs.existsSync(control)) return undefined;
   return orElse(undefined, () => fs.readFileSync(control, 'utf8').trim());
 }
 
-/** A file with a name and a number on each line. */
+/** Parses a control file that has a name and a number on each line. */
 export function readCounters(cgroup: string, file: string): Partial<Record<string, number>> {
   const lines = readControl(cgroup, file)?.split('\n') ?? [];
   return Object.fromEntries(lines.map((line) => line.split(' ')).map(([name, n]) => [name, Number(n)]));
 }
 
-/** The cgroup and all below it, children first. A container runtime creates cgroups of its own there. */
+/** Returns the cgroup and all below it, children first. A container runtime creates its own cgroups there. */
 function subtree(cgroup: string): string[] {
   try {
     const children = fs.readdirSync(cgroup, { withFileTypes: true }).filter((entry) => entry.isDirectory());
@@ -60,7 +60,7 @@ export function processesIn(cgroup: string): number[] {
   return [...new Set(lines.map(Number))].filter((pid) => pid > 1);
 }
 
-/** Whether it is gone. A cgroup with a process in it stays. */
+/** Removes a cgroup with its children, and returns whether it is gone. A cgroup that has a process stays. */
 export function removeCgroup(cgroup: string): boolean {
   const remove = (one: string): boolean => {
     try {
@@ -75,7 +75,7 @@ export function removeCgroup(cgroup: string): boolean {
 
 export const OVER_MEMORY_LIMIT = 'Memory limit exceeded';
 
-/** What to report if the kernel has killed a process of the cgroup for lack of memory. */
+/** Returns the message to report if the kernel has killed a process of the cgroup for lack of memory. */
 export function oomMessage(cgroup: string): string | undefined {
   const limit = readControl(cgroup, 'memory.max') ?? readControl(cgroup, 'memory.limit_in_bytes');
   if (limit === undefined) return undefined;

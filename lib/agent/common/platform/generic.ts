@@ -4,8 +4,8 @@ import type { Kinship, Platform, TaskMark } from './types.js';
 import { unixUser } from './unix-user.js';
 
 /**
- * What `ps` and `sysctl` tell: macOS and the BSDs. A daemon that left its session is not recognised here, since
- * the environment of other processes cannot be read.
+ * Implements `Platform` with `ps` and `sysctl`, for macOS and the BSDs. It cannot recognise a daemon that left its
+ * session, since the environment of other processes cannot be read.
  */
 export function genericPlatform(): Platform {
   return {
@@ -44,7 +44,7 @@ function membersOf(tasks: readonly TaskMark[]): number[] {
     .map(({ pid }) => pid);
 }
 
-/** By the leader's process group. Without `lsof`, executors must send their tokens. */
+/** Asks `lsof` which leader's process group holds the client's socket. Without `lsof`, executors must send their tokens. */
 function ownerOfOtherEnd(leaders: readonly number[], connection: AcceptedConnection): number | undefined {
   const client = lsofAddress(connection.remoteAddress, connection.remotePort);
   const server = lsofAddress(connection.localAddress, connection.localPort);

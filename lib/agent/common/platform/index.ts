@@ -11,7 +11,7 @@ export {
   type TaskMark,
 } from './types.js';
 
-/** The port to the system this process runs on. */
+/** Returns the `Platform` for this operating system. */
 export function thisPlatform(): Platform {
   return process.platform === 'linux' ? linuxPlatform() : genericPlatform();
 }

@@ -69,7 +69,7 @@ export function libc(name: Name, ...args: unknown[]): number {
   throw Object.assign(new Error(`${name} ${code}`), { code });
 }
 
-/** Runs in one of Node's threads for files. A failure is only the result -1. */
+/** Calls the function in Node's thread pool. A failure is not thrown: it only gives the result -1. */
 export async function libcInThread(name: Name, ...args: unknown[]): Promise<number> {
   const call = load(name);
   return Number(await promisify((done) => call.async(...args, done))());

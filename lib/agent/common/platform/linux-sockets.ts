@@ -2,8 +2,8 @@ import fs from 'node:fs';
 import type { LocalSocket } from '../../../base/tools/index.js';
 
 /**
- * Whether the process has the socket open. A root without CAP_SYS_PTRACE, as in most containers, may not look at the
- * descriptors of another user's process. It then accepts any socket of that user, who can read the token anyway.
+ * Whether the process has the socket open. Root without CAP_SYS_PTRACE, as in most containers, may not read another
+ * user's descriptors. Any socket of that user then counts, since the user can read the executor's token anyway.
  */
 export function holdsSocket(pid: number, { inode, uid }: LocalSocket): boolean {
   const directory = `/proc/${pid}/fd`;

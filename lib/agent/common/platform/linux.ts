@@ -9,7 +9,7 @@ import { unixUser } from './unix-user.js';
 export interface ProcessStat extends Kinship {
   readonly zombie: boolean;
   readonly session: number;
-  /** Clock ticks since boot. */
+  /** The start time, in clock ticks since boot. */
   readonly startTime: string;
 }
 
@@ -28,7 +28,7 @@ export function linuxPlatform(): Platform {
   };
 }
 
-/** proc_pid_stat(5). The second field is the program's name and may hold blanks and brackets. */
+/** Parses proc_pid_stat(5). Its second field is the program's name, which may contain spaces and brackets. */
 export function readStat(pid: number): ProcessStat | undefined {
   const text = readProc(`/proc/${pid}/stat`);
   if (text === undefined) return undefined;
@@ -43,7 +43,7 @@ export function readStat(pid: number): ProcessStat | undefined {
   };
 }
 
-/** Undefined when the process is gone or belongs to somebody else. */
+/** Reads a file in /proc. Returns undefined if the process is gone or belongs to another user. */
 function readProc(file: string): string | undefined {
   return orElse(undefined, () => fs.readFileSync(file, 'utf8'));
 }
@@ -52,7 +52,7 @@ function membersOf(tasks: readonly TaskMark[]): number[] {
   const ours = new Set<number>();
   let earliest = Infinity;
   for (const { leader, leaderIsOurs } of tasks) {
-    // Not a number when the leader had ended before anybody could look.
+    // The start time is not a number if the leader exited before it could be read.
     earliest = Math.min(earliest, Number(leader?.startTime) || 0);
     if (leader === undefined) continue;
     if (leaderIsOurs || readStat(leader.pid)?.startTime === leader.startTime) ours.add(leader.pid);
@@ -92,7 +92,7 @@ function ownerOfOtherEnd(leaders: readonly number[], connection: AcceptedConnect
   );
 }
 
-/** Where `holdsSocket` can only compare users, it cannot tell two tasks of one user apart. */
+/** Returns the pid only if it is unique. If `holdsSocket` can only compare users, two tasks of one user both match. */
 function onlyOne(pids: readonly number[]): number | undefined {
   return pids.length === 1 ? pids[0] : undefined;
 }
@@ -114,7 +114,7 @@ function statsOf(pids: readonly number[]): ProcessStat[] {
   return pids.flatMap((pid) => readStat(pid) ?? []).filter(({ zombie }) => !zombie);
 }
 
-/** A descendant that left the session (a daemon) still has its mark, and usually the environment it was started with. */
+/** Returns a test for a task's processes. A daemon that left the session still has the mark, and usually the environment. */
 function markedBy(tasks: readonly TaskMark[]): (pid: number) => boolean {
   const marks = new Set(tasks.map(({ variable }) => variable));
   const numbers = new Set(tasks.map(({ mark }) => mark));

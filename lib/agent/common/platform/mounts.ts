@@ -5,20 +5,20 @@ import { isPathWithin, orElse } from '../../../base/primitives/index.js';
 
 export interface ExpectedMount {
   readonly point: string;
-  /** The file that names it. */
+  /** The file that declares the mount: fstab, or a mount unit. */
   readonly origin: string;
-  /** It has `noauto`, as an encrypted disk that an operator unlocks. */
+  /** True if the mount has `noauto`, like an encrypted disk that an operator unlocks. */
   readonly isManual?: boolean;
 }
 
 const MOST_LINKS = 40;
 
-/** Empty on a system without /proc. An automount point counts, since the kernel makes its users wait. */
+/** Returns the mount points, or none without /proc. An automount point counts, since the kernel makes its users wait. */
 export function mountPoints(): string[] {
   return readLines('/proc/self/mountinfo').map(pointOf);
 }
 
-/** Without the root, and without the file systems of the kernel, of containers and of snaps, which hold no lasting data. */
+/** Returns the mount points that hold lasting data: not those of the kernel, containers or snaps. The root is omitted. */
 export function diskMountPoints(): string[] {
   const points = readLines('/proc/self/mountinfo')
     .filter((line) => !/ - (?:tmpfs|overlay|nsfs|squashfs) /.test(line))
@@ -46,7 +46,7 @@ export function isOnMount(file: string, { point }: Pick<ExpectedMount, 'point'>)
   return isPathWithin(point, path.resolve(file)) || isPathWithin(point, followLinks(file));
 }
 
-/** Unlike `realpath`, it also follows a link whose target does not exist yet. */
+/** Resolves the links in a path. Unlike `realpath`, it also follows a link whose target does not exist yet. */
 export function followLinks(file: string): string {
   const rest = path.resolve(file).split('/');
   let resolved = '/';
@@ -63,7 +63,7 @@ export function followLinks(file: string): string {
   return resolved;
 }
 
-/** None if the file cannot be read. */
+/** Returns a file's non-empty lines, or none if it cannot be read. */
 export function readLines(file: string): string[] {
   return orElse([], () => fs.readFileSync(file, 'utf8').split('\n').filter(Boolean));
 }
@@ -80,7 +80,7 @@ function fstabMounts(origin: string): ExpectedMount[] {
   });
 }
 
-/** A mount unit is named after its mount point; see systemd-escape(1). */
+/** Returns the enabled mount units. A unit is named after its mount point; see systemd-escape(1). */
 function unitMounts(directory: string): ExpectedMount[] {
   const list = (parent: string, pattern: RegExp): string[] =>
     orElse([], () => fs.readdirSync(parent))

@@ -1,4 +1,4 @@
-// Sockets to the kernel, on Linux. No call waits.
+// Netlink sockets to the Linux kernel. No call blocks.
 import fs from 'node:fs';
 import { libc } from './libc.js';
 
@@ -20,7 +20,7 @@ const [REQUEST, DUMP_REQUEST] = [0x1, 0x301];
 const [ERROR, DONE] = [2, 3];
 const received = Buffer.allocUnsafeSlow(32_768);
 
-/** Returns a descriptor. `netns` is the file of a network namespace, which the socket keeps alive. */
+/** Opens a non-blocking socket, in the network namespace file `netns` if given. The socket keeps that namespace alive. */
 export function openDatagramSocket(family: number, protocol: number, netns?: string): number {
   if (netns === undefined) return libc('socket', family, DATAGRAMS, protocol);
   const fds: number[] = [];
@@ -38,7 +38,7 @@ export function openDatagramSocket(family: number, protocol: number, netns?: str
   }
 }
 
-/** The kernel queues the events of these groups, which are bits, for the descriptor. */
+/** Opens a socket on which the kernel queues the events of the multicast groups in the bit mask `groups`. */
 export function subscribe(protocol: number, groups: number, netns?: string): number {
   const fd = openDatagramSocket(AF_NETLINK, protocol, netns);
   const address = Buffer.from(Uint32Array.of(AF_NETLINK, 0, groups).buffer);
@@ -51,7 +51,7 @@ export function subscribe(protocol: number, groups: number, netns?: string): num
   }
 }
 
-/** A body is valid until the next message. Throws ENOBUFS if the kernel has dropped some. */
+/** Yields the queued messages. A body is valid until the next message. Throws ENOBUFS if the kernel has dropped some. */
 export function* queuedMessages(fd: number): Generator<NetlinkMessage> {
   const readable = Buffer.from(Uint32Array.of(fd, 1).buffer);
   while (libc('poll', readable, 1, 0) > 0) {
@@ -118,7 +118,7 @@ function send(fd: number, { type, body }: NetlinkMessage, flags: number): void {
   fs.writeSync(fd, Buffer.concat([Buffer.from(header.buffer), body]));
 }
 
-/** In the namespace of the socket. Throws ENODEV. */
+/** Returns a network device's index in the socket's namespace. Throws ENODEV if there is no such device. */
 export function deviceIndex(fd: number, name: string): number {
   const request = Buffer.alloc(40);
   request.write(name);

@@ -2,7 +2,7 @@ import { subscribe } from 'node:diagnostics_channel';
 import fs from 'node:fs';
 import { orElse } from '../../../base/primitives/index.js';
 
-/** The first needs CAP_SYS_RESOURCE. Without it, a process can usually go back to 0. */
+/** The OOM scores to try, in order. The first needs CAP_SYS_RESOURCE. Without it, a process can usually go back to 0. */
 const WANTED = [-900, 0];
 
 /** Runs `spawn` with the score of `unprotectedOomScore`, so that the children do not inherit the protection. */
@@ -29,7 +29,10 @@ export function protectFromOomKiller(): Unprotected {
   };
 }
 
-/** The same for a process that starts children in many places. Only those of `spawnSync` and of worker threads inherit the protection. */
+/**
+ * Like `protectFromOomKiller`, for a process that starts children in many places. Only the children of `spawnSync` and
+ * of worker threads inherit the protection.
+ */
 export function protectWithoutChildren(): void {
   const scores = protectSelf();
   if (scores === null) return;
@@ -46,7 +49,7 @@ export function lowerOomScore(pid: number | 'self'): boolean {
   return WANTED.some((score) => score < present && setScore(pid, score));
 }
 
-/** Null if children may inherit the score. */
+/** Lowers this process's score. Returns that score and the one for children, or null if they are equal. */
 function protectSelf(): { own: number; children: number } | null {
   const children = unprotectedOomScore();
   lowerOomScore('self');

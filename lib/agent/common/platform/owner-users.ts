@@ -7,7 +7,7 @@ import { NO_HOME } from '../names.js';
 import type { UnixUser } from './types.js';
 import { runAccountTool } from './unix-user.js';
 
-/** nss-systemd reads users from here, also where systemd does not run. A reboot empties it. */
+/** The directory from which nss-systemd reads users, even where systemd does not run. A reboot empties it. */
 export const USER_RECORDS = '/run/userdb';
 const SHELL = '/usr/sbin/nologin';
 
@@ -37,7 +37,7 @@ export function ownerUser(uid: number, owner: string): UnixUser | string {
 }
 
 function register(name: string, uid: number, owner: string): string | undefined {
-  // The field holds no colon or comma.
+  // Escape the owner, since the passwd comment field may contain no colon or comma.
   const comment = encodeURIComponent(owner).slice(0, 200);
   const [user, group] = [entryOf('passwd', uid), entryOf('group', uid)];
   const isTaken = user !== undefined && (user[0] !== name || user[4] !== comment);

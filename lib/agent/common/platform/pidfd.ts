@@ -3,7 +3,7 @@ import { libc } from './libc.js';
 
 // Since Linux 6.15, a pidfd tells how a process ended even to one that is not its parent: see linux/pidfd.h.
 
-/** The same on every architecture that Node runs on. */
+/** The system call's number, which is the same on every architecture that Node runs on. */
 const SYS_PIDFD_OPEN = 434;
 /** _IOWR(0xFF, 11, struct pidfd_info) for the first version of the struct. */
 const PIDFD_GET_INFO = 0xc040ff0b;
@@ -11,14 +11,14 @@ const INFO_BYTES = 64;
 const PIDFD_INFO_EXIT = 8n;
 const EXIT_CODE_OFFSET = 60;
 
-/** Undefined where the host has none. The caller closes it. */
+/** Opens a pidfd, which the caller closes. Returns undefined if the host cannot provide one. */
 export function openPidfd(pid: number): number | undefined {
   return orElse(undefined, () =>
     process.platform === 'linux' ? libc('syscall', SYS_PIDFD_OPEN, 'long', pid, 'long', 0) : undefined,
   );
 }
 
-/** As waitpid(2) reports it. `pending`: its parent has not collected it. */
+/** Returns the status as waitpid(2) reports it, or `pending` until the parent has reaped the process. */
 export function pidfdWaitStatus(pidfd: number): number | 'pending' | 'unknown' {
   const info = new BigUint64Array(INFO_BYTES / 8);
   info[0] = PIDFD_INFO_EXIT;

@@ -5,7 +5,7 @@ import { libc } from './libc.js';
 import type { Kinship } from './types.js';
 
 export interface ProcessUsage extends Kinship {
-  /** On Linux, with that of the children that it has waited for. */
+  /** The CPU time in user mode. On Linux it includes the children that the process has reaped. */
   readonly userSeconds: number;
   readonly systemSeconds: number;
   readonly rssBytes: number;
@@ -14,7 +14,7 @@ export interface ProcessUsage extends Kinship {
 
 const TICKS_PER_SECOND = 100;
 
-/** Of all processes of the host. */
+/** Returns the usage of every process on the host. */
 export function processUsage(): ProcessUsage[] {
   return process.platform === 'linux' ? fromProc() : fromPs();
 }
@@ -56,7 +56,7 @@ function statOf(pid: string, file: string = 'stat'): string | undefined {
   return orElse(undefined, () => fs.readFileSync(`/proc/${pid}/${file}`, 'utf8'));
 }
 
-/** `ps` gives one CPU time, as [hours:]minutes:seconds, and no threads. */
+/** Reads the usage from `ps`, which gives one CPU time, as [hours:]minutes:seconds, and no thread count. */
 function fromPs(): ProcessUsage[] {
   const text = runToolSync('/bin/ps', ['-axo', 'pid=,ppid=,pgid=,rss=,time='], { cleanEnv: true });
   return text

@@ -2,14 +2,14 @@ import { libc } from './libc.js';
 
 /** A limit of setrlimit(2). The values are decimal; absent: unlimited. */
 export interface Rlimit {
-  /** Without a prefix, such as NOFILE. */
+  /** The limit's name without `RLIMIT_`, such as NOFILE. */
   readonly name: string;
   readonly soft?: string;
   readonly hard?: string;
 }
 
 const LINUX = process.platform === 'linux';
-/** In the order of their numbers. */
+/** The names of the rlimits, in the order of their numbers. */
 const NAMES = (
   LINUX
     ? 'CPU FSIZE DATA STACK CORE RSS NPROC NOFILE MEMLOCK AS LOCKS SIGPENDING MSGQUEUE NICE RTPRIO RTTIME'

@@ -1,6 +1,6 @@
 import { constants } from 'node:os';
 
-/** Real-time signals have no names. They are called SIG34 and so on, as in gdb. */
+/** Returns a signal's name. Real-time signals have none, and are called SIG34 and so on, as in gdb. */
 export function signalName(signal: number): string {
   return Object.entries(constants.signals).find(([, number]) => number === signal)?.[0] ?? `SIG${signal}`;
 }

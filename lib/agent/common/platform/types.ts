@@ -1,9 +1,6 @@
 import type { AcceptedConnection } from '../../../base/tools/index.js';
 
-/**
- * A process as more than a number: the pid alone may have been given to another one. `startTime` is opaque, and
- * the same for one process as long as it lives.
- */
+/** Identifies a process even if its pid is reused. `startTime` is opaque, and constant for the life of the process. */
 export interface ProcessIdentity {
   readonly pid: number;
   readonly startTime: string;
@@ -14,7 +11,7 @@ export interface UnixUser {
   readonly name: string;
   readonly uid: number;
   readonly gid: number;
-  /** All of them, `gid` included. */
+  /** All of the user's groups, including `gid`. */
   readonly groups: readonly number[];
   readonly home: string;
 }
@@ -30,8 +27,8 @@ export interface TaskMark {
   /** The first process of the task: leader of a session and of a process group. */
   readonly leader?: { readonly pid: number; readonly startTime: string };
   /**
-   * True while nobody else can have got the leader's pid: its parent has not collected it, or has this very
-   * moment. Else the leader must still be there with the right start time for its group to be believed.
+   * True while the leader's pid cannot have been reused: its parent has not reaped it, or has only just done so.
+   * Otherwise the group counts as the task's only if the leader still runs with the right start time.
    */
   readonly leaderIsOurs: boolean;
   /** The leader started so recently that the host cannot have gone through all its pids since. */
@@ -42,19 +39,19 @@ export interface TaskMark {
   readonly mark?: number | undefined;
 }
 
-/** All knowledge of /proc, cgroups and their likes. */
+/** The interface to the operating system's processes and users. */
 export interface Platform {
-  /** Changes when the host restarts. */
+  /** An id that changes when the host reboots. */
   readonly bootId: string;
-  /** Start time of a live process; undefined when there is none, or only its remains (a zombie). */
+  /** Returns the start time of a live process; undefined if there is none, or only a zombie. */
   startTime(pid: number): string | undefined;
   /** Pids of live processes that surely belong to one of the tasks. */
   membersOf(tasks: readonly TaskMark[]): number[];
-  /** All but zombies. */
+  /** Returns the host's processes, except zombies. */
   liveProcesses(): readonly Kinship[];
   /**
-   * The one of `leaders` that began the task in which the client's end of the connection is open. That is decided by
-   * what an outsider cannot join: the leader's session and its descendants.
+   * Returns the leader of the task that holds the client's end of the connection. Only the leader's session and its
+   * descendants count, since an outsider cannot join those.
    */
   ownerOfOtherEnd(leaders: readonly number[], connection: AcceptedConnection): number | undefined;
   /** Whether this process may start others as another user. */

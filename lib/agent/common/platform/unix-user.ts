@@ -1,13 +1,13 @@
 import { runToolSync } from '../../../base/tools/index.js';
 import type { UnixUser } from './types.js';
 
-/** A look-up starts two programs and may ask a directory service, so a burst of launches shares one. */
+/** How long a user is cached. A lookup starts two programs and may ask a directory service, so launches share it. */
 const FRESH_MS = 5000;
 const LOOKUP_LIMIT_MS = 5000;
 const recent = new Map<string, UnixUser | undefined>();
 let clearedMs = -Infinity;
 
-/** By name or number, from the system's name service: /etc/passwd, LDAP or whatever else the host uses. */
+/** Looks up a user by name or number in the system's name service: /etc/passwd, LDAP or whatever the host uses. */
 export function unixUser(user: string): UnixUser | undefined {
   if (!recent.has(user) || performance.now() - clearedMs > FRESH_MS) {
     const found = lookUp(user);

@@ -13,7 +13,7 @@ export async function usedSpace(directory: string): Promise<number> {
   return (stats.blocks - stats.bfree) * stats.bsize + unflushed;
 }
 
-/** Unlike ext4 and XFS, btrfs leaves them out of `statfs` until its next commit. */
+/** Returns the bytes of unflushed writes. Unlike ext4 and XFS, btrfs omits them from `statfs` until its next commit. */
 async function unflushedOnBtrfs(directory: string): Promise<number> {
   const info = Buffer.alloc(INFO.bytes);
   const handle = await fs.open(directory, fs.constants.O_DIRECTORY);

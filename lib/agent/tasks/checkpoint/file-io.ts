@@ -4,7 +4,7 @@ import { swapFile, swapFileSync } from '../../../base/tools/index.js';
 
 type Done = (error: Error | null) => void;
 
-/** The few file operations that the record log is made of; tests put failing ones in their place. */
+/** The file operations that the record log uses. Tests replace them with failing ones. */
 export interface FileIo {
   /** Opens an existing file for reading and writing. */
   open(file: string): number;

@@ -282,8 +282,8 @@ export class Checks {
   }
 
   /**
-   * With `atLimit` `kill`, follows Mesos: reports each failure, and kills after enough in a row. With `report`, follows
-   * Docker: reports nothing until that limit, and never kills.
+   * Creates a health check's checker. With `kill` it follows Mesos: it reports each failure, and kills after enough in
+   * a row. With `report` it follows Docker: it reports nothing until that limit, and never kills.
    */
   private healthChecker(
     task: AgentTask,

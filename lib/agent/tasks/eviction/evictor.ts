@@ -141,7 +141,7 @@ export class Evictor implements Isolator {
       }));
   }
 
-  /** Ended tasks count as stateful, since their sandboxes may hold results that somebody waits for. */
+  /** Returns the recently ended tasks. They count as stateful, since somebody may wait for results in their sandboxes. */
   private endedUsers(): DiskUser[] {
     const sinceMs = this.ports.clock.monotonicMs() - ENDED.keptMs;
     return this.ended

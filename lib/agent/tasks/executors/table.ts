@@ -157,7 +157,7 @@ export class AgentRunTable implements TaskRunner {
     this.executorOf(task)?.alignPods();
   }
 
-  /** How the executor of the task's pod ended, unless the agent ended it. */
+  /** Returns how the executor of the task's pod ended, unless the agent ended it. */
   podFailure(task: AgentTask): AgentTaskStatus | null {
     const record = this.executorOf(task)?.record;
     return record?.executor.builtin === true && !record.shuttingDown ? record.taskStatus : null;
@@ -304,7 +304,7 @@ export class AgentRunTable implements TaskRunner {
     });
   }
 
-  /** One record both drops the run and raises the known revision, so that a lagging master cannot launch the run again. */
+  /** Removes a run. The same record raises the known revision, so that a lagging master cannot launch the run again. */
   private remove(executor: Executor, revision: number): void {
     this.exited.delete(executor);
     this.runs.delete(runKey(executor.ref));

@@ -8,16 +8,16 @@ import { removeTree } from '../../common/confined/index.js';
 
 /** Bounds the cache's memory and inodes when its files are tiny. */
 const MAX_FILES = 10_000;
-/** A key that ends with the checksum of the content. The prefix stands for the team that may read it. */
+/** Matches a key that ends with the content's checksum. The prefix identifies the team that may read it. */
 const CHECKSUM = /^([\da-f]{32}-)?[\da-f]{64}$/;
-/** Of the copies of a file that is known by its checksum. */
+/** The mode for copies of a file that is identified by its checksum. */
 export const PLAIN_MODE = 0o644;
 
 /** Writes the content to `fd` and returns the permissions that a copy should have. */
 export type CacheDownload = (fd: number, signal: AbortSignal) => Promise<number>;
 
 export interface CachedFile {
-  /** Open for reading until `release`. */
+  /** The file's descriptor, open for reading until `release`. */
   readonly fd: number;
   /** Only the agent's user can open it. */
   readonly path: string;
@@ -29,13 +29,13 @@ interface Entry {
   readonly key: string;
   readonly file: string;
   readonly abort: AbortController;
-  /** Undefined for a file of an earlier agent process, until it is needed. */
+  /** Resolves with the file's mode once it is complete. Undefined for a recovered file until it is first needed. */
   downloaded: Promise<number> | undefined;
-  /** It is deleted when its last user leaves. */
+  /** True if the file is deleted when its last user releases it. */
   isTransient: boolean;
-  /** Null until the download is complete. */
+  /** The file's size. Null until the download is complete. */
   bytes: number | null;
-  /** Fetches that wait for the file or read it. */
+  /** The number of fetches that wait for the file or read it. */
   users: number;
 }
 
@@ -51,7 +51,7 @@ export class Cache {
   /** Least recently used first. */
   private readonly entries: Map<string, Entry> = new Map<string, Entry>();
   private readonly recovered: Promise<void>;
-  /** Of the files that are complete. */
+  /** The total size of the complete files. */
   bytes = 0;
 
   constructor(directory: string, maxBytes: number, logger: Logger) {
@@ -61,7 +61,7 @@ export class Cache {
     this.recovered = this.recover();
   }
 
-  /** A download goes on for as long as any fetch waits for it. A failed one is not remembered. */
+  /** Opens a cached file, downloading it if needed. A download continues while any fetch waits. A failure is not cached. */
   async open(
     key: string,
     download: CacheDownload,
@@ -117,7 +117,7 @@ export class Cache {
     if (this.bytes === 0) await this.delete(this.directory);
   }
 
-  /** A crash may have truncated the file. It is then deleted, so that `open` downloads it again. */
+  /** Checks a recovered file, which a crash may have truncated. A bad file is deleted, so that `open` downloads it again. */
   private async verify({ key, file }: Entry): Promise<number> {
     const hash = createHash('sha256');
     for await (const chunk of createReadStream(file, { highWaterMark: 2 ** 20 })) {

@@ -12,12 +12,12 @@ import { FIRST_CACHE_FD, type FetchPlacement, type User } from './job.js';
 import { FETCHER_LIMITS, MEGABYTE, type FetcherLimits } from './limits.js';
 import { Workers } from './workers.js';
 
-/** Per command, and of inputs per worker. Each cached one takes a descriptor while the worker runs. */
+/** The most URIs per command, and the most inputs per worker. Each cached one takes a descriptor while the worker runs. */
 const MAX_URIS = 256;
 const PROGRESS_MS = 5_000;
 
 export interface FetcherOptions {
-  /** Belongs to the fetcher alone, which deletes what it finds there, except the software of packages. */
+  /** The cache's directory, for the fetcher alone. At start it deletes all files there that are not named by a checksum. */
   readonly cacheDir: string;
   readonly limits?: Partial<FetcherLimits> | undefined;
   readonly logger: Logger;
@@ -28,12 +28,12 @@ export interface FetcherOptions {
 export interface FetchRequest {
   readonly uris: readonly Uri[] | undefined;
   readonly inputs?: TaskInputs | undefined;
-  /** Created if it is missing, and given to `user`. */
+  /** The sandbox, which is created if it is missing, and given to `user`. */
   readonly sandbox: string;
-  /** Whose permissions apply and who owns the files; default: the agent's user. */
+  /** The user whose permissions apply and who owns the files. Default: the agent's user. */
   readonly user?: User | undefined;
   readonly signal: AbortSignal;
-  /** The time is up. A worker that hangs in the kernel keeps the promise from settling. */
+  /** Called at the timeout, since a worker that hangs in the kernel keeps the promise from settling. */
   readonly onTimeout?: () => void;
   /** Called every few seconds with the bytes that have come from the masters, and then with null. A quick fetch reports nothing. */
   readonly onProgress?: (bytes: number | null) => void;
@@ -50,7 +50,7 @@ export interface Fetcher {
   statistics?(): FetcherStatistics;
 }
 
-/** A fetch is that of all URIs of one command. */
+/** The fetcher's counters. One fetch covers all URIs of one command. */
 interface FetcherStatistics {
   readonly succeeded: number;
   readonly failed: number;
@@ -59,8 +59,8 @@ interface FetcherStatistics {
 }
 
 /**
- * Downloading and unpacking happen in worker processes that run as the task's user. The kernel therefore decides
- * what may be read, and the agent's event loop only waits.
+ * Creates a fetcher that downloads and unpacks in worker processes, which run as the task's user. The kernel therefore
+ * decides what may be read, and the agent's event loop only waits.
  */
 export function createFetcher(options: FetcherOptions): Fetcher {
   return new ProcessFetcher(options);
@@ -167,7 +167,10 @@ class ProcessFetcher implements Fetcher {
     }
   }
 
-  /** Tasks that start together share one copy. An upload's copy is deleted once they have unpacked it. The id of software is its checksum. */
+  /**
+   * Opens an upload, or a package's software, whose id is its checksum. Tasks that start together share one copy. An
+   * upload's copy is deleted once they have unpacked it.
+   */
   private openFromMasters(kind: 'upload' | 'software', id: string, signal: AbortSignal): Promise<CachedFile> {
     const { readUpload, limits } = this;
     if (readUpload === undefined) throw new Error('this agent cannot read uploads');

@@ -11,14 +11,14 @@ import { fetchError, type Item } from './item.js';
 
 export interface TaskInputs {
   readonly work: StoredInputs;
-  /** Reads from the masters' store in the name of the task. */
+  /** Returns a Transfer that reads from the masters' store on the task's behalf. */
   readonly transfer: (signal: AbortSignal) => Transfer;
 }
 
-/** The task supervisor replaces these files when it starts the task. */
+/** Matches stdout and stderr, which the task supervisor replaces when it starts the task. */
 const OUTPUT_FILES = /^(\.\/)*(stdout|stderr)(\/|$)/;
 
-/** A directory comes before the inputs that lie in it. */
+/** Returns the inputs as items, sorted so that a directory comes before the inputs inside it. */
 export function inputItems({ work }: TaskInputs): Item[] {
   return Object.entries(work.inputs)
     .sort(([a], [b]) => (a < b ? -1 : 1))
@@ -38,7 +38,7 @@ export async function openInput(
   file: api.FileReference,
   signal: AbortSignal,
 ): Promise<CachedFile> {
-  // A checksum gives no right, so neither another team nor a `software://` URI may find the copy by it.
+  // Key by team: knowing a checksum must not let another team, or a `software://` URI, read the copy.
   const team = createHash('sha256').update(work.team).digest('hex').slice(0, 32);
   for (;;) {
     let isOwnDownload = false;

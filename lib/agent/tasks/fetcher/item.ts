@@ -32,7 +32,7 @@ export interface Item {
   /** The URI as messages and logs show it. */
   readonly label: string;
   readonly source: FetchSource;
-  /** Relative to the sandbox. */
+  /** The destination, relative to the sandbox. */
   readonly output: string;
   readonly executable: boolean;
   readonly cache: boolean;
@@ -52,7 +52,7 @@ export function messageOf(error: unknown): string {
   return error instanceof Error ? error.message : String(error);
 }
 
-/** Reads a URI as Mesos does. Throws an error that names the URI if it cannot be fetched whatever it holds. */
+/** Parses a URI as Mesos does. Throws an error that names the URI if it is invalid. */
 export function itemOf(uri: Uri): Item {
   const sha256 = /#sha256=([0-9a-f]{64})$/i.exec(uri.value)?.[1]?.toLowerCase();
   const value = uri.value
@@ -76,7 +76,7 @@ export function itemOf(uri: Uri): Item {
   }
 }
 
-/** Passwords and signed query strings stay out of status updates and logs. */
+/** Returns the URI for status updates and logs, without its password and its query string, which may be signed. */
 function labelOf(value: string): string {
   const shown = value.includes('://') ? value.replace(/:\/\/[^/]*@/, '://…@').replace(/\?.*/s, '?…') : value;
   return JSON.stringify(shown.length > LONGEST_LABEL ? `${shown.slice(0, LONGEST_LABEL)}…` : shown);
@@ -124,7 +124,7 @@ function outputOf(file: string): string {
   return path.normalize(file);
 }
 
-/** A launch that 0.2.0 stored has a bundle without its digest. */
+/** Recognises an archive that the CLI packed. A bundle in a launch that 0.2.0 stored has no digest. */
 function packedArchive(source: FetchSource, value: string, output: string): PackedArchive | null {
   if (source.kind === 'upload') return { kind: 'upload' };
   if (source.kind !== 'data' || output !== 'bundle.tar.gz') return null;

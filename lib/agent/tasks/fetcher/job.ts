@@ -1,7 +1,7 @@
 import type { Item } from './item.js';
 import type { FetcherLimits } from './limits.js';
 
-/** The messages between the agent and a worker process. */
+/** The Unix user that a worker process runs as. */
 
 export interface User {
   readonly uid: number;
@@ -9,7 +9,7 @@ export interface User {
   readonly groups?: readonly number[];
 }
 
-/** Cache files reach a worker as open descriptors, numbered from here: the task's user cannot open the cache. */
+/** The first descriptor of a worker's cache files. They are passed open, since the task's user cannot open the cache. */
 export const FIRST_CACHE_FD = 4;
 
 export interface FetchPlacement {

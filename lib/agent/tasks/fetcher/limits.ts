@@ -1,9 +1,9 @@
 export interface FetcherLimits {
-  /** Size of one URI's content, and of one output of a scheduler's task. */
+  /** The maximum size of one URI's content, and of one output of a scheduler's task. */
   readonly maxDownloadMb: number;
-  /** Size of everything that the archives of one task unpack to. */
+  /** The maximum total size that one task's archives unpack to. */
   readonly maxExtractedMb: number;
-  /** Files, directories and links in the archives of one task. */
+  /** The most files, directories and links in one task's archives. */
   readonly maxEntries: number;
   /** Time for all URIs of one task, including the wait for a free worker. */
   readonly timeoutMs: number;
@@ -11,7 +11,7 @@ export interface FetcherLimits {
   readonly stallTimeoutMs: number;
   /** Size of the cache; 0 turns it off. */
   readonly cacheMb: number;
-  /** Worker processes at once. */
+  /** The most worker processes that run at once. */
   readonly concurrency: number;
 }
 

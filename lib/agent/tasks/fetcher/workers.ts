@@ -10,10 +10,10 @@ const NODE_FLAGS = ['--max-old-space-size=256', '--v8-pool-size=0'];
 export interface FetchRun {
   readonly job: Job;
   readonly cwd: string;
-  /** The worker gets them from `FIRST_CACHE_FD` on. */
+  /** The descriptors to pass to the worker, where they are numbered from `FIRST_CACHE_FD`. */
   readonly fds: readonly number[];
   readonly signal: AbortSignal;
-  /** The worker has begun with this URI. */
+  /** Called when the worker begins with a URI. */
   readonly onStarted?: (label: string) => void;
 }
 
@@ -27,7 +27,7 @@ export class Workers {
     this.permits = new Semaphore(concurrency);
   }
 
-  /** Settles only after the process has exited, also when `signal` aborts it. */
+  /** Runs a job. Settles only after the process has exited, even if `signal` aborts it. */
   run(run: FetchRun): Promise<Done> {
     return this.permits.run(() => runProcess(run), run.signal);
   }

@@ -126,7 +126,10 @@ function ownerOf(directory: string): number | undefined {
   return fs.statSync(directory, { throwIfNoEntry: false })?.uid;
 }
 
-/** A world-writable directory does not count: no release created one, so its owner chose that mode. */
+/**
+ * Whether others may read or enter the directory. A world-writable one does not count: no release created one, so its
+ * owner chose that mode.
+ */
 function isOpenToOthers(directory: string): boolean {
   const mode = fs.statSync(directory, { throwIfNoEntry: false })?.mode ?? 0;
   return (mode & 0o005) !== 0 && (mode & 0o002) === 0;

@@ -47,10 +47,7 @@ export class ParentDirectories implements Isolator {
     this.options = options;
   }
 
-  /**
-   * Also admits the current users of running tasks, so that a task that has switched from root to another user keeps
-   * its access.
-   */
+  /** Closes the directories, and admits the users of running tasks, including any that a task has switched to from root. */
   recover(containers: readonly Container[]): void {
     const { platform, ofSandboxes, ofVolumes, usedBy } = this.options;
     this.runsImages = this.options.runsImages();

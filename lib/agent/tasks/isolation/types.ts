@@ -92,7 +92,7 @@ export interface Isolator {
   load?(container: Container): ContainerLoad;
   /** The networks in which the container has an address of its own. */
   networks?(container: Container): mesos.NetworkInfo[];
-  /** Further directories that count as part of its sandbox. */
+  /** Returns further directories that count as part of the container's sandbox. */
   writableLayers?(container: Container): string[];
   /** Returns a cgroup that contains all of the container's processes. */
   cgroup?(container: Container): string | undefined;
@@ -105,7 +105,7 @@ export interface Isolator {
   /** Returns the image's environment variables that the task's port variables override. */
   replacedVariables?(container: Container): readonly string[] | undefined;
   imageHealthcheck?(container: Container): ImageHealthcheck | undefined;
-  /** Why this agent cannot run images now. */
+  /** Returns why this agent cannot run images now, if it cannot. */
   imageObstacle?(): string | undefined;
   /** Called as soon as the container's processes are gone, since the next task may launch before `destroy` has finished. */
   vacate?(container: Container): void;

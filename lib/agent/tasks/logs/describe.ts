@@ -7,7 +7,7 @@ import { keyWithoutRevision } from '../processes/names.js';
 import type { ExecutorToRun, TaskRef, TaskToRun } from '../../common/types.js';
 
 export interface SandboxDescription {
-  /** As in `SourceFields`. */
+  /** The fields that identify the task's output, as in `SourceFields`. */
   readonly fields: {
     readonly kind: 'service' | 'job' | 'task';
     readonly name: string;
@@ -16,16 +16,16 @@ export interface SandboxDescription {
     readonly task: string;
     readonly taskName: string;
   };
-  /** It has the access log of an admin's load balancer. */
+  /** Set if the sandbox has the access log of an admin's load balancer. */
   readonly isBalancer?: true;
-  /** Its sandbox is removed as soon as it ends, and the drill's result has its last output. */
+  /** Set for a drill. Its sandbox is removed as soon as it ends, and the drill's result has its last output. */
   readonly isDrill?: true;
 }
 
-/** A framework chooses names of any length, and each stored line has them. */
+/** Task names are truncated to this length. A framework may choose any length, and each stored line carries the name. */
 const LONGEST_NAME = 256;
 
-/** `name` is that of the process. */
+/** Describes the sandbox of the task or executor whose process has this `name`. */
 export function describeProcess(model: AgentModel, name: TaskRef): SandboxDescription | undefined {
   const run = model.executors.get(name.frameworkId + name.taskId);
   if (run !== undefined) return describeExecutor(run.executor);
@@ -58,7 +58,10 @@ export function describeExecutor(executor: ExecutorToRun): SandboxDescription {
   };
 }
 
-/** What an earlier release did not record is left out, so a rule that restricts it refuses. */
+/**
+ * Returns the task's authorization targets as JSON. A field that an earlier release did not record is omitted, so a
+ * rule that restricts it denies access.
+ */
 function targetsOf({ role, frameworkId, launchedBy, authorized }: TaskToRun | ExecutorToRun): string {
   const target: Target = {
     ...(role !== undefined && { role }),

@@ -51,7 +51,7 @@ export function openRegular({ sandbox, relative }: SandboxPath): OpenFile {
   throw new TepuiError('INVALID_ARGUMENT', `${JSON.stringify(relative)} is a directory, not a file`);
 }
 
-/** As `openConfined`. Throws NO_FILE, with one text for every cause, so that it reveals nothing of the host. */
+/** Like `openConfined`, but throws NO_FILE. Every cause gets the same text, so that it reveals nothing about the host. */
 function mustOpen(sandbox: Sandbox, relative: string): OpenFile {
   const file = openConfined(sandbox, relative);
   if (file !== null) return file;
@@ -63,7 +63,7 @@ function mustOpen(sandbox: Sandbox, relative: string): OpenFile {
 }
 
 function fileInfo(shownAs: string, { nlink, size, mtimeMs, mode, uid, gid }: fs.Stats): mesos.FileInfo {
-  // A task can set a time whose nanoseconds do not fit 64 bits.
+  // Clamp the time, since a task can set one whose nanoseconds do not fit 64 bits.
   const mtime = toNanoseconds(Math.min(Math.max(0, Math.floor(mtimeMs)), 9e12));
   return { path: shownAs, nlink, size: String(size), mtime, mode, uid: String(uid), gid: String(gid) };
 }

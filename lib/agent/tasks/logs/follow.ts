@@ -6,8 +6,8 @@ import { readOutput } from './output.js';
 const POLL_MS = 200;
 
 /**
- * What a task writes to stdout and stderr from this call on, until `isRunning` is false and all is read, or until
- * `signal` aborts.
+ * Yields what a task writes to stdout and stderr from this call on. It ends when `isRunning` is false and all is read,
+ * or when `signal` aborts.
  */
 export function followOutput(
   sandbox: Sandbox,

@@ -11,7 +11,7 @@ import { taskKey, type TaskRef } from '../../common/types.js';
 import type { api } from '../../../protocol/wire/index.js';
 import type { SandboxPath } from './files.js';
 
-/** The name that Mesos gives the newest sandbox of an executor or command task. */
+/** Matches the virtual path that Mesos gives the newest sandbox of an executor or command task. */
 const VIRTUAL_PATH = /^\/?frameworks\/([^/]+)\/executors\/([^/]+)\/runs\/latest(?:\/(.*))?$/s;
 
 /** Finds the sandboxes and containers of tasks. Those of ended tasks have no record, and are found by their names. */
@@ -34,13 +34,13 @@ export class Locator {
     this.containers = containers;
   }
 
-  /** Not that of an earlier task with the same id. */
+  /** Returns the task's record, but not that of an earlier task with the same id. */
   record(target: api.TaskTarget): AgentTaskRecord | undefined {
     const record = this.model.tasks.get(taskKey(refOf(target)));
     return (record?.task.launchRevision ?? Infinity) >= target.launch_revision ? record : undefined;
   }
 
-  /** The task's own, or else its executor's. */
+  /** Returns the task's container, or else its executor's. */
   container(target: api.TaskTarget): Container | undefined {
     const task = this.record(target)?.task;
     if (task === undefined) return undefined;
@@ -50,7 +50,7 @@ export class Locator {
     );
   }
 
-  /** Null before the task has one, and after it is deleted. */
+  /** Returns the task's sandbox. Null before it is created, and after it is deleted. */
   sandbox(target: api.TaskTarget): Sandbox | null {
     const container = this.container(target);
     if (container !== undefined) return this.at(container.sandbox);
@@ -67,7 +67,7 @@ export class Locator {
     );
   }
 
-  /** With a task, the path is relative to its sandbox. Throws NO_FILE. */
+  /** Finds a path's sandbox. With a `target`, the path is relative to that task's sandbox. Throws NO_FILE. */
   resolve(given: string, target: api.TaskTarget | null): SandboxPath {
     if (target !== null) return { sandbox: this.sandbox(target) ?? noSandbox(target), relative: given };
     const found = this.byVirtualPath(given) ?? this.byHostPath(path.resolve('/', given));
@@ -94,7 +94,7 @@ export class Locator {
     return sandbox && { sandbox, relative: rest.join(path.sep) };
   }
 
-  /** Of the executor's last run that began no later than `revision`. */
+  /** Returns the sandbox of the executor's last run that began no later than `revision`. */
   private ofExecutor(frameworkId: string, executorId: string, revision: number): Sandbox | null {
     const framework = path.join(this.directory.tasks, fileName(frameworkId));
     const prefix = path.join(framework, `${fileName(executorId)}@`);

@@ -12,12 +12,12 @@ const SEARCH_BYTES = 256 << 10;
 const FINGERPRINT_BYTES = 64;
 const LINE_FEED = 0x0a;
 
-/** `age` indexes the open files: 0 is the one being written. */
+/** A position in a stream's files. `age` indexes the open files: 0 is the one being written. */
 interface Position {
   readonly age: number;
   readonly offset: number;
   readonly skipped: boolean;
-  /** A tail starts here because of its limit in bytes. */
+  /** Set if a tail starts here because of its byte limit. */
   readonly isTruncated?: true;
 }
 
@@ -82,7 +82,7 @@ export function noOutput({ cursor, timed }: Request): Piece {
   };
 }
 
-/** `newest` is the age of the last file that counts. */
+/** Reads one piece of output from `start`. `newest` is the age of the newest file to read. */
 function pieceAt(files: readonly OpenFile[], start: Position, times?: OutputTimes, newest = 0): Piece {
   let { age, offset } = start;
   for (; age > newest && offset >= files[age]!.stats.size; age--) offset = 0;
@@ -100,7 +100,7 @@ function pieceAt(files: readonly OpenFile[], start: Position, times?: OutputTime
   };
 }
 
-/** Where the output of the process that exited last lies. A read that is under way ends at the next restart. */
+/** Returns the range of output of the process that exited last. A resumed read ends at the next restart. */
 function previousProcess(
   files: readonly OpenFile[],
   times: OutputTimes,
@@ -141,12 +141,12 @@ function oldest(files: readonly OpenFile[]): Position {
   return { age: files.length - 1, offset: 0, skipped: false };
 }
 
-/** The first of them if several are equal. */
+/** Returns the latest position, or the first of several equal ones. */
 function latest(...positions: readonly Position[]): Position {
   return positions.reduce((a, b) => (b.age < a.age || (b.age === a.age && b.offset > a.offset) ? b : a));
 }
 
-/** Opens the files back to the one for which `isLast` holds. False if a rotation came between, so that their order is in doubt. */
+/** Opens a stream's files, newest first, until `isLast` holds. Returns false if a rotation has put their order in doubt. */
 export function openNewestFirst(
   sandbox: Sandbox,
   name: string,
@@ -170,7 +170,10 @@ export function openNewestFirst(
   return current() === before;
 }
 
-/** The inode survives a rename. A digest of the bytes before the offset shows if it was truncated, or reused for a newer file. */
+/**
+ * Builds a cursor from the inode, which survives renames, the offset, and a digest of the preceding bytes. The digest
+ * reveals a truncated file or a reused inode.
+ */
 export function cursorOf(file: OpenFile, offset: number): string {
   const length = Math.min(offset, FINGERPRINT_BYTES);
   const digest = createHash('sha256')

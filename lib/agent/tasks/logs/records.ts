@@ -8,12 +8,12 @@ import { listSandboxes, type AgentDirectory } from '../../common/names.js';
 import type { SandboxDescription } from './describe.js';
 
 export interface SandboxRecord extends SandboxDescription {
-  /** It stays when the sandbox is moved aside. */
+  /** A random id, which stays the same when the sandbox is moved aside. */
   readonly id: string;
-  /** The real path. */
+  /** The sandbox's path, with links resolved. */
   directory: string;
   ended: boolean;
-  /** Absent if the task ran before it had a record. */
+  /** When the sandbox was created. Absent if the task ran before it had a record. */
   readonly startedMs?: number;
 }
 
@@ -21,9 +21,9 @@ const writeFile = promisify(fs.writeFile);
 
 /** Whose output each sandbox has. A record is a file out of the task's reach, which lasts as long as the sandbox. */
 export class SandboxRecords {
-  /** Hears of a record that is new, or whose sandbox is about to be deleted. */
+  /** Called for a record that is new, or whose sandbox is about to be deleted. */
   listener: ((record: SandboxRecord, isDeleted: boolean) => void) | undefined;
-  /** The latest end of a task whose sandbox is deleted, or has no record. The time of a file keeps it. */
+  /** The latest end time of a task whose sandbox is deleted or has no record. It is stored as a file's mtime. */
   deletedUntilMs = 0;
   private readonly agentDirectory: AgentDirectory;
   private readonly directory: string;
@@ -39,7 +39,7 @@ export class SandboxRecords {
     this.logger = logger;
   }
 
-  /** A sandbox whose task ended under release 0.3.0 or earlier has none. */
+  /** Returns all records. A sandbox whose task ended under release 0.3.0 or earlier has none. */
   all(): SandboxRecord[] {
     return [...this.records.values()];
   }
@@ -101,7 +101,7 @@ export class SandboxRecords {
     this.noteLoss(sandbox);
   }
 
-  /** In whole minutes, so that a busy agent seldom writes it. */
+  /** Advances `deletedUntilMs` to the sandbox's end time, rounded up to a minute so that a busy agent seldom writes it. */
   private noteLoss(sandbox: string): void {
     this.attempt(() => {
       const endedMs = fs.lstatSync(sandbox, { throwIfNoEntry: false })?.mtimeMs ?? 0;

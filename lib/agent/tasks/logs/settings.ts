@@ -1,5 +1,5 @@
 export interface LogSettings {
-  /** 0: no rotation. */
+  /** The size at which a file is rotated. 0 turns rotation off. */
   readonly maxFileMb: number;
   readonly maxFiles: number;
 }
@@ -11,7 +11,7 @@ export const MAX_LOG_FILES = 100;
 /** Who may read sandboxes, and when those of ended tasks are deleted. */
 export interface SandboxSettings {
   readonly private: boolean;
-  /** Unix users. */
+  /** The Unix users who may read all sandboxes. */
   readonly readers: readonly string[];
   readonly maxCount: number;
   readonly maxAgeMs: number;

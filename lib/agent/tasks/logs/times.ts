@@ -16,16 +16,16 @@ import type { api } from '../../../protocol/wire/index.js';
 
 const MARK_BYTES = 16;
 const TYPES = { write: 0, restart: 1 } as const;
-/** No write is this much later than its mark. */
+/** The longest time between a write and the mark that covers it. */
 const LONGEST_GAP_MS = 1000;
 /** Marks are a millisecond apart only while the index is smaller than this, plus a 32nd of the output. */
 const FREE_BYTES = 16 << 10;
 const MARKS_PER_READ = 2048;
-/** The task can make its indexes as large as it likes, so one call looks for restarts in their newest part only. */
+/** How much of the newest index data one call searches for restarts. The task can make its indexes arbitrarily large. */
 const SEARCHED_BYTES = 32 << 20;
 const RESTARTS_PER_FILE = 1024;
 
-/** Finding its index takes only its inode and size. */
+/** An output file's stats. Its inode and size are enough to use its index. */
 type OutputFile = Pick<OpenFile, 'stats'>;
 
 export function timesFile(ino: number): string {
@@ -47,7 +47,7 @@ export class TimesWriter {
     this.open = () => continueFile(sandbox, timesFile(fs.fstatSync(outputFd).ino), owner);
   }
 
-  /** To be called before the write, so that a reader finds no output without its mark. */
+  /** Marks a write if a mark is due. Call it before the write, so that a reader finds no output without its mark. */
   writing(offset: number, nowMs: number): void {
     const gapMs = this.sizeBytes < FREE_BYTES + offset / 32 ? 1 : LONGEST_GAP_MS;
     if (Math.abs(nowMs - this.lastMs) >= gapMs) this.mark(offset, nowMs, TYPES.write);
@@ -87,7 +87,10 @@ export function markRestart(
   writer.close();
 }
 
-/** A power cut can leave zeros, a part of a mark, or the marks of lost output. New marks behind those would be out of order. */
+/**
+ * Truncates an index to its valid marks. A power cut can leave zeros, a partial mark, or marks of lost output, and new
+ * marks behind those would be out of order.
+ */
 function trimTimes(sandbox: string, output: OutputFile, owner: ProcessUser | undefined): void {
   let [times, fd]: [OutputTimes?, number?] = [];
   try {
@@ -104,7 +107,10 @@ function trimTimes(sandbox: string, output: OutputFile, owner: ProcessUser | und
   }
 }
 
-/** For an output file that is about to be deleted, or is new: its inode may have been that of a file which the task deleted. */
+/**
+ * Deletes the index of a file that is about to be deleted, or is new: a new file may reuse the inode of one that the
+ * task deleted.
+ */
 export function removeTimes(sandbox: string, name: string): void {
   try {
     const stats = statEntry(sandbox, name);
@@ -114,7 +120,7 @@ export function removeTimes(sandbox: string, name: string): void {
   }
 }
 
-/** Reads the indexes of a sandbox. The task can write them, so nothing but its own output depends on what they say. */
+/** Reads the time indexes of a sandbox. The task can write them, so only its own output may depend on what they say. */
 export class OutputTimes {
   private readonly sandbox: Sandbox;
   private readonly indexes: Map<number, OpenFile | null> = new Map();
@@ -151,7 +157,7 @@ export class OutputTimes {
     return { length, marks };
   }
 
-  /** A number that survives rotation, and sorts after those of older files. The file must not be empty. */
+  /** Returns an id that survives rotation, and sorts after those of older files. The file must not be empty. */
   fileId(file: OpenFile): number {
     return fileNumber(
       this.marks(file, 0, 1).find(({ offset }) => offset === 0)?.time_ms ?? 0,
@@ -159,7 +165,7 @@ export class OutputTimes {
     );
   }
 
-  /** Where the output begins that was written at `sinceMs` or later. Output without times counts if its file has changed since. */
+  /** Returns the offset of the first output since `sinceMs`. Output without times counts if its file has changed since. */
   offsetSince(file: OpenFile, sinceMs: number): number {
     // A file's time is that of the kernel's last tick.
     if (file.stats.mtimeMs + LONGEST_GAP_MS < sinceMs) return file.stats.size;
@@ -170,7 +176,7 @@ export class OutputTimes {
     return this.marks(file, at, 1)[0]?.offset ?? file.stats.size;
   }
 
-  /** When the byte at `offset` was written; 0 if that is not known. */
+  /** Returns when the byte at `offset` was written, or 0 if that is unknown. */
   timeAt(file: OpenFile, offset: number): number {
     const after = this.search(file, (mark) => mark.offset > offset);
     const [mark] = after === 0 ? [] : this.marks(file, after - 1, 1);
@@ -191,7 +197,7 @@ export class OutputTimes {
     return offsets;
   }
 
-  /** How much of the index describes output that exists. Null without an index. */
+  /** Returns how many bytes of the index describe output that exists, or null without an index. */
   validBytes(file: OutputFile): number | null {
     if (this.indexOf(file) === null) return null;
     return this.search(file, ({ offset }) => offset > file.stats.size) * MARK_BYTES;
@@ -201,7 +207,7 @@ export class OutputTimes {
     for (const index of this.indexes.values()) if (index !== null) fs.closeSync(index.fd);
   }
 
-  /** The number of the first mark for which `holds` is true, as it is for all later ones. */
+  /** Binary-searches for the first mark that satisfies `holds`, which must then hold for all later marks. */
   private search(file: OutputFile, holds: (mark: api.AgentReplyOutputMark) => boolean): number {
     let [low, high] = [0, this.count(file)];
     while (low < high) {

@@ -2,8 +2,8 @@ import { killProcess } from '../supervisor/signals.js';
 import { thisPlatform, type ProcessIdentity } from '../../common/platform/index.js';
 
 /**
- * Also those that have left the process group, as under `timeout` or `su`. Each run that hangs would add more.
- * `variable` is a `NAME=value` that only this run has in its environment.
+ * Kills a command's descendants, including those that left its process group, as under `timeout` or `su`. Each run that
+ * hangs would otherwise leave more. `variable` is a `NAME=value` that only this run has in its environment.
  */
 export function killDescendants(leader: ProcessIdentity, variable: string): void {
   for (const pid of thisPlatform().membersOf([{ leader, leaderIsOurs: true, variable }]))

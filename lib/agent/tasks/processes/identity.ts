@@ -1,4 +1,4 @@
-// Whether the user that a host finds is one that the masters have authorized.
+// Chooses a command's Unix user on this host, and checks that the masters have authorized it.
 import { UNRESTRICTED, toLaunchGrant, userFault, parseUid } from '../../../protocol/auth/index.js';
 import type { AuthorizedLaunch } from '../../../protocol/wire/index.js';
 import type { Platform } from '../../common/platform/index.js';
@@ -13,14 +13,14 @@ export type IdentitySubject = Pick<TaskToRun, 'frameworkUser' | 'authorized' | '
 
 const NO_ROOT = 'and whoever launched it may not run tasks as root';
 
-/** Release 0.1.0 recorded no authorization. Its tasks keep the rights that they were launched with. */
+/** The authorization assumed for tasks of release 0.1.0, which recorded none. They keep the rights that they had. */
 const RELEASED_LAUNCH: AuthorizedLaunch = { user: '', privileged: false, grant: toLaunchGrant(UNRESTRICTED) };
 
 export function authorizationOf({ authorized }: IdentitySubject): AuthorizedLaunch {
   return authorized ?? RELEASED_LAUNCH;
 }
 
-/** Whom a command is to run as; undefined for the agent's own user. */
+/** Returns the user that a command runs as, or why it may not run. Undefined means the agent's own user. */
 export function identityFor(
   platform: Users,
   commandUser: string | undefined,
@@ -32,11 +32,11 @@ export function identityFor(
     return typeof own === 'string' ? { problem: own } : own;
   }
   const withoutRoot = !authorized.grant.root && authorized.imageOnly !== true;
-  // As in Mesos: what a framework did not ask to run as root does not, only because its agent does.
+  // As in Mesos, default to the framework's user, so that a task does not run as root just because its agent does.
   const name = commandUser ?? (platform.switchesUsers ? subject.frameworkUser : undefined);
   if (name === undefined)
     return withoutRoot && platform.switchesUsers ? { problem: `it names no user, ${NO_ROOT}` } : undefined;
-  // The package `lb` names root for its low ports. It is still of use on an agent that cannot become root.
+  // The package `lb` names root for its low ports, but is still useful on an agent that cannot become root.
   if (subject.isBalancer === true && name === 'root' && !platform.switchesUsers) return undefined;
   const fault = userFault(name);
   if (fault !== null) return { problem: fault };
@@ -62,7 +62,7 @@ export function identityFor(
   return user;
 }
 
-/** Group 0 can read and write much of what root can. */
+/** Whether the user has uid 0 or group 0. Group 0 can read and write much of what root can. */
 export function isRoot({ uid, gid, groups }: Pick<UnixUser, 'uid' | 'gid' | 'groups'>): boolean {
   return uid === 0 || gid === 0 || groups.includes(0);
 }

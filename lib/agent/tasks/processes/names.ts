@@ -6,7 +6,7 @@ import { refOf, taskKey, type RunRef, type TaskRef, type TaskToRun } from '../..
  * contain no NUL, so the names below never collide.
  */
 
-/** A task that release 0.1.0 recorded has no launch revision, and keeps its plain id. */
+/** Returns a task's process name. A task that release 0.1.0 recorded has no launch revision, and keeps its plain id. */
 export function taskProcess(task: TaskToRun): TaskRef {
   if (task.launchRevision === undefined) return refOf(task);
   return { frameworkId: task.frameworkId, taskId: `${task.taskId}\0${task.launchRevision}` as TaskId };
@@ -21,7 +21,7 @@ export function keyWithoutRevision(name: TaskRef): string {
   return taskKey(taskOfProcess(name));
 }
 
-/** For an executor's process, the task id is empty. */
+/** Returns the task of a process name. For an executor's process, the task id is empty. */
 export function taskOfProcess({ frameworkId, taskId }: TaskRef): TaskRef {
   return { frameworkId, taskId: taskId.split('\0')[0] as TaskId };
 }

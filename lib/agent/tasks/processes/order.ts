@@ -16,7 +16,7 @@ import { executorProcess, taskProcess } from './names.js';
 /** An order for the task supervisor, and what to fetch first. With an image to pull, inputs to fetch or a barrier to wait at, `uris` is set even if it is empty. */
 export type StartOrder = SpawnOrder &
   Pick<CommandToRun, 'uris'> & {
-    /** Its container and sandbox are there from an earlier process. */
+    /** Set for a restart, which reuses the container and sandbox of the previous process. */
     readonly again?: true;
   };
 
@@ -37,7 +37,7 @@ interface Program {
   readonly command: CommandToRun;
   readonly subject: IdentitySubject;
   readonly workingDir?: string | undefined;
-  /** An isolator may delay its start for long. */
+  /** True if an isolator may delay the start for a long time. */
   readonly waits?: boolean | undefined;
   readonly environment: (setting: ProcessSetting) => Record<string, string>;
 }
@@ -116,7 +116,7 @@ function startOrder(context: OrderContext, agentId: AgentId, program: Program): 
   };
 }
 
-/** The meaning of `CommandInfo.shell`, `value` and `arguments` is Mesos's. */
+/** Returns the program and argv of a command, with Mesos's meaning of `shell`, `value` and `arguments`. */
 export function argvOf(command: CommandToRun): { file: string; argv: readonly string[] } {
   if (command.shell) return { file: '/bin/sh', argv: ['sh', '-c', command.value] };
   return { file: command.value, argv: command.arguments.length > 0 ? command.arguments : [command.value] };
@@ -127,7 +127,7 @@ function idProblem(ids: readonly string[]): Unrunnable | undefined {
   return bad ? { problem: `ids have 1 to ${ID_LIMIT_BYTES} bytes and no NUL` } : undefined;
 }
 
-/** What execve(2) could only answer with EINVAL, or not at all. */
+/** Returns why a command cannot be passed to execve(2), or undefined if it can. */
 export function commandProblem(command: CommandToRun): string | undefined {
   if (command.value === '' && (command.shell || !command.inImage)) return 'the command is empty';
   if ([command.value, ...command.arguments].some((text) => text.includes('\0')))

@@ -86,7 +86,7 @@ export class PreparingSupervisor implements Supervisor {
     else preparation.abort.abort();
   }
 
-  /** Whether the start is at a step that has a time limit of its own, and is within that. */
+  /** Whether the start is at a step that has its own time limit, and has not exceeded that limit. */
   isProgressing(name: TaskRef): boolean {
     const preparation = this.preparing.get(taskKey(name));
     if (preparation === undefined || preparation.abort.signal.aborted) return false;
@@ -118,7 +118,7 @@ export class PreparingSupervisor implements Supervisor {
     if (abort.signal.aborted) this.ended(name, { kind: 'cancelled' });
     else if ('kind' in prepared) this.ended(name, prepared);
     else {
-      // The supervisor starts no name that it has a record of.
+      // Forget the previous process first, since the supervisor starts no name that it has a record of.
       if (order.again === true) this.supervisor.forget(name);
       this.supervisor.run(prepared);
     }

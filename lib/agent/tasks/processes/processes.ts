@@ -6,18 +6,18 @@ import { keyWithoutRevision } from './names.js';
 import type { StartOrder } from './order.js';
 import { StartQueue } from './start-queue.js';
 
-/** Why a process is gone, or never came to be. */
+/** How a process ended, or why it never started. */
 export type Ending =
   | ProcessOutcome
   | ({ readonly kind: 'unrunnable' } & Unrunnable)
-  /** It ran, and the task supervisor has no record of it. */
+  /** The process ran, but the task supervisor has no record of it. */
   | { readonly kind: 'unrecorded' };
 
 /** A command task or an executor. */
 export interface ProcessOwner {
   /**
-   * An exit before a reboot must not count as finished work: a server exits with 0 when its host shuts down, and a loss of
-   * power may have truncated the outputs of a scheduler's task.
+   * True if an exit with 0 would count as finished work. Such an exit is not trusted after a reboot: a server exits
+   * with 0 when its host shuts down, and a power failure may have truncated the outputs of a scheduler's task.
    */
   readonly mayFinish?: boolean | undefined;
   /** See `names.ts`. */
@@ -28,14 +28,14 @@ export interface ProcessOwner {
   order(agentId: AgentId): StartOrder | Unrunnable;
   /** Called once per agent process and start. */
   onStarted(pid: number): void;
-  /** The last call, unless the owner asks for a restart. */
+  /** Called when the process has ended. No call follows, unless the owner asks for a restart. */
   onEnded(ending: Ending): void;
 }
 
 export interface ProcessesOptions {
   readonly checkpoint: AgentCheckpoint;
   readonly supervisor: Supervisor;
-  /** Starts asked of the supervisor and not yet answered. */
+  /** The most start requests that may wait for the supervisor's answer. */
   readonly maxStarts: number;
   readonly clock: Clock;
   readonly startTiming?: Timing | undefined;
@@ -45,9 +45,9 @@ interface Process {
   readonly owner: ProcessOwner;
   /** `recovered`: recorded by an earlier agent process; only the supervisor knows whether it runs. */
   phase: 'recovered' | 'queued' | 'starting' | 'running' | 'ended';
-  /** Null while it is to run. */
+  /** The grace period of the requested kill; null if no kill was requested. */
   killGraceMs: number | null;
-  /** Absent for one that an earlier agent process started. */
+  /** When the start was queued. Absent for a process that an earlier agent process started. */
   queuedMs?: number;
   /** A kill of the present process that a restart may follow. */
   interruption?: { readonly graceMs: number; readonly cause: Limitation };
@@ -63,7 +63,7 @@ export class Processes {
   private readonly options: ProcessesOptions;
   private readonly processes: Map<string, Process> = new Map();
   private readonly starts: StartQueue<Process>;
-  /** Keys that the supervisor had and whose launch may have been cut off the agent's log. They never start again. */
+  /** The supervisor's keys whose launch may have been truncated from the agent's log. They never start again. */
   private readonly doubtful: Set<string> = new Set();
   /** Keys that the supervisor has and the agent has no record of, until their processes are gone. */
   private readonly unrecorded: Set<string> = new Set();
@@ -81,17 +81,17 @@ export class Processes {
     return this.unrecorded.size > 0;
   }
 
-  /** The host has restarted since the recovered processes were recorded. */
+  /** Notes that the host has rebooted since the recovered processes were recorded. */
   hostRebooted(): void {
     this.rebooted = true;
   }
 
-  /** To be called before the supervisor is connected. */
+  /** Tracks a process that an earlier agent process recorded. Call it before the supervisor is connected. */
   recover(owner: ProcessOwner, ended: boolean): void {
     this.track(owner, ended ? 'ended' : 'recovered');
   }
 
-  /** The owner's launch must be durable. */
+  /** Queues the start of a process. The owner's launch must be durable. */
   start(owner: ProcessOwner): void {
     const name = owner.processName;
     const process = this.track(owner, 'queued');
@@ -103,7 +103,7 @@ export class Processes {
     this.startNext();
   }
 
-  /** A repeat can only shorten the grace period. */
+  /** Kills a process, or cancels its start. A repeated call can only shorten the grace period. */
   kill(name: TaskRef, graceMs: number): void {
     const process = this.processes.get(taskKey(name));
     if (process === undefined) return;
@@ -121,7 +121,7 @@ export class Processes {
     this.options.supervisor.kill(name, graceMs, cause);
   }
 
-  /** Starts a process that has ended again. Without a supervisor, its owner hears of the last end once more instead. */
+  /** Restarts a process that has ended. Without a supervisor, its owner is later told of the last end again instead. */
   restart(name: TaskRef): void {
     const process = must(this.processes.get(taskKey(name)), 'a process is tracked until it is released');
     const next = this.track(process.owner, 'recovered');
@@ -134,13 +134,13 @@ export class Processes {
     this.options.supervisor.run(again);
   }
 
-  /** The agent's own record is gone, so the supervisor may drop its record too. */
+  /** Forgets a process whose record the agent has removed, and lets the supervisor drop its record too. */
   release(name: TaskRef): void {
     this.processes.delete(taskKey(name));
     this.forget(name);
   }
 
-  /** The process waits for its image, which may take hours and must not hold up other starts. */
+  /** Frees the start slot of a process that waits for its image, which may take hours and must not block other starts. */
   yieldStart(name: TaskRef): void {
     const process = this.processes.get(taskKey(name));
     if (process?.phase !== 'starting') return;
@@ -148,7 +148,7 @@ export class Processes {
     this.startNext();
   }
 
-  /** Nothing starts until the masters have confirmed what they still want. */
+  /** Allows or blocks starts. Nothing starts until the masters have confirmed which tasks they still want. */
   allowStarts(allowed: boolean): void {
     this.startsAllowed = allowed;
     this.startNext();
@@ -158,13 +158,13 @@ export class Processes {
     this.supervisorUp = false;
   }
 
-  /** While there is no supervisor to be had, what it has not been asked for fails. */
+  /** Records why no supervisor is available, or null. During a fault, queued starts fail. */
   supervisorFaultChanged(fault: string | null): void {
     this.supervisorFault = fault;
     this.startNext();
   }
 
-  /** A supervisor is connected, and this is all it knows. */
+  /** Reconciles the processes with a supervisor that has connected. `held` is everything that it knows. */
   supervisorTasks(held: readonly HeldTask[]): void {
     this.starts.clear();
     this.unrecorded.clear();
@@ -196,7 +196,10 @@ export class Processes {
     this.startNext();
   }
 
-  /** While the agent's log takes no writes, only the supervisor's record says that the process has run. */
+  /**
+   * Drops the supervisor's record once the agent's log is writable. Until then, only that record shows that the process
+   * ran.
+   */
   private forget(name: TaskRef): void {
     this.options.checkpoint.afterOutage(() => this.options.supervisor.forget(name));
   }
@@ -229,7 +232,10 @@ export class Processes {
     this.starts.add(process);
   }
 
-  /** The agent dropped its record first, so the end was committed; unless damage to its log looked like a torn write. */
+  /**
+   * Kills or forgets a process that only the supervisor knows. The agent drops its record first, so the end was
+   * committed, unless damage to its log looked like a torn write.
+   */
   private dropUnrecorded(held: HeldTask): void {
     if (this.options.checkpoint.tornBytes > 0) this.doubtful.add(taskKey(held));
     if (held.state.kind === 'ended') this.forget(held);
@@ -266,7 +272,7 @@ export class Processes {
     // The supervisor reports a start before it has recorded it, so the agent may know more than its successor.
     const ran = ending.kind === 'lost' && ending.reason === 'start-unknown' && process.owner.hasRun();
     const known: Ending = ran ? { kind: 'lost', reason: 'holder-died' } : ending;
-    // A supervisor's kills die with it.
+    // A supervisor that died has forgotten its kills, so take that fact from the agent's own record.
     const killed = known.kind === 'lost' && known.reason === 'holder-died' && process.killGraceMs !== null;
     process.owner.onEnded(killed ? { ...known, killed } : known);
   }

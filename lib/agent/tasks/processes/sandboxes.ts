@@ -37,7 +37,7 @@ export class Sandboxes {
   private readonly ports: Ports;
   /** Sandboxes of ended tasks, oldest first, with the Unix time of the end in milliseconds. */
   private readonly ended: Map<string, number> = new Map();
-  /** By the directory of their framework. The supervisor may be about to create one of them there. */
+  /** The sandboxes in use, by framework directory. That directory must stay, since the supervisor may soon create one there. */
   private readonly inUse: Map<string, Set<string>> = new Map();
   /** Renames and new directories take turns, so that a deletion never meets the next sandbox of the same path. */
   private readonly naming: Semaphore = new Semaphore(1);

@@ -1,6 +1,6 @@
 /** Tasks that wait for their start, in order, and those whose start was asked for and not answered. */
 export class StartQueue<T> {
-  /** Most starts asked for at once. */
+  /** The most starts that may be unanswered at once. */
   private readonly limit: number;
   private readonly waiting: Set<T> = new Set<T>();
   private readonly unanswered: Set<T> = new Set<T>();
@@ -13,7 +13,7 @@ export class StartQueue<T> {
     this.waiting.add(task);
   }
 
-  /** Takes the first that waits; undefined when none does, or too many starts are unanswered. */
+  /** Takes the first waiting task. Returns undefined if there is none, or too many starts are unanswered. */
   next(): T | undefined {
     if (this.unanswered.size >= this.limit) return undefined;
     for (const task of this.waiting) {
@@ -23,7 +23,7 @@ export class StartQueue<T> {
     return undefined;
   }
 
-  /** Takes all that wait. */
+  /** Takes all waiting tasks. */
   *drain(): Generator<T> {
     for (const task of this.waiting) {
       this.waiting.delete(task);
@@ -36,7 +36,7 @@ export class StartQueue<T> {
     this.unanswered.add(task);
   }
 
-  /** The start was answered, or is no longer wanted. */
+  /** Removes a task whose start was answered, or is no longer wanted. */
   remove(task: T): void {
     this.waiting.delete(task);
     this.unanswered.delete(task);

@@ -5,7 +5,7 @@ import type { StartOrder } from './order.js';
 
 export interface TimedSupervisorOptions {
   readonly limitMs: number;
-  /** Whether the start is at a step that has a limit of its own, and is within that. */
+  /** Whether the start is at a step that has its own time limit, and has not exceeded that limit. */
   readonly isProgressing: (name: TaskRef) => boolean;
   readonly timers: Timers;
 }
@@ -13,14 +13,14 @@ export interface TimedSupervisorOptions {
 const TICK_MS = 1000;
 
 /**
- * The task supervisor with a limit on the time of each start. A start that exceeds it is killed and fails at once: what
- * hangs may not answer the kill either.
+ * Wraps the task supervisor with a time limit for each start. A start that exceeds it is killed and fails at once,
+ * since a start that hangs may not answer the kill either.
  */
 export class TimedSupervisor implements Supervisor {
   private readonly supervisor: Supervisor;
   private readonly options: TimedSupervisorOptions;
   private readonly starting: Map<string, { readonly name: TaskRef; waitedMs: number }> = new Map();
-  /** Reported as failed, though the supervisor may still have them. */
+  /** The starts that were reported as failed, although the supervisor may still have them. */
   private readonly givenUp: Set<string> = new Set();
   private events: SupervisorEvents | undefined;
   private timer: TimerHandle | null = null;

@@ -2,10 +2,10 @@ import { DISK_WORK, runTool } from '../../../base/tools/index.js';
 import { isHostFileUri } from '../../../protocol/wire/index.js';
 import type { FetchRequest, Fetcher } from '../fetcher/index.js';
 
-/** Debian and systemd give this id to no account. `nobody` would not do, since other teams' tasks may run as it. */
+/** The user for such fetches. Debian and systemd give this id to no account, whereas other teams may run as `nobody`. */
 const FETCH_USER = { uid: 65_533, gid: 65_533 } as const;
 
-/** For a task that may not act as its user on the host. That user gets the files only once they are all in the sandbox. */
+/** Fetches for a task that may not act as its user on the host. That user gets the files only once all are fetched. */
 export async function fetchUnprivileged(fetcher: Fetcher, request: FetchRequest): Promise<void> {
   const { uris = [], inputs, sandbox, user, signal } = request;
   // An agent without root runs no images, and says so at the next step.

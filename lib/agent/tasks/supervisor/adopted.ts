@@ -4,24 +4,24 @@ import type { Platform } from '../../common/platform/index.js';
 import { openPidfd, pidfdWaitStatus } from '../../common/platform/pidfd.js';
 import type { LeaderProcess } from './journal.js';
 
-/** The wait status, or undefined if the host cannot tell it. */
+/** Gets the wait status, or undefined if the host cannot tell it. */
 type OnEnd = (waitStatus: number | undefined) => void;
 
 interface Watch {
   readonly leader: LeaderProcess;
   readonly pidfd: number | undefined;
   readonly onEnd: OnEnd;
-  /** When it was first seen to have ended (monotonic). */
+  /** When the process was first seen to have ended, by the monotonic clock. */
   endedMs?: number;
 }
 
 const LOOK_MS = 100;
-/** Looking may use a fiftieth of the time. */
+/** Polling may use at most a fiftieth of the time. */
 const PAUSE_FACTOR = 50;
-/** The first process of a container may collect its orphans late, or never. */
+/** How long to wait for a process to be reaped. A container's process 1 may reap its orphans late, or never. */
 const COLLECTION_MS = 3000;
 
-/** Watches the processes of a supervisor that died. They are not children of this one, so no signal tells of their end. */
+/** Polls the processes of a supervisor that died. They are not this supervisor's children, so it gets no SIGCHLD. */
 export class Adopted {
   private readonly platform: Platform;
   private readonly clock: Clock;
@@ -37,7 +37,7 @@ export class Adopted {
   watch(leader: LeaderProcess, onEnd: OnEnd): void {
     // The exit status of a guessed leader may be that of a mere child.
     const opened = leader.guessed === true ? undefined : openPidfd(leader.pid);
-    // Only a look after the opening shows whose pidfd it is.
+    // Check the leader after opening the pidfd, since its pid may have been reused before.
     const pidfd = this.lives(leader) ? opened : undefined;
     if (opened !== undefined && pidfd === undefined) fs.closeSync(opened);
     if (this.watches.size === 0) this.timers.after(LOOK_MS, () => this.look());

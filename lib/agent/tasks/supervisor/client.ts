@@ -145,7 +145,7 @@ export class SupervisorClient implements Supervisor {
     const now = clock.monotonicMs();
     const alive = lockOwner(directory.supervisorLock, platform) !== undefined;
     if (now - this.state.sinceMs > LAUNCH_TIMEOUT_MS) {
-      // The first reason is the more telling one.
+      // Keep the first fault, which says more than the timeout.
       this.fail(this.fault ?? `the task supervisor has not responded for ${LAUNCH_TIMEOUT_MS} ms`);
     }
     const { state } = this;
@@ -174,7 +174,7 @@ export class SupervisorClient implements Supervisor {
     }
   }
 
-  /** An agent that has never reached a supervisor does not know its tasks, and exits. Any other agent keeps trying. */
+  /** Reports a fault. It is fatal if the agent never reached a supervisor, since it then does not know its tasks. */
   private fail(message: string): void {
     if (this.wasConnected && this.events?.onFault !== undefined) return this.setFault(message);
     this.close();
@@ -188,7 +188,7 @@ export class SupervisorClient implements Supervisor {
   }
 
   private greet(socket: net.Socket): void {
-    // The system accepts connections for a process that is stopped.
+    // Limit the wait for the greeting, since the kernel also accepts connections for a stopped process.
     const timer = this.options.timers.after(LAUNCH_TIMEOUT_MS, () =>
       this.fail(this.hangs(LAUNCH_TIMEOUT_MS)),
     );

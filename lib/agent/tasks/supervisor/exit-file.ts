@@ -8,7 +8,7 @@ import type { Exit } from '../../common/types.js';
 interface ExitFile {
   readonly exitCode?: number;
   readonly signal?: string;
-  /** ISO 8601. */
+  /** The time of the exit, in ISO 8601. */
   readonly time: string;
   readonly killed: boolean;
   readonly run: string;
@@ -58,7 +58,7 @@ export async function readExitFile(sandbox: string, run: string): Promise<Record
   if (content?.run !== run) return undefined;
   const atMs = Date.parse(content.time);
   const { exitCode, signal, killed } = content;
-  // What no process can end with is the work of the task. The masters would refuse it, and the agent send it for ever.
+  // Ignore impossible values, which the task must have written. The masters would refuse them, and the agent retry for ever.
   if (!(atMs >= 0)) return undefined;
   if (typeof exitCode === 'number' && exitCode === (exitCode & 0xff))
     return { exit: { exitCode, atMs }, killed };
@@ -67,7 +67,7 @@ export async function readExitFile(sandbox: string, run: string): Promise<Record
   return undefined;
 }
 
-/** Neither waits for the writer of a pipe nor takes in more than this program writes. */
+/** Reads `exit.json` only if it is a small regular file, so that a pipe cannot block and a large file is not loaded. */
 function readPlainFile(sandbox: string): string {
   if (statEntry(sandbox, NAME)?.isFile() !== true) return '';
   const file = openConfined({ directory: fs.realpathSync(sandbox), volumes: [] }, NAME);
@@ -79,7 +79,7 @@ function readPlainFile(sandbox: string): string {
   }
 }
 
-/** A task may have put anything there, so nothing about it is an error. */
+/** Parses `exit.json`. It never throws, since a task may have put anything there. */
 function parseFile(sandbox: string): (Partial<ExitFile> & { time: string; killed: boolean }) | undefined {
   try {
     const content: unknown = JSON.parse(readPlainFile(sandbox));

@@ -6,8 +6,8 @@ import { groupExists } from './signals.js';
 const LOOK_MS = 500;
 
 /**
- * Whether process groups live. One whose members have all ended exists until somebody collects their remains, which nobody
- * does where an agent is the first process of a container. One look serves all who ask.
+ * Tells whether a process group has live members. A group of zombies still exists, and nobody reaps them if the agent
+ * is a container's process 1. One scan of the host's processes serves all callers.
  */
 export class Groups {
   private readonly platform: Platform;
@@ -20,7 +20,7 @@ export class Groups {
     this.clock = clock;
   }
 
-  /** Of a group that is there since `sinceMs` (monotonic) or longer. */
+  /** Whether a group has live members. It has existed since `sinceMs` (monotonic), so an older scan is not trusted. */
   lives(group: number, sinceMs: number): boolean {
     if (!groupExists(group)) return false;
     const now = this.clock.monotonicMs();

@@ -9,14 +9,14 @@ import type { Remains } from './teardown.js';
 export interface LeaderProcess {
   readonly pid: number;
   readonly startTime: string;
-  /** Its start was never recorded, and it is the oldest of the task's processes that leads a group. */
+  /** Set if the start was never recorded. The leader is then guessed: the task's oldest process that leads a group. */
   readonly guessed?: true;
 }
 
 /** What the next task supervisor must know about a task if this one dies. */
 export interface JournalTask extends Remains {
   readonly ref: TaskRef;
-  /** Drawn for this start. It marks the processes of the task and its `exit.json`. */
+  /** A random id for this start. It marks the task's processes and its `exit.json`. */
   readonly run: string;
   readonly sandbox: string;
   readonly bootId: string;
@@ -26,7 +26,7 @@ export interface JournalTask extends Remains {
   readonly relaysSignals?: boolean;
   readonly stop?: Stop;
   readonly maxRunMs?: number;
-  /** Unix time. Records of earlier releases have neither this nor the four fields above. */
+  /** The Unix time of the order. Records of earlier releases lack this field and the four above. */
   readonly orderedMs?: number;
   readonly started?: LeaderProcess;
   readonly outcome?: ProcessOutcome;
@@ -42,7 +42,7 @@ const FORMAT = 1;
  * later record of the same task replaces the earlier one.
  */
 export class Journal {
-  /** Applied at once, also while the record is still on its way to the disk. */
+  /** The tasks' records. A change shows here at once, before it is durable. */
   readonly tasks: Map<string, JournalTask> = new Map<string, JournalTask>();
   private readonly log: RecordLog;
 
@@ -67,7 +67,7 @@ export class Journal {
   }
 
   forget(ref: TaskRef): void {
-    // Not waited for: a forgotten task that comes back is forgotten again by the agent.
+    // Do not wait for the write. If a crash brings the task back, the agent has it forgotten again.
     this.append({ op: 'forgotten', ref }, () => {}, 'with-next');
   }
 

@@ -7,7 +7,7 @@ import { SUPERVISOR_MAIN } from '../../common/programs.js';
 
 export interface LauncherOptions {
   readonly directory: AgentDirectory;
-  /** Passed on, so that the supervisor also notices when the agent's parent has gone. */
+  /** The lifeline's descriptor, so that the supervisor also notices when the agent's parent has gone. */
   readonly lifelineFd?: number;
   /** The supervisor's program. Tests replace it with one that dies at a chosen moment. */
   readonly mainFile?: string;

@@ -5,10 +5,13 @@ import { processesIn } from '../../common/platform/cgroup-files.js';
 import type { Platform } from '../../common/platform/index.js';
 import { isInForce, type HeldLease, type LeaseFiles } from './lease-files.js';
 
-/** Well within a lease, so that the first one is noticed before it runs out. */
+/** The polling interval without leases. It is well below a lease's length, so the first lease is seen before it expires. */
 const IDLE_MS = 5000;
 
-/** Kills the users of sets whose leases have run out. The agent, the guard and the task supervisor each have one, and any of them is enough. */
+/**
+ * Kills the tasks that use a set of copied volumes whose lease has expired. The agent, the lease guard and the task
+ * supervisor each run an enforcer, and any one is enough.
+ */
 export class LeaseEnforcer {
   private readonly files: LeaseFiles;
   private readonly platform: Platform;
@@ -20,7 +23,7 @@ export class LeaseEnforcer {
     this.logger = logger;
   }
 
-  /** For the life of the process. */
+  /** Enforces the leases periodically, for the life of the process. */
   watch(): void {
     const leases = this.files.readHeld();
     setTimeout(() => this.watch(), leases.length === 0 ? IDLE_MS : ENFORCE_MS).unref();
@@ -42,7 +45,7 @@ export class LeaseEnforcer {
     }
   }
 
-  /** An order may reach the supervisor long after the agent has checked the lease. */
+  /** Whether the container with this mark has an expired lease. An order may arrive long after the agent checked the lease. */
   forbidsStart(mark: number | undefined): boolean {
     return this.expired(this.files.readHeld()).some(({ users }) => users.some((user) => user.mark === mark));
   }

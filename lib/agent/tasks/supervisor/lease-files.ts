@@ -15,14 +15,14 @@ export interface LeaseUser extends TaskMark {
   readonly cgroup?: string | undefined;
 }
 
-/** Times are from `hostClockMs`. */
+/** A lease on a set of copied volumes. Times are from `hostClockMs`. */
 export interface HeldLease {
   readonly id: string;
   readonly epoch: number;
   readonly terms: LeaseTerms;
   readonly peers: readonly api.CopyPeer[];
   readonly leaderUntilMs: number;
-  /** By agent id: the copy has every write until then. */
+  /** For each agent id, the time up to which its copy has every write. */
   readonly copiedMs: Readonly<Record<string, number>>;
   readonly users: readonly LeaseUser[];
 }
@@ -30,11 +30,11 @@ export interface HeldLease {
 export interface GuardState {
   readonly release: string;
   readonly aliveMs: number;
-  /** By set id, and then by agent id. */
+  /** When each copy's grant of the lease expires, by set id and then by agent id. */
   readonly copiesUntilMs: Readonly<Record<string, Readonly<Record<string, number>>>>;
 }
 
-/** Monotonic, and the same in all processes. Unlike `process.hrtime`, it goes on while the host is suspended. */
+/** Returns a monotonic time that all processes share. Unlike `process.hrtime`, it advances while the host is suspended. */
 export function hostClockMs(): number {
   return Math.round(os.uptime() * 1000);
 }
@@ -61,7 +61,7 @@ export class LeaseFiles {
     return (this.read('held.json') as HeldLease[] | undefined) ?? [];
   }
 
-  /** Only the agent calls this. */
+  /** Writes the held leases. Only the agent calls this. */
   writeHeld(leases: readonly HeldLease[]): void {
     if (leases.length === 0) return this.remove();
     fs.mkdirSync(RUN_DIR, { recursive: true });
@@ -73,7 +73,7 @@ export class LeaseFiles {
     return this.read('guard.json') as GuardState | undefined;
   }
 
-  /** Only the guard calls this. */
+  /** Writes the guard's state. Only the guard calls this. */
   writeGuard(state: GuardState): void {
     this.write('guard.json', state);
   }

@@ -10,10 +10,10 @@ export function lineLogger(bound: object = {}): Logger {
   const write = (level: string, fields: object, message: string): void => {
     const line = { time: new Date().toISOString(), level, ...bound, ...fields, message };
     try {
-      // Not `process.stdout`: it tells of a full disk by an event, which would end the process.
+      // Avoid `process.stdout`, which reports a full disk by an event that would end the process.
       fs.writeSync(STDOUT, `${JSON.stringify(line)}\n`);
     } catch {
-      // A full disk costs the line, not the tasks.
+      // On a full disk, lose the line and keep the tasks running.
     }
   };
   return {

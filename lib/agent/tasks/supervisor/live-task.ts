@@ -7,9 +7,9 @@ import { signalsAll } from './stop.js';
 import type { Strays } from './strays.js';
 
 type State =
-  /** The intent is on its way to the disk; there is no process. */
+  /** The intent to start is being written to the journal; there is no process yet. */
   | { readonly kind: 'intended'; readonly cancelled: boolean }
-  /** Being started: a kill that comes now is delivered at once when there is a pid. */
+  /** The process is being started. A kill that comes now is delivered as soon as there is a pid. */
   | { readonly kind: 'spawning'; readonly graceMs: number | undefined }
   | { readonly kind: 'running'; readonly pid: number; readonly kill: PendingKill | undefined }
   | { readonly kind: 'ended'; readonly pid: number; readonly atMs: number };
@@ -17,12 +17,12 @@ type State =
 interface PendingKill {
   readonly deadlineMs: number;
   readonly timer: TimerHandle;
-  /** Descendants outside of its group. */
+  /** The task's descendants that have left its process group. */
   readonly strays: readonly ProcessIdentity[];
 }
 
 const LONGEST_TIMER_MS = 2 ** 31 - 1;
-/** How often to look whether a group that was told to end has done so. */
+/** How often to check whether a group that was told to stop has exited. */
 const GROUP_LOOK_MS = 20;
 
 /**
@@ -57,13 +57,13 @@ export class LiveTask {
     return this.state.kind === 'running' || this.state.kind === 'ended' ? this.state.pid : undefined;
   }
 
-  /** When its group was last known to be its own (monotonic). */
+  /** The last monotonic time at which the group's number certainly belonged to this task. */
   get endedMs(): number {
     assert(this.state.kind === 'ended', () => `asked for the end of a task that is ${this.state.kind}`);
     return this.state.atMs;
   }
 
-  /** The intent is durable. False when the task was killed meanwhile and must not start. */
+  /** Begins the start, once the intent is durable. Returns false if the task was killed meanwhile and must not start. */
   begin(): boolean {
     assert(this.state.kind === 'intended', () => `a task begins once, not when ${this.state.kind}`);
     if (this.state.cancelled) return false;
@@ -105,11 +105,10 @@ export class LiveTask {
   }
 
   /**
-   * The first process has ended and was collected this very turn. Its group cannot have been given away yet:
-   * either members are left, and the number stays theirs, or nobody is, and pids are handed out in a circle.
-   *
-   * Members that were told to end have the rest of the grace period: a shell dies at once, and what it ran may
-   * still be saving its data. Then calls back whether a kill had been asked for.
+   * Handles the exit of the leader, which was reaped in this turn, and calls back with whether a kill was requested.
+   * The group's number cannot have been reused yet: remaining members keep it, and pids are allocated cyclically.
+   * Members that were told to stop get the rest of the grace period, since a shell dies at once while its child may
+   * still be saving data.
    */
   ended(done: (killed: boolean) => void, sinceMs: number = this.clock.monotonicMs()): void {
     assert(this.state.kind === 'running', () => `a process exited while ${this.state.kind}`);
@@ -118,7 +117,7 @@ export class LiveTask {
     if (this.isReplaced()) this.groupGoneMs = -Infinity;
     const waits = kill !== undefined && now < kill.deadlineMs;
     if (waits && this.groupGoneMs === undefined && !this.groups.lives(pid, sinceMs)) {
-      // Whoever was born since the last look.
+      // Kill any member that was forked since the last scan.
       killGroup(pid, 'SIGKILL');
       this.groupGoneMs = now;
     }
@@ -139,7 +138,7 @@ export class LiveTask {
     earlier?.timer.cancel();
     const strays = earlier?.strays ?? (this.isReplaced() ? [] : this.strays.of(pid));
     if (earlier === undefined && graceMs > 0) {
-      // Not through the wrapper: runc keeps SIGWINCH, which stops Apache, to itself.
+      // Signal the container's processes directly, since runc does not pass on SIGWINCH, which stops Apache.
       const first = this.strays.childrenAmong(pid, strays);
       const asked = signalsAll(this.stop, first[0]?.pid) ? strays : first;
       if (this.relaysSignals && asked.length > 0) this.signalStrays(asked, this.stop?.signal ?? 'SIGTERM');
@@ -153,7 +152,7 @@ export class LiveTask {
   }
 
   private signal(leader: number, strays: readonly ProcessIdentity[], signal: NodeJS.Signals): void {
-    // While strays are waited for, the group may be gone and its number another's.
+    // While the supervisor waits for strays, the group may be gone and its number reused.
     if (this.groupGoneMs === undefined && !this.isReplaced()) killGroup(leader, signal);
     this.signalStrays(strays, signal);
   }

@@ -10,13 +10,13 @@ import { RotatingFile } from './rotating-file.js';
 
 /** What the next supervisor needs to go on copying. */
 export interface Piping {
-  /** The path of each pipe is this, a dot, and the name of its file. */
+  /** The prefix of the pipes' paths. A dot and `stdout` or `stderr` complete it. */
   readonly pipes: string;
   readonly rotation: Rotation;
   readonly owner?: ProcessUser | undefined;
 }
 
-/** The caller closes them after the spawn. */
+/** The descriptors of a task's output, which the caller closes after the spawn. */
 export interface OutputFiles {
   readonly written: number[];
   /**
@@ -31,9 +31,9 @@ const { O_NONBLOCK, O_RDONLY, O_WRONLY } = fs.constants;
 /** The most that a task can make a pipe hold, unless it is root. */
 const PIPE_BYTES = 1 << 20;
 
-/** One for all pipes: a new one for each made V8 collect the whole heap every few tasks. */
+/** One buffer for all pipes. With a new one for each, V8 collected the whole heap every few tasks. */
 const rest = Buffer.allocUnsafe(PIPE_BYTES);
-/** By the path of each pipe: copies what is left in it, and closes it. */
+/** For each pipe's path, a function that copies what is left in the pipe and closes it. */
 const finishers = new Map<string, () => void>();
 
 /** Adds what a task gets as its stdout and stderr to `files`. */
@@ -56,18 +56,18 @@ export function openOutput(order: SpawnOrder, piping: Piping | undefined, files:
     const spare = fs.openSync(pipe, O_RDONLY | O_NONBLOCK);
     files.spare.push(spare);
     files.written.push(fs.openSync(pipe, O_WRONLY));
-    // Otherwise `> /dev/stdout` could not open it.
+    // Give the pipe to the task's user, or `> /dev/stdout` could not open it.
     if (owner !== undefined) fs.fchownSync(spare, owner.uid, owner.gid);
     copyPipe(pipe, new RotatingFile(sandbox, name, open(), owner, piping.rotation));
   }
 }
 
-/** Of the sandbox and the output. */
+/** Returns the owner of the sandbox and the output files. */
 export function ownerOf({ owner, uid, gid }: SpawnOrder): ProcessUser | undefined {
   return owner ?? (uid === undefined || gid === undefined ? undefined : { uid, gid });
 }
 
-/** Goes on where a supervisor that died has stopped. */
+/** Resumes copying the output that a dead supervisor was copying. */
 export function resumeOutput(sandbox: string, { pipes, rotation, owner }: Piping): void {
   for (const name of NAMES) {
     const fd = continueFile(sandbox, name, owner);
@@ -75,7 +75,7 @@ export function resumeOutput(sandbox: string, { pipes, rotation, owner }: Piping
   }
 }
 
-/** No process of the task is left. May be repeated. */
+/** Copies the rest of the output and removes the pipes, once no process of the task is left. May be repeated. */
 export function closeOutput({ pipes }: Piping): void {
   for (const name of NAMES) {
     finishers.get(`${pipes}.${name}`)?.();
@@ -109,12 +109,12 @@ export function copyPipe(pipe: string, file: RotatingFile): void {
   });
 }
 
-/** Valid until the next call. */
+/** Reads what is left in a pipe. The result is valid until the next call. */
 function readRest(fd: number): Buffer {
   try {
     return rest.subarray(0, fs.readSync(fd, rest));
   } catch {
-    // It is empty, and a process that survived SIGKILL has it open.
+    // The pipe is empty, and a process that survived SIGKILL has it open.
     return rest.subarray(0, 0);
   }
 }

@@ -32,20 +32,20 @@ export interface BindMount {
 }
 
 export interface Rotation {
-  /** At least 1. */
+  /** The size at which a file is rotated. At least 1. */
   readonly maxBytes: number;
-  /** For each of stdout and stderr, with the current file. At least 1. */
+  /** The number of files kept for each of stdout and stderr, including the current one. At least 1. */
   readonly maxFiles: number;
 }
 
-/** How the container of a wrapper that relays signals is asked to stop. */
+/** How to stop a container whose supervised process is a wrapper that relays signals. */
 export interface Stop {
   readonly signal: number;
   /** Whether all its processes get the signal, and not only the first. */
   readonly all: boolean;
   /**
-   * In place of `all`: all get the signal only while the first is a shell. With `line` that is always so, and with `script`
-   * only if the shell has no trap for the signal.
+   * Overrides `all`: all processes get the signal only if the first is a shell. With `line` that suffices. With
+   * `script`, the shell must also have no trap for the signal.
    */
   readonly shell?: 'line' | 'script';
 }
@@ -58,40 +58,40 @@ export interface Limitation {
 
 /** Everything the task supervisor needs to start a task. The agent has checked it and worked out the environment. */
 export interface SpawnOrder extends TaskRef, ProcessCommand {
-  /** Absolute. Made if missing; working directory of the task, home of its stdout and stderr. */
+  /** The sandbox's absolute path. It is created if missing, is the working directory, and holds stdout and stderr. */
   readonly sandbox: string;
-  /** In place of the sandbox. A relative one is made in the sandbox. It is entered with the task's own rights. */
+  /** A working directory other than the sandbox. A relative one is created there. It is entered as the task's user. */
   readonly workingDir?: string;
-  /** It gets a UTS namespace with this name. Only with `namespaces`. */
+  /** The host name of a new UTS namespace for the process. Only with `namespaces`. */
   readonly hostname?: string;
   readonly uid?: number;
   readonly gid?: number;
   /** All groups of the user. */
   readonly groups?: readonly number[];
-  /** Whoever launched it may have neither root nor privileges. Isolators read this; the supervisor does not. */
+  /** True if the launch may have neither root nor privileges. Isolators read this; the supervisor does not. */
   readonly limited?: boolean;
-  /** Only `rootInImages` allows its user, so nothing may run as that user on the host. The supervisor does not read this. */
+  /** True if only `rootInImages` allows the user, so nothing may run as that user on the host. The supervisor ignores it. */
   readonly imageOnly?: boolean;
   /** Sets Linux's no_new_privs, so that setuid bits and file capabilities have no effect. */
   readonly noNewPrivs?: boolean;
-  /** Of the sandbox and the output files, if that is not `uid` and `gid`: a wrapper may have to run as root. */
+  /** The owner of the sandbox and the output files, if that is not `uid` and `gid`: a wrapper may have to run as root. */
   readonly owner?: ProcessUser;
   /** Identifies the process's descendants where there are no cgroups: see `markProcess`. */
   readonly mark?: number;
-  /** The supervisor creates them, and after the exit kills what is in them and removes them. At most seven. */
+  /** The cgroups, at most seven. The supervisor creates them, and after the exit kills their members and removes them. */
   readonly cgroups?: readonly Cgroup[];
   readonly rlimits?: readonly Rlimit[];
   /** Files of network, IPC or UTS namespaces to enter. */
   readonly namespaces?: readonly string[];
-  /** Made in a mount namespace of the process's own. */
+  /** The bind mounts, which are made in a new mount namespace. */
   readonly mounts?: readonly BindMount[];
-  /** The process is a wrapper that passes SIGTERM on, so it gets one only if its descendants did not. */
+  /** True if the process is a wrapper that passes SIGTERM on. It is then signalled only if its descendants were not. */
   readonly relaysSignals?: boolean;
-  /** Absent: SIGTERM to all. */
+  /** How to stop the container. Default: SIGTERM to all processes. */
   readonly stop?: Stop;
   /** The process is killed this long after its start. */
   readonly maxRunMs?: number;
-  /** Absent: stdout and stderr are plain files that grow. */
+  /** The rotation of stdout and stderr. If absent, they are plain files that keep growing. */
   readonly rotation?: Rotation;
   /** Run in order before the end is reported: after any exit, a failed start, or the death of the supervisor. */
   readonly afterExit?: readonly CleanupHook[];
@@ -100,11 +100,11 @@ export interface SpawnOrder extends TaskRef, ProcessCommand {
    * the supervisor leaves this work to an agent that is connected.
    */
   readonly afterStop?: readonly CleanupHook[];
-  /** The output goes on in the files of the sandbox's last process. */
+  /** True if the output is appended to the files of the sandbox's previous process. */
   readonly appendsOutput?: boolean;
 }
 
-/** Why a task has no exit of its own. None of these is ever dressed up as an exit code. */
+/** Why a task's exit status is unknown. None of these is ever reported as an exit code. */
 export type LossReason =
   /** The supervisor that was the task's parent died, and the host could not tell the next one how the task ended. */
   | 'holder-died'
@@ -159,7 +159,7 @@ export interface SupervisorEvents {
    * again. Without this callback, such a fault is fatal.
    */
   onFault?(fault: string | null): void;
-  /** No supervisor can be reached or started, so the agent must exit. */
+  /** Called if no supervisor can be reached or started, so the agent must exit. */
   onFatal(error: Error): void;
 }
 
@@ -172,9 +172,9 @@ export interface Supervisor {
   start(events: SupervisorEvents): void;
   /** Starts the task unless the supervisor has any record of it, so a repeated order never runs a command twice. */
   run(order: SpawnOrder): void;
-  /** SIGTERM to the task's process group, SIGKILL after the grace period. A repeat can only shorten it. */
+  /** Sends SIGTERM to the task's process group, and SIGKILL after the grace period. A repeat can only shorten that period. */
   kill(ref: TaskRef, graceMs: number, limitation?: Limitation): void;
-  /** The end of the task has been dealt with: drop its record. */
+  /** Drops the record of a task whose end the agent has handled. */
   forget(ref: TaskRef): void;
   /**
    * Ends the supervisor, and kills the remaining tasks with SIGKILL. Resolves when it has exited or after `deadlineMs`.

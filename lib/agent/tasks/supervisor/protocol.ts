@@ -20,7 +20,7 @@ export type FromSupervisor =
       readonly op: 'hello';
       readonly version: number;
       readonly pid: number;
-      /** Agents of 0.5.0 take a supervisor without these three for one of 0.1.0, and a rollback brings them back. */
+      /** Agents of 0.5.0, which a rollback brings back, take a supervisor without these three fields for one of 0.1.0. */
       readonly noNewPrivs: true;
       readonly appendsOutput: true;
       readonly stop: true;
@@ -29,7 +29,7 @@ export type FromSupervisor =
   | { readonly op: 'started'; readonly ref: TaskRef; readonly pid: number }
   | { readonly op: 'ended'; readonly ref: TaskRef; readonly outcome: ProcessOutcome };
 
-/** One `hello` of 20,000 tasks takes about 4 MiB. */
+/** The largest frame. One `hello` of 20,000 tasks takes about 4 MiB. */
 const FRAME_LIMIT_BYTES = 32 << 20;
 
 /** Sends the message in one write with all others of this turn of the event loop. */
@@ -58,7 +58,10 @@ export class MessageReader<T extends ToSupervisor | FromSupervisor> {
   private heldBytes = 0;
   private neededBytes = 4;
 
-  /** Throws MALFORMED on an oversized frame or broken JSON: the connection is of no use then. */
+  /**
+   * Passes on each complete message. Throws TOO_LARGE for an oversized frame and MALFORMED for broken JSON; the
+   * connection is then unusable.
+   */
   push(chunk: Buffer, onMessage: (message: T) => void): void {
     this.chunks.push(chunk);
     this.heldBytes += chunk.length;

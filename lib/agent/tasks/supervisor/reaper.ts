@@ -2,7 +2,7 @@ import type { ChildProcess } from 'node:child_process';
 import { libc } from '../../common/platform/libc.js';
 import { signalName } from '../../common/platform/signal-names.js';
 
-/** Exactly one of the two is not null. */
+/** Called when a child exits. Exactly one of the arguments is not null. */
 type OnExit = (exitCode: number | null, signal: string | null) => void;
 
 const WNOHANG = 1;

@@ -68,7 +68,7 @@ export async function killUnknownTasks(
 function liveLeaderOf(task: JournalTask, platform: Platform): LeaderProcess | undefined {
   const { started, bootId } = task;
   if (started !== undefined) return isAlive(platform, { ...started, bootId }) ? started : undefined;
-  // The supervisor reports a start before that is on the disk.
+  // The task may run although its start is not recorded, since the supervisor reports a start before it is durable.
   const members = new Set(platform.membersOf(marksOf([task], platform)));
   const [oldest] = platform
     .liveProcesses()
@@ -78,7 +78,7 @@ function liveLeaderOf(task: JournalTask, platform: Platform): LeaderProcess | un
   return oldest && { pid: oldest.pid, startTime: oldest.startTime, guessed: true };
 }
 
-/** Processes of an earlier boot are gone, whoever has their pids now. */
+/** Returns the marks of the tasks of this boot. Processes of an earlier boot are gone, and their pids may be reused. */
 function marksOf(tasks: readonly JournalTask[], platform: Platform): TaskMark[] {
   return tasks
     .filter(({ bootId }) => bootId === platform.bootId)
@@ -90,7 +90,7 @@ function marksOf(tasks: readonly JournalTask[], platform: Platform): TaskMark[] 
     }));
 }
 
-/** Returns how many were signalled. */
+/** Kills all processes with these marks, and returns how many were signalled. */
 async function killAll(
   marks: readonly TaskMark[],
   platform: Platform,

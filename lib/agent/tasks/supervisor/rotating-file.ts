@@ -3,7 +3,7 @@ import { createFile, renameEntry } from '../../common/confined/index.js';
 import { TimesWriter, removeTimes } from '../logs/times.js';
 import type { ProcessUser, Rotation } from './port.js';
 
-/** `stdout` is the newest file, `stdout.1` the one before it. It takes over `fd`. */
+/** Writes and rotates an output file: `stdout` is the newest, and `stdout.1` the one before. It takes over `fd`. */
 export class RotatingFile {
   private readonly sandbox: string;
   private readonly name: string;
@@ -48,7 +48,7 @@ export class RotatingFile {
     fs.closeSync(this.fd);
   }
 
-  /** The new file is created first, so a failure shifts nothing. The task may have put anything under these names. */
+  /** Starts a new file. It is created first, so a failure shifts nothing. The task may have put anything under these names. */
   private rotate(): void {
     const { sandbox, name } = this;
     const next = `.${name}.next`;

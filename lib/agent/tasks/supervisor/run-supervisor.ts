@@ -21,7 +21,7 @@ import { Sweeper } from './sweeper.js';
 import { TaskSupervisor } from './task-supervisor.js';
 
 export interface SupervisorProcessOptions {
-  /** Absolute, except that the socket may be relative: socket addresses are at most 107 bytes long. */
+  /** The agent's paths. Only the socket's may be relative, since a socket address has at most 107 bytes. */
   readonly directory: AgentDirectory;
   readonly lifelineFd?: number;
   readonly logger: Logger;
@@ -30,11 +30,11 @@ export interface SupervisorProcessOptions {
 
 /** The time from SIGTERM to SIGKILL when the supervisor shuts down with its tasks. */
 const END_GRACE_MS = 2000;
-/** After the last task, so that an agent that is ending too can learn how its tasks ended. */
+/** How long the supervisor stays after its last task, so that an agent that is also stopping learns how its tasks ended. */
 const FAREWELL_MS = 1500;
-/** After SIGKILL was sent to everything: what hangs in the kernel or cannot be recorded is left. */
+/** How long to wait after SIGKILL. The supervisor then exits, even if a process hangs or an end cannot be recorded. */
 const TIMEOUT_MS = 1000;
-/** Without an agent and without tasks for this long there is nothing to hold. */
+/** The supervisor exits after this long without an agent and without tasks. */
 const IDLE_MS = 60_000;
 const LOOK_MS = 5000;
 
@@ -109,7 +109,7 @@ export async function runSupervisor(options: SupervisorProcessOptions): Promise<
   process.on('SIGHUP', () => {});
   if (options.lifelineFd !== undefined) watchLifeline(options.lifelineFd, endWithTasks);
   endWhenIdle(() => server.hasAgent || supervisor.liveCount > 0, finish);
-  // An agent that is connected still knows its tasks.
+  // A connected agent still knows its tasks, so they are lost only without one.
   endWhenLost(
     () => !server.hasAgent && !meta.isThere,
     () => {
@@ -133,8 +133,8 @@ function endWhenIdle(needed: () => boolean, finish: () => void): void {
 }
 
 /**
- * No agent can find a supervisor whose directory was emptied. Its tasks would run beside those of the next one for
- * ever.
+ * Calls `end` once `isLost` holds. No agent can find a supervisor whose directory was emptied, so its tasks would run
+ * beside the next supervisor's for ever.
  */
 function endWhenLost(isLost: () => boolean, end: () => void): void {
   const timer = setInterval(() => {

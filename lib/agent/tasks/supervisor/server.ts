@@ -12,7 +12,7 @@ import {
 } from './protocol.js';
 import type { TaskSupervisor } from './task-supervisor.js';
 
-/** More unread answers than this: the agent hangs, and is told everything anew when it comes back. */
+/** The most unread bytes. Beyond it the agent counts as hung and is disconnected; it gets the full state when it returns. */
 const UNREAD_LIMIT_BYTES = 64 << 20;
 
 /** The task supervisor's socket. It serves one agent at a time: a newer connection replaces the older one. */
@@ -35,7 +35,7 @@ export class SupervisorServer {
     return this.agent !== undefined;
   }
 
-  /** The caller holds the supervisor's lock, so an existing socket file was left by a dead process. */
+  /** Starts listening. The caller holds the supervisor's lock, so an existing socket file was left by a dead process. */
   listen(supervisor: TaskSupervisor): Promise<void> {
     this.supervisor = supervisor;
     fs.rmSync(this.socketPath, { force: true });

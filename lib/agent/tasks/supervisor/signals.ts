@@ -10,7 +10,7 @@ export function killGroup(leader: number, signal: NodeJS.Signals | number): void
   send(leader, -leader, signal);
 }
 
-/** Whether the group that `leader` led has members, if only the remains of some. */
+/** Whether the group that `leader` led has members, even if they are only zombies. */
 export function groupExists(leader: number): boolean {
   try {
     process.kill(-leader, 0);
@@ -27,7 +27,7 @@ function send(pid: number, target: number, signal: NodeJS.Signals | number): voi
     process.kill(target, signal);
   } catch (error) {
     const { code } = error as NodeJS.ErrnoException;
-    // EPERM: it took another user's identity (a set-uid program); macOS also answers so for a zombie.
+    // EPERM means that the process became another user through a set-uid program. macOS also gives it for a zombie.
     if (code !== 'ESRCH' && code !== 'EPERM') throw error;
   }
 }

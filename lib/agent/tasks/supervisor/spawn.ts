@@ -14,11 +14,11 @@ import type { ProcessCommand, ProcessUser, SpawnOrder } from './port.js';
 import { disown, reap } from './reaper.js';
 
 export interface SpawnEvents {
-  /** The program is being executed, as leader of its own session and process group. */
+  /** Called when the program is executed, as leader of its own session and process group. */
   onStarted(pid: number): void;
-  /** It was not executed; nothing else follows. */
+  /** Called if the program was not executed. No other event follows. */
   onFailed(code: string, message: string): void;
-  /** Exactly one of the two is not null. The pid has been collected and may be given to another process. */
+  /** Called at the exit, with exactly one argument not null. The process has been reaped, so its pid may be reused. */
   onExited(exitCode: number | null, signal: string | null): void;
 }
 
@@ -27,7 +27,7 @@ type Stdio = number | 'pipe' | 'ignore';
 export type SpawnTask = (order: SpawnOrder, events: SpawnEvents, piping?: Piping) => void;
 
 const FIRST_EXTRA_FD = 3;
-/** Beyond those that shell scripts can name, and those that Node, as the helper, closes on exec. */
+/** The first spare descriptor. It is above those that shell scripts can name, and those that the Node helper closes on exec. */
 const FIRST_SPARE_FD = 32;
 
 /**

@@ -2,7 +2,7 @@ import { spawn, type ChildProcess } from 'node:child_process';
 import type { Socket } from 'node:net';
 import type { Unprotected } from '../../common/platform/oom-score.js';
 
-/** An agent that runs starts the next supervisor sooner. The pause also slows a crash loop. */
+/** The delay before the standby takes over. A running agent starts the next supervisor sooner. It also slows a crash loop. */
 const PAUSE_SECONDS = 1;
 
 /**
@@ -19,7 +19,7 @@ export class Standby {
     this.unprotected = unprotected;
   }
 
-  /** Starts it unless it runs. Never throws. */
+  /** Starts the standby shell unless it runs. Never throws. */
   ensure(): void {
     try {
       if (this.shell === undefined) this.unprotected(() => this.start());
@@ -33,14 +33,14 @@ export class Standby {
   }
 
   private start(): void {
-    // As variables, so that it does not look like a supervisor in a list of processes.
+    // Pass the command as variables, so that the shell does not look like a supervisor in a process list.
     const words = [process.cwd(), process.execPath, ...process.execArgv, ...process.argv.slice(1)];
     const [directory, ...command] = words.map((_, i) => `"$WORD${i}"`);
     const script = `read -r _; sleep ${PAUSE_SECONDS}; cd ${directory} && exec ${command.join(' ')} < /dev/null`;
     const shell = spawn('/bin/sh', ['-c', script, 'tepui-standby'], {
       detached: true,
       env: { ...process.env, ...Object.fromEntries(words.map((word, i) => [`WORD${i}`, word])) },
-      // Its stdin ends with this process.
+      // The shell's stdin closes when this process dies, which wakes the shell.
       stdio: ['pipe', 'inherit', 'inherit', this.lifelineFd ?? 'ignore'],
     });
     const gone = (): void => void (this.shell = undefined);

@@ -11,12 +11,12 @@ export function signalsAll(stop: Stop | undefined, first: number | undefined): b
     if (!SHELL.test(path.basename(fs.readlinkSync(`/proc/${first}/exe`)))) return false;
     return stop.shell === 'line' || !hasHandler(first, stop.signal);
   } catch {
-    // It has just exited.
+    // The process has just exited.
     return stop.all;
   }
 }
 
-/** The kernel discards a signal for which process 1 has no handler. */
+/** Whether a process has a handler for the signal. The kernel discards a signal for which process 1 has none. */
 function hasHandler(pid: number, signal: number): boolean {
   const [, mask] = /^SigCgt:\s*(\w+)/m.exec(fs.readFileSync(`/proc/${pid}/status`, 'utf8'))!;
   return ((BigInt(`0x${mask}`) >> BigInt(signal - 1)) & 1n) === 1n;

@@ -10,13 +10,13 @@ import {
 const PAUSE_FACTOR = 10;
 
 /**
- * Finds descendants of a task that have left its process group, as the children of `timeout`, of a shell with job control
- * or of `setsid` have: signals to the group pass them by. Only while their parents live, so before the first signal.
+ * Finds a task's descendants that have left its process group, and so miss signals to it: the children of `timeout`,
+ * `setsid` or a shell with job control. It works only while their parents live, so use it before the first signal.
  */
 export class Strays {
   private readonly platform: Platform;
   private readonly clock: Clock;
-  /** By parent. One look serves the kills that come together. */
+  /** The host's processes by parent pid. One scan serves the kills that come together. */
   private children: ReadonlyMap<number, readonly Kinship[]> = new Map();
   private goodUntilMs = -Infinity;
 
@@ -27,7 +27,7 @@ export class Strays {
 
   of(leader: number): ProcessIdentity[] {
     if (this.clock.monotonicMs() >= this.goodUntilMs) this.look();
-    // A set, since a look is not of one instant: pids that were used again might make a circle.
+    // Use a set, since a scan is not atomic, and reused pids could form a cycle.
     const family = new Set(this.children.get(leader));
     for (const { pid } of family) for (const child of this.children.get(pid) ?? []) family.add(child);
     return [...family]
@@ -35,7 +35,7 @@ export class Strays {
       .flatMap(({ pid }) => identityOf(this.platform, pid) ?? []);
   }
 
-  /** Those of `of(leader)`, called just before, whose parent it is. */
+  /** Returns the leader's direct children among `strays`, which must come from a call of `of(leader)` just before. */
   childrenAmong(leader: number, strays: readonly ProcessIdentity[]): ProcessIdentity[] {
     return strays.filter((one) => this.children.get(leader)?.some(({ pid }) => pid === one.pid));
   }

@@ -14,10 +14,10 @@ interface Waiting {
   readonly done: () => void;
 }
 
-/** A process that survives SIGKILL this long hangs in the kernel; the task is reported all the same. */
+/** The most rounds of SIGKILL. A process that survives them hangs in the kernel, and the task's end is reported anyway. */
 const ROUNDS = 100;
 const ROUND_MS = 10;
-/** Pids are handed out in a circle: one that was just freed is not used again this soon. */
+/** How long a freed pid is assumed not to be reused, since pids are allocated cyclically. */
 const PID_REST_MS = 500;
 /** A scan of all processes of the host takes milliseconds. Scans may use a tenth of the time. */
 const PAUSE_FACTOR = 10;

@@ -48,7 +48,7 @@ export interface TaskSupervisorOptions {
 
 /** Pause before another attempt to record an end, when the disk is full or broken. */
 const RECORD_RETRY_MS = 1000;
-/** Thousands of tasks may end together, and a process may open no more files than its limit says. */
+/** The most exit files written at once. Thousands of tasks may end together, and open files are limited. */
 const EXIT_FILES_AT_ONCE = 8;
 
 /**
@@ -208,7 +208,7 @@ export class TaskSupervisor {
     reports.onStarted(record.ref, pid);
   }
 
-  /** `exit` is undefined if the host cannot tell how an adopted process ended. */
+  /** Handles the end of a task's leader. `exit` is undefined if the host cannot tell how an adopted process ended. */
   private exited(key: string, task: LiveTask, exit: Exit | undefined): void {
     task.ended((killed) => {
       const limitation = killed ? task.limitation : memoryLimitation(this.record(key));
@@ -228,7 +228,7 @@ export class TaskSupervisor {
         () => this.sweep(key, outcome),
         (error: unknown) => {
           this.options.logger.error({ error: String(error), ...record.ref }, 'cannot write exit.json');
-          // The journal is the second record: it may fit where a new file does not.
+          // Continue, since the journal also records the exit, and may have space where a new file does not.
           this.sweep(key, outcome);
         },
       );
@@ -236,7 +236,7 @@ export class TaskSupervisor {
 
   private sweep(key: string, outcome: ProcessOutcome): void {
     const { started, run, mark, cgroups = [] } = this.record(key);
-    // Cgroups list their processes, which spares a look through all those of the host.
+    // Cgroups list their processes, so no scan of the host's processes is needed.
     if (cgroups.length > 0) return this.release(key, outcome);
     const leader = started === undefined ? {} : { leader: started };
     const { spawnedMs, endedMs } = must(

@@ -39,7 +39,7 @@ function killMembers(cgroup: string): boolean {
   const members = processesIn(cgroup);
   if (members.length === 0) return true;
   try {
-    // Otherwise a fork loop could outrun the kills.
+    // Forbid new processes first, or a fork loop could outrun the kills.
     writeControl(cgroup, 'pids.max', '0');
   } catch {
     // With cgroups v1, only one of the hierarchies has this file.

@@ -27,7 +27,7 @@ import { MEGABYTE, type FetcherLimits } from '../fetcher/limits.js';
 
 type Limits = Pick<FetcherLimits, 'concurrency' | 'maxDownloadMb'>;
 
-/** Sends the outputs of tasks to the masters' store. A process of the task's user may still change them meanwhile. */
+/** Sends tasks' outputs to the masters' store. A process of the task's user may still change them meanwhile. */
 export class OutputSender {
   private readonly staging: string;
   private readonly limits: Limits;
@@ -46,13 +46,13 @@ export class OutputSender {
     if (fs.existsSync(this.staging)) this.cleared = removeTree(this.staging).catch(() => {});
   }
 
-  /** Rejects with the rest of a sentence that names the output, such as `its output "a" is missing`. */
+  /** Stores the outputs. Rejects with the rest of a sentence that names the output, such as `its output "a" is missing`. */
   async send(
     sandbox: string,
     outputs: readonly string[],
     transfer: Transfer,
   ): Promise<Record<string, api.FileReference>> {
-    // A task that fails for its last output should not have filled the store with the others.
+    // Check all outputs first, so that a task that fails for its last output has not filled the store with the others.
     for (const output of outputs) openOutput(sandbox, output).close();
     const counted = { ...transfer, onProgress: announceBulkWork };
     const stored: [string, api.FileReference][] = [];
@@ -81,7 +81,7 @@ export class OutputSender {
     }
   }
 
-  /** The code that packs a directory follows paths, so it gets a copy that no task can change. */
+  /** Packs and sends a directory. The packing code follows paths, so it gets a copy that no task can change. */
   private async sendDirectory(
     sandbox: string,
     source: string,
@@ -130,7 +130,7 @@ export class OutputSender {
     }
   }
 
-  /** The masters have a lower limit by default, but hear of a file only after it was read once. */
+  /** Refuses an oversized output. The masters' default limit is lower, but they learn the size only after one full read. */
   private checkSize(bytes: number): void {
     const { maxDownloadMb } = this.limits;
     if (bytes > maxDownloadMb * MEGABYTE)

@@ -11,7 +11,7 @@ import { readStderrEnd } from '../logs/output.js';
 import { removeInputs } from './inputs.js';
 import type { OutputSender } from './outputs.js';
 
-/** Records are in every master's memory, so what is longer goes to the store of files. */
+/** The most bytes kept in a task's record, which is in every master's memory. Anything longer goes to the file store. */
 const INLINE_BYTES = 1024;
 const VALUE_BYTES = 64 << 10;
 const STDERR_BYTES = 4096;
@@ -59,7 +59,7 @@ export class ProductCollector {
     });
   }
 
-  /** The task is killed, so its products get only a little more time. */
+  /** Limits the collection to `KILL_WAIT_MS` more, because the task is being killed. */
   hurry(task: TaskToRun): void {
     this.giveUpAfter(task, KILL_WAIT_MS);
   }
@@ -134,9 +134,9 @@ function withProducts(status: AgentTaskStatus, products: Partial<api.TaskProduct
   return { ...status, produced: Buffer.from(encoded).toString('base64') };
 }
 
-/** Undefined if the task has not written $TEPUI_RESULT. */
+/** Reads the task's value, or returns undefined if the task has not written $TEPUI_RESULT. */
 function readValue(sandbox: string): Buffer | undefined {
-  // Most tasks write none, and this look costs one system call.
+  // Most tasks write no value, and this check costs one system call.
   if (fs.lstatSync(path.join(sandbox, RESULT_FILE), { throwIfNoEntry: false }) === undefined)
     return undefined;
   const entry = openOwnEntry(sandbox, RESULT_FILE);
@@ -155,7 +155,7 @@ function readValue(sandbox: string): Buffer | undefined {
   }
 }
 
-/** Empty if the task never started, or has replaced the file with something that agents do not serve. */
+/** Returns the end of stderr. Empty if the task never started, or replaced the file with something that is not served. */
 function readStderr(sandbox: string): Buffer {
   return orElse(Buffer.alloc(0), () => {
     const end = readStderrEnd({ directory: fs.realpathSync(sandbox), volumes: [] }, STDERR_BYTES + 1);
@@ -163,7 +163,7 @@ function readStderr(sandbox: string): Buffer {
   });
 }
 
-/** At most the last `bytes` bytes, without the rest of a UTF-8 character that the cut has split. */
+/** Returns at most the last `bytes` bytes, without the remainder of a split UTF-8 character. */
 function lastCharacters(text: Buffer, bytes: number): Buffer {
   if (text.length <= bytes) return text;
   let start = text.length - bytes;

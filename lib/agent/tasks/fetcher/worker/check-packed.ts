@@ -8,7 +8,7 @@ import { decompress } from './decompress.js';
 import { partsOf } from './sandbox-writer.js';
 
 const GZIP_MAGIC = '\x1f\x8b';
-/** Headers and padding, with the longest path and link target. */
+/** The most tar bytes per entry besides its data: headers and padding, with the longest path and link target. */
 const MOST_BYTES_AROUND_ENTRY = 10 * 1024;
 
 /** Reads the archive without writing anything. Throws as soon as it is over a limit, or at the end if its digest is wrong. */
@@ -27,7 +27,7 @@ export async function checkPacked(fd: number, { kind, sha256 }: PackedArchive): 
   let hasEnded = false;
   parser.on('eof', () => (hasEnded = true));
   await decompress(fd, (chunk) => {
-    // The parser would decompress it again, without a limit.
+    // Refuse nested gzip, which the tar parser would decompress again, without a limit.
     start += chunk.toString('latin1', 0, GZIP_MAGIC.length - start.length);
     if (start === GZIP_MAGIC) throw new Error(`the ${kind} is compressed twice; compress it once, with gzip`);
     tarBytes += chunk.length;
@@ -40,7 +40,7 @@ export async function checkPacked(fd: number, { kind, sha256 }: PackedArchive): 
     throw new Error(`the ${kind} has the digest ${actual} before compression; correct its sha256`);
 }
 
-/** One entry can imply thousands of parent directories, so those have a limit too. */
+/** Returns a listener that enforces the limits. Parent directories count too, since one entry can imply thousands. */
 function entryCounter(limits: ArchiveLimits, refuse: () => never): (entry: ReadEntry) => void {
   const parents = new Set<string>();
   let entries = 0;

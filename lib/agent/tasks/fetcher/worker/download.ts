@@ -17,7 +17,7 @@ export interface Content {
 }
 
 interface Opened extends Content {
-  /** What the source announces; 0 if unknown. */
+  /** The size that the source announces; 0 if unknown. */
   readonly bytes: number;
 }
 
@@ -83,7 +83,7 @@ function redirected(from: URL, location: string): URL {
   throw new Error(`the server redirected from ${from.protocol} to ${to.protocol}, which is not followed`);
 }
 
-/** Not `fetch`, which would undo a `Content-Encoding: gzip` that servers put on `.gz` files. */
+/** Sends a GET. It avoids `fetch`, which would undo the `Content-Encoding: gzip` that servers put on `.gz` files. */
 function get(url: URL, stallTimeoutMs: number): Promise<http.IncomingMessage> {
   return new Promise((resolve, reject) => {
     const options = {

@@ -16,7 +16,7 @@ declare module 'zlib' {
   interface ZstdDecompress extends Zlib {}
 }
 
-/** The libraries only read archives; `SandboxWriter` decides what is written. */
+/** The state of a task's extractions. The libraries only read archives; `SandboxWriter` decides what is written. */
 export interface Extraction {
   readonly writer: SandboxWriter;
   readonly limits: FetcherLimits;
@@ -65,7 +65,7 @@ async function extractGzip(fd: number, output: string, extraction: Extraction): 
   fs.closeSync(file);
 }
 
-/** The parser calls its listeners synchronously, so what they throw comes out of `write` and `end`. */
+/** Extracts a tar file. The parser calls its listeners synchronously, so their errors come out of `write` and `end`. */
 async function extractTar(fd: number, extraction: Extraction): Promise<void> {
   const parser = new Parser({ strict: true, zstd: false });
   let ended = false;
@@ -135,7 +135,7 @@ async function extractZipEntry(
   close(file, entry.getLastModDate());
 }
 
-/** Many programs write UTF-8 without setting the flag for it, and some on Windows separate with backslashes. */
+/** Decodes an entry's name. Many programs write UTF-8 without setting its flag, and some on Windows use backslashes. */
 function zipName({ generalPurposeBitFlag, fileNameRaw, extraFields }: yauzl.Entry): string {
   if (isUtf8(fileNameRaw)) return fileNameRaw.toString().replaceAll('\\', '/');
   return yauzl.getFileNameLowLevel(generalPurposeBitFlag, fileNameRaw, extraFields, false);

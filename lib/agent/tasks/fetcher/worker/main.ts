@@ -18,7 +18,7 @@ process.once('message', (job: Job) => void run(job).then(finish, fail));
 async function run({ work, user, limits }: Job): Promise<FetchReport> {
   if (work.kind === 'sandbox' && work.placements.some(({ item }) => item.source.kind === 'software'))
     os.setPriority(Math.max(os.getPriority(), SOFTWARE_NICE));
-  // Loaded first, because the task's user may be unable to read the installation.
+  // Load these modules before switching users, because the task's user may be unable to read the installation.
   const unpacks = work.kind === 'sandbox' && work.placements.some(({ item }) => item.archive !== null);
   const extract = unpacks ? (await import('./extract.js')).extract : undefined;
   const hasDirectories =
@@ -43,7 +43,7 @@ async function run({ work, user, limits }: Job): Promise<FetchReport> {
   return { kind: 'done' };
 }
 
-/** Like a task's process, the worker keeps no supplementary groups. */
+/** Switches to the task's user and groups, and drops the agent's supplementary groups. */
 function become({ uid, gid, groups = [] }: User): void {
   if (process.getuid!() === uid && process.getgid!() === gid) return;
   process.setgroups!(groups);

@@ -16,7 +16,7 @@ export class SandboxWriter {
     return fs.openSync(this.vacate(name), 'wx+', mode & 0o777);
   }
 
-  /** The owner can always write to it: later entries go there, and the agent deletes old sandboxes. */
+  /** Creates a directory that its owner can always write to: later entries go there, and the agent deletes old sandboxes. */
   createDirectory(name: string, mode: number): void {
     const parts = partsOf(name);
     if (parts.length === 0) return;
@@ -37,7 +37,7 @@ export class SandboxWriter {
     fs.symlinkSync(target, this.vacate(name));
   }
 
-  /** `target` is the name of an earlier file. A second name for a symbolic link would change where it leads. */
+  /** Links to an earlier regular file. A symbolic link is refused, since a second name would change where it leads. */
   createHardLink(name: string, target: string): void {
     const link = `${quoted(name)} is a hard link to ${quoted(target)}`;
     if (target.split('/').includes('..')) throw new Error(`${link}, outside the sandbox`);
@@ -82,7 +82,7 @@ export class SandboxWriter {
 
 const LONGEST_PATH = 4096;
 
-/** As in tar and Mesos, an absolute name is taken as relative to the sandbox. */
+/** Splits an entry's name into its parts. As in tar and Mesos, an absolute name is relative to the sandbox. */
 export function partsOf(name: string): string[] {
   if (name.length > LONGEST_PATH)
     throw new Error(`${quoted(name)} is longer than ${LONGEST_PATH} characters`);

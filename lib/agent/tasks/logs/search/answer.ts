@@ -13,7 +13,7 @@ import type { SandboxRecord, SandboxRecords } from '../records.js';
 import { OutputLog, type SelectedLog } from './output-log.js';
 import { LogScan } from './scan.js';
 
-/** A file's time is that of the kernel's last tick. */
+/** The tolerance for file times, which are those of the kernel's last tick. */
 const TICK_MS = 20;
 
 export async function answerSearch(
@@ -48,7 +48,7 @@ function isSelected({ fields }: SandboxRecord, { name, isWorkload, frameworkIds 
   return fields.name === name || (!isWorkload && (fields.task === name || fields.taskName === name));
 }
 
-/** A sandbox's time is set when its task ends. */
+/** Whether the task ran at or after `sinceMs`. A sandbox's mtime is set when its task ends. */
 function ranSince({ ended, directory }: SandboxRecord, sinceMs: number): boolean {
   return (
     !ended || (fs.lstatSync(directory, { throwIfNoEntry: false })?.mtimeMs ?? -Infinity) + TICK_MS >= sinceMs

@@ -10,7 +10,7 @@ import { OutputTimes } from '../times.js';
 const LOOK_BACK_BYTES = [4 << 10, 2 << 20];
 const OPEN_ATTEMPTS = 5;
 const ESCAPE = 0x1b;
-/** The task can write its index, and fill it with marks. */
+/** The most marks to read at once, since the task can write its index and fill it with marks. */
 const MOST_MARKS = 300_000;
 
 interface Piece {
@@ -26,7 +26,7 @@ export interface SelectedLog {
   readonly origin: number;
   readonly task: string;
   readonly taskName: string;
-  /** Only of a task that has ended. */
+  /** When the task started. Set only for a task that has ended. */
   readonly startedMs?: number | undefined;
 }
 
@@ -39,7 +39,7 @@ export interface OutputLine {
 /** The files of one stream as one run of bytes, as they were when it was opened. Rotation may split a line. */
 export class OutputLog {
   size = 0;
-  /** Lines without a time sort at this one. */
+  /** The time by which lines without a time are sorted. */
   untimedMs = 0;
   readonly files: OpenFile[] = [];
   private readonly origin: number;
@@ -73,7 +73,7 @@ export class OutputLog {
     throw new TepuiError('OVERLOADED', 'its output rotates too fast');
   }
 
-  /** 0 if it is not known. */
+  /** Returns when the byte at `position` was written, or 0 if that is unknown. */
   timeAt(position: number): number {
     const { file, start } = this.pieceAt(position);
     return this.times.timeAt(file, position - start);
@@ -98,7 +98,7 @@ export class OutputLog {
     return low;
   }
 
-  /** Where the last complete line ends. */
+  /** Returns the key and the cursor at the end of the last complete line. */
   end(): { key: string; cursor: string } {
     const position = this.lineStart(this.size);
     if (position === 0) return { key: '', cursor: '' };
@@ -146,7 +146,7 @@ export class OutputLog {
     return position;
   }
 
-  /** Counted from `from`. */
+  /** Returns the time marks between `from` and `to`, with offsets relative to `from`. */
   private marks(from: number, to: number): { at: number; timeMs: number; restart: boolean }[] {
     const found = [];
     for (let position = from; position < to && found.length < MOST_MARKS;) {

@@ -11,15 +11,15 @@ import type { api } from '../../../../protocol/wire/index.js';
 import { OutputLog, type SelectedLog } from './output-log.js';
 import { findSpan, type LogSpan } from './spans.js';
 
-/** The agent's other work runs between two blocks. It is a multiple of the longest line. */
+/** The size of a block, which is a multiple of the longest line. The agent's other work runs between blocks. */
 const BLOCK_BYTES = { all: 64 << 10, withText: 256 << 10 };
-/** What one page reads, besides a block or two of each log. */
+/** The most bytes that one page reads, besides a block or two of each log. */
 const PAGE_BYTES = 256 << 20;
 const MOST_GAPS = 20;
 /** After this long, a page leaves the logs of later tasks to the next page. */
 const ENOUGH_MS = 1500;
 const SPANS_PER_TURN = 200;
-/** So many matches are gathered before they are merged. */
+/** The most matches that are gathered before they are merged. */
 const MERGE_LINES = 500;
 
 /** Finds one page in many logs, with one of them open at a time. */
@@ -31,7 +31,7 @@ export class LogScan {
   private found: Matches = { lines: [] };
   private unmerged: Matches['lines'] = [];
 
-  /** After `signal`, each log is read only as far as the search needs to advance. */
+  /** Once `signal` aborts, each log is read only as far as the search needs to make progress. */
   constructor(question: Extract<SearchQuestion, { step: 'lines' }>, maxFiles: number, signal: AbortSignal) {
     this.question = question;
     this.maxFiles = maxFiles;
@@ -43,7 +43,7 @@ export class LogScan {
     const { above, below, backward } = this.question.range;
     const untilMs = performance.now() + ENOUGH_MS;
     for (const [i, { log, fromMs, toMs }] of (await this.inOrder(logs)).entries()) {
-      // This log and the following ones have no line on the near side of this key.
+      // This log and the following ones have no line that comes before this key in the search's direction.
       const edge = keyBefore(backward ? Math.min(toMs, keyTimeMs(below)) + 1 : fromMs);
       const { reached } = this.found;
       if (reached !== undefined && (backward ? edge < reached : edge > reached)) break;
@@ -84,7 +84,7 @@ export class LogScan {
     }
   }
 
-  /** False if the log has nothing for this search. */
+  /** Notes the log's gaps, and returns false if it has nothing for this search. */
   private prepare(log: OutputLog, { task, stream }: SelectedLog): boolean {
     const { selector, skipsUntimed } = this.question;
     if (log.size === 0) return false;
@@ -103,7 +103,7 @@ export class LogScan {
     return true;
   }
 
-  /** Without a share, it leaves a large log alone and returns false. */
+  /** Reads about `shareBytes` of a log. If that is 0, it reads only a small log, and returns false for a large one. */
   private async read(log: OutputLog, selected: SelectedLog, shareBytes: number): Promise<boolean> {
     const { above, below, backward, text } = this.question.range;
     const blockBytes = text === '' ? BLOCK_BYTES.all : BLOCK_BYTES.withText;

@@ -1,19 +1,19 @@
-// When a log was written, found without opening it. A frequent job leaves thousands of logs, of which a page needs few.
+// Finds when a log was written without opening it. A frequent job leaves thousands of logs, and a page needs few.
 import fs from 'node:fs';
 import { timesFile } from '../times.js';
 import type { SelectedLog } from './output-log.js';
 
-/** A file's time is that of the kernel's last tick. */
+/** The tolerance for file times, which are those of the kernel's last tick. */
 const SLACK_MS = 1000;
 
 export interface LogSpan {
   readonly log: SelectedLog;
-  /** All its lines lie between these times. */
+  /** All of the log's lines were written between `fromMs` and `toMs`. */
   readonly fromMs: number;
   readonly toMs: number;
 }
 
-/** Null if the log is empty. */
+/** Returns the period in which a log was written, or null if the log is empty. */
 export function findSpan(log: SelectedLog): LogSpan | null {
   const { directory, stream, startedMs } = log;
   const stat = (name: string) => fs.lstatSync(`${directory}/${name}`, { throwIfNoEntry: false });

@@ -19,9 +19,9 @@ export type Setup = Pick<
   | 'mounts'
   | 'noNewPrivs'
 > & {
-  /** Gets a failure as JSON, and is closed by a successful exec. Absent: a failure goes to stderr. */
+  /** The descriptor to which a failure is written as JSON. A successful exec closes it. Default: failures go to stderr. */
   readonly reportFd?: number;
-  /** For a drill, whose helper starts in namespaces of its own. */
+  /** Set for a drill, whose helper starts in its own namespaces. */
   readonly enclosure?: Enclosure;
 };
 
@@ -58,8 +58,8 @@ export function throughHelper(order: SpawnOrder, reportFd?: number, enclosure?: 
 }
 
 /**
- * The same order as a command that the supervisor starts as its own user: the helper, which applies the rest itself.
- * A command that cannot be executed then exits with 126 or 127.
+ * Rewrites an order so that the supervisor starts the helper as its own user, and the helper applies the rest. A
+ * command that cannot be executed then exits with 126 or 127.
  */
 export function withOwnHelper(order: SpawnOrder, enclosure?: Enclosure): SpawnOrder {
   const { uid, gid, workingDir: _, ...rest } = order;

@@ -25,7 +25,7 @@ export function fitsHostTools({ file, argv, sandbox, hostname, mounts = [] }: Sp
   );
 }
 
-/** /proc/sys is read-only on a host that is a container, as with LXC or systemd-nspawn. */
+/** Whether the host name can be set through /proc/sys, which is read-only in a container such as LXC or systemd-nspawn. */
 function canWriteHostname(): boolean {
   try {
     fs.accessSync(HOSTNAME_FILE, fs.constants.W_OK);
@@ -35,14 +35,17 @@ function canWriteHostname(): boolean {
   }
 }
 
-/** `mount` covers the file behind a link. The kernel drops that mount when the file is replaced, as systemd-resolved does. */
+/**
+ * Whether a mount's target is a link. `mount` would cover the file behind it, and the kernel drops that mount when the
+ * file is replaced, as systemd-resolved does.
+ */
 export function mountsOverLink({ mounts = [] }: SpawnOrder): boolean {
   return mounts.some(({ target }) => fs.lstatSync(target, { throwIfNoEntry: false })?.isSymbolicLink());
 }
 
 /** A command that enters the order's cgroups and namespaces, takes its user, and becomes the order's command. */
 export function throughHostTools(order: SpawnOrder): ProcessCommand {
-  // Under these names, a variable such as LD_PRELOAD has no effect on the programs that run as root, and is in no argument.
+  // Rename the variables, so that one such as LD_PRELOAD neither affects the tools that run as root nor shows in an argument.
   const hidden = Object.entries(order.env).map(([name, value], i) => [`T${i}`, `${name}=${value}`] as const);
   const argv = [
     ...shell([
@@ -68,7 +71,7 @@ function shell(steps: readonly string[]): string[] {
   return ['sh', '-c', `${steps.join(' && ')} || exit ${NOT_ISOLATED}; exec "$@"`, 'sh'];
 }
 
-/** Each file has the name that its kind has in /proc/PID/ns. */
+/** Returns the `nsenter` command. Each file is named after its kind of namespace, as in /proc/PID/ns. */
 function enterNamespaces({ namespaces = [] }: SpawnOrder): string[] {
   return withOptions(
     'nsenter',
@@ -106,7 +109,7 @@ function becomeUser({ uid, gid, groups = [], noNewPrivs }: SpawnOrder): string[]
   return withOptions('setpriv', options);
 }
 
-/** Only as the task's user, since the task may have put links on the way. */
+/** Returns a shell that enters the working directory. It must run as the task's user, who may have put links in the path. */
 function enterWorkingDir({ workingDir }: SpawnOrder): string[] {
   if (workingDir === undefined) return [];
   const isRelative = !path.isAbsolute(workingDir);

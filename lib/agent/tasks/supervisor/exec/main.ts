@@ -61,13 +61,13 @@ function becomeUser({ uid, gid, groups = [] }: Setup): void {
   });
 }
 
-/** It holds for this thread, which is the one that executes the command. */
+/** Sets no_new_privs. It applies to this thread, which is the one that executes the command. */
 function forbidNewPrivileges(): void {
   const args = [1, 0, 0, 0].flatMap((value) => ['unsigned long', value]);
   step('set no_new_privs', () => libc('prctl', PR_SET_NO_NEW_PRIVS, ...args));
 }
 
-/** Only as the task's user, since the task may have put links on the way. */
+/** Enters the working directory. Call it only as the task's user, who may have put links in the path. */
 function enterWorkingDir(directory: string): void {
   try {
     if (!path.isAbsolute(directory)) fs.mkdirSync(directory, { recursive: true });
@@ -79,7 +79,7 @@ function enterWorkingDir(directory: string): void {
 }
 
 function execute(setup: Setup): void {
-  // Node ignores these signals and closes these files on exec.
+  // Undo Node's setup: it ignores these signals, and closes these descriptors on exec.
   for (const name of ['SIGPIPE', 'SIGXFSZ'] as const) libc('signal', constants.signals[name], SIG_DFL);
   for (const fd of [0, 1, 2]) closeOnExec(fd, false);
   isolate(setup);
@@ -87,7 +87,7 @@ function execute(setup: Setup): void {
   becomeUser(setup);
   if (setup.workingDir !== undefined) enterWorkingDir(setup.workingDir);
   if (setup.noNewPrivs === true) forbidNewPrivileges();
-  // Only now: Node, libc and the modules above read variables such as TZ whenever they need them.
+  // Set the command's variables last, since Node, libc and the modules above read variables such as TZ at any time.
   revealEnvironment();
   const argv = process.argv.slice(2);
   libc('execvp', setup.file, [...(argv.length > 0 ? argv : [setup.file]), null]);

@@ -4,7 +4,7 @@ import { enterOwnMountNamespace, mountInto, mountOverName } from '../../../commo
 import type { BindMount } from '../port.js';
 import { step } from './step.js';
 
-/** Often a link to a file that systemd-resolved replaces, and the kernel drops the mounts on a replaced file. */
+/** This path is often a link to a file that systemd-resolved replaces, and the kernel drops mounts on a replaced file. */
 const RESOLVER_FILE = '/etc/resolv.conf';
 
 export function bindAll(mounts: readonly BindMount[], sandbox: string): void {

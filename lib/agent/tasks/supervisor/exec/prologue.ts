@@ -4,11 +4,14 @@ import type { ProcessCommand, SpawnOrder } from '../port.js';
 
 /** Variables that a shell sets by itself. The prologue removes the first three again. */
 const SHELL_VARIABLES = /^(PWD|OLDPWD|SHLVL|IFS|OPTIND|PPID|PS\d|LINENO|_|BASH\w*|SHELLOPTS)$/;
-/** With these, the task's own code could run in the shell, skip the cgroups, and move other processes into them. */
+/**
+ * Matches variables with which the task's code could run in the shell, skip the cgroups, and move other processes into
+ * them.
+ */
 const RUN_CODE = /^(LD_\w*|GCONV_PATH|LOCPATH|GLIBC_TUNABLES|ENV|BASH.*|SHELLOPTS|PS4)$/s;
 const SHELL_NAME = /^[A-Za-z_]\w*$/;
 
-/** Whether the command can be started by a shell without noticing. A missing program is left to a start that reports why. */
+/** Whether a shell can start the command without changing it. A missing program is left to a start that reports why. */
 export function fitsPrologue(order: SpawnOrder): boolean {
   const { env } = order;
   if (Object.keys(env).some((name) => RUN_CODE.test(name))) return false;

@@ -1,4 +1,4 @@
-/** A failure of the setup is the host's fault and not the command's, whatever its error code. */
+/** Runs a setup step. Any failure gets the code NOT_ISOLATED, because it is the host's fault and not the command's. */
 export function step(what: string, action: () => void): void {
   try {
     action();
