@@ -3,7 +3,7 @@ import { TepuiError, assert, randomHex, type Timers } from '../base/primitives/i
 import { parseAddress } from '../protocol/net/index.js';
 import type { CallContext } from './control/calls/context.js';
 import { RelayedCalls } from './control/calls/relayed.js';
-import { wholeAgentInfo } from './control/grpc/agent-info.js';
+import { fullAgentInfo } from './control/grpc/agent-info.js';
 import type { SupervisorEvents } from './tasks/supervisor/port.js';
 import { partMetrics } from './control/host/part-metrics.js';
 import { allowedHostAccess } from './images/host-paths.js';
@@ -195,7 +195,7 @@ export class Agent {
       platform: parts.platform,
       clock,
       agentId: () => parts.checkpoint.model.agentId,
-      agentInfo: () => wholeAgentInfo(this.description(parts)),
+      agentInfo: () => fullAgentInfo(this.description(parts)),
     });
   }
 
@@ -229,7 +229,7 @@ export class Agent {
       monitor: this.options.monitor,
       clock: this.options.clock,
       startedAtMs: this.startedAtMs,
-      agentInfo: () => wholeAgentInfo(this.description(parts)),
+      agentInfo: () => fullAgentInfo(this.description(parts)),
       isRegistered: () => this.status().registered,
       advertised: parts.advertised,
       partMetrics: () => partMetrics(parts, this.recoveryMs),

@@ -15,7 +15,7 @@ interface Origin {
  * Throws CONFIG if the data directory is a copy. A copy has the original's agent id, and the two agents would displace
  * each other at the masters for ever. An agent may be renamed, or its directory moved, but not both at once.
  */
-export function refuseCopy({ root, meta }: AgentDirectory, name: string): void {
+export function refuseCopiedDataDir({ root, meta }: AgentDirectory, name: string): void {
   const file = path.join(meta, 'origin.json');
   const now: Origin = { name, meta, inode: inodeOf(meta), machineId: textOf('/etc/machine-id').trim() };
   const before = originIn(file);

@@ -3,7 +3,7 @@ import type { TepuiError } from '../../base/primitives/index.js';
 import { acquireLock, type DirectoryLock } from '../common/lock.js';
 import { refuseOldSupervisor, replaceOldSupervisor } from '../compat/old-supervisors.js';
 import { agentDirectory } from '../common/names.js';
-import { refuseCopy } from '../common/origin.js';
+import { refuseCopiedDataDir } from '../common/origin.js';
 import { thisPlatform } from '../common/platform/index.js';
 import { Questions } from '../common/questions.js';
 import type { AgentListener } from '../control/api/listener.js';
@@ -52,7 +52,7 @@ export function openParts(options: AgentOptions, onFatal: (error: TepuiError) =>
   const platform = options.platform ?? thisPlatform();
   fs.mkdirSync(directory.meta, { recursive: true, mode: 0o700 });
   refuseOldSupervisor(directory.root);
-  refuseCopy(
+  refuseCopiedDataDir(
     directory,
     options.attributes.find(({ name }) => name === 'name')?.text?.value ?? options.hostname,
   );

@@ -41,7 +41,7 @@ export function openConfined({ directory, volumes }: Sandbox, relative: string):
       return null;
     const { uid, gid } = fs.statSync(directory);
     const file = process.platform === 'linux' ? openOnLinux(real) : openOnMacos(real);
-    if (file === null || !mayBeForeign(file.stats, uid, gid)) return file;
+    if (file === null || !mayBeForeignHardLink(file.stats, uid, gid)) return file;
     fs.closeSync(file.fd);
     return null;
   } catch (error) {
@@ -65,7 +65,7 @@ export async function* entriesOf({ handle }: OpenFile): AsyncGenerator<{ name: s
 }
 
 /** Whether the file could be a hard link to one that the sandbox's user may not read. */
-export function mayBeForeign(stats: fs.Stats, uid: number, gid: number): boolean {
+export function mayBeForeignHardLink(stats: fs.Stats, uid: number, gid: number): boolean {
   if (!isRoot() || !stats.isFile() || uid === 0 || stats.uid === uid) return false;
   if ((stats.mode & (stats.gid === gid ? 0o040 : 0o004)) !== 0) return false;
   // Without `protected_hardlinks` the link count proves nothing: the task may have removed its link since the open.

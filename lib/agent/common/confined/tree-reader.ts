@@ -6,7 +6,7 @@ import { ACCESS_ACL, encodeAcl } from '../platform/posix-acl.js';
 import { entriesBeyondAdmission } from './acl.js';
 import { Directory, hasCode, pathOfDescriptor } from './directory.js';
 import { SECTOR_BYTES, findExtents } from './holes.js';
-import { mayBeForeign, protectsHardLinks } from './read.js';
+import { mayBeForeignHardLink, protectsHardLinks } from './read.js';
 import {
   MAX_TREE_DEPTH,
   TreeWarnings,
@@ -231,7 +231,7 @@ export class TreeReader {
 }
 
 export function refuseForeignLink(fd: number, linker: fs.Stats | null, path: string): void {
-  if (linker !== null && mayBeForeign(fs.fstatSync(fd), linker.uid, linker.gid))
+  if (linker !== null && mayBeForeignHardLink(fs.fstatSync(fd), linker.uid, linker.gid))
     throw new Error(
       `${shown(path)} may be a hard link to another user's file; set the sysctl fs.protected_hardlinks to 1`,
     );

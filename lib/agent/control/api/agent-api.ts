@@ -15,11 +15,11 @@ import {
 } from '../../../protocol/wire/index.js';
 import type { CallContext } from '../calls/context.js';
 import { callSubject, parentSubject } from '../calls/subjects.js';
-import { rowOf } from '../calls/table.js';
+import { findCallHandler } from '../calls/table.js';
 import { followOutput } from '../../tasks/logs/follow.js';
 import type { NestedContainer } from '../../tasks/nested/containers.js';
 import type { Gate } from './access.js';
-import { COMMON_HEADERS, HttpRefusal, agreed, respond, type AgentExchange } from './exchange.js';
+import { COMMON_HEADERS, HttpRefusal, requireMediaType, respond, type AgentExchange } from './exchange.js';
 
 export interface AgentApiContext {
   readonly calls: CallContext;
@@ -41,8 +41,12 @@ export function isStreamed(request: IncomingMessage): boolean {
 export async function serveAgentCall(exchange: AgentExchange, context: AgentApiContext): Promise<void> {
   const { request, response, body } = exchange;
   if (isStreamed(request)) return attachInput(exchange, context);
-  const call = decodeMesos('agentCall', agreed(negotiateRequest(request.headers['content-type'])), body);
-  const row = rowOf(call);
+  const call = decodeMesos(
+    'agentCall',
+    requireMediaType(negotiateRequest(request.headers['content-type'])),
+    body,
+  );
+  const row = findCallHandler(call);
   const scope = { task: null, signal: closing(response) };
   const calls = await context.gate.admit(
     exchange,
@@ -72,7 +76,7 @@ export async function serveAgentCall(exchange: AgentExchange, context: AgentApiC
       container.process.stop(),
     );
   }
-  const mediaType = agreed(negotiateResponse(request.headers.accept));
+  const mediaType = requireMediaType(negotiateResponse(request.headers.accept));
   const existed = call.type === 'LAUNCH_CONTAINER' && nested.has(call.launch_container.container_id);
   const answer = await row.serve(call, calls, scope);
   if (answer === null) respond(response, existed ? 202 : 200);
@@ -90,11 +94,11 @@ function closing(response: ServerResponse): AbortSignal {
  * `Message-Accept`. Older clients give that type in `Accept`.
  */
 function outputTypes({ headers }: IncomingMessage): {
-  mediaType: ReturnType<typeof agreed>;
+  mediaType: ReturnType<typeof requireMediaType>;
   headers: Record<string, string>;
 } {
   const framed = headers.accept?.toLowerCase().includes(RECORD_IO) ?? false;
-  const mediaType = agreed(
+  const mediaType = requireMediaType(
     negotiateResponse(framed ? headers['message-accept']?.toString() : headers.accept),
   );
   return {
@@ -150,7 +154,7 @@ async function attachInput(exchange: AgentExchange, { calls, gate }: AgentApiCon
   const type = request.headers['message-content-type']?.toString();
   if (type === undefined)
     throw new HttpRefusal(400, "Expecting a 'Message-Content-Type' header in a streaming request");
-  const mediaType = agreed(negotiateRequest(type));
+  const mediaType = requireMediaType(negotiateRequest(type));
   const reader = new RecordIoReader(INPUT_RECORD_LIMIT_BYTES);
   let container: NestedContainer | undefined;
   for await (const chunk of request.iterator({ destroyOnReturn: false })) {

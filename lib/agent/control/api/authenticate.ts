@@ -12,7 +12,7 @@ const verdicts: WeakMap<Socket, WeakMap<Executor, boolean>> = new WeakMap();
  * Whether a request comes from this executor. It either carries the executor's token or, since many executor libraries
  * never send one, comes on a connection that one of the executor's own processes holds.
  */
-export function isFrom(executor: Executor, request: IncomingMessage, platform: Platform): boolean {
+export function isFromExecutor(executor: Executor, request: IncomingMessage, platform: Platform): boolean {
   const token = bearerToken(request);
   if (token !== undefined) return sameToken(token, executor.record.token);
   if (executor.pid === null) return false;
@@ -32,7 +32,7 @@ export function executorWithToken(
 }
 
 /** Returns the refusal for a request that does not come from the executor that it names. */
-export function notTheExecutor(request: IncomingMessage): HttpRefusal {
+export function wrongExecutorRefusal(request: IncomingMessage): HttpRefusal {
   if (bearerToken(request) !== undefined) {
     return new HttpRefusal(403, 'The token is not that of the executor named in the call');
   }

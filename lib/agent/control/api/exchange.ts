@@ -32,7 +32,7 @@ export function codecRefusal(error: unknown): HttpRefusal {
   return new HttpRefusal(tooLarge ? 413 : 400, errorMessage(error));
 }
 
-export function agreed(negotiation: Negotiation): MesosMediaType {
+export function requireMediaType(negotiation: Negotiation): MesosMediaType {
   if (!negotiation.ok) throw new HttpRefusal(negotiation.status, negotiation.message);
   return negotiation.mediaType;
 }
@@ -55,7 +55,7 @@ export function respond(
 }
 
 /** Answers with the refusal that `serve` throws, if any. */
-export function guarded(response: ServerResponse, serve: () => void): void {
+export function respondOnRefusal(response: ServerResponse, serve: () => void): void {
   try {
     serve();
   } catch (error) {

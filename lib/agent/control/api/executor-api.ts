@@ -17,10 +17,17 @@ import type { Executor } from '../../tasks/executors/executor.js';
 import type { AgentRunTable } from '../../tasks/executors/table.js';
 import { PENDING_LIMITS } from '../../tasks/executors/tasks.js';
 import type { Platform } from '../../common/platform/index.js';
-import { isFrom, notTheExecutor } from './authenticate.js';
-import { HttpRefusal, agreed, codecRefusal, guarded, respond, type AgentExchange } from './exchange.js';
+import { isFromExecutor, wrongExecutorRefusal } from './authenticate.js';
+import {
+  HttpRefusal,
+  requireMediaType,
+  codecRefusal,
+  respondOnRefusal,
+  respond,
+  type AgentExchange,
+} from './exchange.js';
 import { openEventStream } from './executor-events.js';
-import { updateOf, type UpdateOrigin } from './executor-updates.js';
+import { parseExecutorUpdate, type UpdateOrigin } from './executor-updates.js';
 
 export interface ExecutorApiContext {
   readonly executors: AgentRunTable;
@@ -45,7 +52,7 @@ export function serveExecutorCall(exchange: AgentExchange, context: ExecutorApiC
 }
 
 function decodeCall({ request, body }: AgentExchange): api.Call {
-  const mediaType = agreed(negotiateRequest(request.headers['content-type']));
+  const mediaType = requireMediaType(negotiateRequest(request.headers['content-type']));
   try {
     return decodeMesos('executorCall', mediaType, body);
   } catch (error) {
@@ -60,12 +67,14 @@ function serveWhenKnown(exchange: AgentExchange, call: api.Call, context: Execut
   if (runs.length === 0) {
     throw new HttpRefusal(400, "Executor cannot be found: check 'framework_id' and 'executor_id'");
   }
-  const executor = runs.find((run) => run.pid !== null && isFrom(run, request, context.platform));
+  const executor = runs.find((run) => run.pid !== null && isFromExecutor(run, request, context.platform));
   if (executor !== undefined) return serve(exchange, call, executor, context);
   // An executor may call before the task supervisor has reported its pid, also after an agent restart. Wait for that report.
   const starting = runs.find(({ pid }) => pid === null);
-  if (starting === undefined) throw notTheExecutor(request);
-  const cancel = starting.whenSettled(() => guarded(response, () => serveWhenKnown(exchange, call, context)));
+  if (starting === undefined) throw wrongExecutorRefusal(request);
+  const cancel = starting.whenSettled(() =>
+    respondOnRefusal(response, () => serveWhenKnown(exchange, call, context)),
+  );
   response.once('close', cancel);
 }
 
@@ -94,12 +103,12 @@ function subscribe(
   executor: Executor,
   context: ExecutorApiContext,
 ): void {
-  const mediaType = agreed(negotiateResponse(request.headers.accept));
+  const mediaType = requireMediaType(negotiateResponse(request.headers.accept));
   const origin = originOf(executor, context);
   const tasks = (call.subscribe.unacknowledged_tasks ?? []).map(({ task_id }) => task_id.value as TaskId);
   const updates = (call.subscribe.unacknowledged_updates ?? []).flatMap(({ status }) => {
     try {
-      return [updateOf(status, 'status', origin)];
+      return [parseExecutorUpdate(status, 'status', origin)];
     } catch (error) {
       // Skip an invalid update, which was also refused as an UPDATE call. It must not keep the executor from subscribing.
       if (error instanceof HttpRefusal) return [];
@@ -121,7 +130,7 @@ function update(
   executor: Executor,
   context: ExecutorApiContext,
 ): void {
-  const checked = updateOf(call.update.status, 'update.status', originOf(executor, context));
+  const checked = parseExecutorUpdate(call.update.status, 'update.status', originOf(executor, context));
   const refusal = executor.tasks.update(checked, () => respond(response, 202));
   if (refusal === 'foreign-task') {
     throw new HttpRefusal(403, "'update.status.task_id' names a task that does not belong to this executor");

@@ -39,7 +39,11 @@ export interface UpdateOrigin {
  * Validates an executor's status, and fills in the agent's fields. Throws a refusal that names the bad field, prefixed
  * with `path`.
  */
-export function updateOf(status: mesos.TaskStatus, path: string, origin: UpdateOrigin): ExecutorUpdate {
+export function parseExecutorUpdate(
+  status: mesos.TaskStatus,
+  path: string,
+  origin: UpdateOrigin,
+): ExecutorUpdate {
   const { uuid, message, timestamp = origin.nowMs / 1000 } = status;
   const invalid = (field: string, problem: string): HttpRefusal =>
     new HttpRefusal(400, `'${path}.${field}' ${problem}`);

@@ -17,7 +17,7 @@ import type { Executor } from '../../tasks/executors/executor.js';
 import type { AgentDirectory } from '../../common/names.js';
 import { candidates, isOnThisHost, localAddress, rememberAddress, rememberedAddress } from './address.js';
 import { executorWithToken } from './authenticate.js';
-import { HttpRefusal, guarded, respond, respondWithError } from './exchange.js';
+import { HttpRefusal, respondOnRefusal, respond, respondWithError } from './exchange.js';
 import { executorOnConnection } from './executor-state.js';
 import { routeOf, type AgentRoute, type RouteContext } from './routes.js';
 
@@ -115,7 +115,7 @@ export class AgentListener {
   private accept(request: IncomingMessage, response: ServerResponse, context: RouteContext): void {
     // If the response finishes first, the client gets a limited time to send the rest of its body.
     response.once('finish', () => limitTime(request));
-    guarded(response, () => {
+    respondOnRefusal(response, () => {
       const route = routeOf(request);
       if (route.action === 'executor.call') return this.serve(route, request, response, context);
       const { action, forExecutor } = route;
@@ -168,7 +168,7 @@ export class AgentListener {
     const keepConnection = (owner = request.headers.authorization ?? ''): void =>
       this.places.claim(peerOf(request.socket), owner);
     const serve = (body: Buffer): void =>
-      guarded(response, () => {
+      respondOnRefusal(response, () => {
         const serving = route.serve({ request, body, response, keepConnection }, context);
         if (serving instanceof Promise) serving.catch((error: unknown) => respondWithError(response, error));
       });

@@ -6,7 +6,7 @@ import { mesosVersion } from '../../../protocol/wire/index.js';
 import type { CallContext } from '../calls/context.js';
 import { flagsOf, metricsOf } from '../calls/state.js';
 import type { Executor } from '../../tasks/executors/executor.js';
-import { exposeAgent } from '../host/metrics.js';
+import { renderAgentMetrics } from '../host/metrics.js';
 import { isStreamed, serveAgentCall, type AgentApiContext } from './agent-api.js';
 import { HttpRefusal, respond, type AgentExchange } from './exchange.js';
 import { serveExecutorCall, type ExecutorApiContext } from './executor-api.js';
@@ -82,7 +82,7 @@ export function routeOf(request: IncomingMessage): AgentRoute {
 async function serveMetrics(exchange: AgentExchange, { calls, gate }: RouteContext): Promise<void> {
   const wanted = requestQuery(exchange.request).get('tasks') !== 'false';
   const seen = wanted ? await gate.admit(exchange, 'task.read', calls).catch(() => null) : null;
-  respond(exchange.response, 200, await exposeAgent(calls, seen), { 'Content-Type': METRICS_TYPE });
+  respond(exchange.response, 200, await renderAgentMetrics(calls, seen), { 'Content-Type': METRICS_TYPE });
 }
 
 function serveVersion({ response }: AgentExchange, { release }: RouteContext): void {

@@ -18,13 +18,13 @@ import {
   type Given,
 } from '../../../protocol/wire/index.js';
 import { initObstacle } from '../../images/runtime/options.js';
-import { exposeAgent } from '../host/metrics.js';
+import { renderAgentMetrics } from '../host/metrics.js';
 import { answerSocketQuestion, isSocketQuestion } from '../local-users/socket-question.js';
-import { noSandbox } from '../../tasks/logs/locator.js';
+import { throwNoSandbox } from '../../tasks/logs/locator.js';
 import { noOutput, readOutput } from '../../tasks/logs/output.js';
 import type { CallContext } from './context.js';
 import { find } from './nested.js';
-import { rowOf } from './table.js';
+import { findCallHandler } from './table.js';
 
 const LIMITS = {
   /** The most calls that are being served or whose replies wait to be sent. */
@@ -110,7 +110,7 @@ async function serve(
   const scope = { task, signal };
   const parent = request.without_root && task !== null ? context.locator.container(task) : undefined;
   if (parent !== undefined) context.containers.checkNotRoot(parent);
-  if (call) return { response: (await rowOf(call).serve(call, context, scope)) ?? undefined };
+  if (call) return { response: (await findCallHandler(call).serve(call, context, scope)) ?? undefined };
   const search = request.search && fromSearchCall(request.search);
   if (search !== undefined) {
     const { answerSearch } = await import('../../tasks/logs/search/answer.js');
@@ -174,7 +174,7 @@ async function diagnose(question: string, context: CallContext): Promise<api.Age
   if (context.monitor === undefined)
     throw new TepuiError('UNSUPPORTED', 'this agent does not watch its host');
   const answer = await context.monitor.diagnose(question, (withTasks) =>
-    exposeAgent(context, withTasks ? context : null),
+    renderAgentMetrics(context, withTasks ? context : null),
   );
   return wholeOutput(Buffer.from(answer));
 }
@@ -195,7 +195,7 @@ async function awaitOutput(
     record ??= locator.record(task);
     const ended = task.terminal || record?.terminal === true;
     const sandbox = locator.sandbox({ ...task, terminal: ended });
-    if (sandbox === null && ended) noSandbox({ ...task, terminal: true });
+    if (sandbox === null && ended) throwNoSandbox({ ...task, terminal: true });
     const output =
       sandbox === null
         ? noOutput(request)

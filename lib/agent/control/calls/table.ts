@@ -128,7 +128,7 @@ export const AGENT_CALLS: { readonly [T in agent.CallType]?: Row<T> } = {
 };
 
 /** Returns the call's entry in `AGENT_CALLS`. Throws UNSUPPORTED if it has none. */
-export function rowOf({ type }: agent.Call): Row<agent.CallType> {
+export function findCallHandler({ type }: agent.Call): Row<agent.CallType> {
   const row = AGENT_CALLS[type] as Row<agent.CallType> | undefined;
   if (row === undefined) throw new TepuiError('UNSUPPORTED', `agents do not implement the call ${type}`);
   return row;

@@ -18,6 +18,6 @@ export function agentInfo(description: AgentDescription): Pick<RegisterAgent, 'i
 }
 
 /** Returns the AgentInfo with all resources, as executors see it. */
-export function wholeAgentInfo(description: AgentDescription): mesos.AgentInfo {
+export function fullAgentInfo(description: AgentDescription): mesos.AgentInfo {
   return { ...agentInfo(description).info, resources: toMesos(description.resources) };
 }

@@ -57,7 +57,7 @@ export const AGENT_METRICS = {
 } as const satisfies Record<string, MetricDefinition>;
 
 /** Renders the agent's Prometheus metrics. `seen` selects the tasks that get series; if it is null, none do. */
-export async function exposeAgent(context: CallContext, seen: CallContext | null): Promise<string> {
+export async function renderAgentMetrics(context: CallContext, seen: CallContext | null): Promise<string> {
   const { monitor } = context;
   const gauges = metricsOf(context);
   const states = ['staging', 'starting', 'running', 'killing'];

@@ -13,7 +13,7 @@ const IPV6_LOOPBACK = Buffer.from('1'.padStart(32, '0'), 'hex');
  * Asks Linux for the client's socket of a connection, which takes microseconds however many sockets the host has.
  * Returns undefined if the client has closed the socket, or if the system cannot answer.
  */
-export function askKernel(connection: AcceptedConnection): LocalSocket | undefined {
+export function lookUpClientSocket(connection: AcceptedConnection): LocalSocket | undefined {
   const { remoteAddress, remotePort = 0, localAddress, localPort = 0 } = connection;
   const [client, server] = [addressBytes(remoteAddress), addressBytes(localAddress)];
   if (process.platform !== 'linux' || client === undefined || server === undefined) return undefined;

@@ -1,7 +1,7 @@
 import type { Logger } from '../../../base/primitives/index.js';
 import { LocalUserGate, type LocalSocket } from '../../../base/tools/index.js';
 import type { ConnectionCheck } from '../../../protocol/net/index.js';
-import { askKernel } from './client-sockets.js';
+import { lookUpClientSocket } from './client-sockets.js';
 
 export interface LocalUserOptions {
   /** The users of the configuration key `localUsers`. */
@@ -29,7 +29,7 @@ export function localUserCheck({ uids, ofTasks, logger }: LocalUserOptions): Con
   };
   const gate = new LocalUserGate({
     uids,
-    findQuickly: askKernel,
+    findQuickly: lookUpClientSocket,
     alsoAdmitted: ofTasks,
     onSearchError: (error) => warn({ error: String(error) }, UNKNOWN_USER),
     refusal(uid, { localPort }) {

@@ -56,18 +56,22 @@ export function useBetween(before: ContainerLoad, now: ContainerLoad, seconds: n
  * Returns the limits that a service's task has reached. A job reports none, since it is expected to use all that it
  * requested.
  */
-export function metLimits(container: Container, workload: LimitedWorkload, use: TaskUse): ReachedLimit[] {
+export function findReachedLimits(
+  container: Container,
+  workload: LimitedWorkload,
+  use: TaskUse,
+): ReachedLimit[] {
   if (workload.kind === 'job') return [];
   const share = use.memoryBytes / (limitOf(container, 'mem') * MEGABYTE);
   return [
     ...(share >= MEMORY_SHARE[use.isThrashing ? 'tight' : 'full']
-      ? [metLimit(container, workload, 'memory')]
+      ? [describeReachedLimit(container, workload, 'memory')]
       : []),
-    ...(use.throttledShare >= THROTTLED_SHARE ? [metLimit(container, workload, 'cpus')] : []),
+    ...(use.throttledShare >= THROTTLED_SHARE ? [describeReachedLimit(container, workload, 'cpus')] : []),
   ].filter(({ limit }) => Number.isFinite(limit));
 }
 
-export function metLimit(
+export function describeReachedLimit(
   container: Container,
   workload: LimitedWorkload,
   symptom: 'oom' | 'memory' | 'cpus',

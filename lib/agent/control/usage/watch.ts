@@ -19,7 +19,13 @@ import type { AgentDirectory } from '../../common/names.js';
 import type { AgentOptions } from '../../options.js';
 import { OVER_MEMORY_LIMIT } from '../../common/platform/cgroup-files.js';
 import type { RecordedParts, UsageRecorder } from './recorder.js';
-import { metLimit, metLimits, useBetween, workloadOf, type MeasuredTask } from './task-use.js';
+import {
+  describeReachedLimit,
+  findReachedLimits,
+  useBetween,
+  workloadOf,
+  type MeasuredTask,
+} from './task-use.js';
 
 interface WatchedParts extends RecordedParts {
   readonly directory: AgentDirectory;
@@ -72,7 +78,7 @@ export class UsageWatch {
   killedForMemory(container: Container, message: string, atMs: number): void {
     const [workload, isAtLimit] = [workloadOf(container), message.startsWith(OVER_MEMORY_LIMIT)];
     this.recorder?.killed(container, isAtLimit);
-    const limit = isAtLimit ? workload && metLimit(container, workload, 'oom') : null;
+    const limit = isAtLimit ? workload && describeReachedLimit(container, workload, 'oom') : null;
     if (limit !== undefined) this.update((state) => recordOomKill(state, limit, Math.round(atMs)));
   }
 
@@ -98,7 +104,7 @@ export class UsageWatch {
     }));
     const limits = tasks
       .filter(({ container }) => this.isLimited(container))
-      .flatMap(({ container, workload, use }) => metLimits(container, workload, use));
+      .flatMap(({ container, workload, use }) => findReachedLimits(container, workload, use));
     this.update((state) =>
       recordMeasurements(state, { memory, limits, spaces: [...disks, ...volumes] }, timeMs, SAMPLE_MS),
     );

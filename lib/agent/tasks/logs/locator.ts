@@ -69,7 +69,7 @@ export class Locator {
 
   /** Finds a path's sandbox. With a `target`, the path is relative to that task's sandbox. Throws NO_FILE. */
   resolve(given: string, target: api.TaskTarget | null): SandboxPath {
-    if (target !== null) return { sandbox: this.sandbox(target) ?? noSandbox(target), relative: given };
+    if (target !== null) return { sandbox: this.sandbox(target) ?? throwNoSandbox(target), relative: given };
     const found = this.byVirtualPath(given) ?? this.byHostPath(path.resolve('/', given));
     if (found !== null) return found;
     throw new TepuiError(
@@ -116,7 +116,7 @@ export class Locator {
   }
 }
 
-export function noSandbox({ task_id, terminal }: api.TaskTarget): never {
+export function throwNoSandbox({ task_id, terminal }: api.TaskTarget): never {
   const why = terminal
     ? 'it was deleted some time after the task exited, or the task never started'
     : 'the task has not started yet';

@@ -2,14 +2,15 @@ import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import path from 'node:path';
 import { agentDirectory } from '../../../../lib/agent/common/names.js';
-import { refuseCopy } from '../../../../lib/agent/common/origin.js';
+import { refuseCopiedDataDir } from '../../../../lib/agent/common/origin.js';
 import { AgentHarness } from '../../../support/agent/agent-harness.js';
 import { tempDirectory } from '../../../support/temp-directory.js';
 
 describe('an agent’s data directory', () => {
   let dir: ReturnType<typeof tempDirectory>;
   const at = (name: string): string => path.join(dir.path, name);
-  const open = (directory: string, name: string): void => refuseCopy(agentDirectory(at(directory)), name);
+  const open = (directory: string, name: string): void =>
+    refuseCopiedDataDir(agentDirectory(at(directory)), name);
   const REFUSAL = {
     code: 'CONFIG',
     message: /is a copy of the data directory of agent a1 .* empty directory/,

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { connect, createServer, type AddressInfo, type Socket } from 'node:net';
-import { askKernel } from '../../../../lib/agent/control/local-users/client-sockets.js';
+import { lookUpClientSocket } from '../../../../lib/agent/control/local-users/client-sockets.js';
 import { localUserCheck } from '../../../../lib/agent/control/local-users/index.js';
 import { searchSockets } from '../../../../lib/base/tools/client-sockets.js';
 import { findTool } from '../../../../lib/base/tools/index.js';
@@ -29,7 +29,7 @@ describe("the owner of a loopback connection's other end", () => {
   for (const [listen, dial] of [['127.0.0.1'], ['127.0.0.1', '::ffff:127.0.0.1'], ['::1']] as const) {
     it(`is found in every way that the system has, for a client of ${dial ?? listen}`, async () => {
       const [, accepted] = await connected(listen, dial);
-      if (process.platform === 'linux') assert.equal(askKernel(accepted)?.uid, uid);
+      if (process.platform === 'linux') assert.equal(lookUpClientSocket(accepted)?.uid, uid);
       assert.equal((await searchSockets([accepted])).get(accepted)?.uid, uid);
       if (findTool('lsof') !== undefined)
         assert.equal((await searchSockets([accepted], false)).get(accepted)?.uid, uid);
@@ -39,7 +39,7 @@ describe("the owner of a loopback connection's other end", () => {
   it('is unknown once the client has closed its socket, which the kernel may then show as root', async () => {
     const [client, accepted] = await connected('127.0.0.1');
     await once(client.destroy(), 'close');
-    assert.equal(askKernel(accepted), undefined);
+    assert.equal(lookUpClientSocket(accepted), undefined);
     const check = localUserCheck({ uids: new Set(), logger: quiet });
     assert.match((await check(accepted)) ?? '', /cannot be determined/);
   });
@@ -48,7 +48,7 @@ describe("the owner of a loopback connection's other end", () => {
     const server = createServer().listen(0, '127.0.0.1');
     await once(server, 'listening');
     const { address, port } = server.address() as AddressInfo;
-    const found = askKernel({
+    const found = lookUpClientSocket({
       remoteAddress: address,
       remotePort: port,
       localAddress: address,

@@ -3,7 +3,12 @@ import fs from 'node:fs';
 import path from 'node:path';
 import { readLoad } from '../../../../lib/agent/tasks/isolation/cgroups/controls.js';
 import type { Container } from '../../../../lib/agent/tasks/isolation/types.js';
-import { MEGABYTE, metLimits, useBetween, workloadOf } from '../../../../lib/agent/control/usage/task-use.js';
+import {
+  MEGABYTE,
+  findReachedLimits,
+  useBetween,
+  workloadOf,
+} from '../../../../lib/agent/control/usage/task-use.js';
 import { tempDirectory } from '../../../support/temp-directory.js';
 
 const container = {
@@ -30,7 +35,7 @@ for (const version of [1, 2] as const)
       for (const [name, text] of Object.entries(files)) fs.writeFileSync(path.join(cgroup, name), text);
       const use = useBetween({}, readLoad({ version, controllers: ['cpu', 'memory'] }, cgroup, []), 30);
       fs.rmSync(cgroup, { recursive: true });
-      return metLimits(container, workloadOf(container)!, use).map(({ symptom }) => symptom);
+      return findReachedLimits(container, workloadOf(container)!, use).map(({ symptom }) => symptom);
     }
 
     it('meet no limit with page cache, however busy, or with a short burst', () =>
