@@ -34,7 +34,7 @@ export function removeFile(root: string, relative: string): void {
   ifPresent(root, relative, unlinkIfPresent);
 }
 
-/** Looks first, since the file is usually missing and an exception costs more than the look. */
+/** Unlinks a file. It checks first, since the file is usually missing and an exception costs more than the check. */
 function unlinkIfPresent(file: fs.PathLike): void {
   if (fs.lstatSync(file, { throwIfNoEntry: false }) !== undefined)
     succeeds(() => fs.unlinkSync(file), 'ENOENT');

@@ -8,7 +8,7 @@ const MAX_DEPTH = 32;
 const MAX_PASSES = 5;
 /** A directory up to this size is listed in one call. */
 const SMALL_DIRECTORY_BYTES = 4096;
-/** What a task's rename or new file causes. The next pass sees the result. */
+/** The errors that a task's concurrent rename or new file causes. The next pass deals with the result. */
 const CHANGED = ['ENOENT', 'ENOTDIR', 'ELOOP', 'ENOTEMPTY', 'EEXIST'];
 
 interface Pass {

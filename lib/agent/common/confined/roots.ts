@@ -12,9 +12,9 @@ export interface FileOwner {
   readonly gid: number;
 }
 
-// The functions that tasks' starts use look before they write. A write waits for a hanging disk even if it changes nothing.
+// The functions on a task's start path check before they write, since even a needless write waits for a hanging disk.
 
-/** Makes it, if it is missing, so that only its owner can enter. */
+/** Creates `root` if it is missing, with access for its owner only. */
 export function makeRoot(root: string, owner?: Partial<FileOwner>): void {
   if (fs.statSync(root, { throwIfNoEntry: false })?.isDirectory() !== true) {
     makeParent(path.dirname(root));
@@ -32,7 +32,7 @@ export async function makeRootInThread(root: string, owner: Partial<FileOwner> =
   if (needsOwner(root, owner)) await fs.promises.chown(root, owner.uid, owner.gid);
 }
 
-/** Whatever the umask, tasks of other users must get through it. */
+/** Creates a missing parent, open to all whatever the umask, since tasks of other users must pass through it. */
 function makeParent(directory: string): void {
   if (fs.existsSync(directory)) return;
   makeParent(path.dirname(directory));
@@ -47,7 +47,7 @@ async function makeParentInThread(directory: string): Promise<void> {
   await openToAllInThread(directory);
 }
 
-/** Changes the owner of the directory and of nothing in it. An agent without root keeps it. */
+/** Changes the owner of the directory, but not of its content. Does nothing if the agent is not root. */
 export function giveRoot(root: string, owner: Partial<FileOwner>): void {
   if (needsOwner(root, owner)) fs.chownSync(root, owner.uid, owner.gid);
 }

@@ -66,7 +66,10 @@ function membersOf(tasks: readonly TaskMark[]): number[] {
     .map(({ pid }) => pid);
 }
 
-/** Linux hands pids out in a circle, so the descendants of a recent leader have pids between its own and the latest one. */
+/**
+ * Returns the pids that may belong to the tasks. Linux allocates pids cyclically, so a recent leader's descendants lie
+ * between its pid and the latest one.
+ */
 function possibleMembers(tasks: readonly TaskMark[]): number[] {
   const pids = allPids();
   const leaders = tasks.map(({ leader, isRecent }) => (isRecent === true ? (leader?.pid ?? NaN) : NaN));
@@ -109,7 +112,7 @@ function allPids(): number[] {
     .filter((pid) => Number.isInteger(pid) && pid !== process.pid);
 }
 
-/** Leaves out the processes that have ended. */
+/** Reads the stats of these processes, and omits those that have ended. */
 function statsOf(pids: readonly number[]): ProcessStat[] {
   return pids.flatMap((pid) => readStat(pid) ?? []).filter(({ zombie }) => !zombie);
 }

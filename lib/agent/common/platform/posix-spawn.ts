@@ -1,4 +1,4 @@
-// Starts a program without copying this process, as Node's `spawn` does with fork(2).
+// Starts a program with posix_spawn(3). Unlike Node's `spawn`, which forks, it does not copy this process.
 import fs from 'node:fs';
 import { libc } from './libc.js';
 

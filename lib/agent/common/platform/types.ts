@@ -31,7 +31,7 @@ export interface TaskMark {
    * Otherwise the group counts as the task's only if the leader still runs with the right start time.
    */
   readonly leaderIsOurs: boolean;
-  /** The leader started so recently that the host cannot have gone through all its pids since. */
+  /** True if the leader started so recently that the host's pids cannot have gone through a full cycle since. */
   readonly isRecent?: boolean;
   /** `NAME=value` of a variable that every process of the task was started with, and no other process. */
   readonly variable?: string;

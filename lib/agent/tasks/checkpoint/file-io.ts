@@ -13,7 +13,7 @@ export interface FileIo {
   truncate(fd: number, sizeBytes: number): void;
   /** Writes all of `bytes` at `position`. */
   write(fd: number, bytes: Uint8Array, position: number, done: Done): void;
-  /** Once called back without an error, what was written survives loss of power. */
+  /** Syncs the file. After a callback without an error, what was written survives a power failure. */
   sync(fd: number, done: Done): void;
   syncNow(fd: number): void;
   /** Creates the file with this content, durably and in one step. */

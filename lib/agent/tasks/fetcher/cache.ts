@@ -19,7 +19,7 @@ export type CacheDownload = (fd: number, signal: AbortSignal) => Promise<number>
 export interface CachedFile {
   /** The file's descriptor, open for reading until `release`. */
   readonly fd: number;
-  /** Only the agent's user can open it. */
+  /** The file's path in the cache, which only the agent's user can open. */
   readonly path: string;
   readonly mode: number;
   release(): Promise<void>;

@@ -4,7 +4,7 @@ import type { Item } from './item.js';
 import type { CopyJob } from './job.js';
 import { runJob, startWorker } from './workers.js';
 
-/** Larger inputs get a worker of their own, so that they hold up no other task's. */
+/** The most bytes of inputs for a shared worker. Larger inputs get their own worker, so they delay no other task. */
 const SMALL_BYTES = 4 << 20;
 const COPIERS = 2;
 const IDLE_MS = 10_000;
@@ -21,7 +21,7 @@ export class Copiers {
   /** The workers without a job, each with the timer that ends it. */
   private readonly idle: Map<ChildProcess, NodeJS.Timeout> = new Map();
 
-  /** Nothing writes to the sandbox once the promise has settled. A worker whose job fails has exited by then. */
+  /** Runs a copy job. Nothing writes to the sandbox once the promise has settled: a failed worker has exited by then. */
   run(job: CopyJob, signal: AbortSignal, onStarted: (label: string) => void): Promise<void> {
     return this.permits.run(async () => {
       const [worker = this.start()] = this.idle.keys();
@@ -43,7 +43,7 @@ export class Copiers {
     worker.channel?.ref();
   }
 
-  /** An idle worker does not keep the agent running, and exits with it. */
+  /** Marks a worker as idle. It then does not keep the agent running, and exits with the agent. */
   private release(worker: ChildProcess): void {
     if (!worker.connected) return;
     const end = (): void => {

@@ -19,7 +19,7 @@ export interface SandboxRecord extends SandboxDescription {
 
 const writeFile = promisify(fs.writeFile);
 
-/** Whose output each sandbox has. A record is a file out of the task's reach, which lasts as long as the sandbox. */
+/** Records whose output each sandbox holds. A record is a file out of the task's reach, and lasts as long as the sandbox. */
 export class SandboxRecords {
   /** Called for a record that is new, or whose sandbox is about to be deleted. */
   listener: ((record: SandboxRecord, isDeleted: boolean) => void) | undefined;
@@ -142,7 +142,7 @@ export class SandboxRecords {
     }
   }
 
-  /** No task fails for want of its record, as on a full disk. */
+  /** Logs a failed write instead of throwing, so that no task fails for lack of its record, as on a full disk. */
   private failed(error: unknown): void {
     this.logger.warn(
       { error: String(error) },

@@ -37,7 +37,7 @@ export class Sandboxes {
   private readonly ports: Ports;
   /** Sandboxes of ended tasks, oldest first, with the Unix time of the end in milliseconds. */
   private readonly ended: Map<string, number> = new Map();
-  /** The sandboxes in use, by framework directory. That directory must stay, since the supervisor may soon create one there. */
+  /** The sandboxes in use, by framework directory. That directory must stay, since a sandbox may soon be created in it. */
   private readonly inUse: Map<string, Set<string>> = new Map();
   /** Renames and new directories take turns, so that a deletion never meets the next sandbox of the same path. */
   private readonly naming: Semaphore = new Semaphore(1);
@@ -183,7 +183,7 @@ function freePercent(directory: string): number {
   }
 }
 
-/** Returns the new path. The suffix is one that `fileName` never yields. */
+/** Renames a sandbox, and returns the new path. The suffix is one that `fileName` never yields. */
 async function moveAside(sandbox: string): Promise<string> {
   const aside = `${sandbox.replace(/~[0-9a-f]{12}$/, '')}~${randomBytes(6).toString('hex')}`;
   await fs.promises.rename(sandbox, aside);

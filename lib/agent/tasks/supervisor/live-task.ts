@@ -34,9 +34,9 @@ export class LiveTask {
   /** See `SpawnOrder.relaysSignals`. */
   relaysSignals = false;
   stop: Stop | undefined;
-  /** When this supervisor began to spawn it (monotonic). */
+  /** When this supervisor began to spawn the process, by the monotonic clock. */
   spawnedMs: number | undefined;
-  /** Whether its pid has gone to another process. That cannot happen to a child, which keeps it until it is collected. */
+  /** Whether the leader's pid has been reused. That cannot happen to a child, which keeps its pid until it is reaped. */
   isReplaced: () => boolean = () => false;
   private readonly clock: Clock;
   private readonly timers: Timers;

@@ -76,7 +76,10 @@ function startDirectly(order: SpawnOrder, opened: OutputFiles, events: SpawnEven
   start(command, order.sandbox, opened, userOf(order), events);
 }
 
-/** The tools isolate the process before they take the task's user, so that user can never trace a process that is half set up. */
+/**
+ * Starts the task through the host's tools. They isolate the process before they switch to the task's user, so that
+ * user can never trace a process that is half set up.
+ */
 function startThroughTools(
   { mark: _inherited, ...order }: SpawnOrder,
   opened: OutputFiles,
@@ -170,7 +173,10 @@ function fork(
   }
 }
 
-/** libuv reports a failed exec through a new pipe, which the child would overwrite if it had one of these numbers. */
+/**
+ * Occupies the free descriptors below `limit`. libuv reports a failed exec through a new pipe, which the child would
+ * overwrite if it had one of these numbers.
+ */
 function occupyBelow(limit: number, fillers: number[]): void {
   do fillers.push(fs.openSync('/dev/null', 'r'));
   while (fillers.at(-1)! < limit - 1);

@@ -9,7 +9,7 @@ import { SandboxWriter } from './sandbox-writer.js';
 
 /** The worker process: does one job for the agent, in the sandbox as its working directory, and exits. */
 
-/** A package has hundreds of megabytes, which must not slow the short tools that a move or a launch waits for. */
+/** The nice value for unpacking software, whose hundreds of MB must not slow the tools that a move or launch waits for. */
 const SOFTWARE_NICE = 10;
 
 becomeWorker();

@@ -10,7 +10,10 @@ export function becomeWorker(): void {
   process.on('uncaughtException', fail);
 }
 
-/** Await it, so that the agent can name the item even if this process is killed in synchronous code. */
+/**
+ * Reports the start of an item. Await it, so the agent can name the item even if this process is killed in synchronous
+ * code.
+ */
 export function reportStart({ label }: Item): Promise<unknown> {
   return new Promise((sent) => process.send!({ kind: 'started', label }, sent));
 }
