@@ -43,7 +43,10 @@ export interface ChecksOptions {
  * its time.
  */
 const BACKLOG = 8;
-/** How long the other ports are still probed after the port check has passed. A port that opens later is opened on demand. */
+/**
+ * How long closed ports are still probed after the port check has passed. A task that opens a port even later does so
+ * on demand, so no deployment should wait for that port.
+ */
 const LATE_PORT_MS = 60_000;
 /** A port without a listener after `endMs` is assumed to be unused. */
 const LISTENERS = { periods: { delay_seconds: 0.5, interval_seconds: 5 }, endMs: 600_000 } as const;
