@@ -18,7 +18,7 @@ const AGENT_RETRY_MS = 200;
 const EXEC_TIMEOUT_MS = 25_000;
 
 /** Reaches agents and their tasks through the masters, which relay each request. `Operator` describes the calls. */
-export class AgentRelay {
+export class AgentRelayClient {
   private readonly requests: MasterRequests;
   private readonly world: SystemPorts;
   private readonly timeoutMs: number;

@@ -9,7 +9,7 @@ import {
   type master,
 } from '../../protocol/wire/index.js';
 import { randomHex, type MemberId } from '../../base/primitives/index.js';
-import { AgentRelay } from './agent-relay.js';
+import { AgentRelayClient } from './agent-relay.js';
 import { changeMembers } from './change-members.js';
 import { clusterStatus, type ClusterStatus } from './cluster-status.js';
 import { checkAddresses, systemPorts, type ClientPorts } from '../connection/connection.js';
@@ -120,7 +120,7 @@ export class Operator {
   readonly timeoutMs: number;
   private readonly feeds: Set<{ stop(): void }> = new Set();
   private readonly requests: MasterRequests;
-  private readonly relay: AgentRelay;
+  private readonly relay: AgentRelayClient;
 
   /**
    * Creates the client without connecting. Throws INVALID_ARGUMENT for a malformed address or token, and TLS if the
@@ -132,7 +132,7 @@ export class Operator {
     this.timeoutMs = options.timeoutMs ?? 10_000;
     this.endpoints = new Endpoints(options.addresses, ports.dial, ports.world);
     this.requests = new MasterRequests(this.endpoints, ports.world, this.timeoutMs);
-    this.relay = new AgentRelay(this.requests, ports.world, this.timeoutMs);
+    this.relay = new AgentRelayClient(this.requests, ports.world, this.timeoutMs);
     this.connections = new MemberConnections(ports.dial);
   }
 
