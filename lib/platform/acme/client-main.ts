@@ -84,7 +84,7 @@ async function order({
   return { pem: `${key.toString()}${chain}`, expiresMs };
 }
 
-/** Polls until the CA has decided. `client.ts` sets the deadline. */
+/** Polls an order until it is no longer pending or processing. `client.ts` enforces the deadline. */
 async function settled(client: acme.Client, first: acme.Order): Promise<acme.Order> {
   let current = first;
   while (current.status === 'pending' || current.status === 'processing') {

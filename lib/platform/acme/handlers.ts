@@ -1,4 +1,3 @@
-// The gRPC service Acme.
 import { isDeepStrictEqual } from 'node:util';
 import type { Access } from '../../protocol/auth/index.js';
 import { TepuiError } from '../../base/primitives/index.js';
@@ -25,7 +24,7 @@ import { mergeSettings } from './settings.js';
 import { hostStatuses, readRoutedHosts, readAcmeContext, type AcmeParts } from './status.js';
 
 const WRITES_PER_COMMIT = 200;
-/** The number of certificates a week for one name at which manual renewals are refused. Let's Encrypt allows five. */
+/** A manual renewal is refused once a name got this many certificates within a week. Let's Encrypt allows five. */
 const CERTIFICATES_PER_WEEK = 3;
 
 export function acmeHandlers(parts: AcmeParts): Handlers<AcmeMethods> {

@@ -34,14 +34,14 @@ const RETRY_MS = 5000;
 const STORE_ATTEMPTS = 12;
 const HOSTS_PER_COMMIT = 200;
 
-/** Orders certificates while this master leads. Until a load balancer has announced a host, it has no timer. */
+/** Orders certificates while this master leads. Its timer is off until a load balancer has announced a host name. */
 export class Issuer {
   private readonly parts: AcmeParts;
-  /** The team of each host whose order is under way. */
+  /** Maps each host name whose order is under way to the top-level role that the order counts against. */
   private readonly running: Map<string, string> = new Map();
   /**
-   * The zones with an order or removal under way. Each has one at a time, since hosts can share a TXT name, and a
-   * command may replace all its values.
+   * The DNS zones with an order or a TXT removal under way. A zone does one of these at a time, since hosts can share a TXT name,
+   * and the zone's command may replace all values of that name.
    */
   private readonly busyZones: Set<string> = new Set();
   private readonly publisher: TxtPublisher;
@@ -94,8 +94,8 @@ export class Issuer {
   }
 
   /**
-   * Plans all hosts and begins at most one order, so that the next step counts it. Resolves with the time until another
-   * is due.
+   * Plans every host's certificate, and begins at most one order, so that the next step's rate limits count that order. Resolves
+   * with the delay until the next step.
    */
   private async step(term: number): Promise<number> {
     const hosts = await readRoutedHosts(this.parts);
@@ -141,7 +141,7 @@ export class Issuer {
     return dueTimes;
   }
 
-  /** Removes the records, and lets the zone's next order begin. */
+  /** Removes the TXT records, and marks the zone as free, so that its next order can begin. */
   private async releaseZone(zone: Zone, records: readonly TxtRecord[]): Promise<void> {
     try {
       for (const record of records) await this.publisher.remove(zone, record);
@@ -156,8 +156,8 @@ export class Issuer {
   }
 
   /**
-   * Records which service has each host name. The record outlasts the service, so that a later claim can tell whose
-   * certificate it finds.
+   * Records the oldest service that routes each host name. The record outlasts the service, so that when another service claims the
+   * name, Tepui can tell whose certificate is stored.
    */
   private async recordHolders(
     term: number,

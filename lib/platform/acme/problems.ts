@@ -13,7 +13,7 @@ export interface AcmeProblem {
   readonly type: string;
   readonly detail: string;
   readonly retryAfterMs: number;
-  /** Whether the CA never confirmed an order, and so attempted no validation. */
+  /** Whether the failure came before the CA had accepted the order, so that the CA attempted no validation. */
   readonly isUnplaced?: boolean;
 }
 

@@ -12,7 +12,7 @@ import {
   type Zone,
 } from '../orchestrator/acme/index.js';
 
-/** The delay before a first order, in which the other load balancers load the host that one has announced. */
+/** The delay before a host's first order. One load balancer has announced the host, and the others need time to load it. */
 const SETTLE_MS = 5000;
 const RENEW_AT_SHARE = 2 / 3;
 const BACK_OFF = { firstMs: 60_000, factor: 4, maxMs: 6 * HOUR_MS, shareOfLifetime: 1 / 24 } as const;
@@ -49,7 +49,7 @@ export interface PlannedCertificate extends Omit<WantedCertificate, 'roles'> {
   readonly rank: number;
 }
 
-/** The times of attempts, newest first. */
+/** When a team's or the account's orders began, newest first: all orders, and the first orders of hosts that did not fail. */
 interface Usage {
   readonly orders: number[];
   readonly firstCertificates: number[];
@@ -153,13 +153,13 @@ export class Schedule {
   }
 }
 
-/** Returns why the DNS zones allow none of the host's roles a certificate, or null if one may have it. */
+/** Returns why the DNS zones forbid a certificate for the host, or null if they allow it for any one of the host's roles. */
 export function orderFault(zones: readonly Zone[], { host, roles }: WantedCertificate): string | null {
   const faults = roles.map((role) => zoneFault(zones, host, role, 'acme'));
   return faults.includes(null) ? null : faults[0]!;
 }
 
-/** The order to begin now, if any. `running` has the team of each host whose order is under way. */
+/** Returns the order to begin now, if any. `running` maps each host whose order is under way to its team. */
 export function nextOrder(
   plans: readonly PlannedCertificate[],
   running: ReadonlyMap<string, string>,

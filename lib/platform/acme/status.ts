@@ -1,4 +1,4 @@
-// Reads which hosts need certificates, and how far each has come.
+// Reads which host names need certificates, and the status of each certificate.
 import type { Access } from '../../protocol/auth/index.js';
 import { acmeHosts, type ServiceDirectory } from '../discovery/index.js';
 import {
@@ -24,7 +24,7 @@ export interface AcmeParts extends Pick<MasterContext, 'replica' | 'clock' | 'ti
 }
 
 export interface RoutedHost extends WantedCertificate {
-  /** The services that route the host, oldest first. Orders count against the role of the first. */
+  /** The services that route the host, oldest first. Orders count against the top-level role of the first. */
   readonly services: api.DiscoveredService[];
   readonly roles: string[];
 }

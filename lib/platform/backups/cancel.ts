@@ -1,4 +1,4 @@
-// Cancels backups by ending their runs in the records. The leader sees that and stops, and ignores a late result.
+// Cancels backups by marking their runs as ended in the records. The leader then stops them, and ignores late results.
 import type { Access } from '../../protocol/auth/index.js';
 import { TepuiError } from '../../base/primitives/index.js';
 import { currentState } from '../../consensus/replica/index.js';

@@ -115,7 +115,7 @@ async function runBackups(parts: BackupParts, access: Access, name: string): Pro
       'BACKUP_FAILED',
       `${name} has nothing to save: its volumes have \`backup: false\`, were removed, or are on no agent yet`,
     );
-  // A team may not request a backup of the cluster's state, since each one displaces an older one.
+  // A team may not request a backup of the cluster's state, since retention drops an older backup for each new one.
   const maySaveState = access.allows('volume.export', {}) || access.allows('backup.configure');
   const allowed = wanted.filter(
     ({ kind, role }) =>

@@ -26,9 +26,7 @@ export function newHistory({ name, role }: BackupItem, nowMs: number): BackupHis
   return { name, role, sinceMs: nowMs };
 }
 
-/**
- * Returns a record without its results, for when its backups are gone. Only the record of an opted-out volume is kept.
- */
+/** Returns what remains of a record once its backups are gone: nothing, or only the mark of a volume with `backup: false`. */
 export function withoutResults(history: BackupHistory | undefined): BackupHistory | undefined {
   return (
     history?.optedOut && { name: history.name, role: history.role, sinceMs: history.sinceMs, optedOut: true }
@@ -36,8 +34,8 @@ export function withoutResults(history: BackupHistory | undefined): BackupHistor
 }
 
 /**
- * Returns the record with this run marked as running. If it is marked already, a request that came since waits for the
- * next run.
+ * Returns the record with this run marked as running, which consumes a pending request for a backup. A record that already has this
+ * run is unchanged, so a newer request waits for the next run.
  */
 export function withRunBegun(history: BackupHistory, { id, startedMs }: Running): BackupHistory {
   if (history.running?.id === id) return history;
@@ -98,9 +96,7 @@ export function historyWrites(
   });
 }
 
-/**
- * Commits `change` for each subject, and resolves with the revision. With a `term`, only that term's leader can commit.
- */
+/** Applies `change` to each subject's backup record, and resolves with the state's revision. With a `term`, only that term's leader can commit. */
 export async function updateHistories(
   replica: Replica,
   subjects: readonly BackupItem[],

@@ -2,13 +2,14 @@
 import { isMaintenance, type BackupItem } from '../orchestrator/volumes/index.js';
 
 /**
- * The length of a turn: how long volume backups may delay the backup of the state, or of a role that has none running.
+ * The length of a turn: the longest time for which running volume backups may delay the backup of the cluster's state, or the first
+ * backup of another role.
  */
 export const TURN_MS = 20_000;
 
 /**
- * The limits on concurrent volume backups. For a role with none running, `usual` ignores runs older than a turn. The
- * other two count every run.
+ * The limits on concurrent volume backups. `ofTeam` counts one top-level role's runs, and `all` counts every run. So does `usual`,
+ * except that for a role with no running backup it ignores runs older than `TURN_MS`.
  */
 const MOST_AT_ONCE = {
   usual: { inCluster: 8, onAgent: 2 },
@@ -16,21 +17,21 @@ const MOST_AT_ONCE = {
   all: { inCluster: 32, onAgent: 8 },
 } as const;
 
-/** The subjects of one run: a single one, or volumes of one agent and role that are saved at the same point in time. */
+/** What one run works on: the state, a repository, or volumes of one agent and role that are saved at the same moment. */
 export type BackupBatch = readonly [BackupItem, ...BackupItem[]];
 
 export interface BackupTurns {
-  /** The keys of the subjects that have run for longer than a turn. */
+  /** The `BackupItem.key` of the first item of each batch that has run for longer than `TURN_MS`. */
   readonly slow: ReadonlySet<string>;
-  /** Whether the backup of the cluster's state has been due for longer than a turn. */
+  /** Whether the backup of the cluster's state has been due for longer than `TURN_MS`. */
   readonly isStateLate: boolean;
-  /** All subjects, whose records say when each team last had a turn. */
+  /** Everything that is backed up or maintained. The items' records say when each top-level role last had a run. */
   readonly subjects: readonly BackupItem[];
 }
 
 /**
- * Returns the runs to begin now. `due` has the most urgent first. `companions` names a volume and all that are mounted
- * with it.
+ * Returns the runs to begin now. `due` has the most urgent first. `companions` returns the names of a volume and of all volumes that
+ * are mounted together with it.
  */
 export function chooseBatches(
   due: readonly BackupItem[],
@@ -41,7 +42,7 @@ export function chooseBatches(
   const all = [...running];
   const taken = new Set(running.flat().map(({ key }) => key));
   const waiting = due.filter(({ key }) => !taken.has(key));
-  // A role whose maintenance is next begins no further backups, which could otherwise keep it waiting forever.
+  // A role whose repository is next for maintenance begins no further backups, which could otherwise delay the maintenance forever.
   const closedRoles = new Set<string>();
   for (const subject of inTurns(waiting, running, turns)) {
     if (taken.has(subject.key) || closedRoles.has(subject.role)) continue;
@@ -57,8 +58,8 @@ export function chooseBatches(
 }
 
 /**
- * Orders the waiting subjects round-robin by team. A team's running backups count as its first rounds, and the team
- * that was served last goes last.
+ * Orders the waiting backups round-robin by team (top-level role). A team's running backups count as its first rounds. Within a
+ * round, the team that was served most recently goes last.
  */
 function inTurns(
   waiting: readonly BackupItem[],
@@ -94,7 +95,7 @@ function mayBegin(
   // Maintenance runs alone in its repository, since restic needs an exclusive lock for it.
   if (isMaintenance(subject)) return inRepository.length === 0 && !running.some(isMaintenance);
   if (inRepository.some(isMaintenance)) return false;
-  // A requested backup of the state waits for requested volume backups, so that the saved state knows of them.
+  // A requested backup of the state waits for requested volume backups, so that the saved state records them.
   if (subject.kind === 'cluster')
     return (
       turns.isStateLate ||

@@ -34,8 +34,8 @@ import { lacksDeployedImages, registryOf } from './registry-volumes.js';
 import type { api } from '../../protocol/wire/index.js';
 
 /**
- * The delays until the next review. `idleMs` is how soon a new volume, a changed spec or secret, or the end of a move
- * is noticed.
+ * The delays until the scheduler next looks for due runs: after a change, after an error, and otherwise. `idleMs` is thus how soon a
+ * new volume, a changed spec or secret, or the end of a move is noticed.
  */
 const DELAYS = { changeMs: 20, errorMs: 5_000, idleMs: 20_000 } as const;
 
@@ -144,7 +144,7 @@ export class BackupScheduler {
     const { leaderTerm } = this;
     const archives = this.directArchives();
     const mayDrill = kind === 'leading' && (await this.drills.sweep(term));
-    // Even without backups, the agents must be directed, so that tasks learn that archiving is off.
+    // Call the agents even while backups are off, so that their tasks learn that logs are not archived.
     if (settings === undefined || leaderTerm === null)
       return archives?.follow(await listSubjects(this.parts));
     // List the runs now. One that ends during this review must still count, since its subjects may have been read
@@ -186,8 +186,8 @@ export class BackupScheduler {
   }
 
   /**
-   * Leaves out the runs that a `ShutdownPause` delays, and interrupts a running backup of the state, which stays due.
-   * Running maintenance continues, since it may have taken hours.
+   * Returns the due runs without those that must wait for a host's shutdown or an election. A running backup of the state is then
+   * interrupted, and stays due. Running maintenance continues, since it may have taken hours.
    */
   private withoutPaused(due: BackupItem[]): BackupItem[] {
     const waiting = due.filter(mayBeDelayed);
@@ -215,7 +215,7 @@ export class BackupScheduler {
   private turns(subjects: readonly BackupItem[]): BackupTurns {
     const overMs = this.parts.clock.monotonicMs() - TURN_MS;
     const slow = [...this.running].flatMap(([[{ key }], { sinceMs }]) => (sinceMs <= overMs ? key : []));
-    // Without `stateDueMs` the state counts as late: a run that a former leader began has waited already.
+    // `stateDueMs` is null if a former leader began the state's backup. That backup has waited already, so it counts as late.
     return { subjects, slow: new Set(slow), isStateLate: (this.stateDueMs ?? -Infinity) <= overMs };
   }
 
@@ -269,7 +269,7 @@ export class BackupScheduler {
     );
   }
 
-  /** Gives new subjects a record, notes which opt out, and drops the records of removed volumes that have no backup. */
+  /** Creates the backup records of new items, marks volumes with `backup: false`, and forgets removed ones without backups. */
   private async recordArrivals(subjects: readonly BackupItem[], term: number): Promise<void> {
     const { replica, clock } = this.parts;
     const nowMs = clock.wallMs();
@@ -395,15 +395,14 @@ export class BackupScheduler {
       ];
     const inRepository = (await listSubjects(this.parts)).filter((one) => one.role === role);
     const archived = inRepository.filter(hasArchive);
-    // `archives` is missing only on a deposed leader, which has aborted the run, so no prune ignores the archives'
-    // bases.
+    // `this.archives` is missing only on a deposed leader, whose run is aborted. So no prune deletes an archive's base backup.
     const maintenance = archived.length > 0 ? this.archives?.maintenance : undefined;
     if (kind === 'prune') {
       const registries = await this.parts.listRegistries().catch(() => []);
       const followsChanges = inRepository.some(
         (one) => one.kind === 'cluster' || registryOf(this.parts.view.world(), one, registries) !== undefined,
       );
-      // Keep hourly backups too, or a few deployments would displace the backups of the hours before them.
+      // The state and registries are saved after changes. Keep hourly backups, or a few deployments would displace all recent ones.
       const rules = followsChanges ? { ...keep, hourly: keep.last } : keep;
       await pruneRepository(repository, rules, await maintenance?.expire(role, archived));
     } else {

@@ -12,7 +12,7 @@ const PAUSES = {
   longestMs: 5 * 60_000,
 } as const;
 
-/** Returns whether a run may be delayed: the leader itself runs it, and nobody has requested it. */
+/** Returns whether a run may be delayed: it is the state's backup or maintenance, and no user has requested it. */
 export function mayBeDelayed({ kind, history }: Pick<BackupItem, 'kind' | 'history'>): boolean {
   return kind !== 'volume' && (history?.requested ?? history?.running?.requested) !== true;
 }

@@ -21,8 +21,8 @@ import { nameMatcher } from './names.js';
 type Parts = Pick<ApiParts, 'replica' | 'view' | 'clock'>;
 
 /**
- * Returns the subjects that the name refers to and the caller may see. Throws UNKNOWN_VOLUME if a given name matches
- * none.
+ * Returns the backup items that the name refers to and the caller may see, or all visible ones for an empty name. Throws
+ * UNKNOWN_VOLUME if a name matches none.
  */
 export async function findSubjects(parts: Parts, access: Access, name: string): Promise<BackupItem[]> {
   const visible = (await listSubjects(parts)).filter((one) => sees(access, one));

@@ -15,7 +15,7 @@ export interface StorageProbe {
 }
 
 export interface StorageCheckParts extends BackupParts {
-  /** Has a master, which may be this one, write to a repository. */
+  /** Asks a master, which may be this one, to write test data to a repository. */
   readonly probeFrom: (member: MemberId, probe: StorageProbe) => Promise<unknown>;
 }
 
@@ -44,8 +44,8 @@ export class StorageCheck {
   }
 
   /**
-   * Checks the storage from the masters and agents, and resolves with whether it has backups. The cluster's repository
-   * is created last, so that a failed check does not commit it to a password.
+   * Checks the storage from the masters and agents, and resolves with whether it has backups. The cluster's repository is created
+   * last, so that a failed check leaves no repository with a fixed password behind.
    */
   async run(access: api.RepositoryAccess, id: string): Promise<boolean> {
     const { repositories, replica } = this.parts;

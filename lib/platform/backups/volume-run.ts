@@ -1,4 +1,4 @@
-// Has an agent back up some volumes, on behalf of the leader.
+// Asks an agent to back up some volumes. This runs on the leader.
 import { TepuiError } from '../../base/primitives/index.js';
 import type { AgentView, StateMachine } from '../../consensus/state/index.js';
 import type { api } from '../../protocol/wire/index.js';
@@ -33,7 +33,7 @@ interface Planned {
   readonly withoutDump?: true;
 }
 
-/** The names of the volume and of all that are mounted together with it. */
+/** Returns the names of the volume and of all volumes that are mounted together with it. */
 export function mountedTogether(world: World, { role, holder }: WorkloadVolume): Set<string> {
   return new Set(
     companionHolders(world, holder, role)
@@ -123,8 +123,8 @@ function plan(world: World, stateMachine: StateMachine, agent: AgentView, volume
 }
 
 /**
- * Returns the dump's timeout. It is 0 for a spec that release 0.3.0 stored, which the agent reads as the longest
- * allowed time.
+ * Returns the dump's timeout. Without `backup.dumpTimeout` it is six hours, or 0 for a spec that release 0.3.0 stored. The agent
+ * reads 0 as the longest allowed time.
  */
 export function dumpTimeoutMs(world: World, { backup, holder }: WorkloadVolume): number {
   if (backup && backup.dumpTimeout !== undefined) return Math.ceil(backup.dumpTimeout * 1000);

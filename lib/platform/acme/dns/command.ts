@@ -7,7 +7,7 @@ import { ToolError, runTool } from '../../../base/tools/index.js';
 const OUTPUT_BYTES = 1 << 20;
 const SHOWN_CHARACTERS = 300;
 
-/** The value of a zone's secret. One of `command` and `rfc2136` is empty. */
+/** How a zone's TXT records are changed, as stored in the zone's secret. Either `command` or `rfc2136` is empty. */
 export interface DnsProvider {
   readonly command: string;
   readonly rfc2136: string;
@@ -15,8 +15,8 @@ export interface DnsProvider {
 }
 
 /**
- * Returns the name of the secret with a zone's provider. No user can name it, so `secret.write` cannot change what a
- * master runs.
+ * Returns the name of the secret that stores a zone's `DnsProvider`. Users cannot give a secret such a name, so the permission
+ * `secret.write` cannot change what a master runs.
  */
 export function zoneSecret(zone: string): string {
   return `@acme/zones/${zone}`;

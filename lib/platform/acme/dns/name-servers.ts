@@ -22,7 +22,7 @@ export interface ChallengeLocation {
 }
 
 export interface Propagation {
-  /** The servers that answer without the value. */
+  /** The names of the servers that answer, but do not have the challenge's TXT value yet. */
   readonly lacking: readonly string[];
   /** The servers that answer at none of their addresses. */
   readonly silent: readonly string[];
@@ -41,7 +41,7 @@ export async function locateChallenge(
     if (!DNS_NAME.test(name))
       throw new Error(`${JSON.stringify(name)} is too long or no valid name for a TXT record`);
     const servers = given.length > 0 ? given : await findServers(resolver, parentName(name));
-    // Fall back on the resolvers, since a firewall may let the masters reach nothing else.
+    // If no name server answers, ask the resolvers, since a firewall may let the masters reach nothing else.
     const ask = (asked: string): Promise<DecodedPacket> =>
       firstReply(
         servers.flatMap(({ addresses }) => addresses),

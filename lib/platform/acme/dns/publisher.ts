@@ -43,8 +43,8 @@ export class TxtPublisher {
   }
 
   /**
-   * Creates the TXT record, and resolves when the CA can find it. It adds to `created` what the caller must remove,
-   * even after a failure.
+   * Creates the TXT record, and resolves when the CA can find it. The record is added to `created` first, since the caller must
+   * remove it even after a failure.
    */
   async publish(term: number, zone: Zone, host: string, value: string, created: TxtRecord[]): Promise<void> {
     const { replica, clock } = this.parts;
@@ -70,7 +70,7 @@ export class TxtPublisher {
     while (clock.monotonicMs() < cachedUntilMs) await this.pause();
   }
 
-  /** Removes a TXT record. A failure is recorded, so that the removal is retried for up to a week. */
+  /** Removes a TXT record from the DNS, and then from the state. A failed removal is retried for up to a week. */
   async remove(zone: Zone, record: TxtRecord): Promise<void> {
     const { replica, clock, logger } = this.parts;
     const atMs = clock.wallMs();

@@ -22,7 +22,7 @@ export function parseZoneName(text: string): string {
   return name;
 }
 
-/** The stored zone with the changes of the request. Throws INVALID_ARGUMENT. */
+/** Returns the stored zone with the request's changes. Throws INVALID_ARGUMENT. */
 export function mergeZone(before: Zone | undefined, request: api.AddDnsZoneRequest, nowMs: number): Zone {
   const roles = request.roles.length > 0 ? [...new Set(request.roles)] : (before?.roles ?? []);
   if (roles.length === 0 || roles.length > MOST.roles)

@@ -25,15 +25,16 @@ import { ArchiveInspector } from './inspector.js';
 import { ArchiveMaintenance } from './maintenance.js';
 
 /**
- * How often agents are told which spools to archive. An agent that has restarted may wait this long before it resumes.
+ * How often agents are told which directories of database logs (spools) to archive. An agent that has restarted may wait this long
+ * before it resumes.
  */
 const ROUND_MS = 5_000;
 
 type Parts = BackupParts & { readonly logger: Logger };
 
 /**
- * Tells the agents which spools of database logs to archive, and records what they report. It lasts for one leader's
- * term.
+ * Tells the agents which directories of database logs (spools) to archive, and records what the agents report. Each leader's term
+ * has its own director.
  */
 export class ArchiveDirector {
   readonly term: number;
@@ -45,11 +46,11 @@ export class ArchiveDirector {
     string,
     { readonly version: number; readonly access: api.RepositoryAccess }
   > = new Map();
-  /** Whether each agent that this leader knows of may be saving a spool. */
+  /** Maps each agent's id to whether the agent may be archiving logs, and so must be called in each round. */
   private readonly agents: Map<string, boolean> = new Map();
   /**
-   * Until when each volume's database was idle, by subject key. This changes with every report, so it is recorded only
-   * when the agent is lost.
+   * Maps each volume's `BackupItem.key` to the time until which its database was idle. That time changes with every report, so it is
+   * committed only when the agent disconnects.
    */
   private readonly idleMarks: Map<string, IdleMark> = new Map();
   private readonly busy: Set<string> = new Set();

@@ -21,9 +21,9 @@ const DEFAULT_KEEP_SECONDS = 7 * 86_400;
  * no pack is rewritten.
  */
 const PRUNE = ['prune', '--max-unused=unlimited'];
-/** The key prefix of the records that mark the roles whose archive repository a leader may have locked. */
+/** The key prefix of a record per role, which says that a leader may have locked the role's archive repository. */
 const LOCK_PREFIX = 'archive-lock/';
-/** The limits of maintenance. `lockedMs` is the timeout of each command that locks the agents out. */
+/** The limits of maintenance. `lockedMs` is the timeout of a restic command whose exclusive lock blocks the agents' uploads. */
 const LIMITS = {
   fewestToCompact: 30,
   attempts: 8,
@@ -32,8 +32,8 @@ const LIMITS = {
   idsPerCommand: 500,
 } as const;
 /**
- * A new leader waits `waitMs` for its predecessor's restic to end, and then removes all locks. That also unprotects
- * running uploads, so it deletes nothing for `settleMs`.
+ * A new leader waits `waitMs` for its predecessor's restic to exit, and then removes all locks. Running uploads lose their locks
+ * too, so the leader deletes nothing for another `settleMs`.
  */
 const TAKEOVER = { waitMs: 20_000, settleMs: 900_000 } as const;
 

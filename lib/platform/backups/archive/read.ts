@@ -19,8 +19,8 @@ import {
 import type { BackupParts } from '../parts.js';
 
 /**
- * Reads the archives of these volumes of the role. A volume has one if its spec says so, or `backups` has a base for
- * it.
+ * Reads the log archives of a role's named volumes. A volume has an archive if its spec says so, or if `backups` includes a base
+ * backup of the volume.
  */
 export async function readArchives(
   parts: BackupParts,

@@ -52,8 +52,8 @@ interface Plan {
 }
 
 /**
- * Creates the drill's job and resolves with its outcome, or rejects if the drill cannot run. The caller removes the
- * job. `currentVolume` reads the latest spec.
+ * Creates the drill's job and resolves with its outcome, or rejects if the drill cannot run. The caller removes the job.
+ * `currentVolume` returns the volume as its latest spec defines it.
  */
 export async function attemptDrill(
   parts: BackupParts,

@@ -17,8 +17,8 @@ const VERIFY_SECONDS = 3600;
 const FIRST_PORT = 31_000;
 
 /**
- * The keys that a drill inherits from its service. It is an allow list, so that a key added later cannot expose
- * production.
+ * The spec keys that a drill's job inherits from its service. This is an allow list, so that a key added later cannot give a drill
+ * access to production.
  */
 // prettier-ignore
 const INHERITED = [
@@ -34,7 +34,7 @@ export interface DrillJobOptions {
   readonly nowMs: number;
 }
 
-/** Returns the timeout of the volume's `backup.verify` command, or 0 if it has none. */
+/** Returns the timeout of the volume's `backup.verify` command in seconds, or 0 if the volume has no such command. */
 export function verifySeconds({ backup }: WorkloadVolume): number {
   return backup && backup.verify !== undefined ? (backup.verifyTimeout ?? VERIFY_SECONDS) : 0;
 }

@@ -39,7 +39,7 @@ interface LeaderTermState {
  * Runs the due drills on the leader, one at a time. A new leader removes its predecessor's drill, and begins it again.
  */
 export class DrillRunner {
-  /** The role of the running drill. Its repository must not be pruned, since a drill takes no lock on what it reads. */
+  /** The role of the running drill. The role's repository must not be pruned, since a drill takes no lock on what it reads. */
   role: string | undefined;
   private readonly parts: RunnerParts;
   private readonly reviewIn: (delayMs: number) => void;
@@ -70,8 +70,8 @@ export class DrillRunner {
   }
 
   /**
-   * Starts the next due drill, and creates and deletes drill records. `subjects` must have been read after `sweep`
-   * returned true. `busy` has those that are being saved or maintained.
+   * Starts the next due drill, and creates and deletes drill records. `subjects` must have been read after `sweep` returned true.
+   * `busy` lists the backups and the repository maintenance that are running.
    */
   async beginNext(
     subjects: readonly BackupItem[],

@@ -33,7 +33,7 @@ export async function updateDrills(
     });
 }
 
-/** Deletes as many drill records as fit into one commit. That commit triggers another review, which deletes more. */
+/** Deletes as many of these drill records as fit into one commit. That commit wakes the scheduler, which deletes more. */
 export async function deleteDrills(replica: Replica, keys: readonly string[]): Promise<void> {
   if (keys.length > 0)
     await updateRecords(replica, (stateMachine) =>

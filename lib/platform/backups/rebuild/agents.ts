@@ -2,7 +2,7 @@
 import { takesTasks, type EngineAgent, type World } from '../../orchestrator/engine/index.js';
 import type { Rebuild } from './records.js';
 
-/** With fewer agents than before, the rebuild goes on when no agent has joined for this long. */
+/** A rebuild that has fewer agents than the old cluster continues once no agent has joined for this long. */
 export const JOIN_TIMEOUT_MS = 120_000;
 
 export function nameOfAgent({ attributes, hostname }: EngineAgent): string {

@@ -1,4 +1,4 @@
-// Changes the saved records for `tepui init --from-backup`, so that nothing runs until `step.ts` lets it.
+// Edits the saved records for `tepui init --from-backup`, so that no service or job runs until the rebuild starts it.
 import { isLost, splitOwner, type Owner, type World, type Write } from '../../orchestrator/engine/index.js';
 import { JobDraft, desiredOf, setPaused } from '../../orchestrator/jobs/index.js';
 import { ServiceRecords } from '../../orchestrator/services/index.js';
@@ -76,7 +76,7 @@ function pauseJob(world: World, name: string, nowMs: number): Halted {
   return { writes: draft.writes(), wasActive };
 }
 
-/** Lists the old agents that need a successor. An agent that was lost before the backup counts only if it had volumes. */
+/** Lists the old agents that new agents must replace. An agent that was lost before the backup counts only if it had volumes. */
 function oldAgents(world: World, { lost, earlier }: RebuildStart): Rebuild['oldAgents'] {
   if (earlier !== null && earlier.successors === undefined) return earlier.oldAgents;
   const withVolumes = new Set(lost.map(({ oldAgentId }) => oldAgentId));

@@ -61,7 +61,7 @@ function addressNotes(found: readonly string[], manager: string): string[] {
   return [`names an old host (${nameSome(found)}). ${remedy}, unless a new host has that address.`];
 }
 
-/** Returns a spec's strings as one text, without the images whose pulls agents redirect to a registry's new address. */
+/** Returns a spec's strings as one text. It omits constraints, annotations, and images from the `redirected` registries. */
 function searchableText(spec: Spec, redirected: readonly string[]): string {
   const images = containersOf(spec).flatMap(({ image }) => image ?? []);
   const handled = images.filter((image) => redirected.includes(image.split('/')[0]!));

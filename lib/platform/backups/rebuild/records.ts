@@ -16,7 +16,7 @@ export interface Rebuild {
   readonly backupMs: number;
   /** The agents of the lost cluster. Those with volumes come first. */
   readonly oldAgents: readonly { readonly id: string; readonly name: string }[];
-  /** From the id of each old agent to that of the new one that gets its volumes. Absent while agents are awaited. */
+  /** Maps each old agent's id to the id of the new agent that gets its volumes. Absent while agents are awaited. */
   readonly successors?: Readonly<Record<string, string>>;
   readonly registries: readonly PackagedRegistry[];
 }
@@ -27,7 +27,7 @@ export interface PackagedRegistry {
   readonly service: string;
   readonly portName: string;
   readonly formerAddresses: readonly string[];
-  /** The names of the secrets that the server reads. */
+  /** The names of the secrets with the registry's certificate, key and user list. */
   readonly secrets: Readonly<Record<'cert' | 'key' | 'users', string>>;
 }
 
@@ -40,7 +40,7 @@ export type MasterAddresses = Readonly<Partial<Record<'grpc' | 'zk', string | un
  */
 export interface HeldWorkload {
   readonly owner: Owner;
-  /** Whether the rebuild starts it. False if it was stopped before the backup. */
+  /** Whether the rebuild starts the service or job. False if it was already stopped or paused in the saved state. */
   readonly resumes: boolean;
   readonly masters?: MasterAddresses | undefined;
 }

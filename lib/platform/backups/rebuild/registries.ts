@@ -37,7 +37,7 @@ export async function relocateRegistry(parts: RegistryParts, registry: PackagedR
   return isServing && outcome === 'same-certificate';
 }
 
-/** Replaces the `trusted` logins of a registry with one for its address in this slot. */
+/** Makes agents trust a registry at the slot's address instead of its `trusted` ones. A new host gets a new certificate. */
 export async function trustRegistryAt(
   { secrets, registries, clock }: RegistryParts,
   registry: Omit<PackagedRegistry, 'service' | 'formerAddresses'>,

@@ -1,4 +1,4 @@
-// Starts each service and job once it has what it needs. One that started earlier could crash, and be rolled back.
+// Starts each service and job of a rebuild once its needs are met. Started earlier, it could crash and be rolled back.
 import { imageReferenceOf } from '../../../base/primitives/index.js';
 import { containersOf, prerequisitesOf, type Spec } from '../../../workloads/spec/index.js';
 import { ownerOf, type Owner, type World, type Write } from '../../orchestrator/engine/index.js';
@@ -77,8 +77,8 @@ function waitingTest(
 }
 
 /**
- * Returns whether the service may start without these volumes: they fit on no agent, but another instance has one. The
- * same rule applies after the loss of a host.
+ * Returns whether the service may start before these volumes are restored: they fit on no agent, and another of its instances
+ * already has an agent. The same rule applies after the loss of a host.
  */
 function mayFollowLater(lost: LostHolder, world: World): boolean {
   return (

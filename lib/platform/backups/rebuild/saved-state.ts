@@ -43,10 +43,7 @@ export interface RebuildPlan {
   readonly notes: readonly string[];
 }
 
-/**
- * Returns the orchestrator's view of a saved state. Like a master's view, it has no agents if there is no service or
- * job.
- */
+/** Returns the orchestrator's view of a saved state. Like a master's view, it has no agents if there is no service or job. */
 export function savedWorld(stateMachine: StateMachine): World {
   const mirror = new Mirror();
   if (isInUse(stateMachine)) mirror.apply(new ChangeFeed(stateMachine).take(stateMachine, Infinity));

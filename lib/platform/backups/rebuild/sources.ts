@@ -1,4 +1,4 @@
-// Chooses what each volume of a saved state gets in the new cluster.
+// Chooses the backup, if any, from which a rebuild restores each volume of the saved state.
 import { archiveName, type StoredBackup } from '../../../workloads/restic/index.js';
 import {
   allVolumes,
@@ -17,7 +17,7 @@ export interface SavedBackups {
   readonly backupMs: number;
   /** The backups by role, newest first. They may be newer than the saved state. */
   readonly backups: ReadonlyMap<string, readonly StoredBackup[]>;
-  /** By role: the base of each archive, with its `replay`. */
+  /** Maps each role to the base backups of its log archives. Each backup's `replay` says which logs to replay on top. */
   readonly recoveries?: ReadonlyMap<string, readonly StoredBackup[]>;
   readonly historyOf: (volume: WorkloadVolume) => BackupHistory | undefined;
 }
@@ -74,8 +74,8 @@ function add(
 }
 
 /**
- * Returns the backups that may restore the volume: only those since it was last empty. An empty volume leaves no
- * snapshot, and older ones have deleted files, or those of an earlier volume of its name.
+ * Returns the backups that may restore the volume: the base of its log archive, or else the backups since it was last empty. An
+ * empty volume leaves no snapshot, and older ones have deleted files, or those of an earlier volume of its name.
  */
 function usableBackups(volume: WorkloadVolume, saved: SavedBackups): StoredBackup[] {
   if (volume.backup === false || volume.backup?.files === false) return [];

@@ -33,7 +33,7 @@ export function rebuildWarnings({ replica, view }: ApiParts): string[] {
   ];
 }
 
-/** Returns why the holder's volumes cannot be restored automatically, with the remedy, or null if nothing is wrong. */
+/** Returns why a rebuild cannot restore these volumes by itself, with the remedy, or null if nothing is wrong. */
 export function restoreObstacle(lost: LostHolder, world: World): { cause: string; remedy: Remedy } | null {
   const move = lastMoveOf(world, lost.holder);
   const manager = new ServiceRecords(world, lost.holder.name).desired()?.manager ?? '';

@@ -11,7 +11,7 @@ import { WAITING_PART, ownerOf, partKey, takesTasks, type World } from '../../or
 import { isRestorable, lostKey, type RebuildCommit, type LostHolder, type RebuildState } from './records.js';
 
 const ID_PREFIX = 'rebuild-';
-/** How long volumes wait for their old agent's successor to take them. After that, they may go to any agent. */
+/** How long a restore waits for the agent that replaces the volumes' old one. After that, any agent may take them. */
 const SUCCESSOR_TIMEOUT_MS = 20_000;
 
 export function restoreLostVolumes(state: RebuildState, world: World, nowMs: number): RebuildCommit[] {
@@ -45,8 +45,8 @@ export function fitsNoAgent({ holder }: LostHolder, world: World): boolean {
 }
 
 /**
- * Returns whether the volumes were restored, replaced or removed. A holder without a spec has no slot until its restore
- * begins.
+ * Returns whether a rebuild is done with these volumes: they were restored, replaced or removed. Volumes that no spec declares have
+ * no slot (placement) until their restore begins, so for them the restore's state decides.
  */
 function isSettled({ holder, isDeclared }: LostHolder, world: World): boolean {
   const [slot, move] = [slotOf(world, holder), lastMoveOf(world, holder)];

@@ -83,7 +83,7 @@ async function begin(
     reply = { restores: listRestores(world, access).filter((one) => one.id === id), warnings: [] };
     if (reply.restores.length > 0) return [];
     const { units, warnings } = plan(parts, situation, request, selections);
-    // Keep set-uid bits only for a caller who could create the same files with a privileged task.
+    // Keep the restored files' set-uid bits only for a caller who could create such files with a privileged task.
     const privileged = units.every(({ role }) =>
       access.allows('task.launch', { role, user: 'root', privileged: true }),
     );
@@ -163,8 +163,8 @@ function restoredFiles({ role, holders }: RestoreUnit): OwnFiles[] {
 }
 
 /**
- * Returns the writes that cancel a restore. One commit marks all volumes that began together, so none of them swaps its
- * files afterwards.
+ * Returns the writes that cancel a restore. One commit cancels it for all volumes that are restored together, so that no volume
+ * switches to its restored files afterwards.
  */
 function cancelWrites({ world, access }: ApplyContext, name: string): Write[] {
   if (name === '') throwInvalidArgument('name a volume, a service or a group');

@@ -1,4 +1,4 @@
-// The volumes that a name stands for, and the backups of their roles, as far as the caller may see them.
+// Resolves a name that a user gave to the volumes that the caller may see, and to the backups of their roles.
 import type { Access } from '../../../protocol/auth/index.js';
 import { TepuiError } from '../../../base/primitives/index.js';
 import { currentState } from '../../../consensus/replica/index.js';

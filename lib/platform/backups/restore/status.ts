@@ -28,7 +28,7 @@ export interface HeldRestore {
   readonly move: RestoreMove;
 }
 
-/** Returns the last restore of each volume holder that the name refers to. An empty name matches all. */
+/** Returns the last restore of each instance or shared volume that the name refers to. An empty name matches all. */
 export function findRestores(world: World, access: Access, name = ''): HeldRestore[] {
   const matches = nameMatcher(world, name);
   const isMeant = (own: string): boolean =>

@@ -1,4 +1,4 @@
-// The volumes that get the files of a restore. They need not exist.
+// Finds the volumes into which a restore writes. They need not exist yet.
 import { TepuiError } from '../../../base/primitives/index.js';
 import { sandboxPath, serviceName } from '../../../workloads/spec/index.js';
 import type { World } from '../../orchestrator/engine/index.js';
@@ -18,7 +18,7 @@ import {
 import { coversVolume, plainName } from '../names.js';
 import { throwInvalidArgument, type BackupSelection } from './named.js';
 
-/** The most volumes in one restore, since the record of each names all the others. */
+/** The most volumes in one restore. It is limited since each volume's record names all the others. */
 const MOST_VOLUMES = 64;
 const SHARED_PATH = 'data';
 
@@ -92,7 +92,7 @@ function parseTarget(world: World, text: string, source: string): VolumeRestoreT
   };
 }
 
-/** Throws unless the target can get files of this role now. */
+/** Throws if a restore cannot write to the target now, for example because it belongs to another role or is being moved. */
 export function checkHolder(
   world: World,
   { name, holder, isShared, volume, path }: VolumeRestoreTarget,

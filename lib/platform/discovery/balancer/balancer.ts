@@ -22,20 +22,19 @@ export interface BalancerOptions extends Forwarding {
   readonly listen: string;
   /** Serves HTTPS on this port, on the host of `listen`. */
   readonly https?: { readonly port: number; readonly certificates: Certificates } | undefined;
-  /** An IPv6 address on which the ports of `listen`'s host are opened too, if this host can. */
+  /** An IPv6 address on which to open the same ports as on the address of `listen`, if this host supports IPv6. */
   readonly ipv6Address?: string | undefined;
   /**
    * The port of the readiness check, which no route may take. It opens only after the first routes, so it looks free
    * until then.
    */
   readonly readyPort?: number | undefined;
-  /** See `PlanOptions.onDemand`. */
+  /** Opens the shared HTTP and HTTPS ports only while a route needs them. */
   readonly onDemand?: boolean | undefined;
   /** Probes the instances' hosts. Without these probes, only HAProxy's own checks find a silent host. */
   readonly hosts?: ServerHosts | undefined;
   /** The password digests for `lb.basicAuth`. Without them, such routes answer 503. */
   readonly passwords?: Passwords | undefined;
-  /** Logs and counts the requests. */
   readonly traffic?: BalancerTraffic | undefined;
   /** Called with each plan that has come into force and differs from the one before. */
   readonly onApplied: (plan: BalancerPlan) => void;
@@ -50,9 +49,9 @@ export class Balancer {
   private applied: BalancerPlan | null = null;
   /** The certificates that HAProxy has loaded, by host. */
   private pems: ReadonlyMap<string, string> = new Map();
-  /** Servers that get no new requests, and are deleted once their last connection has ended. */
+  /** The removed servers, as `backend/server`. They get no new requests, and are deleted after their last connection. */
   private readonly leaving: Set<string> = new Set();
-  /** The usual ports of SSH or Tepui that were found in use on this host. The load balancer never takes these. */
+  /** The default ports of SSH or Tepui that were once found in use on this host. The load balancer never takes them. */
   private readonly yielded: Set<number> = new Set();
 
   constructor(options: BalancerOptions) {
@@ -143,8 +142,8 @@ export class Balancer {
   }
 
   /**
-   * Returns the listeners that cannot be opened, and why. The plan leaves them out, so that one busy port blocks no
-   * other change.
+   * Returns why each wanted listener that cannot be opened is blocked, by `listenerKey`. The plan leaves these listeners out, so
+   * that one busy port blocks no other change.
    */
   private async obstacles(services: readonly api.DiscoveredService[]): Promise<Map<string, string>> {
     const { listen, https, onDemand = false, haproxy } = this.options;

@@ -27,7 +27,7 @@ interface Loaded {
   readonly leaf: X509Certificate;
 }
 
-/** An entry of the saved file: a certificate, and the keys in `served` of the services and hosts that use it. */
+/** An entry of the saved file: a certificate, and each pair of service and host name that uses it, as a key of `served`. */
 type Saved = [key: string, certificate: Omit<Loaded, 'leaf'>, ...otherKeys: string[]];
 
 interface Failed {
@@ -44,7 +44,7 @@ export class Certificates {
   private readonly options: CertificatesOptions;
   /** The result of the last fetch, by secret. */
   private readonly fetched: Map<string, Loaded | Failed> = new Map();
-  /** The certificates in use, by service and host. */
+  /** The certificates in use. The key is the service's owner id and the host name, joined by a space. */
   private served: Map<string, Loaded> = new Map();
   private warnings: ReadonlySet<string> = new Set();
   private savedText = '[]';
