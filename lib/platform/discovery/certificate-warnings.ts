@@ -1,5 +1,4 @@
-// Warns of certificates that load balancers refuse or soon will, since the load balancers report that only in their own
-// logs.
+// Warns of certificates that load balancers refuse, or will soon refuse, since they report that only in their own logs.
 import { X509Certificate } from 'node:crypto';
 import { nextSlice } from '../../base/offload/index.js';
 import { TepuiError } from '../../base/primitives/index.js';

@@ -19,7 +19,7 @@ interface RunningVersion {
   readonly ids: readonly string[];
 }
 
-/** Returns a service's entry, or null if there is no such service. `thumbprint` is the ACME account's. */
+/** Returns a service's entry, or null if there is no such service. `thumbprint` identifies the ACME account's key. */
 export function describeService(world: World, name: string, thumbprint = ''): api.DiscoveredService | null {
   const view = serviceView(world, name);
   if (view === null) return null;
@@ -95,8 +95,8 @@ function hostFields(
 }
 
 /**
- * Describes a service in the cluster network, or returns null. A service that leaves it keeps its address while
- * instances remain.
+ * Returns a service's settings in the cluster network, or null if it is not in that network. A service that leaves the network keeps
+ * its virtual address while it has instances there.
  */
 function networkOf(
   records: ServiceRecords,
@@ -159,8 +159,8 @@ function declaredIn(
 }
 
 /**
- * Groups the outdated instances by version. `lb` changes without a restart, so an instance belongs to the newest
- * version with its hash, whichever version launched it.
+ * Groups the outdated instances by version. `lb` can change without a restart, so an instance belongs to the newest version whose
+ * spec hash it has, whichever version launched it.
  */
 function runningVersions(records: ServiceRecords, { status }: ServiceView): RunningVersion[] {
   const old = new Set(status.instances.flatMap((one) => (one.current ? [] : one.id)));

@@ -28,7 +28,7 @@ const SERVICES_PER_STEP = 50;
  * changed.
  */
 export class ServiceDirectory {
-  /** The revision of the last change. */
+  /** The state's revision at the catalogue's last change. Blocking queries wait for it to grow. */
   index = 0;
   readonly services: Map<string, Service> = new Map();
   private readonly view: OrchestratorView;

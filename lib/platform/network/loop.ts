@@ -22,12 +22,12 @@ export interface NetworkOptions {
 
 /** Changes are gathered for this long, and a failed write is repeated after this long. */
 const ROUND_MS = 100;
-/** The interval of rounds for changes that no event announces: the end of an alarm or of a subnet's retirement. */
+/** The interval of the loop for changes that no event announces: an alarm ends, or a removed agent's subnet becomes free. */
 const REVIEW_MS = 5000;
 
 interface Term {
   readonly term: number;
-  /** The keys of the records that use the network. Null until a round has found the network on. */
+  /** The record keys of the services and jobs that use the cluster network. Null until the loop first needs them. */
   users: Set<string> | null;
   next: { readonly timer: TimerHandle; readonly isSoon: boolean } | 'writing' | null;
   hasWarned: boolean;
@@ -125,8 +125,8 @@ export class NetworkLoop {
       .slice(0, WRITES_PER_COMMAND - 1)
       .map(([key, value]) => ({ namespace: NETWORK_NAMESPACE, key, expectedVersion: ANY_VERSION, value }));
     if (writes.length === 0) return situation.wanted ? this.schedule(REVIEW_MS) : undefined;
-    // A write whose outcome was unknown may still be applied. The version of `ROUND` lets only one of two rounds on the
-    // same state through.
+    // An earlier write with an unknown outcome may still be applied. Each write expects the version of the record `ROUND`, so only
+    // one of two writes that were computed from the same state succeeds.
     const expectedVersion = replica.stateMachine.store.get(NETWORK_NAMESPACE, ROUND)?.version ?? 0;
     writes.push({ namespace: NETWORK_NAMESPACE, key: ROUND, expectedVersion, value: new Uint8Array(0) });
     leading.next = 'writing';

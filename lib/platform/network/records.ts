@@ -50,12 +50,12 @@ export function networkState(stateMachine: StateMachine): NetworkState {
   };
 }
 
-/** The subnets and the reports of all agents. */
+/** Returns the subnet records and the network reports of all agents. */
 export function memberRecords({ store }: StateMachine): RecordView[] {
   return [SUBNET, REPORT].flatMap((prefix) => store.list(NETWORK_NAMESPACE, prefix));
 }
 
-/** Returns whether the agent can run instances in the cluster network, and if not, why. Null while the network is off. */
+/** Returns whether the agent has joined the cluster network, its fault, and its router's address. Null while the network is off. */
 export function membershipOf(
   stateMachine: StateMachine,
   agentId: string,
@@ -75,7 +75,7 @@ export function membershipOf(
   };
 }
 
-/** Returns the agent whose `membershipOf` the event may have changed, or `all`, or null. */
+/** Returns the agent whose network membership the event may have changed, `all` for changed settings, or null. */
 export function changedMembership(event: StateEvent): AgentId | 'all' | null {
   if (event.kind !== 'record-changed' || event.namespace !== NETWORK_NAMESPACE) return null;
   if (event.key === SETTINGS) return 'all';

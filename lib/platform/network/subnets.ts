@@ -67,7 +67,7 @@ function settingsChanges(situation: SubnetContext): SubnetChange[] {
   return [[SETTINGS, configured && settingsRecord.encode(configured)]];
 }
 
-/** Deletes the members' subnets that do not fit the present settings. */
+/** Deletes the agents' subnets that do not fit the present settings, except those of removed agents. */
 function strays({ settings, subnets }: SubnetContext): SubnetChange[] {
   return [...subnets]
     .filter(([, one]) => one.retired_ms === 0 && (settings === null || !fits(one.subnet, settings)))
@@ -110,8 +110,8 @@ function assignments(situation: SubnetContext): SubnetChange[] {
 }
 
 /**
- * Frees the subnet that has been retired for longest. Its agent may still run, cut off from the masters. That is safe
- * only while every member is connected, since then no member routes to that agent or accepts its traffic any more.
+ * Frees the subnet of the agent that was removed longest ago, once `RETIREMENT_MS` has passed. That agent may still run, cut off
+ * from the masters. So this is safe only while all other agents are connected, since then none routes to it or accepts its traffic.
  */
 function reclaim({ subnets, statusOf, nowMs }: SubnetContext): SubnetChange[] {
   const all = [...subnets];

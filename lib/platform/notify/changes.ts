@@ -1,4 +1,4 @@
-// Decides when a receiver gets a message, and what is in it. Times are multiples of the receiver's period.
+// Decides when a receiver gets a message, and what is in it. Most delays are multiples of the receiver's `periodMs`.
 import type { api } from '../../protocol/wire/index.js';
 import { followNotices } from './notices.js';
 import {
@@ -76,8 +76,8 @@ export function nextStep(
   const isLosingHost =
     observation.isAgentInDoubt || coming.some(({ problem }) => problem.headline.code === 'agent-unreachable');
   const longestWaitMs = GATHERING_PERIODS * periodMs + (isLosingHost ? 2 * agentTimeoutMs : 0);
-  // A critical problem waits only until a silent agent counts as unreachable. A full volume has other causes, and never
-  // waits.
+  // A critical problem is sent at once. If an agent is silent, that may be the cause, so the problem waits up to the agent timeout
+  // to be reported with it. A silent agent cannot fill a volume, so `volume-full` does not wait.
   const isUrgent = due.some(
     ({ change: { code, severity, endedMs }, lateMs }) =>
       severity === 'critical' &&

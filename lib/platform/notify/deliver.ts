@@ -124,8 +124,7 @@ async function sendMail(
       broken,
       once(signal, 'abort').then(() => Promise.reject(signal.reason as Error)),
     ]);
-    // Only a test fails if some recipients are refused, since each retry of a real message would reach the others
-    // again.
+    // If some recipients are refused, only a test message fails. Each retry of a real message would reach the others again.
     return status === 'test' && rejected.length > 0
       ? `the server refused ${rejected.length} of the recipients`
       : null;

@@ -1,4 +1,3 @@
-// The gRPC service Notifications.
 import { TepuiError } from '../../base/primitives/index.js';
 import type { MasterContext } from '../../cluster/master/index.js';
 import type { SecretStore } from '../../cluster/master/secrets/index.js';

@@ -7,7 +7,10 @@ import type { ObservedMaster } from './source.js';
 const MOST_ASKED = 20;
 const ANSWER_MS = 2000;
 
-/** Reports whether services with images can run in the cluster network. A fault counts only if every agent reports one. */
+/**
+ * Reports what the cluster offers to containers: the cluster network, newer spec keys, and why images or `init` cannot run. A fault
+ * counts only if every agent reports one, and is not checked beyond `MOST_ASKED` agents.
+ */
 export async function containerSupport(
   { replica, agents }: ObservedMaster,
   { init }: api.ContainerSupportRequest,

@@ -3,7 +3,7 @@
 import { NO_ADDRESS, NO_FAMILY, listenFault } from './listen-fault.js';
 import type { Ipv6Listeners, BalancerPlan } from './plan.js';
 
-/** For an IPv4 listen address, the IPv6 address with the same reach. */
+/** Maps an IPv4 listen address to its IPv6 equivalent: all interfaces, or loopback. */
 export const IPV6_COUNTERPARTS: ReadonlyMap<string, string> = new Map([
   ['0.0.0.0', '::'],
   ['127.0.0.1', '::1'],
@@ -21,8 +21,8 @@ export function withIpv6(
 }
 
 /**
- * Adds the IPv6 listeners that can be opened; the other ports still serve IPv4. HAProxy already has the ports in
- * `held`.
+ * Adds the IPv6 listeners that can be opened; the other ports serve only IPv4. `held` lists the ports on which HAProxy already
+ * listens over IPv6, which are not tested.
  */
 export async function withAvailableIpv6(
   plan: BalancerPlan,

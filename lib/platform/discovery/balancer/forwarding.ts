@@ -1,4 +1,4 @@
-// Finds a request's client and scheme behind other proxies. These rules come first in a frontend, so all later ones see the result.
+// Finds a request's real client and scheme behind other proxies. These rules come first in a frontend, so later rules see the result.
 
 export interface Forwarding {
   /** The addresses and subnets whose connections begin with a PROXY header. */
@@ -9,7 +9,10 @@ export interface Forwarding {
   readonly dropClientHeaders?: boolean | undefined;
 }
 
-/** The name of the listener through which a replaced worker passes requests on. That worker has applied these rules already. */
+/**
+ * The name of the socket listener through which an old HAProxy worker passes requests to the current one after a reload. The old
+ * worker has already applied this file's rules to them.
+ */
 export const FROM_WORKER = 'worker';
 
 /**
@@ -30,10 +33,7 @@ const PROXY_HEADERS = [
   'x-(original|rewrite)-(url|uri|host)',
   'front-end-https|cf-visitor|proxy',
 ];
-/**
- * The rule that removes those headers. HAProxy has the names in lower case, and many applications take `_` and `.` for
- * `-`.
- */
+/** The rule that removes `PROXY_HEADERS`. HAProxy has the names in lower case, and many applications read `_` and `.` as `-`. */
 const DROP_PROXY_HEADERS = `http-request del-header '^(${PROXY_HEADERS.join('|').replaceAll('-', '[-_.]')})$' -m reg`;
 /** The most proxies that are followed in X-Forwarded-For. HAProxy can address only the last 10 values of a header. */
 const MOST_HOPS = 10;
@@ -41,7 +41,7 @@ const MOST_HOPS = 10;
 export const NOT_6TO4 = '!{ src 2002::/16 }';
 const IS_PASSED_ON = `{ so_name -m str ${FROM_WORKER} }`;
 const IS_PROXY = `tepui-proxy ${NOT_6TO4}`;
-/** A condition: the request came from a trusted proxy. `txn.hops` counts the accepted values of X-Forwarded-For. */
+/** An HAProxy condition: the request came from a trusted proxy. `txn.hops` counts the accepted X-Forwarded-For values. */
 export const FROM_PROXY = '{ var(txn.hops) -m found }';
 
 export function proxyProtocolRules({ proxies = [] }: Forwarding): string[] {
@@ -52,8 +52,8 @@ export function proxyProtocolRules({ proxies = [] }: Forwarding): string[] {
 }
 
 /**
- * Returns a frontend's rules for forwarding headers. `scheme` is the listener's. The backends add X-Forwarded-For
- * again.
+ * Returns a frontend's rules for forwarding headers. `scheme` is the scheme that the listener serves. The rules end by removing
+ * X-Forwarded-For, which the backends then set to the client's address.
  */
 export function forwardingRules(
   { trustedProxies = [], dropClientHeaders = true }: Forwarding,
@@ -71,16 +71,16 @@ export function forwardingRules(
     'http-request set-var(txn.scheme) req.hdr(x-forwarded-proto,1),lower',
     `http-request set-header X-Forwarded-Proto %[var(txn.scheme)] if ${FROM_PROXY}`,
     ...chainRules(),
-    // Unmap the client's address. A PROXY header has one family, so a replaced worker maps an IPv4 client whose proxy
-    // used IPv6.
+    // Turn `::ffff:a.b.c.d` back into IPv4. A PROXY header has one address family, so an old worker that passes a request on writes
+    // an IPv4 client in this form if the client's proxy connected over IPv6.
     `http-request set-src src,ipmask(32) if ${IS_PASSED_ON} { src ::ffff:0:0/96 }`,
     ...dropChain,
   ];
 }
 
 /**
- * Returns the rules that read X-Forwarded-For from the right, up to the first address that is no trusted proxy. They
- * stop before a value that is no address.
+ * Returns the rules that take the client's address from X-Forwarded-For. They read it from the right, up to the first address that
+ * is not a trusted proxy, and stop before a value that is not an address.
  */
 function chainRules(): string[] {
   const rules = [

@@ -2,7 +2,7 @@
 import type { api } from '../../../protocol/wire/index.js';
 import { portRoutes } from './routes.js';
 
-/** marathon-lb's usual name for the apps that anyone may reach. */
+/** The usual `HAPROXY_GROUP` in marathon-lb for public apps. */
 const PUBLIC_GROUP = 'external';
 
 /**
@@ -25,8 +25,7 @@ export function withGroupRoutes(
         return [warnings.length === 0 ? port : { ...closed, labelled: { ...labelled, warnings } }];
       }
       if (!groups.some((one) => one === '*' || labelled.groups.includes(one))) return [];
-      // A service port takes requests for any host, so drop it if it is a shared port, where those are other apps'
-      // requests.
+      // A service port's route matches every host name. Drop it on a shared port, where it would catch other apps' requests.
       const hasHosts = labelled.routes.some(({ hosts }) => hosts.length > 0);
       const routes = labelled.routes.filter((lb) => !hasHosts || !sharedPorts.includes(lb.port));
       return [{ ...closed, labelled }, ...routes.map((lb) => ({ ...closed, labelled, lb }))];
@@ -45,8 +44,8 @@ export function labelWarnings(services: readonly api.DiscoveredService[]): Set<s
 }
 
 /**
- * Returns why a load balancer without groups keeps the service port in `named` closed. Empty if the labels open it to
- * everyone.
+ * Returns why a load balancer without `--group` keeps an app's service ports closed. `named` has the ports' routes. The result is
+ * empty if the app's labels make those ports public.
  */
 function closingReasons(
   named: readonly api.DiscoveredServiceRoute[],

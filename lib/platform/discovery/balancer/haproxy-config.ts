@@ -30,14 +30,14 @@ interface Listening {
 }
 
 /**
- * HAProxy's own check. It finds a dead instance on a host that the masters do not hear, and a dead host whose firewall
- * drops probes.
+ * The server options for HAProxy's own health check. It detects a dead instance on a host that has lost contact with the masters,
+ * and a dead host whose firewall drops the load balancer's host probes.
  */
 const CHECK = 'check inter 2s fall 2 rise 1';
 
 /**
- * A request that an instance may have begun is never repeated, since it may be what killed the instance. HAProxy cannot tell that
- * from an idle connection that the instance has just closed. So a client's first request gets a new connection, and for a later
+ * The retry settings: only failed connects are retried, since a request that an instance has begun may be what killed it. HAProxy
+ * cannot tell such a death from the close of an idle connection. So a client's first request gets a new connection, and for a later
  * request HAProxy passes the close on to the client, in place of a 502.
  */
 const RETRIES = ['retry-on conn-failure', 'http-reuse safe'];
@@ -91,8 +91,8 @@ export function serverName(server: string): string {
 }
 
 /**
- * A server that gets no requests. It is enabled in a worker before a reload, so that the worker can tell being replaced from
- * being shut down. HAProxy 2.6 sets variables at run time only in its experimental mode.
+ * The name of a dummy server that serves as a flag. It is enabled in a worker before a reload, so that the worker can tell being
+ * replaced from being shut down. HAProxy 2.6 sets variables at run time only in its experimental mode.
  */
 export const REPLACED = 'tepui-worker/replaced';
 
@@ -162,8 +162,9 @@ function noHttpsSections(frontends: readonly Frontend[]): string[][] {
 }
 
 /**
- * Returns a frontend, and a backend that leads to the current worker. A replaced worker keeps its idle connections, but
- * gets no more changes of servers, so it passes further requests on. The PROXY protocol keeps the client's address.
+ * Returns a port's frontend. An HTTP port also gets a backend that leads to the current worker, unless `sockets` is null. After a
+ * reload, the old worker keeps its idle connections but learns of no more server changes, so it passes further requests on. The
+ * PROXY protocol keeps the client's address.
  */
 function frontendSections(
   { port, address, mode, rules }: Frontend,
@@ -203,7 +204,7 @@ function frontendSections(
   ];
 }
 
-/** Returns the rules that normalize the path. They run only for hosts with a guarded path, since they cost time. */
+/** Returns the rules that normalize the path. They cost time, so they run only for hosts that restrict access to a path. */
 function plainPathLines(rules: readonly RoutingRule[]): string[] {
   const hosts = new Set(rules.flatMap(({ host, anySpelling }) => (anySpelling ? host : [])));
   if (hosts.has('')) return [SET_PLAIN_PATH];
@@ -212,8 +213,8 @@ function plainPathLines(rules: readonly RoutingRule[]): string[] {
 }
 
 /**
- * Returns a frontend's routing rules. Other spellings of a path come after the equally specific rules, so that a guard
- * on `/API` takes no requests from a route for `/api`.
+ * Returns a frontend's routing rules. A rule that matches other spellings of a path comes after the equally specific exact rules, so
+ * that a restricted route for `/API` takes no requests from a route for `/api`.
  */
 function routingLines(rules: readonly RoutingRule[], forwarding: Forwarding): string[] {
   const exact = rules.map((rule): RoutingRule => {
@@ -225,10 +226,7 @@ function routingLines(rules: readonly RoutingRule[], forwarding: Forwarding): st
   );
 }
 
-/**
- * Returns one route's `use_backend` lines. A client that used HTTPS up to a trusted proxy is not redirected, which
- * would loop.
- */
+/** Returns one route's `use_backend` lines. A client that reached a trusted proxy over HTTPS is not redirected to HTTPS, since that would loop. */
 function useBackendLines(
   { backend, redirects }: RoutingRule,
   condition: string,
@@ -287,7 +285,7 @@ function canShareLine(a: RoutingRule, b: RoutingRule): boolean {
   );
 }
 
-/** Returns HAProxy's match method for a host, or null if any host matches. */
+/** Returns HAProxy's match method: `str` for a host name, `end` for a wildcard, and null for a catch-all route. */
 function matchMethod(host: string): 'str' | 'end' | null {
   if (host === '') return null;
   return host.startsWith('*') ? 'end' : 'str';
@@ -309,7 +307,7 @@ function backendLines(backend: Backend): string[] {
     `mode ${mode}`,
     ...(mode === 'http' ? ['option forwardfor', ...RETRIES] : []),
     ...admissionLines(backend),
-    // These rules come after admission, since they replace the address that `allow` checks.
+    // These rules come after `admissionLines`, since they replace the client address that `lb.allow` checks.
     ...sourceRules(backend),
     ...(backend.maintenance ? [MAINTENANCE_PAGE] : []),
     ...handlingLines(backend),

@@ -25,17 +25,14 @@ export interface HaproxyOptions {
   readonly onOutput: (text: string) => void;
 }
 
-/** A script that starts its arguments as a process whose parent has exited, and writes the pid to descriptor 3. */
+/** A script that runs its arguments in the background and exits, which orphans the process. It writes the pid to descriptor 3. */
 const START_ORPHAN = '"$0" "$@" 3>&- & echo $! >&3';
 const START_LIMIT_MS = 30_000;
 const POLL_MS = 20;
 const COMMAND_LIMIT_MS = 10_000;
 /** The most replaced workers that may stay. Each takes memory, and lives for as long as one of its connections does. */
 export const MOST_OLD_WORKERS = 16;
-/**
- * Without a limit, each worker would start a thread of 256 KB for every core. An included file can set another
- * `nbthread`.
- */
+/** The most threads of a worker, which would otherwise start one of 256 KB per core. An included file can set another `nbthread`. */
 const MOST_THREADS = 8;
 const THREAD_LIMIT = availableParallelism() > MOST_THREADS ? `\nglobal\n  nbthread ${MOST_THREADS}\n` : '';
 
@@ -45,7 +42,10 @@ export class Haproxy {
   private readonly options: HaproxyOptions;
   private readonly socket: string;
   private child: ChildProcess | null = null;
-  /** The lock from `lockAgainstAgeing`. HAProxy inherits the descriptor, since HAProxy may outlive this process. */
+  /**
+   * The descriptor of a lock that keeps systemd from deleting old files in HAProxy's directory. HAProxy inherits it, since HAProxy
+   * may outlive this process.
+   */
   private lockFd: number | undefined;
   private adopted: {
     readonly master: BalancerProcessId;
@@ -67,14 +67,14 @@ export class Haproxy {
     return this.child !== null && this.child.exitCode === null && this.child.signalCode === null;
   }
 
-  /** The listeners that an adopted HAProxy had when it was adopted. */
+  /** The listeners that HAProxy had when this process took it over from a killed `tepui lb`. Empty in any other case. */
   get inheritedListeners(): readonly HaproxyListener[] {
     return this.adopted !== null && this.running ? this.adopted.listeners : [];
   }
 
   /**
-   * Returns HAProxy's master process that answers on this directory's socket, if its command line names that socket
-   * too.
+   * Returns the HAProxy master process that answers on this directory's socket. Returns null if that process has exited, or if its
+   * command line does not name the socket.
    */
   async findMaster(): Promise<BalancerProcessId | null> {
     const [, pid] = /^(\d+)\s+master\b/m.exec(await this.ask('show proc')) ?? [];
@@ -131,8 +131,8 @@ export class Haproxy {
   }
 
   /**
-   * Has HAProxy check the configuration, and then run it. On failure, rejects with CONFIG and leaves the old one in
-   * force.
+   * Checks the configuration with `haproxy -c`, and then starts or reloads HAProxy with it. On failure, rejects with CONFIG and
+   * leaves the old configuration in force.
    */
   async load(config: string): Promise<void> {
     const { program, includes } = this.options;
@@ -197,7 +197,7 @@ export class Haproxy {
     }
   }
 
-  /** Stops accepting, and gives open connections `graceMs` to end. */
+  /** Stops HAProxy: it accepts no new connections, and open ones get `graceMs` to end. */
   async stop(graceMs: number): Promise<void> {
     if (this.lockFd !== undefined) closeSync(this.lockFd);
     this.lockFd = undefined;
@@ -214,9 +214,9 @@ export class Haproxy {
   }
 
   /**
-   * Starts HAProxy out of reach of SIGINT and SIGTERM, at which it drops its connections. It gets its own process
-   * group, which Ctrl-C does not reach. On Linux it is no descendant of this process either, since an agent that stops
-   * a task sends SIGTERM to all descendants.
+   * Starts HAProxy out of reach of SIGINT and SIGTERM, which make it drop its connections. It gets its own process group, which
+   * Ctrl-C does not reach. On Linux it is no descendant of this process either, since an agent that stops a task sends SIGTERM to
+   * all descendants.
    */
   private async start(args: readonly string[]): Promise<void> {
     const { program, onOutput } = this.options;

@@ -20,7 +20,7 @@ export interface PlanOptions {
   readonly passwords?: PolicyOptions['passwords'];
 }
 
-/** Whether a route may listen on `address`. A route may narrow the load balancer's `own` address, but never widen it. */
+/** Whether a route may listen on `address`. Loopback and the load balancer's `own` address are allowed, and any address if `own` is a wildcard. */
 export function mayListenOn(address: string | undefined, own: string): boolean {
   if (address === undefined) return true;
   return (
@@ -38,7 +38,6 @@ export function listenerKey({
   return `${address ?? ''} ${port}`;
 }
 
-/** The routes that one port serves. */
 export interface PortRoutes {
   readonly mode: BalancerRoute['mode'];
   readonly address: string | undefined;
@@ -47,20 +46,20 @@ export interface PortRoutes {
 
 export interface Ownership {
   readonly ports: ReadonlyMap<number, PortRoutes>;
-  /** Undefined if no HTTPS is served. */
+  /** The port on which HTTPS is served, or undefined if none is. */
   readonly httpsPort: number | undefined;
   /** For each route, why it is left out, or null if it is served. */
   readonly faults: ReadonlyMap<BalancerRoute, string | null>;
 }
 
-/** What a port is open for. `first` is the route that decided this, and is absent if the load balancer's flags did. */
+/** The mode and address with which a port is open. `first` is the route that decided this, or absent if flags did. */
 interface Use {
   readonly mode: BalancerRoute['mode'] | 'https';
   readonly address?: string | undefined;
   readonly first?: BalancerRoute;
 }
 
-/** Sorts routes by the order in which their claims were granted. Routes with equal places keep their order. */
+/** Sorts routes by the order in which the masters granted their claims. `idOf` names the claim. Ties keep their order. */
 export function inClaimOrder(
   routes: readonly BalancerRoute[],
   idOf: (route: BalancerRoute) => string,
@@ -82,7 +81,7 @@ export function decideOwnership(services: Iterable<api.DiscoveredService>, optio
     const key = `${route.port} ${matchKey(route)}`;
     const use = uses.get(route.port);
     const fault = useFault(route, uses, httpsPort) ?? rivalFault(route, winners.get(key) ?? []);
-    // The route only waits for another version of its service to give up the port, which is no fault.
+    // If another version of the same service has the port in another mode, the route only has to wait, and is not reported.
     if (use?.mode !== route.mode && use?.first !== undefined && areSiblings(use.first, route))
       faults.delete(route);
     else faults.set(route, fault);
@@ -129,7 +128,7 @@ function decideUses(
     return [own, { port: httpsPort, mode: 'https', address: undefined, first, place }];
   });
   for (const { port, first } of wishes) index(users, port, first.service);
-  // The versions of a service that is alone on a port stay in the order of `routesOf`.
+  // If only one service wants a port, ignore its claims' order, so that its versions keep the order of `routesOf`.
   for (const wish of wishes) if (users.get(wish.port)!.size === 1) wish.place = Number.MAX_SAFE_INTEGER;
   for (const wish of wishes.sort((a, b) => a.place - b.place))
     if (!uses.has(wish.port) && useFault(wish.first, uses, httpsPort) === null) uses.set(wish.port, wish);

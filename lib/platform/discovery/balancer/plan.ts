@@ -18,12 +18,12 @@ import {
 import { spellingPolicies, matchedSpellings, type Spellings } from './rules/spellings.js';
 import { trafficOwner } from './traffic/owner.js';
 
-/** The ready instances of a service that serve a route, each at the port that its version names for it. */
+/** An HAProxy backend: the instances of a service that get a route's requests. */
 export interface Backend {
   /** The name in HAProxy's configuration. It has only safe characters, and differs for every service and port. */
   readonly name: string;
   readonly service: string;
-  /** The key of the service's counts and access log; see `trafficOwner`. */
+  /** The key of the service's request counts and access log. A later service of the same name gets another key. */
   readonly owner: string;
   /** The backend answers with the maintenance page. */
   readonly maintenance?: true | undefined;
@@ -36,14 +36,14 @@ export interface Backend {
   readonly keepsClient?: true;
   /** The servers in these subnets get their connections from the clients' own addresses. */
   readonly returnPaths?: readonly ReturnPath[];
-  /** The backend's rules. Their hash ends the backend's name, so that a change of rules causes a reload. */
+  /** The route's rules, such as access limits and headers. Their hash is part of `name`, so changing them causes a reload. */
   readonly policy?: BackendPolicy;
 }
 
 export interface RoutingRule {
-  /** Empty for any host. */
+  /** The host name or wildcard to match. Empty for a catch-all rule, which matches every host. */
   readonly host: string;
-  /** Empty for any path. */
+  /** The path prefix to match. Empty to match every path. */
   readonly path: string;
   readonly backend: string;
   /** The route is not served over plain HTTP. Such requests are redirected to HTTPS, or get 503 if no HTTPS is served. */
@@ -74,12 +74,12 @@ export interface CertificateClaim {
 
 export interface Https {
   readonly port: number;
-  /** The shared port's rules that name a host. A rule for any host would answer under another team's certificate. */
+  /** The shared HTTP port's rules that name a host. Catch-all rules are left out: they would answer under other teams' certificates. */
   readonly rules: readonly RoutingRule[];
   readonly claims: readonly CertificateClaim[];
 }
 
-/** Whether a route is served, and why not. */
+/** Whether a route is served, and if not, why. */
 export interface RouteOutcome {
   readonly service: string;
   readonly portName: string;
@@ -169,7 +169,7 @@ const readyInstances = remembered(({ instances }: api.DiscoveredService) =>
   instances.filter((one) => one.ready),
 );
 
-/** Chooses one certificate for each host, in the order of claims. Within a service, its current version comes first. */
+/** Chooses each host's certificate: that of the service whose claim was granted first, and of its newest version. */
 function claimsOf(
   routes: readonly BalancerRoute[],
   hasHttps: boolean,
@@ -200,10 +200,9 @@ function claimsOf(
 }
 
 /**
- * Returns the rules for one frontend's routes, which must have the most specific first, and adds their backends to
- * `backends`. A request may go to every version of the service that has a route for it, so a narrower route in a new
- * version takes nothing from the old instances. `leftOut` are guarded routes that are not served; their requests must
- * not reach a wider route.
+ * Returns the rules for one frontend's routes, which must have the most specific first, and adds their backends to `backends`. A
+ * request may go to every version of the service that has a route for it, so a narrower route in a new version takes nothing from
+ * the old instances. `leftOut` are the unserved routes with an access or rate limit; their requests must not reach a wider route.
  */
 function rulesOf(
   routes: readonly BalancerRoute[],

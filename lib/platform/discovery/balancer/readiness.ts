@@ -8,7 +8,7 @@ import { READINESS_SOCKET } from './haproxy-config.js';
 import type { Haproxy } from './haproxy.js';
 import { IN_USE } from './listen-fault.js';
 
-/** A check this recent means that a proxy watches readiness. Common load balancers check at least this often. */
+/** A readiness check this recent means that an outer load balancer is watching. Common ones check at least this often. */
 const WATCHED_MS = 300_000;
 const CONNECTION_LIMIT = 256;
 const IDLE_MS = 5000;
@@ -26,7 +26,7 @@ export class Readiness {
     this.haproxy = haproxy;
   }
 
-  /** Whether a check has come lately, so that the outer load balancer would notice a failure. */
+  /** Whether an outer load balancer has checked readiness recently, and so would notice a failing check. */
   get isWatched(): boolean {
     return performance.now() - this.checkedMs < WATCHED_MS;
   }
@@ -45,10 +45,7 @@ export class Readiness {
     });
   }
 
-  /**
-   * Opens that port on IPv6 too. Resolves with a warning if another program has it, but with null on a host without
-   * IPv6.
-   */
+  /** Opens the port for checks on IPv6 too. Resolves with a warning if another program has the port, and otherwise with null. */
   async openIpv6Port(host: string, port: number): Promise<string | null> {
     return once(this.onIpv6.listen({ host, port, ipv6Only: true }), 'listening').then(
       () => null,

@@ -2,9 +2,9 @@ import { index } from '../../../base/primitives/index.js';
 import { matchKey, type RouteMatch, type BalancerRoute } from './routes.js';
 
 /**
- * Limits how often a route of one version is split by the paths of another, since hosts times paths can be many. A
- * service may examine this many more splits than it has routes. Beyond that, a request goes only to the version with
- * the narrower host.
+ * Limits the work of splitting one version's routes at another version's paths, which grows as hosts times paths. A service may
+ * examine this many pairs of host and path, plus one per route. Beyond that, routes stay whole, and a request goes only to the
+ * version with the narrower host.
  */
 const SPARE_SPLITS = 1000;
 
@@ -13,8 +13,8 @@ export class RouteIndex {
   /** The routes, by `matchKey`. */
   private readonly routes: Map<string, Set<BalancerRoute>> = new Map();
   /**
-   * For each host and each path, the hosts or paths that match all its requests: itself first, and then ever wider
-   * ones.
+   * Map each of the routes' hosts, and each of their paths, to the hosts or paths that match all its requests: itself first, and
+   * then ever wider ones.
    */
   private readonly widerHosts: Map<string, string[]> = new Map();
   private readonly widerPaths: Map<string, string[]> = new Map();
@@ -51,8 +51,8 @@ export class RouteIndex {
   }
 
   /**
-   * Returns the longer paths at which another version with a wider host serves a part of the route. Uses up the limit
-   * of splits.
+   * Returns the paths below the route's path that another version serves under a wider host, such as a wildcard. The route needs a
+   * separate rule for each. The search is charged to `splitsLeft`, and finds nothing if that is too low.
    */
   takeSplits(route: BalancerRoute): string[] {
     const hosts = this.widerHosts.get(route.host)!.slice(1);

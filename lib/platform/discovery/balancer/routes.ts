@@ -4,9 +4,9 @@ import { hostRank } from '../../../workloads/spec/ingress/index.js';
 import type { api } from '../../../protocol/wire/index.js';
 
 export interface RouteMatch {
-  /** Empty for any host. */
+  /** The host name or wildcard to match. Empty for a catch-all route, which matches every host. */
   readonly host: string;
-  /** Empty for any path. */
+  /** The path prefix to match. Empty to match every path. */
   readonly path: string;
 }
 

@@ -8,13 +8,13 @@ import type { BalancerPlan } from './plan.js';
 export class ServerHosts {
   private readonly probes: HostProbes;
   /**
-   * For each instance's address, the address that is probed. Instances that have left stay, since they may still have
-   * connections.
+   * Maps each instance's address to the address that is probed for it: its host's, or its host's router in the cluster network.
+   * Removed instances stay listed, since they may still have connections.
    */
   private readonly probed: Map<string, string> = new Map();
   private lost: Set<string> = new Set();
 
-  /** After `onChange`, the load balancer should apply the catalogue again. */
+  /** `onChange` is called when a host stops or resumes answering, or is lost. The load balancer should then replan. */
   constructor(timers: Pick<Timers, 'after'>, onChange: (warning: string | null) => void) {
     this.probes = new HostProbes(timers, {
       onChange: (host, isSilent) =>

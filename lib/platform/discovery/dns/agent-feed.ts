@@ -28,10 +28,13 @@ export class AgentFeed {
   private readonly tasks: Pick<NetworkTasks, 'tasks' | 'watch'>;
   private readonly catchUp: () => Promise<void>;
   private readonly entries: Map<string, Entry> = new Map();
-  /** The digest before each recent change, and the services that it changed. Oldest first. */
+  /** The recent changes, oldest first: the digest before each, and the names of the services or tasks that it changed. */
   private readonly changes: { readonly from: string; readonly names: readonly string[] }[] = [];
   private readonly waiting: Map<AgentId, (isChanged: boolean) => void> = new Map();
-  /** The answers for the present digest, by the index of their first change; -1 for the whole catalogue. */
+  /**
+   * Caches the encoded answers that lead to the present digest. The key is the first index of `changes` that an answer covers, or -1
+   * for the whole catalogue.
+   */
   private readonly answers: Map<number, Uint8Array> = new Map();
   private sum = 0n;
   private following = false;
@@ -44,8 +47,8 @@ export class AgentFeed {
   }
 
   /**
-   * Resolves with a `CatalogueChange` once the catalogue's digest differs from `digest`. An agent's new call rejects
-   * its waiting call.
+   * Resolves with a `CatalogueChange` once the catalogue's digest differs from `digest`. If the same agent calls again meanwhile,
+   * the earlier call rejects.
    */
   async changeSince(agentId: AgentId, digest: string): Promise<Uint8Array> {
     for (;;) {
@@ -126,8 +129,8 @@ function entryOf(services: Service[], tasks: api.NetworkTask[]): Entry {
 }
 
 /**
- * Strips a service down to what agents need: no labels, no versions, and of a route only that it exists. Outside the
- * cluster network, routes, roles, ids and the instances that no name leads to are left out too.
+ * Reduces a service's entry to what agents need. Labels and versions are dropped, and a route becomes an empty marker. Outside the
+ * cluster network, routes, the role and instance ids go too, as do the instances that have no DNS name.
  */
 function neededByAgents(service: Service): Service {
   const { name, role, network, created_ms, ports, earlier, instances, vacancies } = service;

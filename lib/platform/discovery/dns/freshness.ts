@@ -8,7 +8,7 @@ const READ_LIMIT_MS = 1000;
 /** Tracks how stale this master's state may be. It sends no messages while the cluster is idle. */
 export class DnsFreshness {
   private readonly replica: Replica;
-  /** The term in which a read showed that this master had caught up, if it has had a leader ever since. */
+  /** The term in which a linearizable read last succeeded. Null if none has, or if this master has lost its leader since. */
   private confirmedTerm: number | null = null;
   private currentAtMs = -Infinity;
   private reading: Promise<unknown> | null = null;

@@ -57,7 +57,7 @@ export class NameService {
     return () => stops.forEach((stop) => stop());
   }
 
-  /** Answers an agent's question for a name or for the catalogue. See `Question` in agent.proto. */
+  /** Answers an agent's request to resolve a DNS name, or to get the catalogue's changes, with an encoded reply. */
   async answer(agentId: AgentId, question: NamesQuestion): Promise<Uint8Array> {
     if (question.kind === 'catalogue') return this.feed.changeSince(agentId, question.digest);
     if (question.name.length > NAME_LIMIT)

@@ -20,11 +20,10 @@ const TASKS_PER_STEP = 200;
 const GATHER_MS = 20;
 
 /**
- * Tracks the tasks in the cluster network that belong to jobs or other frameworks, or that a failover has left behind.
- * It costs nothing until its first refresh.
+ * Tracks the tasks in the cluster network that no service's entry lists: those of jobs and other frameworks, and those that a volume
+ * failover has left behind. It costs nothing until its first refresh.
  */
 export class NetworkTasks {
-  /** The tasks, by their `key`. */
   readonly tasks: Map<string, api.NetworkTask> = new Map();
   private readonly replica: Replica;
   private readonly changed: Set<string> = new Set();
@@ -32,7 +31,7 @@ export class NetworkTasks {
   private filled: Promise<void> | null = null;
   private timer: NodeJS.Timeout | null = null;
   private readonly view: OrchestratorView;
-  /** The primary agent of each copy set that has changed its primary, by the set's id. */
+  /** Maps the id of each set of replicated volumes that has had a failover or switch to the id of its present primary agent. */
   private primaries: ReadonlyMap<string, string> = new Map();
 
   constructor(replica: Replica, view: OrchestratorView) {
@@ -131,8 +130,7 @@ function describeTask(
   )
     return null;
   const info = decodeTaskSpec(spec);
-  // Trust a status's address only for a container that the agent has connected. In any other status, an executor chose
-  // it.
+  // Trust the address in a task's status only if the agent attached the container to the network. Otherwise an executor chose it.
   const container = (info?.executor ?? info)?.container;
   const isConnected = container?.type !== 'DOCKER' || container.docker?.network === 'USER';
   if (!isConnected || container?.network_infos?.[0]?.name !== CLUSTER_NETWORK) return null;

@@ -9,7 +9,7 @@ import { mesosLabel } from '../../../workloads/dns/index.js';
 interface NamedPort {
   readonly number: number;
   readonly name: string | null;
-  /** Null for both TCP and UDP. */
+  /** `tcp` or `udp`, or null if the port serves both. */
   readonly protocol: string | null;
 }
 

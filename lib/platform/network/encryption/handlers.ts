@@ -1,4 +1,3 @@
-// The gRPC service Encryption.
 import { TepuiError, utf8Decode } from '../../../base/primitives/index.js';
 import type { Handlers } from '../../../protocol/net/index.js';
 import { currentState, updateRecords, type Replica } from '../../../consensus/replica/index.js';

@@ -34,8 +34,8 @@ export function presentAgents({ agents }: StateMachine): AgentView[] {
 }
 
 /**
- * Returns the address that an agent's key stands for, which is the address that it connected from. Only for an agent on
- * a master's host is the address that it names believed.
+ * Returns the address that an agent's WireGuard key is bound to: the one from which it connected to the masters. If it connected
+ * over loopback, the address that the agent itself states is used instead.
  */
 export function provenAddress(agent: AgentView): string {
   const { ip } = agentInfoExtension.decode(agent.spec);
@@ -60,7 +60,7 @@ export function whyNotEncrypting(stateMachine: StateMachine, agentId: string): s
   return report.public_key === '' ? 'it does not encrypt its traffic yet' : null;
 }
 
-/** Returns the agent for which the event may have changed `whyNotEncrypting`, or null. */
+/** Returns the agent whose tunnel report the event has changed, or null. */
 export function changedEncryption(event: StateEvent): AgentId | null {
   const isOfNetwork = event.kind === 'record-changed' && event.namespace === NETWORK_NAMESPACE;
   return isOfNetwork && event.key.startsWith(WIREGUARD)
@@ -69,8 +69,8 @@ export function changedEncryption(event: StateEvent): AgentId | null {
 }
 
 /**
- * Returns the leader's changes to the encryption records. Every agent has a record while encryption is on, so turning
- * it on or off is an event for each agent.
+ * Returns the changes that the leader must make to the encryption records. Every agent has a record while encryption is on, so
+ * turning it on or off causes an event for each agent.
  */
 export function encryptionChanges(stateMachine: StateMachine, startsEncrypted: boolean): SubnetChange[] {
   const { store } = stateMachine;

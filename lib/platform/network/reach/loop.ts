@@ -22,13 +22,13 @@ import { agentsWithRecord, recordedSilence, silenceWrite } from './records.js';
 export interface ReachParts {
   readonly contact: AgentContact;
   readonly relay: Pick<AgentRelay, 'call'>;
-  /** Whether any service or job exists. Nothing else uses the verdicts. */
+  /** Whether any service or job exists. Only they need to know whether a silent agent's host is reachable. */
   readonly isNeeded: () => boolean;
 }
 
 const TICK_MS = 500;
 const MISSED_HEARTBEATS = 3;
-/** How long the leader waits for observers' replies. An observer probes for 1.8 s. */
+/** How long the leader waits for the replies of the agents that probe a host. Each probes for 1.8 s. */
 const REPLY_MS = 4000;
 /** The least time between the starts of two inquiries about one silent agent. */
 const REPEAT_MS = 1000;
@@ -36,7 +36,7 @@ const INQUIRIES_AT_ONCE = 32;
 const BASELINES_PER_TICK = 8;
 const BASELINE_PAUSE = { firstMs: 2000, maxMs: 60_000 };
 
-/** One probe of a silent agent's host by each of its observers. */
+/** One round in which other agents (observers) probe a silent agent's host. */
 interface Inquiry {
   readonly startedMs: number;
   readonly attachment: number;
@@ -47,7 +47,7 @@ interface Inquiry {
 interface Term {
   readonly term: number;
   readonly inquiries: Map<AgentId, Inquiry>;
-  /** For each agent that is heard: which observers were last asked to probe which address, and when. */
+  /** Maps each responsive agent to the last routine probe of its host: who probed what (as JSON), when, and the pause until the next. */
   readonly baselines: Map<
     AgentId,
     { readonly asked: string; readonly atMs: number; readonly pauseMs: number }
@@ -61,7 +61,7 @@ export class ReachLoop {
   private readonly context: MasterContext;
   private readonly parts: ReachParts;
   private timer: TimerHandle | null = null;
-  /** The cached lists of agents. Null after a change. */
+  /** The cached ids of all agents, sorted, and of the unreachable ones. Null after a change. */
   private listed: { readonly ring: AgentId[]; readonly unreachable: AgentId[] } | null = null;
 
   constructor(context: MasterContext, parts: ReachParts) {
@@ -152,8 +152,8 @@ export class ReachLoop {
   }
 
   /**
-   * Closes an inquiry that is over, and returns the write for a changed verdict. If that write is lost, the next
-   * inquiry repeats it.
+   * Closes an inquiry once all observers have replied or timed out, and returns the write for a changed verdict. If that write is
+   * lost, the next inquiry repeats it.
    */
   private conclude(agentId: AgentId, inquiry: Inquiry): RecordWrite | null {
     const { clock, logger } = this.context;
@@ -177,7 +177,7 @@ export class ReachLoop {
     return Math.max(0, untilMs - Math.min(contact.silenceMsOf(agentId), contact.limits.agentTimeoutMs));
   }
 
-  /** Has observers probe healthy hosts now and then, so that they know whether a host answers probes at all. */
+  /** Asks observers to probe healthy hosts now and then, so that they know whether a host answers probes at all. */
   private renewBaselines(leading: Term, unheard: ReadonlySet<AgentId>): void {
     const { baselines } = leading;
     const { ring } = this.agents;

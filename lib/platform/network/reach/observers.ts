@@ -18,8 +18,8 @@ export interface ReachObserver {
 }
 
 /**
- * Chooses the target's observers: the next agents in `ring` that are heard and are on other hosts. `ring` has all
- * agents' ids, sorted.
+ * Chooses the agents that probe the target's host: those after it in `ring` that are connected, are not in `unheard`, and are on
+ * other hosts. `ring` has all agents' ids, sorted.
  */
 export function chooseObservers(
   stateMachine: StateMachine,

@@ -1,5 +1,5 @@
-// The leader's verdict on each agent that the masters do not hear. It is replicated, because every master serves the
-// service catalogue.
+// Stores, for each silent agent, whether other hosts reach its host. The leader's verdict is replicated, because every master serves
+// the service catalogue.
 import type { AgentId } from '../../../base/primitives/index.js';
 import {
   ANY_VERSION,
@@ -12,10 +12,7 @@ import { ownCodec, type AgentSilence, type api } from '../../../protocol/wire/in
 const NAMESPACE = 'reach';
 const silenceRecord = ownCodec<api.SilenceRecord>('tepui.v1.SilenceRecord');
 
-/**
- * Returns the verdict on a silent agent, or null while the masters hear it. A record is void once the agent has
- * registered again.
- */
+/** Returns the recorded verdict on a silent agent's host, or null if there is none or the agent has registered again since. */
 export function recordedSilence({ store, agents }: StateMachine, agentId: string): AgentSilence | null {
   const stored = store.get(NAMESPACE, agentId);
   if (stored === null) return null;

@@ -18,7 +18,7 @@ import type { Finding } from './finding.js';
 export const FLAPPING = { losses: 3, withinMs: 10 * 60_000 } as const;
 /** For this long after a host announces its shutdown, disconnections are expected, since a master there may stop. */
 const SHUTDOWN_MS = 2 * 60_000;
-/** A disconnection this shortly before a leader is elected is blamed on a master's stop, and is no flapping. */
+/** A disconnection within this time before a leader's election is blamed on a master's stop, and does not count as flapping. */
 const RESTART_MS = 60_000;
 
 /** Finds agents that are unreachable, flapping, faulty or unhealthy. `events` are the recent events, oldest first. */

@@ -1,4 +1,4 @@
-// Findings about the archives of databases.
+// Reports databases whose logs are not being archived, and archives with a gap in the times that they can recover.
 import { manualOption } from '../../orchestrator/index.js';
 import type { api } from '../../../protocol/wire/index.js';
 import { lastShellArgument } from '../words.js';

@@ -1,4 +1,4 @@
-// Findings about the backups in restic repositories.
+// Reports failed or overdue backups, drills, archives and repository maintenance, or else that backups are off.
 import { formatAge } from '../../../base/primitives/index.js';
 import { manualOption, option, optionGiven, type Remedy } from '../../orchestrator/index.js';
 import type { api } from '../../../protocol/wire/index.js';

@@ -14,7 +14,7 @@ export function backupAgeMs(masters: readonly SurveyedMaster[], nowMs: number): 
   return times.length === 0 ? null : Math.max(0, nowMs - Math.max(...times));
 }
 
-/** Reports an old or failed backup of the state. If backups go to a repository, its own findings cover their age. */
+/** Reports a missing, old or failed snapshot backup of the state. With a backup repository, only failures are reported here. */
 export function backupFindings(
   masters: readonly SurveyedMaster[],
   nowMs: number,

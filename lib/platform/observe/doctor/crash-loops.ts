@@ -13,7 +13,7 @@ const CRASH_LOOP = { failures: 3, withinMs: 15 * 60_000, calmMs: 60_000 } as con
 /** The reason of a task that was lost in its host's reboot. Such a failure is no part of a crash loop. */
 const REBOOTED = reasonNumber('REASON_AGENT_RESTARTED');
 
-/** Finds crash loops: tasks of one name that fail one after the other. Tasks that fail in parallel are no loop. */
+/** Finds crash loops: tasks of one service, job or task name that fail one after the other. Parallel failures do not count. */
 export function crashLoopFindings(
   stateMachine: StateMachine,
   events: readonly TimelineEntry[],

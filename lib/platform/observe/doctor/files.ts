@@ -1,4 +1,4 @@
-// Findings about the inputs and outputs of tasks.
+// Warns if masters lack some of the input or output files of schedulers' tasks.
 import type { Replica } from '../../../consensus/replica/index.js';
 import { missingFileCounts } from '../../store/index.js';
 import { CLUSTER, type Finding } from './finding.js';

@@ -13,7 +13,7 @@ import type { DoctorWorkloads } from './workloads.js';
 /** What one run of the doctor has seen. */
 export interface DoctorObservation extends DoctorWorkloads {
   readonly masters: readonly SurveyedMaster[];
-  /** The ids of the agents that are not connected, or that have stopped sending heartbeats. */
+  /** The ids of the agents that are disconnected or unreachable, or that have stopped sending heartbeats. */
   readonly away: ReadonlySet<string>;
   /** The ids of the connected agents without a conclusive probe of the cluster network. */
   readonly unprobed: ReadonlySet<string>;
@@ -38,7 +38,7 @@ const ownHost: Rule = ({ masters, away }, { subject_kind: kind, subject }) =>
   kind === 'master' ? masters.some(({ id, report }) => id === subject && report === null) : away.has(subject);
 
 /**
- * Only the master that an agent or framework is connected to reports its findings. They may therefore be hidden if a
+ * The rule for findings about an agent or framework, which only the master that it is connected to reports. They may be hidden if a
  * connected master sends no report, or if a report has reached its limit for the code.
  */
 const reporter: Rule = ({ masters }, { code, subject_kind: kind }) =>
@@ -61,8 +61,8 @@ const hostReport = either(ownHost, reporter);
 const probe = either(ownHost, ({ unprobed }, { subject }) => unprobed.has(subject));
 
 /**
- * A service's problem lasts until the service is healthy, since a new deployment may not fix it. A rollback's finding
- * ends after a day, but its problem lasts until the next version.
+ * The rule for a service's findings. Most last until the service is healthy or stopped, since a new deployment may not fix them. A
+ * rollback's finding ends after a day, but its problem lasts until the next version.
  */
 const service: Rule = ({ services }, { code, subject }) => {
   const status = services.find((one) => one.status.name === subject)?.status;
@@ -139,7 +139,7 @@ const RULES: Readonly<Record<Finding['code'], Rule>> = {
   'low-disk': hostReport,
   'disk-filling': hostReport,
   'low-memory': hostReport,
-  // A master with a full disk announces no budget.
+  // A master with a full disk announces no memory budget, which can hide this finding.
   'memory-budget': ({ findings }) =>
     findings.some(
       (one) => one.code === 'low-disk' && one.subject_kind === 'master' && one.severity === 'critical',

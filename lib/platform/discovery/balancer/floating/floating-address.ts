@@ -16,8 +16,8 @@ export interface FloatingOptions {
   readonly device: string | undefined;
   readonly password: string;
   /**
-   * The command that asks a provider to route the address to the elected host. With a command, every host accepts the
-   * address.
+   * The command that asks a hosting provider to route the addresses to the elected host. With such a command, every host has the
+   * addresses on `lo`.
    */
   readonly move: MoveSettings | undefined;
   readonly haproxy: Haproxy;
@@ -35,11 +35,11 @@ const HAPROXY_CHECK_TICKS = 3;
 const HAPROXY_SILENCE_TICKS = 10;
 /** A host whose move command keeps failing stays out of the election for this many ticks. */
 const REST_TICKS = 40;
-/** For this many ticks, ten minutes, a host that has given up the address still reports its move command's failure. */
+/** A host that is no longer elected keeps reporting its move command's failure for this many ticks, which is ten minutes. */
 const FAILURE_TICKS = 1200;
 /**
- * How many former peers stay in the election. A host that has left the catalogue may still run, and would elect itself
- * if it heard nobody.
+ * The most hosts that stay VRRP peers after their load balancers have left the catalogue. Such a load balancer may still run, and
+ * would elect itself if it heard no peer.
  */
 const MOST_FORMER_PEERS = 32;
 
@@ -68,7 +68,7 @@ export class FloatingAddress {
     this.majority = new Majority(options.askLeader);
   }
 
-  /** Whether a provider may route the address here, and needs time to move it. */
+  /** Whether this host is elected and uses a move command. The provider then needs time to route the address elsewhere. */
   get isRoutedHere(): boolean {
     return this.move !== null;
   }
@@ -131,7 +131,7 @@ export class FloatingAddress {
     return this.status(obstacle);
   }
 
-  /** Sends the next checks, and returns why this host must stay out of the election, or null. */
+  /** Probes HAProxy and the other hosts, and returns why this host must stay out of the election, or null. */
   private checkFitness(others: readonly string[]): string | null {
     const { haproxy, move } = this.options;
     if (this.isResigned) return 'the load balancer stops';
@@ -147,7 +147,7 @@ export class FloatingAddress {
     return this.ticks < this.restUntilTick ? this.moveFailure : null;
   }
 
-  /** Runs the move command while this host is elected, and tracks its failures. `elected` is null on any other host. */
+  /** Starts or stops the move command, and tracks its failures. `elected` is null unless this host has won the election. */
   private followElection(elected: AddressPlacement | null): void {
     const { addresses, move } = this.options;
     if (this.move?.failure)

@@ -23,9 +23,9 @@ export interface Election {
 const WATCHDOG = `keepalived "$@" & while read -r -t ${LIFETIME_SECONDS} signal && kill -"$signal" $!; do :; done 2>&-; kill $! 2>&-; wait`;
 
 /**
- * Returns keepalived's configuration. Unicast crosses routers, and keeps two clusters on one link apart. Priorities are
- * equal, so a host that returns does not take the address back. An address on `lo` is on every host, so keepalived then
- * only elects.
+ * Returns keepalived's configuration. It uses unicast, which crosses routers and keeps two clusters on one link apart. Priorities
+ * are equal, so a host that returns does not take the address back. Addresses on `lo` are left out, since every host has them, and
+ * keepalived then only holds the election.
  */
 function renderConfig({ placements, peers, password }: Election): string {
   const { address, source, sourceDevice } = placements[0]!;
@@ -62,7 +62,7 @@ function renderConfig({ placements, peers, password }: Election): string {
 /** Runs keepalived, through which this host takes part in the election for the floating address. */
 export class Keepalived {
   state: 'stopped' | 'starting' | 'backup' | 'master' | 'fault' = 'stopped';
-  /** Why keepalived exited by itself. Cleared when it takes part in the election again. */
+  /** Why keepalived exited without being stopped, or null. It is cleared when keepalived rejoins the election. */
   failure: string | null = null;
   private readonly directory: string;
   private readonly onChange: () => void;

@@ -1,8 +1,8 @@
 import { openProbe } from '../../../../protocol/net/index.js';
 
 /**
- * An answer counts for this many ticks. VRRP's timeout is longer, so a host that is cut off withdraws before it elects
- * itself.
+ * An answer from a peer or the leader counts for this many ticks. VRRP's timeout is longer, so a host that is cut off leaves the
+ * election before it would elect itself.
  */
 const VALID_TICKS = 4;
 
@@ -11,7 +11,7 @@ interface Peer {
   answeredTick: number;
 }
 
-/** Finds out whether this host is cut off: it reaches neither most load balancers' hosts nor the leader. */
+/** Detects whether this host is cut off: it reaches neither a majority of the load balancers' hosts nor the leading master. */
 export class Majority {
   private readonly askLeader: () => Promise<unknown>;
   private readonly peers: Map<string, Peer> = new Map();

@@ -4,7 +4,10 @@ import { index } from '../../../../base/primitives/index.js';
 import type { BalancerRoute } from '../routes.js';
 import type { BackendPolicy, PolicyOptions } from './policy.js';
 
-/** Returns a function that says which passwords a route of this frontend removes: those of its service and of its host. */
+/**
+ * Returns a function that says which Basic credentials HAProxy strips from a route's requests. A route with `basicAuth` strips all
+ * of them. Any other route strips those that protect another route of its service or host.
+ */
 export function hiddenPasswords(
   routes: readonly BalancerRoute[],
   { passwords }: PolicyOptions,

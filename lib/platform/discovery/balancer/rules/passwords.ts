@@ -5,19 +5,18 @@ import type { api } from '../../../../protocol/wire/index.js';
 import { writePrivateFile } from '../private-file.js';
 import { declaredRoutes } from '../routes.js';
 
-/** How long a change waits for new digests. If the masters answer in this time, a new password breaks no request. */
+/** How long an update of HAProxy waits for new digests. If the masters answer in this time, a password change fails no request. */
 const WAIT_MS = 1000;
 /** The wait before a fetch is repeated. It is long after a denial, since the audit log records each denial. */
 const RETRY_MS = { denied: 60_000, failed: 2000 } as const;
 
-/** A file with one digest on each line. */
+/** The password digests of one secret, as a file with one digest per line, and the salt of their HMAC. */
 export interface PasswordList {
   readonly file: string;
   readonly salt: string;
 }
 
 export interface PasswordsOptions {
-  /** HAProxy's private directory. */
   readonly directory: string;
   /** The file that keeps the digests for a start without masters, or null to keep none. */
   readonly file: string | null;
@@ -37,7 +36,7 @@ interface Entry {
 /** The digests for `lb.basicAuth`. Unlike a certificate, an outdated list is never used: it may have a revoked password. */
 export class Passwords {
   private readonly options: PasswordsOptions;
-  /** The digests, by secret. */
+  /** Maps each secret's name to its version, and to its digests or the reason why there are none. */
   private readonly entries: Map<string, Entry> = new Map();
   private files: ReadonlySet<string> = new Set();
   private savedSalts = '';
@@ -67,7 +66,7 @@ export class Passwords {
     }
   }
 
-  /** Returns, for each secret that the services name, its list or the reason why it has none. Calls must not overlap. */
+  /** Maps each `basicAuth` secret of the services to its file of digests, or to why it has none. Calls must not overlap. */
   async select(services: readonly api.DiscoveredService[]): Promise<Map<string, PasswordList | string>> {
     const named = services.flatMap(declaredRoutes).flatMap(({ rules }) => rules?.basic_auth ?? []);
     await this.refresh(new Map(named.map(({ secret, version }) => [secret, version])));

@@ -8,12 +8,12 @@ import type { PasswordList } from './passwords.js';
 
 type Rules = api.DiscoveredServiceRules;
 
-/** What a backend does besides balancing. */
+/** The rules that a backend applies to requests, such as access limits, headers and redirects. */
 export interface BackendPolicy extends Partial<Omit<Rules, 'basic_auth' | 'rate_limit' | 'sticky'>> {
   /** Why the backend serves no request. */
   readonly closed?: string;
   readonly passwords?: PasswordList;
-  /** Basic credentials that instances do not get: those in these lists, or all. */
+  /** The Basic credentials that are stripped from requests before they reach an instance: those in these lists, or all. */
   readonly hidden?: readonly PasswordList[] | 'all';
   /** The rate limit. `id` names the route's counters, and stays the same when its rules change. */
   readonly rate?: api.DiscoveredServiceRate & { readonly id: string };
@@ -28,7 +28,7 @@ export interface BackendPolicy extends Partial<Omit<Rules, 'basic_auth' | 'rate_
 
 export interface PolicyOptions {
   readonly httpsPort: number | undefined;
-  /** For each secret, its list or the reason why it has none. */
+  /** Maps each `basicAuth` secret's name to its file of digests, or to the reason why it has none. */
   readonly passwords: ReadonlyMap<string, PasswordList | string> | undefined;
 }
 
@@ -46,8 +46,8 @@ export function isGuarded({ rules }: Pick<BalancerRoute, 'rules'>): boolean {
 }
 
 /**
- * Keeps only the versions that strip the same prefix as the newest ready version, since a backend sends all its servers
- * one path.
+ * Takes one route per version, and blanks those whose `stripPrefix` differs from that of the newest ready version, since a backend
+ * sends all its servers the same path. A redirecting route is blanked too, unless that version also redirects.
  */
 export function withOnePrefix(
   byVersion: readonly (BalancerRoute | undefined)[],
@@ -66,8 +66,8 @@ export function withOnePrefix(
 }
 
 /**
- * Returns a backend's policy. `byVersion` has the current version's route first, and `serving` is what `withOnePrefix`
- * keeps of it. The newest rules apply to all instances. A guard that only an earlier version has applies until that
+ * Returns a backend's policy. `byVersion` has each version's route, the current one first, and `serving` is what `withOnePrefix`
+ * keeps of it. The newest rules apply to all instances. An access or rate limit that only an earlier version has applies until that
  * version's last instance has gone.
  */
 export function decidePolicy(
@@ -116,8 +116,8 @@ function guards(routes: readonly BalancerRoute[], options: PolicyOptions): Backe
 }
 
 /**
- * Whether this is an open route of an earlier version, and the current version limits access on more routes than that
- * version.
+ * Whether the route could bypass a new access rule: it is an unrestricted route of an earlier version, and the current version
+ * restricts more routes than that version does.
  */
 function evadesNewGuard({ service, version, rules }: BalancerRoute): boolean {
   if (version === 0 || limitsAccess(rules)) return false;

@@ -1,23 +1,23 @@
-// Makes a guard on a path hold for all its spellings, since applications differ in which spellings they treat as the
-// same path.
+// Makes an access or rate limit on a path (a guard) hold for other spellings of the path, such as `//Admin`. Applications differ in
+// which spellings they treat as the same path.
 import { index, remembered } from '../../../../base/primitives/index.js';
 import { EnclosingRoutes, isWithin } from '../../../../workloads/spec/ingress/index.js';
 import type { api } from '../../../../protocol/wire/index.js';
 import type { BalancerRoute } from '../routes.js';
 import { isGuarded, limitsAccess, shortHash, type BackendPolicy } from './policy.js';
 
-// Clients choose the path, so no regular expression here may take more than linear time.
+// -KEEP
 const DECODE = String.raw`regsub("%(25){1,3}([0-9a-f]{2})","%\\2",gi),url_dec,concat(/)`;
 const TIDY = String.raw`regsub("[;?#][^/]*",,g),regsub("[.[:space:]]{0,4}[/\\\\]",/,g),regsub(//+,/,g),lower`;
 
-/** Sets `txn.path` to the path without escapes, parameters, repeated slashes and capitals. The request stays as it is. */
+/** The rule that sets `txn.path` to the path, decoded, in lower case, and without parameters or repeated slashes. The request is not changed. */
 export const SET_PLAIN_PATH = `http-request set-var(txn.path) 'path,regsub(";[^/]*",,g),${DECODE},${TIDY}'`;
 
 /** Which other spellings of its path a guarded route matches. */
 export interface Spellings {
   /** The route also matches suffixes, such as `/admin.json`, which Rails serves as `/admin`. */
   readonly suffixes?: true;
-  /** Other teams' paths, which keep their requests. */
+  /** The paths of other roles' routes that differ only in case. Requests for them are not matched. */
   readonly except?: readonly string[];
 }
 
@@ -33,8 +33,8 @@ export function exceptionLines({ except = [] }: Spellings = {}): string[] {
 }
 
 /**
- * Returns a function that gives the spellings which a guarded route of this frontend matches. Claims are
- * case-sensitive, so one team may have `/api` and another `/API/users`.
+ * Returns a function that says which other spellings of its path a guarded route of this frontend matches. Routes are claimed
+ * case-sensitively, so one team may have `/api` and another `/API/users`.
  */
 export function matchedSpellings(routes: readonly BalancerRoute[]): (guarded: BalancerRoute) => Spellings {
   const enclosing = new EnclosingRoutes<BalancerRoute>();
@@ -80,7 +80,7 @@ export function spellingPolicies(
 ): (route: BalancerRoute) => BackendPolicy | undefined {
   const guarded = routes.filter((one) => one.mode === 'http' && isGuarded(one));
   const services = new Set(guarded.map(({ service }) => service));
-  // Group by team and host, since two services of a team may run the same application.
+  // Group by role and host, since two services of one role may run the same application.
   const siteKey = ({ service, host }: BalancerRoute): string => `${service.role} ${host}`;
   const sites = new Set(guarded.filter(({ host, path }) => host !== '' && path !== '').map(siteKey));
   const siblings = new Map<api.DiscoveredService, Set<BalancerRoute>>();
@@ -100,8 +100,8 @@ export function spellingPolicies(
 }
 
 /**
- * Whether the route lacks an access rule of a wider route, as part of which the application may serve another spelling
- * of its path.
+ * Whether the route lacks an access rule that an enclosing route has. The application may then serve another spelling of the route's
+ * path as a part of the enclosing route, so only the exact spelling is safe.
  */
 function lacksGuardOf({ path, rules }: BalancerRoute, wider: BalancerRoute): boolean {
   if (!limitsAccess(wider.rules) || !path.toLowerCase().startsWith(`${wider.path.toLowerCase()}/`))

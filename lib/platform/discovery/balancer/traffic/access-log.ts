@@ -11,7 +11,7 @@ export interface LogLimits {
   readonly pendingBytes: number;
 }
 
-/** One file of a service's log, named `OWNER.OFFSET`. */
+/** One file of a service's log, named `OWNER.OFFSET`: the service's key, and the file's byte offset in the whole log. */
 interface Segment {
   readonly offset: number;
   bytes: number;
@@ -31,7 +31,7 @@ export class AccessLog {
   private readonly directory: string;
   private readonly warn: (text: string) => void;
   private readonly limits: LogLimits;
-  /** Each owner's segments, the oldest first. */
+  /** Maps each service's key (`Backend.owner`) to the files of its log, the oldest first. */
   private readonly logs: Map<string, Segment[]> = new Map();
   private pending: Map<string, string[]> = new Map();
   private pendingBytes = 0;

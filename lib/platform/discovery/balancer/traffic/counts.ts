@@ -29,7 +29,7 @@ export class RouteCounts {
   private readonly byStatus: number[] = STATUS_CLASSES.map(() => 0);
   private readonly byDuration: number[] = [0, ...DURATION_BOUNDS_MS].fill(0);
   private sumMs = 0;
-  /** The counts of the recent periods, the newest first. */
+  /** The request counts of the recent periods of `PERIOD_MS`, the newest first. */
   private periods: { number: number; requests: number; client_errors: number; server_errors: number }[] = [];
 
   count(status: number, durationMs: number, inMaintenance: boolean, nowMs: number): void {

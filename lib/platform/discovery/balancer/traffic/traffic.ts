@@ -14,7 +14,7 @@ const MOST_REPORTED = 5000;
 const UNUSED = { by_status: [], by_duration: [], duration_sum_ms: 0 };
 
 interface Configuration {
-  /** The routes of each frontend, by its tag. */
+  /** Maps each frontend's log tag, which begins its log lines, to the frontend's routes. */
   readonly listeners: Map<string, ListenerRoutes>;
   readonly routes: Map<string, CountedRoute>;
   readonly httpsPort: number;
@@ -33,11 +33,11 @@ export class BalancerTraffic {
   private loading: Configuration | undefined;
   private closePipe: (() => Promise<void>) | undefined;
   /**
-   * Counts the batches of lines, so that HAProxy is asked for its dropped lines only if it has logged since its last
-   * answer.
+   * How many batches of log lines have been read, and that number when HAProxy was last asked how many lines it dropped. HAProxy is
+   * asked again only if the two differ.
    */
   private readonly batches = { read: 0, checked: 0 };
-  /** The lines that did not fit into the pipe: `ofWorker` for the current worker, and `total` for all workers. */
+  /** Counts the dropped log lines: `ofWorker` as the worker `pid` last reported them, and `total` across all workers. */
   private dropped = { pid: '', ofWorker: 0, total: 0 };
 
   constructor(haproxy: Haproxy, log: AccessLog, sharedPort: number) {
