@@ -6,7 +6,7 @@ import type { api } from '../../../../protocol/wire/index.js';
 import type { BalancerRoute } from '../routes.js';
 import { isGuarded, limitsAccess, shortHash, type BackendPolicy } from './policy.js';
 
-// -KEEP
+// HAProxy converters that decode and tidy a path. Clients choose the path, so each regular expression must take linear time.
 const DECODE = String.raw`regsub("%(25){1,3}([0-9a-f]{2})","%\\2",gi),url_dec,concat(/)`;
 const TIDY = String.raw`regsub("[;?#][^/]*",,g),regsub("[.[:space:]]{0,4}[/\\\\]",/,g),regsub(//+,/,g),lower`;
 
