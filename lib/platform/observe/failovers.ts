@@ -15,7 +15,7 @@ function describeLoss(lossMs: number | undefined): string {
     : `up to ${formatDuration(Math.ceil(lossMs / 1000) * 1000)} of writes may be lost`;
 }
 
-/** Returns a notice for the last failover of each set of volumes that switch together. */
+/** Returns a notice for the last failover of each set of replicated volumes that fail over together. */
 export function failoverNotices(stateMachine: StateMachine, view: OrchestratorView): FindingNotice[] {
   return lastFailovers(view).flatMap(
     ({ id, atMs, volumes: [name, ...others], isAutomatic, lossMs, ...ids }) => {

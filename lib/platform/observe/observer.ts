@@ -49,7 +49,7 @@ const LONGEST_LEVEL_MS = 7 * 86_400_000;
 const PROCESS_MS = 4000;
 const [TIMELINE_MS, SEARCH_MS] = [3000, 6000];
 
-/** One master's metrics, history and traces, and its Diagnostics service. */
+/** Holds one master's metrics, timeline and traces, and serves its gRPC services Diagnostics, Routes and Series. */
 export class MasterObserver {
   readonly metrics: MasterMetrics;
   readonly traffic: TrafficSurvey;
@@ -151,7 +151,7 @@ export class MasterObserver {
     return this.askProcess({ master: '', agent }, { kind: 'metrics', withTasks });
   }
 
-  /** Lets the masters ask each other for their status. */
+  /** Returns a relay that answers other masters with `ownStatus`, and asks a named master for its status. */
   statusRelay(ownStatus: () => api.StatusReply): {
     start(): () => void;
     ask(master: string): Promise<api.StatusReply>;

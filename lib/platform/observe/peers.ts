@@ -12,7 +12,7 @@ interface Topics {
 
 const OBSERVERS: Topics = { question: PUSH_TOPICS.peerQuestion, answer: PUSH_TOPICS.peerAnswer };
 
-/** Sends questions to other masters over Raft's connections, or answers them locally. They are JSON, and need no leader. */
+/** Sends questions to other masters over Raft's connections, and answers theirs. The messages are JSON, and need no leader. */
 export class PeerQueries<Question> {
   private readonly context: MasterContext;
   private readonly answer: (question: Question) => Promise<unknown>;

@@ -12,7 +12,7 @@ export type AnswerProcess = (
   metrics: (withTasks: boolean) => Promise<string>,
 ) => Promise<api.LogLevelReply | api.SupportFilesReply | string>;
 
-/** What masters ask each other. Releases may differ, so fields are only ever added. */
+/** The questions that masters ask each other. The masters may run different releases, so fields are only ever added. */
 export type PeerQuestion =
   | ProcessQuestion
   | { readonly kind: 'time' }

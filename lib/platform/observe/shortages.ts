@@ -1,4 +1,4 @@
-// Collects what is about to run out on this master's host, and on the hosts of its agents.
+// Collects the shortages on this master's host and on its agents' hosts: low memory, filling disks, and tasks at their limits.
 import {
   SAMPLE_MS,
   everySample,

@@ -19,7 +19,7 @@ export interface BackupFacts {
   readonly unexportedKeys?: readonly string[] | undefined;
 }
 
-/** The parts of a master that are observed. */
+/** The components and facts of a master that its metrics, doctor, timeline and searches read. */
 export interface ObservedMaster extends MasterContext {
   readonly master: Master;
   readonly agents: AgentService;

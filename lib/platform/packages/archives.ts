@@ -15,7 +15,7 @@ import type { PackageSoftware } from './schema.js';
 export interface ArchiveOptions {
   /** Where archives are kept. The default is in the user's cache directory. */
   readonly directory: string | undefined;
-  /** The URL or path at which agents find that directory. The default is the same path. */
+  /** The URL or path at which agents find `directory`. The default is its path on this host. */
   readonly url: string | undefined;
   readonly env: MicromambaEnvironment;
   readonly tools: DownloadTools;

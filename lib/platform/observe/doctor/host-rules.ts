@@ -6,7 +6,7 @@ import type { DoctorHost } from './hosts.js';
 
 const HOSTS_SHOWN = 5;
 
-/** Compares a host's rules from `tepui firewall` with the hosts that the cluster has now. */
+/** Reports a host whose rules from `tepui firewall` cannot be enforced, or no longer match the cluster's hosts. */
 export function hostRulesFindings(
   { id, name }: DoctorHost,
   rules: api.HostRulesReport | undefined,

@@ -1,4 +1,4 @@
-// Findings that compare the masters with each other.
+// Findings about the masters as a group: quorum, duplicate ids, slow links, clock skew and mixed releases.
 import { formatDuration, PREVIOUS_RELEASE } from '../../../base/primitives/index.js';
 import type { ReplicaStatus } from '../../../consensus/replica/index.js';
 import { lastShellArgument, counted } from '../words.js';
@@ -52,7 +52,7 @@ export function quorumFindings(masters: readonly SurveyedMaster[], status: Repli
     const command = `tepui members remove ${lastShellArgument(awaited)}`;
     return [{ ...common, code: 'writes-wait', severity: 'critical', summary, remedy, command }];
   }
-  // An even number of voters suggests that the replacement has joined, so the dead master only raises the quorum.
+  // An even number of voters suggests that a replacement has already joined, so the dead master should only be removed.
   const isSurplus = voters > 3 && voters % 2 === 0;
   const restart = `Start it again, or if it runs, check the firewalls between the masters. If its host is gone for good, ${isSurplus ? 'remove it' : 'this prints the command to run on a new one'}:`;
   const replaceCommand = ({ id }: SurveyedMaster): string =>

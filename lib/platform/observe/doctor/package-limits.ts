@@ -4,7 +4,6 @@ import { ServiceRecords, splitOwner, type World } from '../../orchestrator/index
 import { lastShellArgument } from '../words.js';
 
 interface Container {
-  /** The name of the container's service or job. */
   readonly name: string;
   readonly resource: 'mem' | 'cpus';
   readonly reserved: number;

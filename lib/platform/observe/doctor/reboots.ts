@@ -1,5 +1,5 @@
-// Recognises the findings that an announced reboot explains, since a reboot takes a master, copies and instances away
-// for some minutes. The doctor shows such findings, but no notification is sent.
+// Recognises the findings that an announced reboot explains, since a reboot briefly takes down a master, volume copies and
+// instances. The doctor shows such findings, but no notification is sent.
 import { announcedShutdown, servicesAtShutdown } from '../../../cluster/master/health/index.js';
 import type { Headline } from '../../notify/index.js';
 import type { StateMachine } from '../../../consensus/state/index.js';
@@ -8,16 +8,13 @@ import type { Finding } from './finding.js';
 import type { DoctorObservation } from './hidden.js';
 import { isUp } from './masters.js';
 
-/** A host may be away for this long after it announces a shutdown. After that, it is reported as usual. */
+/** For this long after a host announces a shutdown, its absence is put down to a reboot. Then it is reported as usual. */
 const REBOOT_MS = 5 * 60_000;
 
 type ProblemTest = (problem: Pick<Headline, 'code' | 'subject'>) => boolean;
 type RebootSight = Pick<DoctorObservation, 'masters' | 'services' | 'copied' | 'volume'>;
 
-/**
- * Puts the advice to wait before a finding's remedy. A remedy such as a restore does harm if the host is about to
- * return.
- */
+/** Prefixes a finding's remedy with the advice to wait for the host. A remedy such as a restore does harm if the host is about to return. */
 export function adviseWaiting(finding: Finding): Finding {
   return {
     ...finding,

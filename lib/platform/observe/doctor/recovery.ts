@@ -1,4 +1,4 @@
-// Lists the ways to get a volume's data back to its users. No option has a command that the masters would refuse.
+// Lists the ways to make a volume's data available to its services again. It suggests no command that the masters would refuse.
 import {
   manualOption,
   option,
@@ -25,7 +25,7 @@ export function isAway(agent: VolumeAgentState | null): boolean {
   return agent === null || ['silent', 'lost', 'removed'].includes(agent.state);
 }
 
-/** Returns the steps that make the agent take tasks again. */
+/** Returns the steps that let the agent take tasks again. Empty if the agent is working or unknown. */
 export function agentRepairOptions(agent: VolumeAgentState | null): Remedy {
   if (agent === null || agent.state === 'working') return [];
   if (isAway(agent)) return [option({ kind: 'start-agent', agent })];
@@ -48,7 +48,7 @@ export function recoveryOptions(facts: VolumeFacts): Remedy {
     const advice = `Restore its connection to the masters. Its host still reaches the copies, so no automatic failover begins.`;
     return [...revival, manualOption(advice), ...newestFirst(copies)];
   }
-  // Offer no restore while another operation runs, or while the agent may only be restarting. It would be refused.
+  // Suggest no restore while another operation runs, or while the agent may only be restarting. The masters would refuse it.
   if (operation !== null)
     return [...revival, ...newestFirst(copies), waitFor(`the ${operation}`), ...removal(agent)];
   if (agent?.state === 'silent') return [...revival, ...newestFirst(copies)];
@@ -94,7 +94,7 @@ function removal(agent: VolumeAgentState | null): Remedy {
     : [];
 }
 
-/** Returns the precondition that an absent agent's host is off, since its tasks may still run. */
+/** Returns the precondition that an absent agent's host is off, since its tasks may still run. Empty for a present agent. */
 function hostOff(agent: VolumeAgentState | null): Precondition[] {
   return agent !== null && isAway(agent) ? [{ kind: 'host-off', agent }] : [];
 }

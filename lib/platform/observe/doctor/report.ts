@@ -36,7 +36,7 @@ export interface MasterReport {
   readonly shortages?: WorkloadShortages;
   readonly bootId?: string;
   readonly appliedIndex: number;
-  /** The masters that keep up with the leader's log. Null unless this master leads. */
+  /** The ids of the masters that keep up with the leader's log. Null unless the reporting master leads. */
   readonly synced: readonly string[] | null;
   readonly auth: AuthMode;
   readonly backups: BackupFacts;

@@ -58,16 +58,13 @@ export function serviceFindings(
   });
 }
 
-/** Returns the names under which a service's volumes are stored, or nothing if the service has no finding. */
+/** For a service with a finding, returns its name and those of the shared volumes that it mounts. Otherwise returns nothing. */
 export function volumesOfFailingService(view: ServiceView, nowMs: number): string[] {
   const { name, sharedVolumes } = view.spec;
   return diagnose(view, nowMs) === null ? [] : [name, ...sharedVolumes.map(({ from }) => from)];
 }
 
-/**
- * Returns the remedy for a service. Its volumes come first, since nothing else helps an instance that cannot reach
- * them.
- */
+/** Returns the remedy for a service's finding. Recovering its volumes comes first, since nothing else helps an instance that cannot reach them. */
 function serviceOptions({ spec, status, advice }: ServiceView, volumes: readonly VolumeFacts[]): Remedy {
   const { instances, desired, waiting, state } = status;
   const isUp = (ordinal: number): boolean =>

@@ -9,7 +9,7 @@ import { lastShellArgument, counted } from '../words.js';
 import { remedyFields, type Finding } from './finding.js';
 import type { DoctorHost } from './hosts.js';
 
-/** The advised size holds this many days of growth, which is enough to end the forecast's warning. */
+/** The doctor advises a volume size with room for this many days of growth, which is enough to end this warning. */
 const ADVISED_DAYS = 14;
 
 export function lowMemoryFindings(

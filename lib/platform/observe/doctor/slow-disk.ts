@@ -8,8 +8,8 @@ import type { ObservedMaster } from '../source.js';
 
 const SLOW_MS = 50;
 /**
- * How many recent writes the check needs. Between `least` and `sure`, a probe must confirm that the disk is slow,
- * because an idle master writes little, and its first writes compete with its start.
+ * How many recent log writes are needed to call the disk slow. Between `least` and `sure`, a probe must confirm it, because an idle
+ * master writes little, and its first writes compete with its start.
  */
 const WRITES = { least: 3, sure: 32 } as const;
 const PROBES = 3;
@@ -28,7 +28,7 @@ export async function slowDiskFindings(source: ObservedMaster, syncs: readonly n
   const { diskHandOvers } = interruptions;
   const hung = describeHungWrite(diskStalls);
   const hasStalled = diskStalls.recentMs - diskStalls.hungMs >= STALLED_MS;
-  // Do not probe a disk that hangs, since the probe would only block another thread.
+  // With few writes, confirm by a probe, unless a write is hanging: the probe would then only block another thread.
   const isSlow =
     syncs.length >= WRITES.sure
       ? median > SLOW_MS || quantile(syncs, 0.9) > timing.electionMs

@@ -7,7 +7,7 @@ import { lastShellArgument } from '../words.js';
 import { formatNames } from '../../../workloads/display/index.js';
 import type { Finding } from './finding.js';
 
-/** Returns the archives' URIs from the installation's record, an annotation in which a user can write any text. */
+/** Returns the URIs of an installed package's archives, from the service's annotation, which may hold any text. */
 function recordedUris({ spec, status }: ServiceView): string[] {
   const record = spec.annotations['tepui.package'];
   if (record === undefined || status.manager !== `package:${spec.name.split('/')[0]}`) return [];

@@ -16,13 +16,13 @@ export interface SurveyedMaster {
   readonly voter: boolean;
   readonly connected: boolean;
   readonly release: string | null;
-  /** Null if the master did not answer. */
+  /** The round trip to the master and its clock offset, or null if it did not answer. */
   readonly probe: ClockProbe | null;
   readonly report: MasterReport | null;
 }
 
 const ANSWER_MS = 1500;
-/** A slow round trip is repeated for up to this long, since one stall of an event loop says nothing about the network. */
+/** A slow probe of a master is repeated for up to this long, since one stall of an event loop says nothing about the network. */
 const PROBING_MS = 1000;
 const QUICK_MS = 20;
 const MOST_PROBES = 10;

@@ -46,7 +46,7 @@ export function tokenFindings(tokens: readonly api.TokenInfo[], nowMs: number): 
   );
 }
 
-/** Finds registry logins near expiry. A short-lived login is reported only after it expires, since a timer may renew it. */
+/** Finds registry logins that have expired or soon will. One made for a day or less counts only once expired, since a timer may renew it. */
 export function loginFindings(logins: readonly api.PullLoginInfo[], nowMs: number): Finding[] {
   return logins
     .filter(

@@ -3,10 +3,7 @@ import type { SharedUser } from '../../orchestrator/index.js';
 import { lastShellArgument } from '../words.js';
 import { MOST_OF_A_CODE, type Finding } from './finding.js';
 
-/**
- * Reports each service or job whose Unix user is shared. The last finding that is shown also names those over the
- * limit.
- */
+/** Reports each service or job that shares its Unix user with others. The last finding also names any beyond `MOST_OF_A_CODE`. */
 export function sharedUserFindings(found: readonly SharedUser[]): Finding[] {
   const further = found.slice(MOST_OF_A_CODE).map(({ kind, name }) => `${kind} ${name}`);
   return found.slice(0, MOST_OF_A_CODE).map((one, i) => {

@@ -1,5 +1,5 @@
-// Shares a store's volume among the owners of logs. Any owner may fill the first 40%. A further 30% is rationed over
-// the days of the retention, so that the store does not reach the 70% at which it deletes everyone's oldest day.
+// Shares a log store's volume among the sources of logs (owners), such as services. Any owner may fill the first 40%. A further 30%
+// is rationed over the days of retention, so that the store does not reach the 70% at which it deletes everyone's oldest day.
 import type { StoreState } from '../../../workloads/history/index.js';
 
 export interface Capacity {
@@ -11,14 +11,11 @@ const THROTTLE_FROM = 0.4;
 const RATIONED = 0.3;
 /** A store counts as full from this share of its volume. The rest is kept for the store's merges. */
 export const FULL_FROM = 0.8;
-/**
- * Inserts are limited so that all agents together need at least this long, several probes, to fill the space that is
- * left.
- */
+/** Inserts are rate-limited so that all agents together need at least this long to fill a store. That spans several probes of its size. */
 const FILL_SECONDS = 30;
 const DAY_SECONDS = 86_400;
 
-/** The interval of samples by how full a metrics store is. Thinning starts early, since space is freed only monthly. */
+/** A metrics store that has filled the share `from` takes a sample only `everyMs`. This starts early, since space is freed only monthly. */
 const THINNING = [
   { from: 0.65, everyMs: 600_000 },
   { from: 0.5, everyMs: 120_000 },
@@ -53,7 +50,7 @@ export interface DailyUse {
   readonly agents: number;
 }
 
-/** Returns the owners that exceed their max-min fair share of a day, with the bytes per second that each agent may send. */
+/** Maps each log owner that exceeds its max-min fair share of a day's space to the bytes per second that each of its agents may send. */
 export function throttledOwners(
   { bytes, days }: Capacity,
   uses: ReadonlyMap<string, DailyUse>,

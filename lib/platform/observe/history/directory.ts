@@ -17,9 +17,9 @@ const RETRY_MS = 2000;
 
 /** Finds the history stores in this master's state, and probes them. No timer runs while history is off. */
 export class StoreDirectory extends StoreSet {
-  /** The installed services that run stores. */
+  /** The names of the installed services that run history stores. */
   readonly services: Set<string> = new Set();
-  /** Why the stores' credentials cannot be read. */
+  /** Why the secrets with the stores' credentials or addresses cannot be read, or undefined if they can. */
   problem: string | undefined;
   private readonly context: MasterContext;
   private readonly view: OrchestratorView;

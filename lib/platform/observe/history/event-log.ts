@@ -15,7 +15,7 @@ export class EventLog implements ShippedLog {
   readonly id: string = randomUUID();
   readonly owner = 'event';
   private readonly events: TimelineEntry[];
-  /** The number of the oldest event that is kept. */
+  /** The sequence number of `events[0]`, which is how many older events have been discarded. */
   private first = 0;
 
   constructor(earlier: TimelineEntry[]) {

@@ -8,7 +8,7 @@ import type { Capacity } from './budget.js';
 
 export interface LocatedStore {
   readonly address: StoreAddress;
-  /** Absent for an outside server, whose capacity is unknown. */
+  /** The size of the store's volume and its retention. Absent for an external server, whose capacity is unknown. */
   readonly capacity?: Capacity;
 }
 

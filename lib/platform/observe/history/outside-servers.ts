@@ -27,7 +27,7 @@ const schema = z
   .strictObject({ logs: servers, metrics: servers })
   .refine(({ logs, metrics }) => logs.length + metrics.length > 0, 'name a server, or delete the secret');
 
-/** Reads the secret in which an admin names outside servers. Throws INVALID_ARGUMENT, and quotes no value. */
+/** Parses the secret in which an admin names external log and metrics servers. Throws INVALID_ARGUMENT, and quotes no value. */
 export function parseOutsideServers(value: Uint8Array): StoreAddress[] {
   const { data, error } = schema.safeParse(parseJson(value), PLAIN_ISSUES);
   if (error !== undefined) {

@@ -36,7 +36,10 @@ export class HistoryPlanFeed {
     return this.directory.listen(() => this.renew());
   }
 
-  /** Resolves with a `HistoryPlan` once its digest differs from `known`. An agent's new call rejects its waiting call. */
+  /**
+   * Resolves with the encoded `HistoryPlan` once its digest differs from `known`. If the same agent calls again meanwhile, the
+   * earlier call rejects.
+   */
   async planAfter(agentId: string, known: string): Promise<Uint8Array> {
     while (known === this.digest || this.awaitsFirstProbe()) {
       this.waiting.get(agentId)?.(false);

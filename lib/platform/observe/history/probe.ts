@@ -19,10 +19,10 @@ const DAILY_USE = [
   '_time:1d | block_stats | stats by (_stream) sum(values_bytes) v, sum(bloom_bytes) b',
   'math v + b as bytes | sort by (bytes desc) limit 2000',
 ].join(' | ');
-/** Each owner's use is measured again after `everyMs`, or once the store has grown by `growth` of its volume. */
+/** Each log owner's disk use is measured again after `everyMs`, or once the store has grown by the share `growth` of its volume. */
 const MEASURE = { everyMs: 300_000, growth: 0.005 } as const;
 
-/** Asks stores when they started and how full they are. */
+/** Asks history stores when they started and how full they are, and derives the limits for what agents may send them. */
 export class StoreProbe {
   private readonly measured: WeakMap<HistoryStore, { readonly atMs: number; readonly usedBytes: number }> =
     new WeakMap();

@@ -8,10 +8,7 @@ import { isOnlyStoreWithPast } from './ages.js';
 
 const DAY_MS = 86_400_000;
 
-/**
- * On the leader, gives up stores whose host is gone, so that empty stores start elsewhere. Returns a function that
- * stops it.
- */
+/** On the leader, replaces each history store whose host is gone with an empty one elsewhere. Returns a function that stops this. */
 export function replaceLostStores(source: ObservedMaster): () => void {
   let isBusy = false;
   return source.history.listen(() => {
@@ -36,7 +33,7 @@ async function replaceOnce(source: ObservedMaster): Promise<void> {
       const status = replica.stateMachine.agents.get(slot.agentId as AgentId)?.status;
       if (status === undefined || status.kind === 'removed') return true;
       const isOverdue = status.kind === 'unreachable' && clock.wallMs() - status.sinceMs >= minutes * 60_000;
-      // While another store is being replaced, this store may be the only one that has older lines.
+      // Keep waiting for this store if it alone has older lines, as it may while another store is being replaced.
       const isNeeded =
         slots.length < Number(records.desired()?.spec.instances) ||
         isOnlyStoreWithPast(slot, slots, keptSinceMs);

@@ -1,6 +1,6 @@
 import type { MetricDefinition } from '../../../cluster/metrics/index.js';
 
-/** The most roles, resource names, volumes and routes that get series of their own. */
+/** The most roles, resource names, volumes and routes that get Prometheus series of their own. */
 export const MOST = { roles: 100, resources: 20, volumes: 500, routes: 500 } as const;
 
 /** Masters' metrics besides those of the process, the host, Raft and the ZooKeeper port. */

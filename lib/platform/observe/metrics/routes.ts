@@ -10,10 +10,7 @@ interface RouteValues {
   readonly tepui_access_log_dropped_lines_total: MetricSample[];
 }
 
-/**
- * Returns the metrics of routes. Each host has its own series, so a load balancer's restart is an ordinary counter
- * reset.
- */
+/** Returns the metrics of routes. Each load balancer's host has its own series, so its restart is an ordinary counter reset. */
 export function routeValues(reports: readonly HostReport[]): RouteValues {
   const series = new Map<
     string,

@@ -10,11 +10,11 @@ function guardNames({ rules }: BalancerRoute): string[] {
 }
 
 /**
- * Finds the routes that lack an access rule of the path that encloses them. A route inherits rules only from routes of
- * its own service port, so a route of another port or service can expose a part of a guarded path.
+ * Finds the routes that lack an access rule of the route whose path encloses theirs. Rules are inherited only within one port of one
+ * service, so a route of another port or service can expose a part of a protected path.
  */
 export class RouteGuards {
-  /** The routes, keyed by port and host. */
+  /** Maps a port and host name, joined by a space, to an index of their routes by path. */
   private readonly sites: Map<string, EnclosingRoutes<BalancerRoute>> = new Map();
 
   add(route: BalancerRoute): void {

@@ -12,7 +12,7 @@ import type { api } from '../../../protocol/wire/index.js';
 import { PeerQueries } from '../peers.js';
 import type { ObservedMaster } from '../source.js';
 
-/** A route, summed over the load balancers of one master that serve it in the same way. */
+/** A route's recent traffic, summed over those load balancers of one master that report the same settings for the route. */
 export interface ServedRoute extends Omit<api.RouteTraffic, 'by_status' | 'by_duration' | 'duration_sum_ms'> {
   readonly balancers: number;
   readonly recent: api.RecentRequests;
@@ -45,7 +45,7 @@ interface Watched {
 
 const PACKAGE_SERVICE = 'lb/proxy';
 const PEER_MS = ANSWER_MS + 1000;
-/** The size of pages of access logs. One master's load balancers divide `shared`, and `least` holds the longest line. */
+/** The size of a page of an access log. One master's load balancers split `shared`, but each gets `least`, which fits the longest line. */
 const PAGE_BYTES = { shared: 256 << 10, least: 8 << 10 };
 
 /** Queries all load balancers, each through the master that it watches. The survey stores nothing, and needs no leader. */
@@ -138,7 +138,7 @@ export class TrafficSurvey {
         ),
       ),
     );
-    // A load balancer that is frozen or cut off watches no master, but goes on serving.
+    // Report a gap if there are fewer watchers than `lb` instances: a frozen or cut-off one watches no master, but keeps serving.
     const running =
       this.source.directory.services.get(PACKAGE_SERVICE)?.instances.filter(({ ready }) => ready) ?? [];
     if (parts.reduce((sum, { watchers }) => sum + watchers, 0) < running.length)

@@ -1,4 +1,4 @@
-// Searches the logs on the agents. The masters may have forgotten where a service ran, so every agent is asked.
+// Searches the task logs on the agents. The masters may have forgotten where a service ran, so all agents are asked, up to a limit.
 import { setTimeout as delay } from 'node:timers/promises';
 import { TepuiError, utf8Decode } from '../../../base/primitives/index.js';
 import {
@@ -66,8 +66,8 @@ export class AgentSearch {
   }
 
   /**
-   * Returns what the result may lack. If a store has answered (`isStored`), what the agents have deleted does not
-   * matter.
+   * Returns the reasons why the result may be incomplete. `isStored` says that a history store has answered, in which case the
+   * sandboxes that agents have deleted do not matter.
    */
   gaps(isStored: boolean): api.LogGap[] {
     const { concernsMs, selector } = this.search;

@@ -40,7 +40,7 @@ export async function balancerLines(
       return false;
     const records = new ServiceRecords(source.orchestrator.world(), one.name);
     const desired = records.desired();
-    // The directory may still have an earlier service of that name.
+    // The service catalogue may still have an earlier service of that name.
     if (desired?.createdMs !== one.created_ms || desired.spec.role !== one.role) return false;
     return search.mayRead(JSON.stringify(accessLogTargets(source.replica.stateMachine, records)));
   });

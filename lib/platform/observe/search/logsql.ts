@@ -67,8 +67,8 @@ export async function queryRows<Row>(
 }
 
 /**
- * Returns roughly when the store's data begins. For events, masters' log lines do not count, since a master's log file
- * can be much older than the events in its memory.
+ * Returns roughly when the store's data begins. For events, masters' log lines do not count, since a master's log file can be much
+ * older than the events in its memory.
  */
 export async function historyStartMs(
   store: HistoryStore,
@@ -85,7 +85,7 @@ export interface StoreFailure {
   readonly error: unknown;
 }
 
-/** Returns one gap for all stores that failed. An error may contain a store's address, so only admins see the errors. */
+/** Returns one warning that names all stores that failed. Their errors may contain addresses, and need `support.read`. */
 export function storesGap(
   failures: readonly StoreFailure[],
   access: Access,

@@ -18,7 +18,7 @@ const LONGEST_TEXT = 1000;
 /** The latest time that a search may name, in the year 2200. The stores count nanoseconds in 64 bits. */
 export const LAST_MS = 7_258_118_400_000;
 
-/** A validated search request, with the caller's rights, as the stores, agents and load balancers are searched with it. */
+/** A validated log search with the caller's rights. It is passed to the searches of the stores, agents and load balancers. */
 export interface Search extends StoreWait {
   readonly kind: (typeof KINDS)[number];
   readonly selector: TaskSelector;
@@ -30,9 +30,9 @@ export interface Search extends StoreWait {
   readonly concernsMs: number;
   readonly isFirstPage: boolean;
   readonly access: Access;
-  /** Whether the caller may read a line or sandbox. `targets` is the JSON of the authorization targets that it needs. */
+  /** Whether the caller may read a log line or sandbox. `targets` is the JSON list of the objects on which that needs `sandbox.read`. */
   readonly mayRead: (targets: string) => boolean;
-  /** What the result may lack. Each source adds its own gaps. */
+  /** The reasons why the result may be incomplete. Each source of lines adds its own. */
   readonly gaps: api.LogGap[];
 }
 
@@ -120,7 +120,7 @@ function targetFilter(access: Access): (targets: string) => boolean {
       const targets = JSON.parse(text) as Target[];
       return targets.length > 0 && targets.every((target) => access.allows('sandbox.read', target));
     } catch {
-      // An outside server may have the lines of other programs.
+      // Deny a line without valid targets. An external server may also hold the lines of other programs.
       return false;
     }
   };

@@ -92,7 +92,10 @@ export async function searchLogs(
   return { lines: found, next: reached, tasks: [], gaps: gaps(stored.length > 0), history };
 }
 
-/** Asks all stores, and returns the results of those that answer. Failed, full and young stores add gaps to the search. */
+/**
+ * Asks all stores, and returns the results of those that answer. It adds a gap to the search if stores fail, are full, or do not
+ * reach back far enough.
+ */
 async function askStores<T>(
   stores: readonly HistoryStore[],
   search: Search,
@@ -110,7 +113,7 @@ async function askStores<T>(
   const troubles = failures.length > 0 ? [storesGap(failures, access, signal).message] : [];
   if (stores.length > 0 && stores.every(({ state }) => state.isFull === true))
     troubles.push('the log stores are full, so recent lines may be missing');
-  // Join the troubles into one gap, since a client reports only the first gap with the cause `store`.
+  // Join the messages into one gap, since a client reports only the first gap with the cause `store`.
   if (troubles.length > 0) gaps.push({ cause: 'store', message: troubles.join('; ') });
   const answers = all.flatMap((one) => (one.status === 'fulfilled' ? [one.value] : []));
   const answered = stores.flatMap(({ address }, i) => (all[i]!.status === 'fulfilled' ? address : []));
@@ -136,13 +139,12 @@ async function askStores<T>(
 async function lossUntilMs(store: HistoryStore, search: Search): Promise<number> {
   const { kind, range } = search;
   const startMs = await historyStartMs(store, 'lines', search);
-  // No source reports the rotation of Tepui's own logs, so a search from their oldest line always learns where they
-  // begin.
+  // Nothing reports the rotation of Tepui's own logs, so a forward search of them always reports where the stored lines begin.
   if (kind === 'system' && !range.backward) return startMs;
   return startMs <= (store.address.installedMs ?? 0) ? 0 : startMs;
 }
 
-/** Merges lists of tasks by id. Of two entries for one task, the first is kept, unless the second has `ends`. */
+/** Merges lists of tasks by id, up to `MOST_TASKS`. Of two entries for one task, the later wins only if its `ends` is not empty. */
 async function mergeTasks(lists: readonly (readonly api.SearchedTask[])[]): Promise<api.SearchedTask[]> {
   const tasks = new Map<string, api.SearchedTask>();
   for (const list of lists)

@@ -32,7 +32,7 @@ export function textFilter(kind: Search['kind'], text: string): string {
     .join(' ');
 }
 
-/** Whether a line shows the text. The line must have passed `textFilter`, unless it is from an access log. */
+/** Whether the line, as a user sees it, contains the text. It must have passed `textFilter`, unless it is from an access log. */
 export function showsText(kind: Search['kind'], line: string, text: string): boolean {
   if (kind === 'output' || text === '') return true;
   if (kind === 'system') return line.includes(text);

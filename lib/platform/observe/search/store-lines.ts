@@ -23,15 +23,15 @@ const FIELDS = '_time, _msg, base64, source, name, host, task, taskName, stream,
 const FEW_ROWS = 50;
 /** Rows read beyond the page's limit, to allow for duplicates and for the millisecond in which the page begins. */
 const SPARE_ROWS = 200;
-/** A page searches growing windows of time, since a store reads all rows that it sorts. */
+/** A page is searched in windows of time that grow by the factor `growth`, since a store reads every row in the window to sort it. */
 const WINDOW = { firstMs: 2000, growth: 6 };
 /** After this long, a page ends with the lines found so far. */
 const ENOUGH_MS = 1000;
 const ENOUGH_CHARACTERS = 1 << 20;
 
 /**
- * Reads one page from one store. A store sorts fastest by time alone, so whole milliseconds are read, and sorted in the
- * merge.
+ * Reads one page of log lines from one store. A store sorts fastest by time alone, so this reads whole milliseconds, and leaves the
+ * order within a millisecond to the later merge.
  */
 export class StoreLines {
   private readonly store: HistoryStore;
@@ -163,7 +163,7 @@ export class StoreLines {
   }
 }
 
-/** Returns the span of milliseconds in which a range can have keys. The end is exclusive. */
+/** Returns the span of milliseconds between a page's two bounding sort keys. The end is exclusive. */
 export function rangeSpan({ above, below }: PageRange): [fromMs: number, toMs: number] {
   const [fromMs, toMs] = [keyTimeMs(above), keyTimeMs(below)];
   return [above === keyAfter(fromMs) ? fromMs + 1 : fromMs, below === keyBefore(toMs) ? toMs : toMs + 1];

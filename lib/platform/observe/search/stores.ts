@@ -1,4 +1,4 @@
-// Searches the history stores. Each query is limited to the lines whose `targets` the caller may read.
+// Searches the history stores. Each line's field `targets` says who may read it, and queries return only the caller's lines.
 import {
   MOST_TASKS,
   type Matches,
@@ -11,7 +11,7 @@ import { during, oneOf, queryRows, quote } from './logsql.js';
 import { LAST_MS, type Search } from './request.js';
 import { StoreLines, rangeSpan } from './store-lines.js';
 
-/** The most bytes of targets in one query. A store takes queries of at most 16 KiB. */
+/** The most bytes of `targets` values in one query's access filter. A store takes queries of at most 16 KiB. */
 const TARGETS_BYTES = 9000;
 const MOST_DROPS = 20;
 const DROP_REASONS: Readonly<Record<string, string>> = {

@@ -4,7 +4,7 @@ import type { Caller } from '../../../protocol/net/index.js';
 
 const LIMITS = { running: 6, runningPerPrincipal: 3, waiting: 200, waitingPerPrincipal: 20 } as const;
 const WATCH_MS = 100;
-/** The longest that a search may run, whatever its caller's timeout, since other searches wait for its turn. */
+/** The longest that a search may run, whatever its caller's timeout, since it holds a slot that other searches wait for. */
 export const LONGEST_SEARCH_MS = 120_000;
 
 interface Turn {
@@ -12,7 +12,7 @@ interface Turn {
   readonly start: () => void;
 }
 
-/** Limits how many searches a master runs, and for how long. One principal cannot take all turns. */
+/** Limits how many searches a master runs at once, and for how long. One principal cannot take all the slots. */
 export class SearchTurns {
   private readonly running: Set<Turn> = new Set();
   private readonly waiting: Set<Turn> = new Set();

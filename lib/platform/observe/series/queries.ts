@@ -4,7 +4,7 @@ import { sampleName, type SampleLabels, type SampleSource } from '../../../workl
 import { SAMPLE_MS } from '../../../cluster/metrics/index.js';
 import type { SeriesKind, Metric, SeriesRequest } from './request.js';
 
-/** For each source of samples: `listed` is a metric that every subject has, and `label` names the subject. */
+/** For each source of samples: `listed` is a metric that every host, workload, volume or route has, and `label` holds its name. */
 const SOURCES: Readonly<Record<SampleSource, { readonly listed: string; readonly label: string }>> = {
   host: { listed: 'memory_bytes', label: 'host' },
   workload: { listed: 'tasks', label: 'name' },
@@ -12,7 +12,7 @@ const SOURCES: Readonly<Record<SampleSource, { readonly listed: string; readonly
   route: { listed: 'requests_per_second', label: 'name' },
 };
 
-/** The labels that tell the subjects of one query apart. Each project has queries of its own. */
+/** For each kind of request, the labels that a query groups by. Projects have none, since each gets its own queries. */
 export const GROUP_LABELS: Readonly<Record<SeriesKind, readonly string[]>> = {
   host: ['host'],
   service: ['name'],
@@ -22,7 +22,7 @@ export const GROUP_LABELS: Readonly<Record<SeriesKind, readonly string[]>> = {
   route: ['name', 'route'],
 };
 
-/** Returns a selector that matches one stored series for each host of each subject that the request may mean. */
+/** Returns the selector for listing the hosts, workloads, volumes or routes that a request may mean. It matches one metric of each. */
 export function listingSelector({ kind, name, project, host }: SeriesRequest, source: SampleSource): string {
   const filters = equalTo({ __name__: sampleName(source, SOURCES[source].listed), host });
   if (kind === 'host') filters.push(...equalTo({ host: name }));
@@ -35,8 +35,8 @@ export function listingSelector({ kind, name, project, host }: SeriesRequest, so
 }
 
 /**
- * Returns the query for a metric of the series `members`. Each result's label `rollup` says if it is a sum, count or
- * maximum.
+ * Returns the range query for one metric of the stored series whose labels are in `members`. Each result's label `rollup` says
+ * whether it is a step's sum, count or maximum.
  */
 export function rangeQuery(
   { kind, host }: SeriesRequest,

@@ -31,7 +31,7 @@ interface Subject {
 }
 
 type Rollups = Record<'sum_over_time' | 'count_over_time' | 'max_over_time', number>;
-/** The rollups of each step, keyed by the step's end in seconds. */
+/** Maps each step's end, in seconds, to the sum, count and maximum of the step's samples. */
 type RollupsByTime = Map<number, Rollups>;
 
 interface Matrix {
@@ -254,8 +254,8 @@ function rollupsByTime(results: Matrix['result']): RollupsByTime {
 }
 
 /**
- * Merges the stores' points. Each step gets the mean of the store with the most samples, and the highest peak of any
- * store.
+ * Merges the stores' points. Each step gets the mean from the store with the most samples, and the highest peak of any store. For a
+ * `count` metric, both are the largest total of any store.
  */
 function mergePoints(
   ofStores: readonly RollupsByTime[],

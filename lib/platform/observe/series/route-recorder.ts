@@ -10,7 +10,6 @@ import type { ObservedMaster } from '../source.js';
 
 const MOST_ROUTES = 2000;
 
-/** A route's counters since the load balancer started. */
 type Counts = Record<'requests' | 'clientErrors' | 'serverErrors' | 'durationMs', number>;
 
 const NO_COUNTS: Readonly<Counts> = { requests: 0, clientErrors: 0, serverErrors: 0, durationMs: 0 };
@@ -23,7 +22,7 @@ export class RouteRecorder {
   private readonly source: ObservedMaster;
   private readonly survey: TrafficSurvey;
   private readonly sender: SampleSender;
-  /** The counters at the last sample, keyed by the JSON of their labels. */
+  /** Maps the JSON of each route's labels to its counters at the last sample. They count from the load balancer's start. */
   private counts: ReadonlyMap<string, Counts> = new Map();
   private countedMs = 0;
   private timer: TimerHandle | undefined;
@@ -84,7 +83,7 @@ export class RouteRecorder {
       await eachInSlices(routes, (route) => {
         const { service: name, by_status: byStatus } = route;
         const role = directory.services.get(name)?.role;
-        // Two load balancers of one host may watch different masters, whose samples must not collide.
+        // Label the sample with this master, since two load balancers on one host may watch different masters.
         const key = JSON.stringify({
           host: names.get(host) ?? host,
           master: replica.memberId,

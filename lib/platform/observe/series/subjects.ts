@@ -1,4 +1,4 @@
-// Decides which stored series a caller may read, and to which subject each belongs.
+// Decides which stored series a caller may read, and to which host, workload, project or volume (subject) each belongs.
 import type { Access } from '../../../protocol/auth/index.js';
 import { volumeLabel, type SampleLabels } from '../../../workloads/history/index.js';
 import { eachInSlices } from '../../../base/offload/index.js';

@@ -32,7 +32,7 @@ function frameworkSubject(stateMachine: StateMachine, id: FrameworkId): Timeline
 }
 
 export class ClusterEvents {
-  /** The last known mode of each agent that is not `active`. */
+  /** Maps each agent that was last seen draining or deactivated to that mode. */
   private readonly modes = new Map<AgentId, string>();
   private readonly agentTimeoutMs: number;
 

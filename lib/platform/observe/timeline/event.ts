@@ -15,7 +15,7 @@ export interface TimelineEntry {
   readonly agentId?: string;
   /** The role of the task, service or job, which decides who may see the event. */
   readonly role?: string;
-  /** The service or job of a task. */
+  /** For a task's event: the name of the task's service or job, or empty if it has none. */
   readonly owner?: string;
   readonly launchedMs?: number;
   /** The reason of the task's last status update, as the state machine numbers it. */

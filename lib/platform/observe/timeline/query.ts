@@ -1,6 +1,6 @@
 import type { TimelineEntry } from './event.js';
 
-/** Which events are wanted. It is plain data, so that other masters can be asked too. */
+/** Selects the events of a timeline request. It is plain data, so that it can be sent to other masters. */
 export type TimelineQuery = Subjects & {
   /** The time span of the events. `untilMs` is exclusive. */
   readonly sinceMs?: number | undefined;
@@ -13,7 +13,7 @@ type Subjects =
   | { readonly of: 'task'; readonly name: string; readonly frameworkIds: readonly string[] | null }
   | { readonly of: 'service' | 'job' | 'group'; readonly name: string; readonly notable: boolean }
   | { readonly of: 'agent' | 'framework'; readonly ids: readonly string[]; readonly notable: boolean }
-  /** The events around another subject's events: those of the cluster, and of the agents and frameworks in `ids`. */
+  /** Selects the events that may explain another subject's: those of the cluster, and of the agents and frameworks in `ids`. */
   | {
       readonly of: 'context';
       readonly ids: readonly string[];

@@ -13,7 +13,7 @@ import { WorkloadEvents } from './workload-events.js';
 /** Called after each launch and status update, with the task's new state. A listener must not keep the task's bytes. */
 export type TaskListener = (change: 'task-launched' | 'task-updated', task: TaskView) => void;
 
-/** Turns what this master applies into a history. Every master applies the same log, so they all record the same events. */
+/** Records the timeline from the log entries that this master applies, and from its own view of elections and other masters. */
 export class Recorder {
   history: TimelineHistory;
   leaderChanges = 0;

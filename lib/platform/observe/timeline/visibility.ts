@@ -8,8 +8,8 @@ import { parseRolesDetail, rolesDetail } from './roles-detail.js';
 type Subject = Pick<TimelineEntry, 'kind' | 'id' | 'role' | 'frameworkId' | 'launchedMs'>;
 
 /**
- * After this many refusals in one role of a framework, its other tasks are hidden unchecked. A check decodes the task's
- * spec for its user, which is slow.
+ * After this many denied tasks in one role of a framework, the role's other tasks are hidden without a check. A check is slow, since
+ * it decodes the task's spec to find its user.
  */
 const MOST_REFUSALS = 200;
 

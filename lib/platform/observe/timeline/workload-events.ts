@@ -1,4 +1,4 @@
-// Events of services and jobs, read off the orchestrator's records.
+// Derives the timeline events of services and jobs from the orchestrator's records.
 
 import { formatDuration } from '../../../base/primitives/index.js';
 import {
@@ -27,7 +27,7 @@ import {
   type TimelineSubject,
 } from './event.js';
 
-/** One fact that a record states. It becomes an event when it differs from the last statement on that topic. */
+/** One fact in a record, such as its instance count. It becomes an event when it differs from the last fact with that `topic`. */
 type Statement = readonly [topic: string, happening: EventDescription, timeMs: number];
 
 type Main = Desired<{
@@ -42,9 +42,9 @@ const TELLING_KEY = /^(service\/[^#]+(#status|#waiting|#inputs|#slot\/\d+)?|job\
 export class WorkloadEvents {
   private readonly said = new Map<string, Map<string, string>>();
   private readonly subjects = new Map<string, TimelineSubject>();
-  /** The time of each copy set's last failover. */
+  /** Maps the record key of each set of replicated volumes to the time of its last failover. */
   private readonly failovers = new Map<string, number>();
-  /** The keys of the moves and restores that were last seen under way. */
+  /** The record keys of the volume moves and restores that were last seen under way. */
   private readonly moving = new Set<string>();
   private readonly declined = new Set<string>();
 
@@ -78,7 +78,7 @@ export class WorkloadEvents {
     this.said.set(key, new Map(statements.map(([topic, happening]) => [topic, happening.join()])));
     return (
       statements
-        // For these topics, the first value that is seen is no change.
+        // Keep the statements that have changed. The first value of `instances`, `maintenance` or `sizes` is not a change.
         .filter(
           ([topic, happening]) =>
             before?.get(topic) !== happening.join() &&
@@ -172,7 +172,7 @@ function subjectOf(stateMachine: StateMachine, owner: string): TimelineSubject |
   return main && { kind, id: name, name, role: main.spec.role };
 }
 
-/** Returns the statements of a record. A statement without a timestamp of its own gets `nowMs`. */
+/** Returns the facts in a record that can become events. A fact without a timestamp of its own gets `nowMs`. */
 function statementsOf(key: string, value: object, nowMs: number): Statement[] {
   if (key.endsWith('#status')) return statusStatements(value as ServiceStatusRecord, nowMs);
   if (key.endsWith('#inputs')) return inputStatements(value as InputsRecord);
@@ -205,10 +205,7 @@ function statementsOf(key: string, value: object, nowMs: number): Statement[] {
   return statements;
 }
 
-/**
- * Returns the statement on a changed secret or lookup. Its topic includes the time, so that a repeated change is an
- * event too.
- */
+/** Returns the fact that a changed secret or lookup restarts a service. Its topic includes the time, so a repeat is an event too. */
 function inputStatements({ restartsFor, adoptedMs }: InputsRecord): Statement[] {
   if (restartsFor === undefined) return [];
   const happening: EventDescription =

@@ -31,7 +31,7 @@ export interface SnapshotAgent extends AgentSpace {
 export interface Snapshot {
   readonly masters: readonly HostMaster[];
   readonly agents: readonly SnapshotAgent[];
-  /** A `hidden` workload is one that the caller may not read. It still competes for resources. */
+  /** The running services and jobs. A `hidden` one is one that the caller may not read, and still competes for resources. */
   readonly workloads: readonly (ForecastWorkload & { readonly hidden: boolean })[];
   /** The volumes that the caller may see. */
   readonly volumes: readonly api.VolumeStatus[];
@@ -115,7 +115,7 @@ function atShutdown(snapshot: Snapshot): Snapshot {
   };
 }
 
-/** Refines a workload's outcome for the lost instances whose volumes all have a copy elsewhere, and so could fail over. */
+/** Refines a workload's outcome by whether its lost instances could fail over to copies of their volumes on other hosts. */
 function withCopies(
   outcome: ForecastOutcome,
   { volumes, agents }: Snapshot,

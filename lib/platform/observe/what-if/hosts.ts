@@ -12,7 +12,7 @@ export interface HostAgent {
 
 export interface HostMaster {
   readonly id: string;
-  /** The address or name that the master advertises. Empty if it has not been heard since the local master started. */
+  /** The address or name that the master advertises. Empty if it has not connected to this master since this one started. */
   readonly address: string;
   readonly voter: boolean;
   readonly up: boolean;

@@ -10,7 +10,7 @@ export interface WorkloadOutcome extends ForecastOutcome {
    * their copy.
    */
   readonly movesOnTo?: string | undefined;
-  /** How many lost instances would fail over automatically, while `workload.tie` keeps the others down. */
+  /** How many lost instances would fail over automatically, if some others would stay down for the reason in `workload.tie`. */
   readonly failingOver?: number;
 }
 
@@ -57,8 +57,8 @@ const TIES: Readonly<
 };
 
 /**
- * Returns the effects on a workload. There are none for a service that keeps a ready instance and gets all its
- * replacements.
+ * Returns what the host's loss would do to a service or job. Empty for a service that keeps a ready instance, and whose lost
+ * instances would all be replaced.
  */
 export function workloadEffects(outcome: WorkloadOutcome, lostAgentIds: ReadonlySet<string>): Effect[] {
   const { kind, name, instances } = outcome.workload;

@@ -6,12 +6,12 @@ import { CertificateAuthority, type KeyRing } from '../../../cluster/pki/index.j
 const REVIEW_MS = 1000;
 const RETRY_MS = 10_000;
 const PRINCIPAL = 'tepui master';
-/** Matches the secrets that are kept current. See `apiSecrets` and `zooKeeperSecrets` in ../installation.ts. */
+/** Matches the names of the packages' secrets that hold the masters' addresses or CA certificates. */
 const MAINTAINED = /^packages\/[^/]+\/(api-ca|api-masters|zookeeper-ca|zookeeper-servers)$/;
 
 interface Parts extends Pick<MasterContext, 'replica' | 'timers' | 'logger'> {
   readonly secrets: SecretStore;
-  /** Null unless the cluster runs its own CA. */
+  /** The cluster's keys, from which the CA certificates are derived. Null unless the cluster runs its own CA. */
   readonly ring: KeyRing | null;
 }
 
@@ -19,7 +19,7 @@ interface Parts extends Pick<MasterContext, 'replica' | 'timers' | 'logger'> {
 export class PackageSecrets {
   private readonly parts: Parts;
   private readonly timer: LeaderTimer;
-  /** The inputs of the last complete review. A review with the same inputs is skipped. */
+  /** The secrets' versions, the masters' addresses and the key ids at the last complete update. The next is skipped if they are the same. */
   private reviewed: string = '';
 
   constructor(parts: Parts) {
