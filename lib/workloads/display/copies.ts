@@ -1,6 +1,6 @@
 // Describes the copies of a volume for the CLI, the web UI and the doctor.
 
-/** Formats a copy's age. It rounds up, because the age is an upper bound on the writes that a failover loses. */
+/** Formats a copy's age. The age is rounded up, because it bounds the period of writes that a failover loses. */
 export function describeCopyAge(ageMs: number): string {
   const seconds = Math.max(1, Math.ceil(ageMs / 1000));
   if (seconds < 120) return `${seconds} s`;

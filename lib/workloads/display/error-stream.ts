@@ -1,4 +1,4 @@
-/** Returns the flag to append to `tepui logs TASK` to see a program's errors. With `tty`, they are in stdout. */
+/** Returns ` --stderr`, with which `tepui logs` shows a program's errors, or nothing if `tty` sends them to stdout. */
 export function errorStreamFlag(spec: { readonly tty?: boolean } | null | undefined): string {
   return spec?.tty === true ? '' : ' --stderr';
 }

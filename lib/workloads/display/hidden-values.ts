@@ -41,7 +41,7 @@ export function isHiddenValue(key: string, value: unknown): boolean {
 function mayHoldPassword(command: string): boolean {
   const text = command.replace(/\\\n|\t/g, ' ').replace(/["']/g, '');
   if (PASSWORD_PLACES.some((place) => place.test(text))) return true;
-  // Outside those places, only an argument that mixes letters and digits is taken for a password.
+  // If no pattern matches, only a word of 6 or more characters with letters and digits counts as a password.
   const words = text.replace(PROGRAM, ' ').split(/[^\w+!@#%^*$]/);
   return words.some(
     (word) => word.length >= 6 && !word.startsWith('$') && /\d/.test(word) && /[a-z]/i.test(word),

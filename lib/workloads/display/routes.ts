@@ -1,4 +1,4 @@
-/** Masks the bits of `error_periods` that cover the last two minutes. */
+/** Selects the last two minutes in `error_periods`, which has one bit for each 10 s in which a request got a 5xx. */
 const LAST_TWO_MINUTES = 0xfff;
 
 type RecentRequests = Readonly<
@@ -10,8 +10,8 @@ export function hasFailedLately({ error_periods: periods }: RecentRequests): boo
 }
 
 /**
- * Returns whether at least half of a route's requests get 5xx, however few they are. Responses with 4xx are left out of
- * the count, because the load balancer itself redirects to HTTPS and asks for passwords.
+ * Returns whether all recent requests of a route got 5xx, or at least half did, one of them in the last two minutes.
+ * 4xx responses are not counted, as the load balancer itself redirects to HTTPS and asks for passwords.
  */
 export function isRouteFailing(recent: RecentRequests | undefined): boolean {
   if (recent === undefined || recent.server_errors === 0) return false;

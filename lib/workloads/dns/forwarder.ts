@@ -74,7 +74,7 @@ function nameserversIn(file: string): string[] {
 export class Forwarder {
   private readonly upstreams: () => readonly Upstream[];
   private readonly skipsFailures: boolean;
-  /** The index of the resolver that answered last, which is asked first. */
+  /** The index of the resolver to ask first, which is the one that answered last. */
   private preferred = 0;
   private inFlight = 0;
 

@@ -17,7 +17,7 @@ export function mesosLabel(name: string): string {
   return kept.replace(/^-+/, '').slice(0, LABEL_LIMIT).replace(/-+$/, '');
 }
 
-/** Converts a framework's name to DNS labels. Unlike a task's name, it keeps its dots. */
+/** Converts a framework's name to DNS labels. Dots stay, whereas in a task's name they become dashes. */
 export function frameworkLabels(name: string): string {
   return name.split('.').map(mesosLabel).filter(Boolean).join('.');
 }
@@ -31,7 +31,7 @@ export function marathonLabel(name: string): string {
   return mesosLabel(serviceLabels(name));
 }
 
-/** Returns the label under `addr` that stands for an IP address, such as `10-0-0-7`, or null for a host name. */
+/** Returns the label of an IP address in its name `LABEL.addr.DOMAIN`, such as `10-0-0-7`, or null for a host name. */
 export function addressLabel(host: string): string | null {
   if (isIPv4(host)) return host.replaceAll('.', '-');
   if (!isIPv6(host) || host.includes('%')) return null;

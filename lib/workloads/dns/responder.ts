@@ -10,8 +10,8 @@ export interface ResponderOptions {
   readonly ttlSeconds: number;
   readonly lookup: DnsLookup;
   /**
-   * Looks up a lower-case name outside the domains, as the client at this IP address means it. If it returns null, the
-   * query is forwarded.
+   * Looks up a lower-case name outside the domains, such as `db`, whose meaning depends on the client's IP address. If
+   * the result is null, the query is forwarded.
    */
   readonly lookupShort?: (name: string, client: string) => readonly DnsEndpoint[] | null;
   /**
@@ -56,7 +56,7 @@ interface Found {
   readonly authorities?: Answer[];
 }
 
-/** Answers DNS queries for the cluster's domains. It is authoritative for those. */
+/** Answers DNS queries: with authority for the cluster's domains, and through `lookupShort` or `forward` for other names. */
 export class Responder {
   private readonly options: ResponderOptions;
   private readonly domains: readonly string[];
@@ -90,7 +90,7 @@ export class Responder {
       const isOwn = rcode === RCODE.ok || rcode === RCODE.noName;
       const recursion = isAdmitted && forward !== undefined ? packets.RECURSION_AVAILABLE : 0;
       const flags = echoed | (rcode & 0xf) | recursion | (isOwn ? packets.AUTHORITATIVE_ANSWER : 0);
-      // The high bits of the code travel in the OPT record.
+      // The high bits of the response code travel in the OPT record.
       const option = { type: 'OPT', name: '.', udpPayloadSize: EDNS_UDP_BYTES, extendedRcode: rcode >> 4 };
       const packet: Packet = { type: 'response', id, flags, questions, ...sections };
       return fitted(
@@ -119,7 +119,7 @@ export class Responder {
         : await forward(bytes, transport);
     } catch (error) {
       onError(error, question.name);
-      // Clients ignore an answer without their question, but a damaged question may not encode again.
+      // Repeat the question, or clients ignore the answer. A damaged question may fail to encode, and is then left out.
       try {
         return reply({ rcode: RCODE.failure });
       } catch {

@@ -28,7 +28,7 @@ export class DnsServer {
   private readonly sockets: Set<Socket> = new Set();
   private udp: UdpSocket | null = null;
   private pending = 0;
-  /** Sends the replies over UDP once another process has the socket. */
+  /** Passes replies for UDP to the process that has adopted the UDP socket. Null while this process has the socket. */
   private relay: ((...reply: Parameters<SendReply>) => void) | null = null;
 
   constructor(responder: Responder) {

@@ -10,7 +10,7 @@ type Choice = (ports: readonly Port[]) => readonly Port[];
 
 /** Resolves the DNS names of the catalogue's services. docs/reference/discovery.md lists the names. */
 export class ServiceNames {
-  /** The services by each spelling of their names. If two share a spelling, the first to claim it keeps it. */
+  /** The services by dotted (`web.shop`) and dashed (`web-shop`) name. In a clash, the first to claim a name keeps it. */
   private readonly dotted: Map<string, Service>;
   private readonly dashed: Map<string, Service>;
 
@@ -34,7 +34,7 @@ export class ServiceNames {
     return true;
   }
 
-  /** Looks up a name below `service` or `marathon`. The result means the same as that of a `DnsLookup`. */
+  /** Returns the endpoints of a name that ends in `service` or `marathon`, or null if there is no such name. */
   lookup(name: string): DnsEndpoint[] | null {
     if (!name.endsWith('.service')) return this.marathon(name);
     const below = name.slice(0, -'.service'.length);

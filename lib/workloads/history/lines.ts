@@ -4,11 +4,11 @@ import { createHash } from 'node:crypto';
 /** The fields that all lines of one log share. */
 export interface SourceFields {
   readonly source: 'task' | 'access' | 'master' | 'agent' | 'event';
-  /** `service`, `job`, or `task` for a framework's task. For an event, it is the event's kind. */
+  /** What owns a task's log: `service`, `job`, or `task` for a framework's task. For an event, it is the event's kind. */
   readonly kind?: string;
   /** The name of the service or job. */
   readonly name?: string;
-  /** A list of `Target`s as JSON. A reader needs `sandbox.read` for all of them. */
+  /** The access-control targets of the log, as a JSON list. A reader needs `sandbox.read` for all of them. */
   readonly targets?: string;
   readonly frameworkId?: string;
   readonly agentId?: string;
@@ -29,8 +29,8 @@ export interface StoredLine extends SourceFields {
   /** The exact bytes, if they are not UTF-8. */
   readonly base64?: string;
   /**
-   * The `logOrigin` number of the line's log. Repeats of a line have the same origin, file and offset. Readers keep the
-   * longest repeat, because an unfinished line is sent again once it is whole.
+   * The number that identifies the line's log (`logOrigin`). A line that is sent twice has the same origin, file and
+   * offset. Readers keep the longest copy, because an unfinished line is sent again once it is whole.
    */
   readonly origin: string;
   /** `file` and `offset` locate the line's first byte. The file numbers of one log rise with time. */

@@ -1,9 +1,9 @@
 import type { StoreAddress, StoreState } from './store.js';
 
-/** The services with routes, by the name under which load balancers file their access logs. */
+/** Maps the name of each access log on a load balancer to its service's name and access-control targets. */
 export type RouteOwners = Readonly<Record<string, { readonly name: string; readonly targets: string }>>;
 
-/** A master's answer to an agent's question `history`, as JSON. Its credentials allow only inserts. */
+/** Tells an agent which stores to send logs and metrics to. A master sends it as JSON, with credentials only for inserts. */
 export interface HistoryPlan {
   /** Identifies the plan's content. It is empty while history is off. */
   readonly digest: string;

@@ -20,7 +20,7 @@ interface Queue {
 interface SampleBatch {
   readonly timeMs: number;
   readonly text: string;
-  /** The part of `text` that a throttled store gets in any case. */
+  /** The samples that a store still gets when it is filling up and takes the whole `text` only now and then. */
   readonly essential?: string;
 }
 
@@ -40,7 +40,7 @@ export class SampleSender {
     this.ports = ports;
   }
 
-  /** Queues the batch, if there is one, and sends each store what waits for it. Never rejects. */
+  /** Queues the batch, if there is one, for every store, and then sends each store's queue. Never rejects. */
   async send(batch?: SampleBatch): Promise<void> {
     const before = this.queues;
     this.queues = new Map();

@@ -15,7 +15,7 @@ export interface LogMatch {
   readonly host?: string;
 }
 
-/** Selects one page of a search. The keys of its lines lie strictly between `above` and `below`. */
+/** Selects one page of a search. The sort keys of the page's lines lie strictly between `above` and `below`. */
 export interface PageRange {
   readonly above: string;
   readonly below: string;
@@ -24,7 +24,7 @@ export interface PageRange {
   readonly limit: number;
 }
 
-/** The lines that one store or agent has found. If `reached` is set, it has searched only up to and including that key. */
+/** The lines that one store or agent has found. If it stopped early, `reached` is the last sort key that it searched. */
 export interface Matches {
   readonly lines: readonly LogMatch[];
   readonly reached?: string | undefined;
@@ -33,7 +33,7 @@ export interface Matches {
 export interface TaskSelector {
   /** The name to select tasks by, or empty for all names. */
   readonly name: string;
-  /** Whether `name` is that of a service or job, and so must not select other frameworks' tasks of that name. */
+  /** Whether `name` is a service's or a job's. If so, other frameworks' tasks with the same name are not selected. */
   readonly isWorkload: boolean;
   /** The frameworks to search, or empty for all. */
   readonly frameworkIds: readonly string[];
@@ -54,7 +54,7 @@ export type SearchQuestion = { readonly selector: TaskSelector } & (
       readonly targets: readonly string[];
       readonly range: PageRange;
       readonly maxBytes: number;
-      /** Leaves out output without timestamps. The stores have it under another time, so it would appear twice. */
+      /** Leaves out output without timestamps. The stores give such lines another time, so they would appear twice. */
       readonly skipsUntimed: boolean;
     }
 );
@@ -99,8 +99,8 @@ export function requestKey(timeMs: number, text: string, offset: number): string
 }
 
 /**
- * Merges the answers of stores and agents into one page, in the range's direction. The page ends at the nearest
- * `reached` of the answers, so that no line is skipped.
+ * Merges the answers of stores and agents into one page, in the range's direction. The page ends where the least
+ * advanced of them stopped searching (`reached`), so that no line is skipped.
  */
 export function mergeMatches(parts: readonly Matches[], range: PageRange, maxBytes: number): Matches {
   const compare = (a: string, b: string): number => (a === b ? 0 : a < b === range.backward ? 1 : -1);

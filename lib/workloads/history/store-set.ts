@@ -1,7 +1,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import { HistoryStore, type StoreAddress, type StoreKind } from './store.js';
 
-/** The stores that a master or an agent knows. */
+/** The history stores (of logs and of metrics) that a master or an agent knows. */
 export class StoreSet {
   protected all: readonly HistoryStore[] = [];
   private readonly listeners: Set<() => void> = new Set();

@@ -13,7 +13,7 @@ export interface StoreAddress {
   readonly host: string;
   readonly url: string;
   readonly ca?: string | undefined;
-  /** Whether `ca` is the server's own certificate. That names no host, so the host name is not checked. */
+  /** Whether `ca` is the server's own certificate. Such a certificate names no host, so the host name is not checked. */
   readonly isPinned?: boolean;
   /** When the store's package was installed. Absent for an external server. */
   readonly installedMs?: number;
@@ -40,7 +40,7 @@ export interface StoreState {
   readonly sampleEveryMs?: number | undefined;
   /** The total rate at which each agent may send to the store. */
   readonly bytesPerSecond?: number;
-  /** The bytes per second that each agent may send for these owners, by `ownerKey`. Agents drop the excess. */
+  /** The bytes per second that each agent may send, by throttled owner (`service web`). Agents drop the excess. */
   readonly throttled?: Readonly<Record<string, number>>;
 }
 
@@ -64,7 +64,7 @@ const COMPRESS_FROM_BYTES = 16 << 10;
 const SHARED = { bodies: 8, ms: 500 } as const;
 const compressed = new Map<string, Promise<Buffer>>();
 
-/** A client of one VictoriaLogs or VictoriaMetrics server. Its calls reject with UNREACHABLE. */
+/** A client of one VictoriaLogs or VictoriaMetrics server. A call that fails rejects with UNREACHABLE. */
 export class HistoryStore {
   readonly address: StoreAddress;
   readonly id: string;

@@ -1,6 +1,6 @@
 // The lease rules for an agent that holds a copy of a volume. All times are from that agent's monotonic clock.
 
-/** The state that an agent has saved for a copy set. Fencing the old primary raises the epoch. */
+/** What an agent has saved about its replica of a volume. The epoch rises when a failover fences the old primary. */
 export interface CopyState {
   readonly epoch: number;
   readonly isPrimary: boolean;
@@ -8,7 +8,7 @@ export interface CopyState {
 
 export interface CopyRenewal {
   readonly epoch: number;
-  /** The age of this copy by the writer's clock, which has kept running if the copy's host was frozen. */
+  /** How far this copy is behind, by the writer's clock. That clock kept running even if the copy's host was frozen. */
   readonly lagMs?: number | undefined;
 }
 
@@ -26,7 +26,7 @@ export interface GrantReport {
   readonly lagMs?: number | undefined;
 }
 
-/** Tracks the leases that one agent process has granted for one copy set. */
+/** Grants leases to a volume's writer on behalf of one copy, and remembers the last grant in memory. */
 export class CopyGrants {
   private grantedMs: number;
   private lagMs: number | undefined;

@@ -5,14 +5,14 @@ import { OUTSTANDING_MS } from './timing.js';
 import { NO_TERMS, type LeaseTerms } from './writer.js';
 
 /**
- * A lease's terms in the replicated state, committed before the writer learns them. A copy set without grantors has no
- * record.
+ * The terms of a volume's lease in the replicated state. They are committed before the writer learns them. A volume has
+ * no record while none of its copies is a grantor, which is a copy that can renew the lease.
  */
 export interface LeaseRecord extends LeaseTerms {
   readonly epoch: number;
-  /** The copies that are grantors in every version of the terms that the writer may use. Only they can be promoted. */
+  /** The agent ids of the copies that may be promoted. A grantor is added once the writer has adopted terms that name it. */
   readonly eligible: readonly string[];
-  /** The version with which this record was created. Absent if release 0.3.0 has set the terms. */
+  /** The `version` that this record had when it was created. Absent in a record that release 0.3.0 wrote. */
   readonly firstVersion?: number;
 }
 
@@ -29,7 +29,7 @@ export interface LeasedSet {
   readonly record: LeaseRecord | undefined;
   /** The cluster's revision, which not even a restore lowers. */
   readonly revision: number;
-  /** The revisions below this one are from before the last restore. */
+  /** The cluster's revision at the last restore of the masters. Lower revisions are from before that restore. */
   readonly restoredAt: number;
 }
 
@@ -39,13 +39,13 @@ export interface LeaderRenewal {
   readonly agentId: string;
   readonly epoch: number;
   readonly terms: LeaseTerms;
-  /** The age of each copy that has a complete snapshot. */
+  /** The age of each copy that has a complete snapshot, by the id of the copy's agent. */
   readonly lagsMs: Readonly<Record<string, number>>;
 }
 
 export type RenewalStep =
   | { readonly kind: 'refuse' }
-  /** The caller must commit this record unless the stored one has changed, and then call `renew` again. */
+  /** The caller must commit `record` unless the stored record has changed meanwhile, and then call `renew` again. */
   | { readonly kind: 'commit'; readonly record: LeaseRecord | undefined }
   | { readonly kind: 'grant'; readonly terms: LeaseTerms };
 
@@ -119,8 +119,8 @@ export class LeaderLease {
   }
 
   /**
-   * Decides whether to promote a copy once the failover is committed. `fenced` is the copy's report from after its
-   * fence. `decline` means that the failover is called off.
+   * Decides whether to promote a copy once the failover is committed. `fenced` is the report that the copy gave after
+   * it stopped granting leases to the old primary. `decline` means that the failover is called off.
    */
   considerPromotion(set: LeasedSet, fenced: CopyReport, askedMs: number): FailoverStep {
     const step = chooseCopy(set, [this.atLastGrant(fenced, askedMs)]);
@@ -149,7 +149,7 @@ export function isNoticeInForce(set: RecordedSet, notice: ShutdownNotice | undef
   return record !== undefined && notice !== undefined && notice.version >= firstVersionOf(record);
 }
 
-/** Returns whether the copy with this notice has every write, however old its snapshot is. */
+/** Returns whether the writer's shutdown notice is still valid, and says that the copy has every write. */
 export function isSealed(set: RecordedSet, notice: ShutdownNotice | undefined): boolean {
   return notice?.isSealed === true && isNoticeInForce(set, notice);
 }
@@ -175,7 +175,7 @@ function isWithinMaxLoss({ maxLossMs }: LeasedSet, lagMs: number | undefined): b
 }
 
 /**
- * Returns the record that the request calls for, which is `set.record` itself if nothing changes. A lagging copy is
+ * Returns the lease record that a renewal needs, which is `set.record` itself if nothing changes. A lagging copy is
  * removed from the record before the grant, so that no later leader promotes that copy.
  */
 function nextRecord(set: LeasedSet, { terms, lagsMs }: LeaderRenewal): LeaseRecord | undefined {

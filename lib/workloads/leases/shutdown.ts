@@ -13,7 +13,7 @@ export interface WriterShutdown {
   readonly isUnderWay: boolean;
 }
 
-/** A writer's notice to a copy that its host shuts down. It is valid while the leader has the record of these terms. */
+/** A writer's notice to a copy that the writer's host shuts down. It is void once the leader deletes the lease record. */
 export interface ShutdownNotice {
   /** The version of the writer's lease terms. */
   readonly version: number;
@@ -21,7 +21,7 @@ export interface ShutdownNotice {
   readonly isSealed: boolean;
 }
 
-/** Returns the stage to save when a shutdown is announced. An earlier `sealed` stays, since it may still be valid. */
+/** Returns the stage to save when a shutdown is announced: `announced`, or an earlier `sealed`, which may still be valid. */
 export function stageAtAnnouncement(stage: ShutdownStage | undefined): ShutdownStage {
   return stage ?? 'announced';
 }

@@ -1,4 +1,4 @@
-// The rules for the host of a copy set's primary. All times are from that host's monotonic clock.
+// The lease rules for the writer, the host of a volume's primary. All times are from that host's monotonic clock.
 import { LEASE_MS } from './timing.js';
 
 /**
@@ -7,7 +7,7 @@ import { LEASE_MS } from './timing.js';
  */
 export interface LeaseTerms {
   readonly version: number;
-  /** The agent ids of those copies. Without any, no copy is promoted automatically, so the writer needs no lease. */
+  /** The agent ids of the copies that together can renew the lease. If empty, no lease is needed, as no copy is promoted. */
   readonly grantors: readonly string[];
 }
 

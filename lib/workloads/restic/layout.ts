@@ -13,7 +13,7 @@ export const EMPTY_MARKER = '.tepui-empty-volume';
 export const BACKUP_KINDS = ['consistent', 'inconsistent', 'dump'] as const;
 export type BackupKind = (typeof BACKUP_KINDS)[number];
 
-/** Whether a repository holds backups or archives. They are apart, so that maintenance of backups never locks archives. */
+/** Whether a repository holds backups (`volumes`) or archived logs. Pruning backups thus never locks the archives. */
 export type RepositoryArea = 'volumes' | 'archives';
 
 /**

@@ -38,7 +38,7 @@ export function repositoryUrl({ storage, path: below }: api.RepositoryAccess): s
 }
 
 /**
- * Runs restic. Resolves with its warnings if a backup has left out files, and otherwise with null. Throws
+ * Runs restic. Resolves with restic's warnings if a backup has left out files, and otherwise with null. Throws
  * BACKUP_FAILED.
  */
 export async function runRestic(
@@ -92,8 +92,8 @@ export async function waitForResticProcesses(): Promise<void> {
 }
 
 /**
- * Returns the `nice` prefix for a command, unless it restores data. At normal priority, each of restic's threads gets
- * as much CPU as ten tasks of the default size.
+ * Returns the `nice` prefix for a restic command, or no prefix for `restore` and `dump`. At normal priority, each of
+ * restic's threads gets as much CPU as ten tasks of the default size.
  */
 function yielding(command: string): string[] {
   const nice = findProgram('nice');

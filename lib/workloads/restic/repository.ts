@@ -98,7 +98,7 @@ export class Repository {
     if (await this.exists()) return;
     await this.run(['init'], SHORT);
     const url = repositoryUrl(this.access);
-    // If the group can read `config`, restic lets it read every new file. Masters can then read what root writes.
+    // If the group can read `config`, restic makes all new files group-readable, so masters can read root's files.
     if (url.startsWith('/')) await chmod(`${url}/config`, 0o440);
   }
 
@@ -166,7 +166,7 @@ export class Repository {
   async restore(id: string, directory: string, options: ResticRunOptions = {}): Promise<void> {
     const args = ['--no-lock', `--target=${directory}`, '--', id];
     await this.run(['restore', '--sparse', ...args], options).catch((error: unknown) => {
-      // restic 0.14 lacks the flag.
+      // restic 0.14 has no `--sparse`, so try again without it.
       if (!String(error).includes('unknown flag: --sparse')) throw error;
       return this.run(['restore', ...args], options);
     });

@@ -22,7 +22,7 @@ export class RetryWatch {
     if (doneBytes !== this.doneBytes || failingSinceMs.size > LIMITS.requests) failingSinceMs.clear();
     this.doneBytes = doneBytes;
     for (const [, request = '', delay = ''] of text.replaceAll(RELEASED_LOCK, '').matchAll(RETRY)) {
-      // A short delay means that a listing or download has begun anew. An upload is made only once, so it never has.
+      // A short delay means that a listing or download has begun anew. An upload (`Save`) is never begun twice.
       const isNew = !failingSinceMs.has(request) || (FIRST_DELAY.test(delay) && !request.startsWith('Save'));
       if (isNew) failingSinceMs.set(request, nowMs);
       if (nowMs - failingSinceMs.get(request)! > LIMITS.failingMs) return 'stuck';

@@ -8,7 +8,7 @@ const DERIVED =
 /** Sections that are absent by default, and so mean something even when empty. */
 const OPTIONAL: ReadonlySet<string> = new Set(['health', 'ready', 'imageCheck', 'lb', 'gang']);
 
-/** Passed to `strip` as `filled` to make it drop every key that may have its default. */
+/** Passed to `strip` as `filled` on the first pass, to make it drop every key that might be a default. */
 const GUESS = Symbol('guess');
 
 /**
@@ -21,7 +21,7 @@ export function withoutDefaults(spec: Spec): object {
   const filled = checkSpec(guess).spec;
   if (isSame(filled, spec)) return guess;
   const brief = strip(spec, shape, filled) as object;
-  // If even this does not parse back to the spec, a newer release wrote the spec, so keep it whole.
+  // If the shortened spec still parses to something else, a newer release wrote the original, so keep that whole.
   return isSame(checkSpec(brief).spec, spec) ? brief : spec;
 }
 
@@ -39,7 +39,7 @@ function isEmpty(value: unknown): boolean {
   return typeof value === 'object' && value !== null && Object.keys(value).length === 0;
 }
 
-/** Removes the defaults from a value. `filled` is `GUESS`, or what the schema filled in at this place for the guess. */
+/** Removes the defaults from a value. `filled` is `GUESS`, or this part of the parsed first guess; differing keys stay. */
 function strip(value: unknown, shape: Shape | undefined, filled: unknown, section = ''): unknown {
   const filledAt = (step: string | number): unknown =>
     filled === GUESS ? GUESS : (filled as Record<string, unknown> | undefined)?.[step];
@@ -57,7 +57,7 @@ function strip(value: unknown, shape: Shape | undefined, filled: unknown, sectio
       filledAt('replaceWhenGone') === 'auto';
     if (full === undefined || (full === child?.default && !isWritten)) continue;
     const short = strip(full, child, filledAt(key), key);
-    // The cluster network is never a default, and a guess without it would be refused for the keys that need it.
+    // Always keep `network: cluster`. Without it, the schema would refuse the keys that need that network.
     const isDerived = DERIVED.test(`${section}.${key}`) && !(key === 'network' && full === 'cluster');
     const mayBeDefault = isEmpty(short) ? !OPTIONAL.has(key) : isDerived;
     if (!mayBeDefault || (filled !== GUESS && !isSame(filledAt(key), full))) brief[key] = short;

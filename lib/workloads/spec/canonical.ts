@@ -52,7 +52,7 @@ export function instanceHash(service: ServiceSpec): string {
     failover: undefined,
     maxLoss: undefined,
   }));
-  // Leave out this mark, which only says which labels are hidden from readers.
+  // Leave out `FILLED_LABEL`, which only says which labels are hidden from readers.
   const { [FILLED_LABEL]: _, ...labels } = spec.labels;
   // Use only the bundle's digest, because another version of zlib compresses the same files to other bytes.
   const bundle = spec.bundle?.sha256;

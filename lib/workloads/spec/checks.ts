@@ -106,6 +106,6 @@ export const imageCheck = z.strictObject({
     .describe("The instance is unhealthy after this many failures in a row. Default: the image's, or 3."),
 });
 
-/** `path` is set for `http` and `https`, `command` for `command`, and `port` or `portNumber` for all but `command`. */
+/** A health check. `path` is set for HTTP(S), `command` for `command`, and `port` or `portNumber` for all but `command`. */
 export type HealthCheck = z.output<typeof healthCheck>;
 export type ReadinessCheck = z.output<typeof readinessCheck>;

@@ -114,8 +114,8 @@ const OWN_VARIABLE = /\$[{(]?(?:PORT(?:\d+|_\w+)?|HOST|TEPUI_\w+|MESOS_SANDBOX)\
 const SUBSTITUTION = /^\$\{[A-Z_][A-Z\d_]*(?::?[-?][^}]*)?\}$|\$\{?PATH\b/;
 
 /**
- * Warns of `$NAME` in places where no shell replaces it. It skips a variable that the command names, which may be meant
- * for `eval`, and the arguments of `sh -c`.
+ * Warns of `$NAME` in `env` values and in command lists, where no shell replaces it. It skips a variable that the
+ * command names, which may be meant for `eval`, and the arguments of `sh -c`.
  */
 export function variableWarnings(spec: Spec): Problem[] {
   return containersOf(spec).flatMap((container, index) => {

@@ -3,8 +3,8 @@ export function defaultRole(hasVolumes: boolean): string {
 }
 
 /**
- * Returns the roles sorted, with both default roles if either is among them. Specs without `role` thus admit each
- * other, since their author has not asked to separate a service from its database.
+ * Returns the roles sorted, with both default roles (`*` and `services`) if either is among them. Workloads without
+ * `role` can thus connect to each other, although a database and its client get different defaults.
  */
 export function withDefaultRoles(roles: readonly string[]): string[] {
   const defaults = [defaultRole(false), defaultRole(true)];

@@ -22,7 +22,7 @@ const ULIMITS =
 const MOST_SYSCTLS = 64;
 /** The highest `maxPids`, which is the number of process ids that Linux has. */
 export const MOST_PIDS = 4_194_304;
-/** The keys that tune a container's processes, and do not change what it does. */
+/** The keys that adjust how a container's processes run, as opposed to what they run. */
 export const TUNING_KEYS = ['maxPids', 'oomScoreAdj', 'useAgentHostname', 'secretPermissions'] as const;
 
 function parsedBy(parse: (text: string) => unknown) {

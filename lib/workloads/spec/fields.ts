@@ -7,7 +7,7 @@ const YEAR_SECONDS = 366 * 86_400;
 /** A duration. Every duration of a spec is in seconds. */
 export const seconds = z.number().min(0).max(YEAR_SECONDS).meta({ unit: 'seconds' });
 
-/** A size. Every size of a spec is in megabytes. */
+/** A size in megabytes, the unit of every size in a spec. */
 export const megabytes = z.number().min(0).max(1e9).meta({ unit: 'megabytes' });
 
 export const cpus = z.number().min(0.001).max(1e6).meta({ unit: 'cpus' });

@@ -3,10 +3,10 @@ import { z } from 'zod';
 import { command, line, seconds } from './fields.js';
 import type { Refuse } from './workload.js';
 
-/** The most tasks in a gang. The records of all ranks must fit in one commit, and their addresses in one variable. */
+/** The most tasks (ranks) in a gang. The records of all must fit in one commit, and their addresses in one variable. */
 export const MOST_RANKS = 512;
 
-/** The most named ports of all ranks together, which each rank's variables list. */
+/** The most ports of all of a gang's tasks together. Each task gets them all in its environment. */
 const MOST_PORTS_IN_ALL = 2048;
 
 const section = z.strictObject({

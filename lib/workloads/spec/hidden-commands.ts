@@ -1,5 +1,5 @@
-// Hides every command of a spec as a whole. Compose fills variables into commands, and a stored spec does not say
-// where.
+// Hides every command of a spec as a whole. Compose fills variables, which may be secret, into commands, and a stored
+// spec does not say where.
 import type { KeyPath } from '../../base/documents/index.js';
 import { HIDDEN_VALUE } from '../../base/primitives/index.js';
 import type { Spec } from './parse.js';

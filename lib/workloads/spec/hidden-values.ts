@@ -11,8 +11,8 @@ import type { Spec } from './parse.js';
 import { containerPath, containersOf } from './views.js';
 
 /**
- * Placeholders for a bundle's data, and for an upload's id, with which any task could fetch it. The schema accepts
- * both.
+ * The placeholders for a bundle's data and an upload's id. The id is hidden because any task could fetch the upload
+ * with it.
  */
 const HIDDEN_DATA = 'hidden==';
 const HIDDEN_UPLOAD = '0'.repeat(32);

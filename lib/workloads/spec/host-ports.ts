@@ -2,8 +2,8 @@ import type { JobSpec } from './job.js';
 import type { ServiceSpec } from './service.js';
 
 /**
- * Returns whether a spec has a `hostPort` for which an admin may choose a port that no agent offers. A stateful service
- * does not qualify, since its instances must reserve their ports.
+ * Returns whether an admin could give this spec a `hostPort` that no agent offers: it is a service in the cluster
+ * network with such a key. A stateful service does not qualify, since its instances must reserve their ports.
  */
 export function mayUseUnofferedHostPort(spec: ServiceSpec | JobSpec): boolean {
   return (

@@ -1,4 +1,4 @@
-/** Asks one agent after another what a spec's image declares. See `Volumes.ListImageVolumes` in volumes.proto. */
+/** Asks agents, one after another, for the VOLUME paths and the health check's start period of a spec's image. */
 import { TepuiError } from '../../base/primitives/index.js';
 import type { Spec } from './parse.js';
 

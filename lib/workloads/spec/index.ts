@@ -1,4 +1,4 @@
-/** The one definition of services and jobs, which the masters, the SDK and the CLI share. */
+/** Defines and validates the specs of services, jobs and volumes, for the masters, the SDK and the CLI. */
 export { keyed, type Problem } from '../../base/documents/index.js';
 export { withoutDefaults } from './brief.js';
 export { canonicalJson, instanceHash } from './canonical.js';

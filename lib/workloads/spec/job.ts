@@ -130,5 +130,5 @@ export const jobSchema = fields.transform((spec, context) => {
 /** A job with its defaults filled in. Durations are in seconds, sizes in megabytes. */
 export type JobSpec = z.output<typeof jobSchema>;
 
-/** A job as a program writes it. */
+/** A job as a program writes it, before the defaults are filled in. */
 export type JobInput = z.input<typeof jobSchema>;

@@ -4,10 +4,7 @@ import { lookupProblems } from './lookup-rules.js';
 import type { Spec } from './parse.js';
 import { containerPath, containersOf } from './views.js';
 
-/**
- * Returns the reasons why no cluster could launch a valid spec, as far as they show without the masters' task
- * validation.
- */
+/** Returns the reasons why no cluster could launch a spec that passes the schema, such as a malformed image name. */
 export function launchProblems(spec: Spec): Problem[] {
   const containers = containersOf(spec);
   const problems = lookupProblems(spec);

@@ -10,7 +10,7 @@ export function onChangeOf(spec: Spec): OnChange {
   return (spec.kind === 'service' ? spec.onChange : undefined) ?? USUAL;
 }
 
-/** Returns whether a restarted instance gets its old address. In the cluster network each task gets a new one. */
+/** Returns whether a restarted instance gets its old address, as a stateful one does outside the cluster network. */
 export function keepsAddresses(spec: Spec): boolean {
   return spec.kind === 'service' && spec.stateful && spec.network !== 'cluster';
 }

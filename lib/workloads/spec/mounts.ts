@@ -16,12 +16,12 @@ const ARCHIVE = /\.(?:tar|tgz|tbz2|txz|zip|gz|bz2|xz)$/i;
 const LOCAL_PATH = /^(?:\.\.?(?:\/|$)|[~$])/;
 const OPTIONS_AT_END = /(?:^|:)(?:ro|rw)(?:,\w+)*$|:(?:z|cached|delegated|consistent|nocopy)(?:,\w+)*$/i;
 
-/** The bits for `PathMarks`. In `CONTAINERS`, each of a pod's 16 containers has one bit for the sources that it mounts. */
+/** The flags for paths in a sandbox. `CONTAINERS` has one bit for each container of a pod that mounts the path. */
 const MARK = { CONTAINERS: 0xffff, WRITTEN: 1 << 16, VOLUME: 1 << 17, FETCHED: 1 << 18 };
 
 /**
- * What a mount finds at its source. `unknown` is a directory that an archive may hold, or that no container of a pod
- * writes for another. `part` lies inside or above a volume of a pod, whose containers can mount only whole volumes.
+ * What a mount finds at its source. `provided` is a volume or a fetched file, and `empty` a new directory. `unknown`
+ * may be filled by an archive or another container. `part` is only part of a pod's volume, which cannot be mounted.
  */
 type Content = 'provided' | 'unknown' | 'empty' | 'part';
 
@@ -37,7 +37,7 @@ export function isArchive(uri: ContainerSpec['uris'][number]): boolean {
 function contentFinder(spec: Spec): (mount: Mount) => Content {
   const containers = containersOf(spec);
   const isPod = containers.length > 1;
-  // Marathon's pods declare their ephemeral volumes. Without an image or sidecars the masters refuse every mount.
+  // Skip a Marathon pod, which declares its ephemeral volumes, and a lone process, whose mounts masters refuse.
   if (spec.kind === 'service' && spec.annotations[MARATHON_ANNOTATION] === 'pod') return () => 'provided';
   if (!isPod && spec.image === undefined) return () => 'provided';
   // The paths of another spec's volumes are not known here.

@@ -7,7 +7,7 @@ import { workloadFields } from './workload.js';
 /** The annotation that says how many words of `command` are a Compose file's `entrypoint`. */
 export const ENTRYPOINT_WORDS = 'compose.entrypoint-words';
 
-/** The keys that a copy omits, because they would take the service's traffic, names or place, or delay or end the copy. */
+/** The keys that a one-off copy omits. With them it would take the service's traffic or names, or be delayed or stopped. */
 const LEFT_OUT: ReadonlySet<string> = new Set<keyof ServiceSpec>([
   'aliases',
   'subsets',
@@ -51,8 +51,8 @@ export function oneOffCopy(spec: ServiceSpec | JobSpec, name: string): ServiceIn
 }
 
 /**
- * Returns the networks whose services all admit the job. The job's copy joins these, because services admit a job by
- * its name, which the copy lacks.
+ * Returns the Compose networks in which every service admits the job. A one-off copy of the job joins these networks,
+ * because services admit a job by its name, which the copy lacks.
  */
 export function networksOpenTo(job: JobSpec, services: readonly ServiceSpec[]): string[] {
   const open = new Map<string, boolean>();

@@ -18,7 +18,6 @@ import { defaultRole } from './default-roles.js';
 
 export type Spec = ServiceSpec | JobSpec;
 
-/** The most bytes of one spec as JSON. */
 const MAX_SPEC_BYTES = 256 * 1024;
 
 const MAX_ISSUES = 100;

@@ -28,7 +28,7 @@ function fieldUses(spec: Spec): FieldUse[] {
   ];
 }
 
-/** Warns of fields that no agent can have. The schema refuses them only in constraints and affinities. */
+/** Warns of placement fields that no agent can have, such as `@rack`. The schema does not check all keys for them. */
 export function fieldWarnings(spec: Spec): Problem[] {
   return fieldUses(spec).flatMap(({ path, field }) => {
     const text = fieldFault(field);
@@ -37,7 +37,7 @@ export function fieldWarnings(spec: Spec): Problem[] {
 }
 
 export interface AbsentField extends Problem {
-  /** Whether the rule merely has no effect. It may be meant for another cluster or for later agents. */
+  /** Whether the rule has no effect but does no harm. It may be meant for another cluster, or for agents that join later. */
   readonly isAdvice: boolean;
 }
 

@@ -18,8 +18,8 @@ export function rebalanceObstacle(spec: ServiceSpec): string | null {
 }
 
 /**
- * Returns whether to rebalance the service. Without the key `rebalance`, any sign that an instance belongs on its
- * agent, or must not run twice, turns rebalancing off.
+ * Returns whether to rebalance the service. If the key `rebalance` is absent, the answer is yes unless something
+ * suggests that an instance belongs on its agent or must not run twice.
  */
 export function wantsRebalancing(spec: ServiceSpec): boolean {
   if (rebalanceObstacle(spec) !== null) return false;

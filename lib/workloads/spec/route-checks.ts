@@ -1,4 +1,4 @@
-// Checks the rules of a spec's routes together, for errors and for ways around them.
+// Checks a spec's routes against each other, for errors and for ways to bypass their access rules.
 import { EnclosingRoutes, isWithin } from './ingress/index.js';
 import type { KeyPath, Problem } from '../../base/documents/index.js';
 import type { PortSpec } from './ports.js';
@@ -7,7 +7,7 @@ import { expandRoutes, firstRuleKey, orAnyHost, trimPath, type LbSpec, type Rout
 
 type Refuse = (path: KeyPath, message: string) => void;
 
-/** The most routes and hosts in a spec with rules. They become lines of the load balancer that all teams' requests pass. */
+/** The most routes and hosts in a spec whose routes have rules. Each adds HAProxy lines that all teams' requests pass. */
 const MOST = { routes: 100, hosts: 1000 };
 /**
  * Matches a path that has several spellings: one with an empty segment, a dot or space at the end of a segment, or an
@@ -148,7 +148,7 @@ function isSameListener(a: PortSpec, b: PortSpec): boolean {
   );
 }
 
-/** Returns whether requests through the route `open` can reach the path that `guarded` protects, without its rules. */
+/** Returns whether requests through the route `open` can reach the path of the route `guarded`, and so bypass its rules. */
 function leadsAround(open: Placed, guarded: Placed, all: readonly Placed[]): boolean {
   const isLimited = (one: Placed): boolean => (one.allow ?? one.basicAuth) !== undefined;
   const isGuarded = (one: Placed): boolean =>

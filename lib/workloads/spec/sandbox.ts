@@ -9,7 +9,7 @@ import { fetchedName, isArchive } from './mounts.js';
 import type { Spec } from './parse.js';
 import { containerPath, containersOf, volumePaths } from './views.js';
 
-/** A directory that the agent adds to a sandbox. A container has at most 80, so comparing each path with all is cheap. */
+/** A volume or mount in a container's sandbox. A container has at most 80, so comparing each path with all is cheap. */
 interface Attached {
   readonly path: string;
   readonly noun: 'volume' | 'mount';
@@ -67,8 +67,8 @@ function fileClashes(one: ContainerSpec, at: KeyPath, attached: readonly Attache
 }
 
 /**
- * Reports mounts that have the same target. An exact repeat is allowed, unless it is in the sandbox of a pod's
- * container.
+ * Reports mounts that have the same target. Two identical mounts are allowed, unless the target is a relative path in a
+ * pod.
  */
 function mountClashes({ mounts }: ContainerSpec, at: KeyPath, isPod: boolean): Problem[] {
   const byPath = new Map<string, ContainerSpec['mounts'][number]>();

@@ -62,7 +62,7 @@ export function takesPasswordsFrom(spec: Spec, name: string): boolean {
 
 const USERS_NAMED = 20;
 
-/** Explains that a secret is not deleted because specs use it. `hidden` counts those that the caller may not see. */
+/** Returns the error text for deleting a secret that specs use. `hidden` counts the specs that the caller may not see. */
 export function describeSecretUsers(name: string, users: readonly Spec[], hidden: number): string {
   const parts = users.slice(0, USERS_NAMED).map((spec) => `${spec.kind} ${spec.name}`);
   if (users.length > USERS_NAMED) parts.push(`${users.length - USERS_NAMED} more`);

@@ -36,8 +36,8 @@ const count = z.int().min(0).max(MOST_INSTANCES);
 const never = z.literal('never');
 
 /**
- * The default `drainDelay` of a balanced service. It lets the load balancer, and each agent's virtual addresses, see
- * that the instance is no longer ready.
+ * The default `drainDelay` of a service with `lb` or in the cluster network. It gives load balancers and agents time to
+ * stop sending traffic to an instance.
  */
 export const BALANCED_DRAIN_SECONDS = 2;
 
@@ -50,7 +50,7 @@ export function mostInstances({ stateful }: { readonly stateful: boolean }): num
 
 /** The default of `update.deadline`, in seconds. */
 export const DEFAULT_DEADLINE = 600;
-/** The shares of `update` with their defaults. Each has a key that takes a count in its place. */
+/** The keys of `update` that are shares of the instances, with their defaults. `…Count` keys can replace them. */
 const SHARES = { minHealthy: 1, maxSurge: 0.25 } as const;
 
 const countOrAuto = z.union([count, z.literal('auto')]).default('auto');
@@ -153,8 +153,8 @@ const unreachableFields = z.strictObject({
 });
 
 /**
- * Sets `replaceWhenGone: auto` if neither it nor `replaceAfter` is written. Once the defaults are filled in, nothing
- * else shows that.
+ * The schema of `unreachable`. It sets `replaceWhenGone: auto` if the user has written neither that key nor
+ * `replaceAfter`, which cannot be told once the defaults are filled in.
  */
 const unreachable = z.preprocess(
   (given: z.input<typeof unreachableFields>) =>
@@ -434,5 +434,5 @@ export const serviceSchema = fields.transform((spec, context) => {
 /** A service with its defaults filled in. Durations are in seconds, sizes in megabytes, shares from 0 to 1. */
 export type ServiceSpec = z.output<typeof serviceSchema>;
 
-/** A service as a program writes it. */
+/** A service as a program writes it, before the defaults are filled in. */
 export type ServiceInput = z.input<typeof serviceSchema>;

@@ -11,7 +11,7 @@ export function startsShell(items: readonly string[]): boolean {
   return shell >= 0 && items.slice(shell + 1).some((one) => /^-[a-z]*c$/.test(one));
 }
 
-/** Returns the first word of a command that only a shell would understand, such as `&&`. */
+/** Returns the first shell operator, such as `&&`, in a command list, unless the program itself takes operators. */
 export function findOperator(items: readonly string[]): string | undefined {
   const hasExec = items.some((one) => /^--?exec(?:dir)?$/.test(one));
   if (hasExec || startsShell(items) || TAKES_OPERATORS.test(items[0] ?? '')) return undefined;

@@ -46,8 +46,8 @@ export function stopsBeforeSuccessor(spec: ServiceSpec): boolean {
 }
 
 /**
- * Returns whether an unreachable instance must not be replaced, because it may still write to its network share. It is
- * replaced only if its spec explicitly asks for that.
+ * Returns whether an unreachable instance must not be replaced, because it is the only one and may still write to its
+ * network share. A spec can override that with its own `unreachable` settings.
  */
 export function waitsForUnreachableWriter(spec: ServiceSpec): boolean {
   if (!isSingle(spec) || writtenShares(spec).length === 0) return false;

@@ -13,7 +13,6 @@ export interface TemplatePeer {
   readonly name: string;
   readonly host: string;
   readonly ip: string;
-  /** The instance's host ports, by name. */
   readonly ports: Readonly<Record<string, number>>;
 }
 
@@ -25,12 +24,12 @@ export interface LookupEndpoint {
   readonly ordinal?: number;
 }
 
-/** What is known of an instance once it is placed. */
+/** The values that templates can use for one placed instance. */
 export interface TemplateContext extends Omit<TemplatePeer, 'name'> {
   readonly instance: string;
   /** The service's instances by ordinal, this one included. */
   readonly peers: readonly TemplatePeer[];
-  /** In a gang, the port at which the ranks meet on rank 0. */
+  /** For a gang job, the port on rank 0 to which the other ranks connect. */
   readonly masterPort?: number;
   /** The endpoints of each lookup, by its name in the spec's `lookups`. */
   readonly lookups?: Readonly<Record<string, readonly LookupEndpoint[]>> | undefined;

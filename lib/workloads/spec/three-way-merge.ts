@@ -11,7 +11,7 @@ function named(list: unknown, item: unknown): unknown {
   return list.find((one) => isRecord(one) && one['name'] === item['name']);
 }
 
-/** Applies to `current` the changes that lead from `shown`, which the client has read, to `sent`. */
+/** Applies to `current` the changes from `shown`, which the client has read, to `sent`, which it has sent back. */
 export function threeWayMerge(current: unknown, shown: unknown, sent: unknown): unknown {
   if (same(shown, sent)) return current;
   if (Array.isArray(sent))

@@ -1,6 +1,6 @@
 import path from 'node:path';
 
-/** The limits of the reported paths, which every status update repeats. */
+/** The most paths that `unkeptVolumes` returns, and their greatest length. Every status update of the task repeats them. */
 const LIMITS = { paths: 4, characters: 200 } as const;
 
 /**

@@ -1,4 +1,4 @@
-/** The key `upload`. People write a local directory, and the client replaces it with the id of what it has sent. */
+/** The key `upload`. A spec file names a local directory there; the client uploads it, and stores the upload's id. */
 import type { Problem } from '../../base/documents/index.js';
 import { localUpload } from './compat/local-upload.js';
 import { line } from './fields.js';

@@ -38,12 +38,12 @@ export function requiredJobs(spec: Spec): string[] {
   return [...new Set(entries)].map((entry) => entry.slice(JOB_PREFIX.length));
 }
 
-/** Returns whether a job has no trigger, so that it runs when it is applied. */
+/** Returns whether a job runs when it is applied, because it has no schedule or parents and is not manual. */
 export function isOneOff({ schedule, parents, manual }: JobSpec): boolean {
   return schedule === undefined && parents.length === 0 && !manual;
 }
 
-/** Finds a cycle of prerequisites among specs of one kind. Returns its names, with the first repeated at the end. */
+/** Finds a cycle in services' `dependsOn` or in jobs' `parents`. Returns its names, with the first repeated at the end. */
 export function findCycle(specs: readonly Spec[]): string[] | undefined {
   return findCycleIn(new Map(specs.map((spec) => [spec.name, prerequisitesOf(spec)])));
 }

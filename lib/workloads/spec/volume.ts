@@ -6,7 +6,7 @@ import { issueReporter, workloadFields } from './workload.js';
 import { checkCopyFields, copyFields } from './copies.js';
 import { defaultRole } from './default-roles.js';
 
-/** The space that is reserved for a volume without a size. Such a volume may hold any amount. */
+/** The space that is reserved for a volume without a `size`. By default such a volume may grow beyond it. */
 const RESERVED_MB = 100;
 
 /** The keys for importing data into a shared volume. The stored form of a volume has them too. */

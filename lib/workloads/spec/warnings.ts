@@ -16,7 +16,7 @@ import { normalizeTimeZone, timeZoneDoubts } from './schedules/time-zones.js';
 /** Returns the warnings about a normalized spec. For a stored spec, they include what would be refused in a new one. */
 export function specWarnings(spec: Spec): Problem[] {
   return [
-    // Skip `upload`: a stored spec names no local directory, and `apply` is about to send that of a new spec.
+    // Skip `upload`: a stored spec names no local directory, and `apply` is about to upload a new spec's.
     ...specRefusals(spec).filter(({ path }) => path[0] !== 'upload'),
     ...marathonWarnings(spec),
     ...scheduleWarnings(spec),
@@ -58,8 +58,8 @@ export function pastScheduleWarnings(spec: Spec, nowMs: number): Problem[] {
 }
 
 /**
- * Warns that a surge of 0 is overridden if no instance may stop first. It skips stateful and per-agent services, which
- * never surge, and blue-green ones, which always do.
+ * Warns that a `maxSurge` of 0 is overridden if `minHealthy` lets no instance stop first. It skips stateful and
+ * per-agent services, which never surge, and blue-green ones, which always do.
  */
 function surgeWarnings(spec: Spec): Problem[] {
   if (spec.kind !== 'service' || spec.stateful || spec.instances === 'per-agent') return [];

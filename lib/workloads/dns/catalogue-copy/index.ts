@@ -30,7 +30,7 @@ export class CatalogueCopy {
     this.warn = warn;
   }
 
-  /** Reads the saved copy. Returns whether there was a usable one. */
+  /** Loads the copy from its file. Returns false if the file is missing or unusable. */
   async load(): Promise<boolean> {
     try {
       const saved = CATALOGUE_CHANGE.decode(await readFile(this.file));

@@ -7,9 +7,9 @@ export interface Cursor {
   sent: ShippingPosition;
   /** The position up to which the store has the log on its disk. */
   saved: ShippingPosition;
-  /** The log's version when it was last read to its end. */
+  /** The log's `version` when it was last sent to its end. If the two differ, the log may have unsent lines. */
   version: number;
-  /** The log's version when it ended at `saved`. */
+  /** The value that `version` had when `sent` was at `saved`. A rewind restores it. */
   savedVersion: number;
   /** Rises each time the log is read for a request. The log with the lowest value is read next. */
   turn: number;
@@ -24,7 +24,7 @@ export type SavedPositions = Record<string, ShippingPosition>;
 /** Sent lines count as saved after this time. A store writes acknowledged lines to its disk within about 10 s. */
 const SAVED_AFTER_MS = 15_000;
 
-/** The cursors of one store. Sent lines count as saved once the store has run for `SAVED_AFTER_MS` without a restart. */
+/** Tracks how much of each log one store has. Sent lines count as saved after `SAVED_AFTER_MS` without a restart. */
 export class Cursors {
   /** Rises each time the cursors are rewound because the store has restarted. */
   generation = 0;

@@ -5,7 +5,7 @@ import type { HistoryStore } from '../store.js';
 import { Cursors, type Cursor, type SavedPositions } from './cursors.js';
 import type { ShipmentBatch, ShippedLog } from './log.js';
 
-/** The rate at which one agent sends one owner's logs at most. It bounds the CPU time that a flood of lines takes. */
+/** The highest rate at which one agent sends the logs of one owner, such as a service. It bounds the CPU time of a flood. */
 const OWNER_BYTES_PER_SECOND = 4 << 20;
 /**
  * The limits of one request, which is built in one turn of the event loop. After a failure the next request is small,
@@ -47,11 +47,11 @@ export interface FeedPorts {
   readonly logger: Logger;
 }
 
-/** Sends all logs to one store, one request at a time. Owners share each request equally, and so do an owner's logs. */
+/** Sends all logs to one store, one request at a time. Each owner gets an equal share of a request, split among its logs. */
 export class LogFeed {
   store: HistoryStore;
   readonly cursors: Cursors;
-  /** Set while inserts fail. `sinceMs` starts again while the store is full or the masters cannot reach it either. */
+  /** Set while inserts fail. `sinceMs` is reset while the store is full or the masters cannot reach it either. */
   failure: { readonly sinceMs: number; readonly message: string } | undefined;
   /** If set, lines without a line feed are sent at once. */
   isFlushing = false;
@@ -74,7 +74,7 @@ export class LogFeed {
     const nowMs = this.ports.clock.monotonicMs();
     if (this.failure !== undefined && (store.state.problem !== undefined || store.state.isFull === true))
       this.failure = { ...this.failure, sinceMs: nowMs };
-    // Call this even while nothing can be sent, so that a log gets its cursor before its first file is rotated away.
+    // Call `waiting` even if nothing can be sent, so that a log gets its cursor before its first file is rotated.
     const waiting = this.waiting();
     total.refill(store.state.bytesPerSecond ?? 2 * OWNER_BYTES_PER_SECOND, nowMs);
     for (const owner of waiting.keys()) if (!owners.has(owner)) owners.set(owner, new Allowance());

@@ -38,7 +38,7 @@ export function fileStamp(file: string): ReturnType<LogFiles['stamp']> {
   return { newest: ino, size };
 }
 
-/** A log in rotating files. It remembers the sizes of deleted files, so that it can say how much a store has missed. */
+/** Reads a log from its rotating files. It remembers the sizes of deleted files, to estimate how much a store has missed. */
 export class FileLog implements ShippedLog {
   readonly id: string;
   readonly owner: string;

@@ -18,16 +18,16 @@ export interface ShipmentBatch {
 export interface ShippedLog {
   /** Identifies the log. The id is the same after a restart, provided that the saved positions are still valid. */
   readonly id: string;
-  /** The log's owner, as `ownerKey` returns it. */
+  /** The log's owner, such as `service shop/web`. An owner's logs share one rate limit. */
   readonly owner: string;
   /** Rises when there is more to read. */
   readonly version: number;
   /** The position of the oldest line, or undefined while the log is empty. */
   readonly start: ShippingPosition | undefined;
-  /** Updates `version` and `start`. */
+  /** Checks the log for new output, and updates `version` and `start`. */
   poll(): void;
   /** Reads lines until their cost reaches `maxCostBytes`. It returns at least one line if there is one. */
   read(from: ShippingPosition, maxCostBytes: number): ShipmentBatch;
-  /** Drops the lines after `from`, and returns a marker for them. A log without this method never drops lines. */
+  /** Skips all lines after `from`, and returns a marker that counts them. A log without this method never skips. */
   skip?(from: ShippingPosition): ShipmentBatch;
 }

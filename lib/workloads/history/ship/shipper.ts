@@ -27,7 +27,7 @@ const TICK_MS = 1000;
 const FLUSH_MS = 1000;
 /** The most new logs that one tick opens. Opening the files of all kept sandboxes at once would stall the agent. */
 const NEW_LOGS_PER_TICK = 200;
-/** The most retired logs that are kept until every store has got their last lines or a marker for them. */
+/** The most ended logs that are kept while they wait for every store to get their last lines. */
 const MOST_RETIRED = 2000;
 const PROBLEM_AFTER_MS = 30_000;
 
@@ -47,7 +47,7 @@ export class Shipper {
     this.options = options;
   }
 
-  /** The error of inserts that have been failing for a while at a store that the masters can reach, if any. */
+  /** The error message of a store whose inserts have failed for 30 s, although the masters reach it and it is not full. */
   get problem(): string | undefined {
     const untilMs = this.options.clock.monotonicMs() - PROBLEM_AFTER_MS;
     return [...this.feeds.values()].find(

@@ -76,7 +76,7 @@ export class RecoveryArchive {
     return spans;
   }
 
-  /** Returns the base backup and the `replay` that recover to `targetMs`, or undefined if no span contains that time. */
+  /** Returns the base backup and the files to replay for a recovery to `targetMs`, or undefined if there is a gap there. */
   recoveryAt(targetMs: number, doubts?: DamageCheck): StoredBackup | undefined {
     const bases = this.bases.filter(
       ({ backup, end }) => backup.timeMs <= targetMs && targetMs <= end.untilMs,
@@ -153,8 +153,8 @@ function reachMs({ backup, end }: Base): number {
 }
 
 /**
- * Returns the newest of the bases whose chains lead furthest. The newest base overall may not do, because a replica
- * that was cut off may have made a new backup of an old state.
+ * Returns the base whose chain of log files reaches the latest state, and the newest base among equals. The newest base
+ * overall may be the wrong choice, because a replica that was cut off may have made a new backup of an old state.
  */
 function furthest(bases: readonly Base[]): Base | undefined {
   const lastBegun = [...new Set(bases.toReversed().map(({ position }) => position.stream))].at(-1);

@@ -30,8 +30,8 @@ export interface ArchivedFile extends ArchivePosition {
 }
 
 /**
- * A batch of archived files, as its fullest snapshot shows it. An agent adds files to a batch, and each snapshot has
- * all files of the batch so far.
+ * A batch of archived files. An agent saves a new restic snapshot with all files of the batch whenever it adds one, and
+ * this describes the snapshot with the most files.
  */
 export interface ArchiveBatch {
   readonly id: string;
@@ -40,7 +40,7 @@ export interface ArchiveBatch {
   readonly files: readonly ArchivedFile[];
   /** Set in a batch without files, which only records that a stream stayed idle after its last file. */
   readonly idle?: IdleMark;
-  /** The ids of the batch's other snapshots. */
+  /** The ids of the batch's other snapshots, which this one makes redundant. */
   readonly superseded: readonly string[];
 }
 

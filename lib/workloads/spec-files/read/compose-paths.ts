@@ -11,8 +11,8 @@ import { SPEC_FILE, isDirectory } from './list-files.js';
 const MOST_ENTRIES_SEARCHED = 20_000;
 
 /**
- * Returns whether the paths name a Compose project. If a spec in a directory may include that directory's Compose file
- * with `from`, `readsAsSpecs` decides.
+ * Returns whether the paths name a Compose project. If a directory has a Compose file that a spec there may include
+ * with `from`, `readsAsSpecs` says whether the directory holds specs instead.
  */
 export function namesComposeProject(
   names: readonly string[],

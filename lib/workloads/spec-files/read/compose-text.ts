@@ -1,6 +1,6 @@
 /**
- * Loads a Compose project from the text of an editor. Of the steps of `tepui apply`, only the reading of images is
- * available, so a text that needs another step is refused.
+ * Loads a Compose project from the text of an editor. A text that needs local files, uploads or stored secrets is
+ * refused, because only `tepui apply` can provide those.
  */
 import { loadProjectText } from '../compose/load/index.js';
 import type { ComposeAnswers } from '../compose/map/index.js';

@@ -30,9 +30,8 @@ import { storedKind } from '../../spec/compat/index.js';
 
 export interface ComposeSpecs extends Pick<MappedProject, 'roleless' | 'inactive' | 'notes'> {
   readonly source: LoadedProject;
-  /** The project's name in the cluster. */
   readonly group: string;
-  /** The manager that the specs are applied with. It keeps a prune from deleting anything outside the project. */
+  /** The owner label for the specs, `compose:PROJECT`. A prune deletes only specs with the same manager. */
   readonly manager: string;
   readonly answers: ComposeAnswers;
   readonly needs: ComposeNeeds;
@@ -42,14 +41,14 @@ export interface ComposeSpecs extends Pick<MappedProject, 'roleless' | 'inactive
 }
 
 /**
- * The keys whose spec warnings are suppressed for a Compose project. They are about Compose's syntax in a spec, or
- * about secrets that `apply` sets.
+ * The spec keys whose warnings are suppressed for a Compose project. Those warnings would only be about Compose's
+ * syntax, or about secrets that `apply` is about to set.
  */
 const AS_IN_COMPOSE = new Set<unknown>(['command', 'args', 'env', 'secretFiles', 'networkShares']);
 
 /**
- * Returns whether the key names a route's secret that the project itself sets. The dry run warns that such a secret is
- * missing, because `apply` stores it only afterwards.
+ * Returns whether the key names a route's secret that the project itself sets. A dry run would wrongly warn that such a
+ * secret is missing, because `apply` stores it only afterwards.
  */
 function namesOwnSecret(spec: Spec, key: KeyPath, { secrets }: ComposeNeeds): boolean {
   const named = balancerSecrets(spec).find(({ path }) => path.join() === key.join());
@@ -115,8 +114,8 @@ export function composeSpecs(source: LoadedProject, answers: ComposeAnswers = {}
         originOf,
         warnings: [],
         isExempt: (key) =>
-          // Do not warn about a volume outside the project. Projects that share it take it from each other, and none
-          // prunes it.
+          // Do not warn that a volume outside the project changes its manager. Projects that share it take turns, and
+          // none prunes it.
           key.join('') === ''
             ? !spec.name.startsWith(`${group}/`)
             : (AS_IN_COMPOSE.has(key[0]) && !originOf(key).includes('x-tepui')) ||
@@ -144,7 +143,7 @@ export function composeSpecs(source: LoadedProject, answers: ComposeAnswers = {}
   };
 }
 
-/** Throws if a service's files need an upload. It is for callers that use the specs without the steps of `tepui apply`. */
+/** Throws BAD_SPEC if a service's files need an upload. Callers other than `tepui apply` use it, since they cannot upload. */
 export function refuseUploads({ source, needs }: ComposeSpecs): void {
   const text = `the service's files do not fit into a spec, which holds ${MAX_BUNDLE_BYTES / 1024} KiB after compression. Run \`tepui apply\` on the Compose file, or put the files into the image`;
   const problems = needs.uploads.map(({ at }) => ({ path: at, text }));

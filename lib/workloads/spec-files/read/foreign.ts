@@ -5,7 +5,7 @@ const GUIDE = 'See docs/guides/run-services.md';
 const NOMAD = `this is a Nomad job, which Tepui does not read. Write each group as a service with \`name\`, \`instances\` (count), \`image\` or \`command\`, \`ports\`, \`cpus\` and \`mem\`, and further tasks as \`sidecars\`; a batch job has \`kind: job\`. ${GUIDE}`;
 const CRON_LINE = /^(@[a-z]+|[\d*][\d*/,-]*(?:[ \t]+[\d*][\d*/,-]*){2}(?:[ \t]+[\w*/,-]+){2})[ \t]+\S/;
 
-/** Recognizes another tool's non-YAML file by its first statement. Returns advice and that statement's offset, if so. */
+/** Recognizes a Nomad job, crontab, Dockerfile or systemd unit, and returns advice and its first statement's offset. */
 export function foreignText(text: string): { readonly offset: number; readonly why: string } | undefined {
   const first = /^[ \t]*(?!#|\/\/|\w+[ \t]*=)(\S.*)/m.exec(text);
   if (first === null) return undefined;

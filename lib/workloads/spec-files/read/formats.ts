@@ -1,4 +1,4 @@
-/** Tells Tepui's, Marathon's and Chronos's documents apart, and reads each. */
+/** Detects whether a document is in Tepui's, Marathon's or Chronos's format, and reads it as specs. */
 import { TepuiError } from '../../../base/primitives/index.js';
 import {
   Unquoted,
@@ -81,8 +81,8 @@ export function toPlainJson(content: unknown): unknown {
 }
 
 /**
- * Returns the warnings that only the Marathon file shows, such as those about older fields. Every command finds the
- * other warnings in the translated spec.
+ * Returns the warnings that need the Marathon file itself, such as those about older fields. The others are left out,
+ * since `specWarnings` finds them in the translated spec.
  */
 function fileWarnings({ spec, warnings = [] }: Translated): Problem[] {
   const found = new Set(spec && warnings.length > 0 ? marathonWarnings(spec).map(keyed) : []);
@@ -120,8 +120,8 @@ function readMarathon(content: Record<string, unknown>): Contents {
 }
 
 /**
- * Returns whether a document is a Chronos job. One with a cron expression, `env` or `image` is rather a job in Tepui's
- * format that lacks its `kind`.
+ * Returns whether a document is a Chronos job. One with a cron expression, `env` or `image` is taken for a Tepui job
+ * that lacks its `kind`.
  */
 function isChronos(content: Record<string, unknown>): boolean {
   const { schedule = '', env, image } = content;

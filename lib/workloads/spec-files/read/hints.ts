@@ -1,4 +1,4 @@
-/** Adds hints to the schema's errors, such as the key that was probably meant in place of a list of fifty known keys. */
+/** Adds hints to the schema's errors. For an unknown key, it names the key that was probably meant instead of listing all. */
 import { editDistance } from '../../../base/primitives/index.js';
 import {
   Unquoted,
@@ -10,7 +10,7 @@ import {
 } from '../../../base/documents/index.js';
 import { shapeOfKind, type Spec } from '../../spec/index.js';
 
-/** What Compose, Kubernetes, Nomad and Marathon call our keys, in lower case and without separators. */
+/** For each key of a spec, its names in Compose, Kubernetes, Nomad and Marathon, in lower case and without separators. */
 const OTHER_NAMES: Readonly<Record<string, string>> = {
   instances: 'replicas count scale',
   count: 'instances replicas',

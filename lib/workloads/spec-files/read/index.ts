@@ -143,7 +143,7 @@ function readSource(
   return result;
 }
 
-/** Makes the directory to upload relative to the working directory. A leading `./` keeps it from being read as an id. */
+/** Resolves a spec's `upload` against `directory`. A leading `./` keeps the result from being read as an upload's id. */
 function withUploadFrom(directory: string, spec: Spec): Spec {
   const local = localUpload(spec);
   if (local === undefined || path.isAbsolute(local)) return spec;
@@ -255,7 +255,7 @@ function findProject(given: readonly string[], options: SpecLoadOptions): Loaded
   return null;
 }
 
-/** Returns whether a command without `-f` has a project to work on. */
+/** Returns whether the working directory has a Compose file, or COMPOSE_FILE names one. */
 export function hasComposeFile(environment: SpecLoadOptions['environment'] = {}): boolean {
   return Boolean(environment['COMPOSE_FILE']) || defaultFiles('.', LOCAL_FILES).length > 0;
 }

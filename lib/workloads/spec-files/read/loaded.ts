@@ -11,9 +11,6 @@ export interface LoadedSpec {
   readonly locate: (key: KeyPath) => string;
   /** The warnings that only the file shows, each as `web.yaml: line 7: key: text`. `specWarnings` finds the rest. */
   readonly warnings: readonly string[];
-  /**
-   * Returns whether to suppress the warnings of `specWarnings` and of masters about a key, as unfit for the file's
-   * format.
-   */
+  /** Returns whether to suppress the warnings about a key, because they do not apply to the file's format. */
   readonly isExempt?: (key: KeyPath) => boolean;
 }

@@ -1,4 +1,4 @@
-/** Reads a spec in Tepui's own format, with the conveniences that only files have. */
+/** Reads a spec in Tepui's own format, including the forms that only files may use, such as `from`, `envFile` and units. */
 import { TepuiError } from '../../../base/primitives/index.js';
 import { Unquoted, coerce, isRecord, type KeyPath, type Problem } from '../../../base/documents/index.js';
 import {

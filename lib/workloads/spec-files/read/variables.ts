@@ -1,6 +1,6 @@
 /**
  * Replaces `$(var.NAME)` and `$(var.NAME:-default)` in the values of spec files. This happens after the YAML is parsed,
- * so a value cannot add keys. The syntax means nothing in a shell or in Liquid, and needs no quotes inside `[ ]` or `{
+ * so a value cannot add keys. The syntax clashes with neither shells nor Liquid, and needs no quotes inside `[ ]` or `{
  * }`.
  */
 import { editDistance } from '../../../base/primitives/index.js';
@@ -100,8 +100,8 @@ function similarName(name: string, others: readonly string[]): string | undefine
 }
 
 /**
- * A replacer for writing a spec file that reads back unchanged. It escapes variables, and writes a `maxSurge` of 1 as
- * `100%`, since a bare 1 causes a warning.
+ * A YAML replacer that makes a written spec file read back unchanged. It escapes variables, and writes a `maxSurge` of
+ * 1 as `100%`, since a bare 1 causes a warning.
  */
 export function specFileReplacer(key: unknown, value: unknown): unknown {
   if (typeof value === 'string') return escapeVariables(value);

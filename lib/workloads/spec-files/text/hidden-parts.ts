@@ -1,7 +1,7 @@
 import { isMap, isScalar, isSeq, parseDocument } from 'yaml';
 import { isHiddenValue } from '../../display/index.js';
 
-/** Splits a spec's YAML into parts. Every second part is a value that is shown only on request. */
+/** Splits a spec's YAML into parts that alternate between plain text and values that may be secret, which the UI masks. */
 export function splitAtHiddenValues(yaml: string): string[] {
   const splits = [0];
   const visit = (node: unknown, key: string, list?: readonly unknown[]): void => {

@@ -54,8 +54,8 @@ function warningsOf(loaded: readonly LoadedSpec[], { warnings }: DryRunVerdict):
 }
 
 /**
- * Parses a text into specs and problems. `specs` is empty until `answers` describes the image of each service in
- * `unread`.
+ * Parses a text into specs and problems. `unread` has the services whose images' VOLUME paths are not yet in `answers`,
+ * and `specs` is empty while there are any.
  */
 export function parseText(
   text: string,

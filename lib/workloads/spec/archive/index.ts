@@ -1,4 +1,4 @@
-/** Writes a bundle or an upload. It has no times and no owners, so its digest follows from names, modes and contents alone. */
+/** Packs the tar archive of a bundle or upload. It has no times or owners, so equal files give an equal digest. */
 import { createHash } from 'node:crypto';
 import { gzipSync } from 'node:zlib';
 import { Header } from 'tar/header';

@@ -33,8 +33,8 @@ export function containerFields(
   const { user, ...rest } = entrypoint === undefined ? fields : withEntrypoint(fields, job, entrypoint);
   return {
     ...rest,
-    // If parameters name users or groups of the image, `user` becomes `imageUser`, as they do not go with a host's
-    // user.
+    // If parameters name users or groups of the image, `user` becomes `imageUser`, since those exclude a user of the
+    // host.
     ...(user !== undefined && ((keys['imageUser'] ?? keys['extraGroups']) ? { imageUser: user } : { user })),
     ...Object.fromEntries(Object.entries(keys).filter(([, value]) => value !== undefined)),
     image: container.image,

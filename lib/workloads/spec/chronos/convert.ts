@@ -18,13 +18,13 @@ const DEFAULTS = { cpus: 0.1, mem: 128, disk: 256, retryDelay: 60 };
 const NORMAL_PRIORITY = 50;
 const HIGH_PRIORITY = 75;
 
-/** Returns whether a document looks like a Chronos job. Tepui's own jobs have a `kind`, and Marathon's apps an `id`. */
+/** Returns whether a document looks like a Chronos job: it has `schedule` or `parents`, and neither `kind` nor `id`. */
 export function isChronosJob(json: unknown): boolean {
   return isRecord(json) && !('kind' in json) && !('id' in json) && ('schedule' in json || 'parents' in json);
 }
 
 const MAX_UNKNOWN_KEYS = 100;
-/** Matches a command that is a URL. Chronos downloads and runs it, in place of fetching the job's other files. */
+/** Matches a command that is a URL. Chronos downloads and runs that file, and fetches none of the job's other files. */
 const REMOTE_COMMAND = /^(?:http|ftp)s?:\/\/\S+$/;
 
 export interface ChronosTranslation {
@@ -41,7 +41,7 @@ export function translateChronos(json: unknown): ChronosTranslation {
   const lacksTrigger = (written['schedule'] ?? written['parents'] ?? null) === null;
   if (lacksTrigger) refuseMisspeltTrigger(job);
   const input = specFields(job, warnings, lacksTrigger);
-  // An invalid spec only gets no annotation here. The caller that stores or reads the spec refuses it.
+  // An invalid spec is not refused here, and just gets no annotation. The caller validates it later.
   const { spec } = checkSpec(input);
   const kept = spec?.kind === 'job' ? keptAnnotations(job, written, listedFields(spec)) : {};
   return { input: { ...input, annotations: { ...input.annotations, ...kept } }, warnings };
@@ -83,8 +83,8 @@ function refuseMisspeltTrigger(job: ChronosJob): void {
 }
 
 /**
- * Maps a Chronos job's fields to the keys of a spec. With `isOneOff`, the job gets no trigger, so it runs at once and
- * again when its work changes.
+ * Maps a Chronos job's fields to the keys of a spec. With `isOneOff`, the spec gets no schedule or parents, so the job
+ * runs at once, and again when its spec changes.
  */
 function specFields(job: ChronosJob, warnings: Problem[], isOneOff = false): JobInput {
   if (job.async)
@@ -221,7 +221,7 @@ function listedFields(spec: JobSpec): Partial<ChronosJob> {
     description: spec.description ?? '',
     owner: spec.annotations[OWNER] ?? '',
     ownerName: spec.annotations[OWNER_NAME] ?? '',
-    // A job that has no trigger appears as one whose repetitions are used up.
+    // A job without a schedule or parents is listed with a schedule that has no repetitions left.
     ...(spec.parents.length > 0
       ? { parents: spec.parents }
       : { schedule: withZ(spec.schedule ?? 'R0//P1D'), ...zone }),
@@ -254,7 +254,7 @@ function listedFields(spec: JobSpec): Partial<ChronosJob> {
   };
 }
 
-/** Returns the time zone for Java's `GMT+2` or `GMT-08:00`. Only whole hours have one, whose name has the opposite sign. */
+/** Converts Java's `GMT+2` or `GMT-08:00` to an `Etc/GMT` zone, whose sign is reversed. Only whole hours have one. */
 function offsetZone(written: string): string | undefined {
   const [, sign, hours] = /^GMT([+-])(\d\d?)(?::?00)?$/.exec(written) ?? [];
   if (hours === undefined) return undefined;

@@ -33,7 +33,7 @@ function isInert(key: string): boolean {
   return WITHOUT_EFFECT.has(key) || !CHRONOS_FIELDS.includes(key);
 }
 
-/** Returns whether `whole` has all that `part` has. Its objects may have more keys, but its lists no more items. */
+/** Returns whether `whole` contains `part`: its objects may have more keys, but its lists must have the same length. */
 export function covers(whole: unknown, part: unknown): boolean {
   if (Array.isArray(part))
     return (
@@ -43,7 +43,7 @@ export function covers(whole: unknown, part: unknown): boolean {
   return isRecord(whole) && Object.entries(part).every(([key, one]) => covers(whole[key], one));
 }
 
-/** Returns the annotation with the posted fields that differ from `listed`, which is how the spec is listed without it. */
+/** Returns an annotation with the posted fields that differ from `listed`, the Chronos JSON made from the spec alone. */
 export function keptAnnotations(
   job: ChronosJob,
   written: Record<string, unknown>,
@@ -69,7 +69,7 @@ export function keptFields({ annotations }: JobSpec): { respelt: object; inert: 
 }
 
 /**
- * Removes the variables from the annotation of kept fields. It also removes `container`, whose `parameters` can set
+ * Removes `environmentVariables` from the annotation of posted fields, and `container`, whose `parameters` can set
  * variables.
  */
 export function withoutKeptVariables(spec: JobSpec): JobSpec {

@@ -200,7 +200,7 @@ const job = z.looseObject({
   softError: flag.default(false),
   async: flag.default(false),
   executor: unsupported('jobs run as commands or containers'),
-  // Chronos passes these two only to an executor.
+  // Chronos passes these two fields only to a custom executor, so they have no effect here.
   executorFlags: text,
   taskInfoData: text,
   dataProcessingJobType: flag.default(false),

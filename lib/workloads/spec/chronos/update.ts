@@ -5,7 +5,7 @@ import { checkSpec, parseSpec } from '../parse.js';
 import { threeWayMerge } from '../three-way-merge.js';
 import { fromChronos, toChronos } from './convert.js';
 
-/** Returns the spec to store in place of `stored`, which the caller must validate. Throws INVALID_ARGUMENT. */
+/** Merges a Chronos update into `stored`, unvalidated. Throws INVALID_ARGUMENT if Chronos cannot express `stored`. */
 export function mergeChronosUpdate(stored: JobSpec, input: JobInput): unknown {
   const withRole = { role: stored.role, ...input };
   const sent = checkSpec(withRole).spec as JobSpec | undefined;

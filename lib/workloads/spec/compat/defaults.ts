@@ -1,4 +1,4 @@
-// Adds and removes the defaults of later keys (see `LaterKey`). Nothing here validates a spec, or changes its argument.
+// Adds and removes the defaults of "later keys", which specs gained after the first release. It validates nothing.
 import { isDeepStrictEqual } from 'node:util';
 import { LATER_KEYS, type LaterKey } from './later-keys.js';
 
@@ -13,9 +13,9 @@ function isSection(value: unknown): value is Section {
   return typeof value === 'object' && value !== null && !Array.isArray(value);
 }
 
-/** A node in the trie of one kind's later keys. With the trie, one walk through a spec handles all keys. */
+/** A node in a trie of the paths of `LATER_KEYS` for one kind of spec. One walk through a spec then handles all keys. */
 interface Branch {
-  /** The default of the later key that ends at this node, if there is such a key and it has one. */
+  /** The default of the key whose path ends at this node, if there is such a key and it has one. */
   default?: unknown;
   readonly below: Map<string, Branch>;
 }
@@ -37,8 +37,8 @@ function treeFor({ kind = 'service' }: Kinded, keys: readonly LaterKey[]): Branc
 }
 
 /**
- * Applies `change` to the values of a section or list that the trie has. Undefined stands for an absent key. A section
- * is copied only if it changes.
+ * Applies `change` to each child of `node` for which the trie has a branch. An absent key is passed as undefined, and a
+ * result of undefined removes the key. A section is copied only if it changes.
  */
 function mapBelow(
   node: unknown,
@@ -80,20 +80,20 @@ function keysFor({ kind = 'service' }: Kinded, keys: readonly LaterKey[]): Later
   return keys.filter((key) => key.kind === kind);
 }
 
-/** Fills the defaults of later keys into a stored spec, as this release's schema would. Keys of newer releases are kept. */
+/** Fills in the defaults of keys added since the first release, which a stored spec omits. Unknown keys are kept. */
 export function withLaterDefaults<T extends Kinded>(spec: T, keys = LATER_KEYS): T {
   return filled(spec, treeFor(spec, keys)) as T;
 }
 
 /**
- * Removes the later keys that have their defaults. Specs are stored, sent and hashed in this form, which is what an
- * earlier release makes of the same file.
+ * Removes the keys added since the first release where they have their defaults. Specs are stored, sent and hashed in
+ * this form, which is what an earlier release makes of the same file.
  */
 export function withoutLaterDefaults<T extends Kinded>(spec: T, keys = LATER_KEYS): T {
   return stripped(spec, treeFor(spec, keys)) as T;
 }
 
-/** Returns the keys in use that the previous release does not know, each with the command level that it needs. */
+/** Returns the keys in a spec that the previous release does not know, each with the command level that the cluster needs. */
 export function newKeysInUse(spec: Kinded, keys = LATER_KEYS): { key: string; level: number }[] {
   const stored = withoutLaterDefaults(spec, keys);
   return keysFor(spec, keys).flatMap(({ path, level }) =>

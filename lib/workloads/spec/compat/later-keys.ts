@@ -7,7 +7,7 @@ export interface LaterKey {
   readonly path: readonly string[];
   /** The key's default, as in the schema. It must never change. Absent for an optional key. */
   readonly default?: unknown;
-  /** The command level that the key needs. Absent if the previous release knows the key. */
+  /** The command level (the cluster's feature version) that the key needs. Absent if the previous release knows the key. */
   readonly level?: number;
 }
 
@@ -31,7 +31,7 @@ const ROUTE_RULES = [
   'timeout',
 ];
 
-/** All later keys. Only append to this list, and put a section before its keys. */
+/** All keys that specs have gained since the first release. Only append to this list, and put a section before its keys. */
 export const LATER_KEYS: readonly LaterKey[] = [
   { kind: 'service', path: ['update', 'minHealthyCount'], default: 'auto' },
   { kind: 'service', path: ['update', 'maxSurgeCount'], default: 'auto' },

@@ -1,4 +1,4 @@
-/** The keys that a service with `shared: true`, which is the stored form of a volume, may not have. */
+/** Validates the stored form of a volume: a service with `shared: true`, one volume, and nothing to run. */
 import type { Refuse } from '../workload.js';
 
 const LISTS = ['sidecars', 'ports', 'sharedVolumes', 'dependsOn'] as const;

@@ -21,7 +21,7 @@ export function volumeSpecOf(spec: Spec): WorkloadVolumeSpec | null {
   return { kind: 'volume', name, role, ...volume, constraints };
 }
 
-/** Returns the kind under which the API knows a document. A volume is stored as a service. */
+/** Returns the kind that the API uses for a document's `kind`: `service` for a volume, and otherwise the same. */
 export function storedKind(kind: unknown): unknown {
   return kind === 'volume' ? 'service' : kind;
 }
@@ -32,7 +32,7 @@ export function kindOf(spec: Spec): Spec['kind'] | 'volume' {
 }
 
 /**
- * Turns a fault `KEY: cause` of the stored form into `KIND NAME: KEY: cause`, with the kind and key that the user
+ * Prefixes a fault `KEY: cause` with the spec's kind and name. For a volume, it uses the kind and key that the user
  * wrote.
  */
 export function faultLine(spec: Spec, fault: string): string {

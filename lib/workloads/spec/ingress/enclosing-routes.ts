@@ -1,6 +1,6 @@
-// How the load balancer's routes nest. An empty host is any host, and a path has no slash at its end.
+// Finds which load-balancer route encloses another. An empty host matches all hosts, and paths have no final slash.
 
-/** Ranks a route's host, with the most specific highest: an exact name, then longer wildcards, then shorter ones. */
+/** Ranks a route's host by how specific it is: an exact name is highest, then longer wildcards, shorter ones, and no host. */
 export function hostRank(host: string): number {
   return host === '' || host.startsWith('*') ? host.length : 1000;
 }

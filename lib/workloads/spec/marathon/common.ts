@@ -148,8 +148,8 @@ export function timingOf(check: z.output<z.ZodObject<typeof checkTiming>>): obje
 export const STOP_GRACE_SECONDS = 3;
 
 /**
- * Returns an app's or pod's role: the given one, or else the one in `acceptedResourceRoles`. Tepui has no such list,
- * since instances always use unreserved resources and those of their role.
+ * Returns an app's or pod's role: the given one, or else the first besides `*` in `acceptedResourceRoles`. Tepui has no
+ * such list, since instances always use unreserved resources and those of their role.
  */
 export function roleOf(
   accepted: readonly string[],

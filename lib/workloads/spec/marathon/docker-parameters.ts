@@ -23,7 +23,7 @@ const LISTS = {
   'cap-drop': 'capDrop',
 } as const;
 
-/** The keys of a spec that only parameters set. */
+/** The keys of a spec that, in Marathon's format, only `docker.parameters` can set. */
 export const PARAMETER_KEYS: readonly string[] = [
   ...[TEXTS, FLAGS, LISTS].flatMap((table) => Object.values(table)),
   'shmSize',
@@ -45,7 +45,7 @@ const WITHOUT_EFFECT: readonly (readonly [RegExp, string])[] = [
 ];
 
 export interface MarathonDockerOptions {
-  /** The keys of the spec that the parameters set. */
+  /** The values that the parameters give to keys of the spec, by key. */
   readonly keys: Record<string, unknown>;
   readonly env: Record<string, string>;
   /** The mounts of `volume` parameters, in the spec's short form. */

@@ -59,7 +59,7 @@ interface Port {
   readonly lb: object | undefined;
 }
 
-/** Returns the `lb` for a service port. marathon-lb listened on that port, so `tepui lb` does too. */
+/** Returns a TCP route for a Marathon service port, on which marathon-lb would listen. Undefined for UDP or port 0. */
 function balancer(servicePort: number, protocol: string): object | undefined {
   return servicePort === 0 || protocol !== 'tcp' ? undefined : { mode: 'tcp', port: servicePort };
 }

@@ -33,7 +33,7 @@ export interface GroupApp {
 
 export interface GroupContent {
   readonly apps: GroupApp[];
-  /** All groups, with each group before those inside it. */
+  /** All groups, outer ones first. `listsApps` and `listsGroups` say whether the JSON has the keys `apps` and `groups`. */
   readonly groups: { readonly name: string; readonly listsApps: boolean; readonly listsGroups: boolean }[];
   readonly problems: Problem[];
   /** The warnings about the groups themselves, and not about their apps. */

@@ -10,7 +10,7 @@ import { translate, type FieldNames, type Translated } from './translate.js';
 import { checkPortLabels, networkOf, udpTwins } from './networks.js';
 import { checkPullConfig, readLinuxInfo, warnOfIgnored } from './without-effect.js';
 
-/** Returns whether Marathon's API shows the service as a pod. A Marathon pod may have just one container. */
+/** Returns whether Marathon's API shows the service as a pod: it has sidecars, or it was created as a pod. */
 export function isPod(spec: ServiceSpec): boolean {
   return spec.sidecars.length > 0 || spec.annotations[MARATHON_ANNOTATION] === 'pod';
 }

@@ -22,7 +22,7 @@ export interface LabelRoute {
   readonly redirect?: boolean;
 }
 
-/** The routes of one port. Only a load balancer in one of `groups` serves them. */
+/** The routes that labels give one port. Only a load balancer of one of the marathon-lb `groups` serves them. */
 interface PortRoutes {
   readonly groups: readonly string[];
   readonly routes: readonly LabelRoute[];
@@ -38,20 +38,20 @@ const KNOWN = new Set(['GROUP', 'ENABLED', 'PORT', 'MODE', 'VHOST', 'PATH', 'RED
  * unprotected.
  */
 const PROTECTIONS = ['AUTH', 'BACKEND_NETWORK_ALLOWED_ACL', 'BIND_ADDR', 'BIND_OPTIONS', 'SSL_CERT'];
-/** Matches an HAProxy action in a template that turns clients away, or a test of their password or address. */
+/** Matches an action in an HAProxy template that denies clients, or a test of their password or address. */
 const ACCESS_RULE = /\s(?:deny|reject|auth|tarpit|silent-drop)(?:\s|$)|http_auth|(?:\{|\bacl\s+\S+)\s+src\s/;
 /**
- * Matches the template labels that say where a port listens and which requests reach it. Even an empty one restricts
+ * Matches the names of template labels that set where a port listens or which requests reach it. Any value may restrict
  * access.
  */
 const ROUTING_TEMPLATE = /FRONTEND|_ACL/;
-/** Matches the template labels that hold lines of a backend, other than the options of its servers. */
+/** Matches the names of template labels that hold lines of an HAProxy backend, other than the options of its servers. */
 const BACKEND_TEMPLATE = /BACKEND_(?!SERVER_)\w{0,40}(?:HEAD|OPTIONS|GLUE|TO_HTTPS)/;
-/** Matches a line of a backend that turns no client away. */
+/** Matches a line of an HAProxy backend that cannot deny a client. */
 const HARMLESS_LINE =
   /^(?:$|#|(?:backend|balance|hash-type|mode|(?:no )?option|timeout|retries|cookie|stick|stick-table|compression|(?:http|tcp)-check|default-server|fullconn|http-reuse|log|errorfile|reqadd|rspadd|http-(?:request|response) (?:set|add|del)-header)\b)/;
 
-/** The keys of `lb` that do what these labels do. */
+/** For each unsupported marathon-lb label, the key of `lb` that does the same. */
 const EQUIVALENTS: ReadonlyMap<string, string> = new Map([
   ['AUTH', 'basicAuth'],
   ['BACKEND_NETWORK_ALLOWED_ACL', 'allow'],
@@ -68,8 +68,8 @@ function equivalentOf(label: string): string {
 }
 
 /**
- * Returns the routes of each port. An item is undefined where labels do not apply, as for UDP or a port with a richer
- * `lb`.
+ * Returns the routes that marathon-lb's labels and service ports give each of the spec's ports. An item is undefined
+ * for a UDP port, and for a port whose `lb` is more than a plain TCP route.
  */
 export function labelRoutes(spec: ServiceSpec, assigned?: AssignedPorts): (PortRoutes | undefined)[] {
   if (!hasServicePorts(spec)) return [];
@@ -89,7 +89,7 @@ export function labelRoutes(spec: ServiceSpec, assigned?: AssignedPorts): (PortR
     }));
   return spec.ports.map((port, i) => {
     if (port.protocol !== 'tcp' || (port.lb !== undefined && !isBareRoute(port))) return undefined;
-    // Without labels, a host port does not claim the load balancer's port, since apps on different agents may share it.
+    // Without labels, a host port is not opened on the load balancer too: apps on other agents may have the same.
     const own = portRoutes(
       spec,
       i,

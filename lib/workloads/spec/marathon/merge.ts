@@ -8,12 +8,12 @@ import { annotateTranslation, type Translated } from './translate.js';
 import { findDifferences, withoutWritten } from './written.js';
 
 /**
- * Applies a Marathon update to the spec `current`, as the changes from `shown`, which is how the spec reads back, to
- * `sent`. What Marathon's format cannot express is kept, so sending back what was read changes nothing.
+ * Applies a Marathon update to the spec `current`. `shown` is what a client reads of that spec, and `sent` is the
+ * update. Only their differences are applied, so keys that Marathon's format cannot express are kept.
  */
 export function mergeMarathonUpdate(current: ServiceSpec, shown: Translated, sent: Translated): Translated {
   if (sent.spec === undefined || shown.spec === undefined) return sent;
-  // A count in `update` is shown as a share. If the client has changed that share, it replaces the count.
+  // Marathon's API shows a count in `update` as a share. A share that the client has changed replaces the count.
   const update = { ...current.update };
   for (const key of ['minHealthy', 'maxSurge'] as const)
     if (shown.spec.update[key] !== sent.spec.update[key]) update[`${key}Count`] = 'auto';
@@ -23,7 +23,7 @@ export function mergeMarathonUpdate(current: ServiceSpec, shown: Translated, sen
   if (checked.spec === undefined) return checked;
   const spec = checked.spec as ServiceSpec;
   const { written = {}, warnings = [] } = sent;
-  // If the change replaces no instance, as in scaling, keep the annotation, so that it does not turn this into an
+  // If the change only scales, leave the annotation of the client's JSON as it is. Rewriting it would make this an
   // update.
   const isScaling =
     instanceHash(spec) === instanceHash(current) && findDifferences(shown.written, written).length === 0;

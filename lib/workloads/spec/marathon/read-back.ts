@@ -1,4 +1,4 @@
-/** Shows a service to Marathon's clients: the content comes from its spec, and the spelling from what the client wrote. */
+/** Converts a service to Marathon's JSON. Values come from the spec, in the spelling that the client used for them. */
 import type { Problem } from '../../../base/documents/index.js';
 import { instanceHash } from '../canonical.js';
 import type { Spec } from '../parse.js';
@@ -18,7 +18,7 @@ import {
 const APP = { plain: plainApp, translate: fromApp };
 const POD = { plain: plainPod, translate: fromPod };
 
-/** Returns whether `json` is a normalized definition that means the same as `shown`. */
+/** Returns whether Marathon JSON is already normalized, and translates to the same spec as `shown` does. */
 function isFaithful(
   json: JsonRecord,
   shown: JsonRecord,
@@ -37,7 +37,7 @@ function readBack(spec: ServiceSpec, instances: number, sort: typeof APP | typeo
   if (written === undefined) return shown;
   const held = applicableDifferences(shown, written.differences);
   if (written.hash === instanceHash(spec)) return withDifferences(shown, held);
-  // The spec was changed outside Marathon's API. Keep what was written only if it still means what the spec says.
+  // The spec was changed outside Marathon's API. Keep the client's spelling only if it still means what the spec says.
   const ignored = held.filter(([[key]]) => !Object.hasOwn(shown, key!));
   const candidates = [held, ignored].map((some) => withDifferences(shown, some));
   return candidates.find((json) => isFaithful(json, shown, sort)) ?? shown;
@@ -56,8 +56,8 @@ export function toPod(spec: ServiceSpec, instances: number): JsonRecord {
 }
 
 /**
- * Refuses an annotation that would make Marathon's API misreport the spec. Reading trusts an annotation that has its
- * spec's hash, and whoever writes a spec can write any annotation.
+ * Refuses a forged `marathon/written` annotation, which would make Marathon's API misreport the spec. The API trusts an
+ * annotation that has its spec's hash, and a spec's author can write any annotation.
  */
 export function marathonRefusals(spec: Spec): Problem[] {
   const written = spec.kind === 'service' ? findWritten(spec) : undefined;

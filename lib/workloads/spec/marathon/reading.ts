@@ -36,8 +36,8 @@ function hasConfidentialKey(value: unknown): boolean {
 }
 
 /**
- * Corrects the case of enum values, and warns of unknown keys. Every reader of the app gets unknown keys back, so those
- * that may hold a password are dropped.
+ * Corrects the case of enum values, and warns of unknown keys. Unknown keys are stored and shown to every reader of the
+ * app, so those that may hold a password are dropped.
  */
 function respelled(value: unknown, shape: Shape | undefined, path: KeyPath, warnings: Problem[]): unknown {
   if (shape === undefined) return value;

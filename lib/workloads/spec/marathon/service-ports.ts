@@ -21,7 +21,7 @@ export function hasHaproxyLabels({ labels }: ServiceSpec): boolean {
   return haproxyKeys(labels).length > 0;
 }
 
-/** The service ports in the JSON that was written, by the index of the port. */
+/** Returns the service ports that the client's original JSON had, by the index of the port. */
 const writtenPorts = remembered((spec: ServiceSpec): ReadonlyMap<number, unknown> => {
   const ports = new Map<number, unknown>();
   for (const [path, , written] of findWritten(spec)?.differences ?? []) {
@@ -41,11 +41,11 @@ export function hasServicePorts(spec: ServiceSpec): boolean {
   return spec.sidecars.length === 0 && (sort === undefined ? hasHaproxyLabels(spec) : sort === 'app');
 }
 
-/** Returns the service port that the spec itself names for a port, if any. */
+/** Returns the service port that the spec fixes for a port, as opposed to one that the masters assign, if there is one. */
 export function namedServicePort(spec: ServiceSpec, port: PortSpec): number | undefined {
   const named = port.lb?.port ?? (spec.network === 'host' ? port.hostPort : undefined);
   if (named !== undefined || port.protocol !== 'udp') return named;
-  // A UDP port has no `lb`, so its service port is only in the annotation of what was written.
+  // A UDP port has no `lb`, so its service port is only in the annotation that keeps the client's JSON.
   const written = writtenPorts(spec).get(spec.ports.indexOf(port));
   return typeof written === 'number' && written > 0 ? written : undefined;
 }
@@ -90,9 +90,9 @@ export function withServicePorts(
 }
 
 /**
- * Removes the assigned service ports from an app that a client has read and sent back. They must stay assigned, since a
- * port that a spec names is open on every load balancer. A number that moves to another of the app's ports counts as
- * named.
+ * Removes the routes that only repeat service ports which the masters assigned, as when a client sends back an app that
+ * it has read. Such a port must not become part of the spec, which would open it on every load balancer. A number that
+ * the client has moved to another of the app's ports stays.
  */
 export function withoutAssignedPorts(spec: ServiceSpec, assigned: AssignedPorts | undefined): ServiceSpec {
   if (assigned === undefined || spec.annotations[MARATHON_ANNOTATION] !== 'app') return spec;

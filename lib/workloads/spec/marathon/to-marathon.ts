@@ -11,10 +11,7 @@ import type { JsonRecord } from './written.js';
 
 const { ceil } = Math;
 
-/**
- * Returns the secret files sorted by path, so that their list reads back the same before and after storing sorts the
- * keys.
- */
+/** Returns the secret files sorted by path. Storing a spec sorts its keys, and the list must be the same before and after. */
 function sorted(files: ContainerSpec['secretFiles'] = {}): [string, string][] {
   return Object.entries(files).sort(([a], [b]) => (a < b ? -1 : 1));
 }
@@ -57,7 +54,7 @@ function networksOf({ network }: ServiceSpec): JsonRecord[] {
   return [network === 'bridge' ? { mode: 'container/bridge' } : { mode: 'container', name: network }];
 }
 
-/** Returns Marathon's `hostPort` for a port without one: 0 for any free port, or undefined if it is not published. */
+/** Returns Marathon's `hostPort` for a port without one: 0 (any free port), or undefined in the cluster network. */
 function anyHostPort({ network }: ServiceSpec): 0 | undefined {
   return network === CLUSTER_NETWORK ? undefined : 0;
 }

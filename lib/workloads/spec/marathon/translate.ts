@@ -9,13 +9,13 @@ import type { MarathonNotes } from './common.js';
 import { parseLeniently, withoutNulls } from './reading.js';
 import { WRITTEN_ANNOTATION, withWritten, withoutWritten, type JsonRecord } from './written.js';
 
-/** A service with its warnings, or the problems that prevent it. The paths of both are Marathon's fields. */
+/** The result of a translation: a service with warnings, or problems. The paths of both name Marathon's fields. */
 export type Translated =
   | {
       readonly spec: ServiceSpec;
       /** Warnings about fields that have no effect, or another effect than in Marathon. */
       readonly warnings?: readonly Problem[];
-      /** The definition as Marathon would normalize it. */
+      /** The client's JSON, normalized as Marathon would do it. */
       readonly written?: JsonRecord;
       readonly problems?: never;
     }
@@ -26,7 +26,7 @@ export type Translated =
       readonly problems: readonly Problem[];
     };
 
-/** Marathon's field for each key of a spec that has another name there. `key[]` is for a list with the same items. */
+/** Maps a spec's key to the path of Marathon's field for it. The entry `key[]` is used for the items of the list `key`. */
 export type FieldNames = Readonly<Record<string, KeyPath>>;
 
 export function marathonPath(path: KeyPath, names: FieldNames): KeyPath {
@@ -36,7 +36,7 @@ export function marathonPath(path: KeyPath, names: FieldNames): KeyPath {
   return items === undefined ? (named ?? path) : [...items, ...path.slice(1)];
 }
 
-/** How one of Marathon's types becomes a spec. */
+/** The steps that translate a Marathon app or pod to a spec. `plain` goes the other way, from the spec to JSON. */
 interface Mapping<Value> {
   readonly names: FieldNames;
   readonly normalize: (value: Value, notes: MarathonNotes) => Value;
@@ -44,7 +44,7 @@ interface Mapping<Value> {
   readonly plain: (spec: ServiceSpec, instances: number) => JsonRecord;
 }
 
-/** Adds the annotation that makes a valid spec read back as `written`. If that is too large, it warns instead. */
+/** Annotates a spec so that Marathon's API returns the client's JSON, `written`. If that is too large, warns instead. */
 export function annotateTranslation(
   spec: ServiceSpec,
   shown: JsonRecord,

@@ -59,7 +59,7 @@ export function readLinuxInfo(
 
 const DEFAULT_EXECUTOR: JsonRecord = { cpus: 0.1, mem: 32, disk: 10 };
 
-/** Warns of the fields without effect that both apps and pods have, though in different places. */
+/** Warns of `check`, `tty`, `killSelection` and `executorResources`, which have no effect in apps and pods. */
 export function warnOfIgnored(
   section: {
     check?: JsonRecord | undefined;

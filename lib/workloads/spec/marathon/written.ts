@@ -1,7 +1,7 @@
 /**
- * Records in an annotation where a client's JSON differs from how its spec reads back. A change of an annotation
- * restarts nothing. Each difference has the value that it replaces, and applies only while the spec still reads back as
- * that value.
+ * Lets Marathon's API return an app as its client wrote it. An annotation lists where the client's JSON differs from
+ * the JSON made from the spec. Each difference has the value that it replaces, and applies only while the spec still
+ * gives that value.
  */
 import { isDeepStrictEqual } from 'node:util';
 import { isRecord, isTooDeep, type KeyPath } from '../../../base/documents/index.js';
@@ -13,11 +13,11 @@ export type JsonRecord = Record<string, unknown>;
 
 export const WRITTEN_ANNOTATION = 'marathon/written';
 
-/** One place where the written JSON differs from what the spec shows. Null stands for an absent value. */
+/** One place where the client's JSON (`written`) differs from the JSON made from the spec (`shown`). Null means absent. */
 export type Difference = readonly [path: KeyPath, shown: unknown, written: unknown];
 
 export interface WrittenDefinition {
-  /** The spec's `instanceHash` when the definition was written. */
+  /** The spec's `instanceHash` when the client wrote the JSON. Another hash means that the spec has been changed since. */
   readonly hash: string;
   readonly differences: readonly Difference[];
 }
@@ -54,8 +54,8 @@ function isLive(path: KeyPath): boolean {
 }
 
 /**
- * Returns whether a difference need not be recorded, because the value shown is the right one: seconds and sizes are
- * rounded up for clients, and the cluster numbers TCP service ports.
+ * Returns whether a difference need not be recorded, because the spec's value is the right one to show: seconds and
+ * sizes are rounded up for clients, and the cluster assigns TCP service ports.
  */
 function isFilledIn([path, shown, written]: Difference, definition: JsonRecord): boolean {
   const key = path.at(-1);
@@ -107,8 +107,8 @@ function replaced(node: unknown, [step, ...rest]: KeyPath, value: unknown, copie
 }
 
 /**
- * Returns the differences that still apply. The removal of a list's item applies even if the item has changed, since
- * its service port may have been assigned since.
+ * Returns the differences whose replaced value is still in `shown`. The removal of a list's item applies even if the
+ * item has changed, since its service port may have been assigned meanwhile.
  */
 export function applicableDifferences(shown: JsonRecord, all: readonly Difference[]): Difference[] {
   return all.filter(
@@ -134,7 +134,7 @@ function isDifference(one: unknown): one is Difference {
   );
 }
 
-/** Parses the annotation of what was written. A malformed one is ignored, since whoever writes a spec can write any. */
+/** Parses the annotation `marathon/written`. Returns undefined if it is absent, or malformed by a spec's author. */
 export function findWritten({ annotations }: ServiceSpec): WrittenDefinition | undefined {
   const text = annotations[WRITTEN_ANNOTATION];
   if (text === undefined) return undefined;
@@ -169,8 +169,8 @@ export function withoutWrittenVariables(spec: ServiceSpec): ServiceSpec {
 }
 
 /**
- * Adds the annotation of the differences from `shown`, which is how the spec reads back without it. With `hasWarnings`
- * it is added even if empty, since only a spec with the annotation gets Marathon's warnings again.
+ * Returns the spec with an annotation of how the client's JSON (`written`) differs from the JSON made from the spec
+ * (`shown`). An empty list is stored only with `hasWarnings`: `marathonWarnings` skips a spec without the annotation.
  */
 export function withWritten(
   spec: ServiceSpec,

@@ -6,7 +6,7 @@ function splitFields(schedule: string): string[] {
   return schedule.trim().split(/\s+/);
 }
 
-/** Returns why a cron expression is ambiguous, or null. Only Quartz and AWS need a `?`, and its place tells them apart. */
+/** Returns why a cron expression from Quartz or AWS, which has a `?`, would mean something else here, or null. */
 export function cronAmbiguity(schedule: string): string | null {
   const fields = splitFields(schedule);
   if (fields.length < 6 || !fields.includes('?')) return null;

@@ -12,10 +12,7 @@ export interface ScheduleDescription {
   readonly text: string;
 }
 
-/**
- * Describes a schedule and its next runs. `anchorMs` is when the job was applied, at which an interval without a start
- * begins. Throws INVALID_ARGUMENT.
- */
+/** Describes a schedule and its next runs. An interval without a start begins at `anchorMs`. Throws INVALID_ARGUMENT. */
 export function describeSchedule(
   schedule: string,
   timeZone: string,

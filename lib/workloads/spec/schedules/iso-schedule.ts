@@ -8,7 +8,7 @@ const LONGEST_PERIOD_MS = 1000 * 366 * DAY_MS;
 const LATEST_MS = 253_402_300_799_999;
 const INTERVAL = /^R(\d*|-1)\/([^/]*)\/([^/]*)$/;
 
-/** Returns a function that gives an ISO 8601 schedule's next slot after a time. Throws a RangeError if it is invalid. */
+/** Returns a function that gives an ISO 8601 schedule's next due time. Throws a RangeError for an invalid schedule. */
 export function isoSlots(
   text: string,
   timeZone: string,

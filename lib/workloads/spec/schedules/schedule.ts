@@ -4,7 +4,7 @@ import { TepuiError } from '../../../base/primitives/index.js';
 import { isoSlots } from './iso-schedule.js';
 import { timeZoneFault } from './time-zones.js';
 
-/** Returns the first slot after a time, or null if there is none. */
+/** Returns the first time after `afterMs` at which the job is due, or null if there is none. */
 export type NextSlot = (afterMs: number) => number | null;
 
 const LONGEST_SCHEDULE = 256;
@@ -90,8 +90,8 @@ function cronSlots(pattern: string, timeZone: string): NextSlot {
 }
 
 /**
- * Returns the last slot after `afterMs` and up to `untilMs`, or null. It bisects, so it takes some 40 steps however
- * many slots lie between.
+ * Returns the last due time after `afterMs` and up to `untilMs`, or null. It bisects, so it takes some 40 steps however
+ * many due times lie between.
  */
 export function lastSlot(next: NextSlot, afterMs: number, untilMs: number): number | null {
   let last: number | null = null;

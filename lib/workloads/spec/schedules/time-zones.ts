@@ -16,7 +16,7 @@ const ALIASES: ReadonlyMap<string, string> = new Map([
   ['UCT', 'UTC'],
 ]);
 
-/** Abbreviations that name half of the year, or several zones, and what they most often stand for. */
+/** Ambiguous or seasonal abbreviations, which are refused as time zones, each with the zone to suggest instead. */
 const SUGGESTIONS: readonly (readonly [RegExp, string])[] = [
   [/^(?:CEST|MES?Z)$/i, 'Europe/Berlin'],
   [/^EEST$/i, 'Europe/Athens'],

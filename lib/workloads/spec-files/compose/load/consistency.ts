@@ -12,7 +12,7 @@ interface Use {
   readonly at: YamlTree;
 }
 
-/** The keys of a service that mean the same as a key under `deploy`, each with the path of that key. */
+/** The service keys that have an equivalent under `deploy`, each with the path of that equivalent. */
 const TWINS: readonly (readonly [string, KeyPath])[] = [
   ['scale', ['replicas']],
   ['cpus', ['resources', 'limits', 'cpus']],

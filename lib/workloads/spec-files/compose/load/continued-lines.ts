@@ -10,7 +10,7 @@ const TOKEN = /"(?:[^"\\]|\\[^])*"|'(?:[^']|'')*'|(?<=\s)#[^\n]*|[^\s,:[\]{}][^\
 /** Indents the continuation lines of quoted text, `[…]` and `{…}`. This changes no value and no line number. */
 export function withContinuedLinesIndented(text: string): string {
   let result = '';
-  /** Lines that are indented further than this belong to a plain value or a `|` block. */
+  /** Lines that are indented further than this continue a plain value or a `|` block, and are left alone. */
   let valueIndent = Infinity;
   for (let at = 0; at < text.length;) {
     LINE.lastIndex = at;

@@ -88,7 +88,7 @@ export function variablesWithEnvFiles(
   return Object.assign(lookUp, { fromPwd });
 }
 
-/** Replaces the key `fileKey` by adding its files' variables to the section `key`. The section's own entries win. */
+/** Adds the variables from the files of `fileKey` to the section `key`, whose own entries win, and removes `fileKey`. */
 function withFileEntries(
   service: YamlTree,
   key: string,

@@ -11,8 +11,8 @@ export interface FileFacts {
 }
 
 /**
- * Reads local files. Paths are absolute, and links are followed. A failure throws BAD_SPEC, with a message that can
- * follow a key's name.
+ * Reads local files. Paths are absolute, and links are followed. A failure throws BAD_SPEC, whose message is worded to
+ * follow "KEY: ".
  */
 export interface ProjectFiles {
   /** Describes the file or directory at the path, or returns undefined if nothing is there. */

@@ -13,11 +13,10 @@ export interface ProjectOptions {
   readonly workingDirectory: string;
   /** The caller's environment variables, which override those of `.env`. */
   readonly environment: Readonly<Record<string, string | undefined>>;
-  /** The value of `--project-name`. */
   readonly projectName?: string | undefined;
   /** The value of `--project-directory`. The default is the directory of the first file. */
   readonly projectDirectory?: string | undefined;
-  /** The files of `--env-file`, which replace the project directory's `.env`. */
+  /** The files of `--env-file`, which are read instead of the project directory's `.env`. */
   readonly envFiles?: readonly string[] | undefined;
   /** The profiles of `--profile`, which replace those of COMPOSE_PROFILES. */
   readonly profiles?: readonly string[] | undefined;
@@ -52,7 +51,7 @@ export interface LoadedProject {
   startsWithPwd(key: KeyPath): boolean;
   /** Returns whether the value uses a variable that `.env` or the caller has set. */
   isFilled(key: KeyPath): boolean;
-  /** Returns the absolute base directory for relative paths in the file that has this key, such as those in `x-tepui`. */
+  /** Returns the absolute directory that relative paths are resolved against in the file that has this key. */
   directoryAt(key: KeyPath): string;
   /** Returns a variable as the file with this key sees it. An included project has a `.env` of its own. */
   variableAt(key: KeyPath, name: string): string | undefined;

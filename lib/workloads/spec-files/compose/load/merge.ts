@@ -2,10 +2,10 @@
 import { WHOLE_LISTS, itemIdentity } from './spec-lists.js';
 import { entriesOf, isList, isSection, mapChildren, textAt, type YamlTree } from './tree.js';
 
-/** The trees that `withTagsResolved` can skip. It runs after each file, and most files change little of the project. */
+/** The trees whose tags are resolved already. Skipping them saves time, because most files change little of the project. */
 const alreadySettled = new WeakSet<YamlTree>();
 
-/** Removes the values that `!reset` marks, and all tags, since a tag applies only to the merge of its own file. */
+/** Removes the values that `!reset` marks, and all `!reset` and `!override` tags, which apply to one merge only. */
 export function withTagsResolved(tree: YamlTree): YamlTree {
   if (alreadySettled.has(tree)) return tree;
   const kept = mapChildren(tree, (child) => (child.tag === 'reset' ? undefined : withTagsResolved(child)));
@@ -14,7 +14,7 @@ export function withTagsResolved(tree: YamlTree): YamlTree {
   return result;
 }
 
-/** Merges `over` into `base`. The tags of `over` stay in the result, since they also apply to the files before both. */
+/** Merges `over` into `base`. The `!reset` and `!override` tags of `over` stay, since they apply to earlier files too. */
 export function merge(base: YamlTree, over: YamlTree): YamlTree {
   if (over.tag !== undefined || over.isWhole === true) return over;
   if (isList(base.value) && isList(over.value)) {

@@ -6,7 +6,7 @@ import { textAt } from './tree.js';
 const WINDOWS_PATH = /^(?:[a-z]:[\\/]|\\\\)/i;
 const REMOTE = /:\/\/|^(?:github\.com\/|git@)/;
 
-/** Makes a path absolute that has already been read as text. An empty path stays empty. */
+/** Resolves a path, which `text` has already read, against its file's directory, or against HOME if it begins with `~`. */
 export const absolutePath: Reader = (tree, loading) => {
   const written = textAt(tree) ?? '';
   const { directory, variables } = tree.origin.scope;

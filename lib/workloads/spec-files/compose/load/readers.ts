@@ -1,4 +1,4 @@
-/** The parts from which `schema.ts` is built. A reader checks what was written, and gives its long form. */
+/** The parts from which `schema.ts` is built. A reader checks a value, and converts it to Compose's long syntax. */
 import { editDistance } from '../../../../base/primitives/index.js';
 import { Unquoted, eitherOf, isBlank, quoted } from '../../../../base/documents/index.js';
 import type { Loading } from './loading.js';
@@ -14,7 +14,7 @@ import {
   type YamlTree,
 } from './tree.js';
 
-/** Checks a value and returns its long form. Returns undefined after a fault, or for a value that counts as absent. */
+/** Checks a value and returns it in Compose's long syntax. Returns undefined after a fault, or if it counts as absent. */
 export type Reader = (tree: YamlTree, loading: Loading) => YamlTree | undefined;
 
 /** A reader for each key of `T`. */
@@ -26,7 +26,7 @@ export function spelling({ value }: YamlTree): string | undefined {
   return value instanceof Unquoted ? value.text : typeof value === 'string' ? value : undefined;
 }
 
-/** Reports a value of the wrong kind, such as text in place of a list. The text is not quoted, as it may be a password. */
+/** Reports a value of the wrong kind, such as text for a list. The message omits the value, which may be a password. */
 export function refuseKind(tree: YamlTree, expected: string, loading: Loading): undefined {
   if (isBlank(tree.value)) return loading.refuse(tree, `has no value: write ${expected}`);
   const kind = isList(tree.value) ? 'a list' : isSection(tree.value) ? 'a section' : 'text';
@@ -35,7 +35,7 @@ export function refuseKind(tree: YamlTree, expected: string, loading: Loading): 
   return loading.refuse(tree, `must be ${expected}, not ${kind}${hint}`);
 }
 
-/** Reads a value and keeps its tag. A value under `!reset` is not checked, since it is discarded. */
+/** Reads a value and keeps its YAML tag. A value with `!reset` is not checked, since it is discarded. */
 function readTagged(reader: Reader, tree: YamlTree, loading: Loading): YamlTree | undefined {
   if (tree.tag === 'reset') return tree;
   const result = reader(tree, loading);
@@ -130,7 +130,7 @@ export function namedMapping(reader: Reader): Reader {
 
 const takingBlanks = new WeakSet<Reader>();
 
-/** Returns a reader that uses `blank` for a key without a value. Otherwise `section` treats such a key as absent. */
+/** Returns a reader that uses `blank` for a key without a value, which `section` would otherwise treat as absent. */
 export function orBlank(reader: Reader, blank: Reader): Reader {
   const either: Reader = (tree, loading) => (isBlank(tree.value) ? blank : reader)(tree, loading);
   takingBlanks.add(either);
@@ -165,7 +165,7 @@ export function section<T = Record<string, unknown>>(keys: Readers<T>, ...requir
   };
 }
 
-/** Converts the value of an `x-` key to the form in which `lib/base/documents` returns the values of a spec. */
+/** Prepares the value of an `x-` key for the spec's schema: an unquoted scalar that YAML reads as text becomes a string. */
 function readExtension(tree: YamlTree): YamlTree {
   const { value } = tree;
   if (value instanceof Unquoted && typeof value.value === 'string') return { ...tree, value: value.text };

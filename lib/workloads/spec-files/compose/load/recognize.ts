@@ -38,7 +38,7 @@ export function isComposeText(text: string): boolean {
   const content = parseOutline(text);
   if (!isRecord(content)) return /^services:[ \t]*(?:#.*)?\r?\n(?![ \t]*-)/m.test(text);
   const keys = Object.keys(content);
-  // A list of services means a package. A spec with a stray key gets better errors from the reader of specs.
+  // A list of services means a Tepui package. A spec with a stray Compose key gets better errors as a spec.
   if (Array.isArray(content['services']) || keys.some((key) => /^(?:command|image|cmd|kind)$/.test(key)))
     return false;
   if ('services' in content || 'include' in content) return true;

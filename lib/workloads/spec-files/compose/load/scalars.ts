@@ -18,7 +18,7 @@ const SECONDS: Readonly<Record<string, number>> = {
 };
 const DURATION_PART = /(\d+(?:\.\d*)?|\.\d+)([nuµμm]?s|[mhdw])/y;
 
-/** Parses an unquoted integer as Compose does. It accepts those of YAML 1.1, such as 0440 and 1_000, but not 22:22. */
+/** Parses an unquoted integer as Compose does. YAML 1.1's forms such as 0440 and 1_000 are accepted, but 22:22 is not. */
 function unquotedInteger({ value }: YamlTree): bigint | undefined {
   if (!(value instanceof Unquoted) || value.text.length > 80) return undefined;
   const [, sign, digits] =

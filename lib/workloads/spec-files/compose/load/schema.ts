@@ -1,4 +1,4 @@
-/** Every key of a Compose file, with its reader. The types make a key that is missing here an error. */
+/** Every key of a Compose file, with its reader. A key of `project.ts` that has no reader here fails to compile. */
 import { commandLine } from './command-line.js';
 import { devices, mounts } from './mounts.js';
 import { extraHosts, labels, options, pairs, sshKeys, variables } from './pairs.js';

@@ -16,7 +16,7 @@ export const WHOLE_LISTS: ReadonlySet<string> = new Set([
 const BY_NAME = ['ports', 'sidecars', 'subsets', 'aliases'];
 const BY_PATH = ['files', 'volumes', 'sharedVolumes', 'networkShares', 'routes'];
 
-/** Returns the identity by which items of a list are merged, or undefined if the list's items are only appended. */
+/** Returns the name or path by which an item is matched with an earlier file's item, or undefined if it is only appended. */
 export function itemIdentity(list: string, item: YamlTree): string | undefined {
   const short = textAt(item);
   const [first, second] = short?.split(':') ?? [];

@@ -87,7 +87,7 @@ export function sectionFrom(source: YamlTree, fields: Fields): YamlTree {
   return withFields(derivedValue(source, NO_ENTRIES), fields);
 }
 
-/** Sets keys of a section, and removes those that are undefined. */
+/** Returns a copy of a section with these fields set. A field that is undefined removes its key. */
 export function withFields(tree: YamlTree, fields: Fields): YamlTree {
   const entries = new Map(entriesOf(tree));
   for (const [key, field] of Object.entries(fields)) {
@@ -97,7 +97,7 @@ export function withFields(tree: YamlTree, fields: Fields): YamlTree {
   return { ...tree, value: entries };
 }
 
-/** Sets the keys that a section lacks. */
+/** Returns a copy of a section with the fields that it lacks added. */
 export function withDefaults(tree: YamlTree, fields: Fields): YamlTree {
   return withFields(
     tree,

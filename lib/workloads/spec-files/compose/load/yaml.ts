@@ -130,8 +130,8 @@ function readScalar({ value, source = '', type, tag }: Scalar): YamlValue {
 }
 
 /**
- * Returns whether an unset `$name` may be part of a password, which a warning must not show. That is so if it lies
- * inside a word or has mixed case, unless it is all capitals.
+ * Returns whether an unset `$name` may really be part of a password, which a warning must not show. A name counts as
+ * such if it follows a letter or digit or has mixed case, unless it is all capitals.
  */
 function mayBePassword(value: string, name: string): boolean {
   const at = value.indexOf(`$${name}`);

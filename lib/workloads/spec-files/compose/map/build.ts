@@ -1,4 +1,4 @@
-/** Maps the key `build`. The mapper only says what to build; `apply` builds it and answers with each image's digest. */
+/** Maps the key `build`. The mapper only says what to build; `apply` builds the images, and maps again with their digests. */
 import { imageReferenceOf } from '../../../../base/primitives/index.js';
 import { asLabel } from './names.js';
 import type { BuildNeed, ComposeFrame, ComposeWorkload } from './frame.js';

@@ -41,7 +41,7 @@ export function ruleFor(key: string): KeyRule | undefined {
 function asksForNothing(value: unknown, { except }: KeyRule): boolean {
   if (typeof value === 'object') return value === null || Object.keys(value).length === 0;
   const text = typeof value === 'string' ? value : JSON.stringify(value);
-  // If the rule has `except`, that decides for booleans, because `enable_ipv4: false` does ask for something.
+  // If the rule has `except`, the pattern decides for booleans, because `enable_ipv4: false` does ask for something.
   if (typeof value === 'boolean' && except !== undefined) return except.test(text);
   return !value || except?.test(text) === true;
 }

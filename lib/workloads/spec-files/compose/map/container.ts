@@ -2,7 +2,7 @@
 import { parseCapability } from '../../../../base/primitives/index.js';
 import type { ComposeFrame, ComposeWorkload } from './frame.js';
 
-/** Matches the `security_opt` values that ask for what every container has anyway. */
+/** Matches the `security_opt` values that only ask for the default, and so need no warning. */
 const USUAL_SECURITY = /^(?:no-new-privileges[:=]false|label[:=]disable|apparmor[:=]unconfined)$/;
 const NO_NEW_PRIVILEGES = /^no-new-privileges(?:[:=]true)?$/;
 

@@ -48,10 +48,7 @@ function mapConstraint(frame: ComposeFrame, { draft }: ComposeWorkload, text: st
     );
 }
 
-/**
- * Maps `update_config`. Without it, the spec's `update` keeps its defaults, unless the service is in the host's
- * network.
- */
+/** Maps `update_config`. A service in the host's network gets Compose's stop-first default even without that key. */
 function mapUpdate(frame: ComposeFrame, { service, at: serviceAt, instances, draft }: ComposeWorkload): void {
   const at = [...serviceAt, 'deploy', 'update_config'];
   // Two instances on one host would want the same ports.

@@ -1,6 +1,6 @@
 /**
- * Gives a service Docker's behaviour for restarts, rollbacks, update order and host names. This pass reads what the
- * other passes have drafted.
+ * Gives a service Docker's behaviour for restarts, rollbacks, update order and host names. It runs last, because it
+ * reads what the other passes have drafted.
  */
 import { DEFAULT_DEADLINE } from '../../../spec/index.js';
 import type { ComposeFrame, ComposeWorkload } from './frame.js';
@@ -24,7 +24,7 @@ export function mapDockerWays(frame: ComposeFrame, workload: ComposeWorkload): v
   if (draft.get('network') === 'cluster' && !hasOwnChecks) draft.set('earlyTraffic', true, at);
   draft.set('keepHostname', true, at);
   const stored = frame.answers.deployed?.get(workload.name);
-  // While the cluster is being upgraded, only a service that already has these keys of level 17 gets them.
+  // These keys need command level 17. While a member is older, only a service that already has them gets them.
   if (frame.answers.lacksLevel17 !== true || (stored?.kind === 'service' && stored.restart.keepFiles))
     mapRestartsAndOrder(workload);
 }

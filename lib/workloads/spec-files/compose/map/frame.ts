@@ -9,17 +9,17 @@ import type { SpecDraft } from './draft.js';
  * `--validate` has no answers.
  */
 export interface ComposeAnswers {
-  /** Whether some master or agent does not know the spec keys of command level 17 yet. */
+  /** Whether some master or agent is too old for command level 17, which added spec keys such as `restart.keepFiles`. */
   readonly lacksLevel17?: boolean;
   /** The project's stored services and jobs, by their names in the cluster. */
   readonly deployed?: ReadonlyMap<string, ServiceSpec | JobSpec>;
-  /** The image of each service with `build`, and of its `borrowers`, by its name in the file. */
+  /** The image to run for each service that builds one or borrows a built one, by the service's name in the file. */
   readonly images?: Readonly<Record<string, string>>;
-  /** The cluster names of the deployed services and jobs that use absolute paths without an anchor (see `host-data.ts`). */
+  /** The deployed workloads that use absolute host paths, but lack the empty "anchor" volume that pins them to a host. */
   readonly unanchored?: readonly string[];
   /** Whether binds of `${PWD}` count as paths on the agent, as they did up to release 0.3.0. */
   readonly pwdIsOnAgent?: boolean;
-  /** The host ports that no agent offers, and that the caller therefore may not use. */
+  /** The host ports that no agent offers and that the caller is not allowed to publish. */
   readonly unofferedPorts?: readonly number[];
   /** The role for services without `x-tepui.role`. */
   readonly role?: string;
@@ -37,13 +37,13 @@ export interface ComposeAnswers {
   readonly existingVolumes?: ReadonlySet<string>;
   /** The digest of the local files of each volume that receives local edits, by the volume's name in the cluster. */
   readonly bindDigests?: Readonly<Record<string, string>>;
-  /** The import keys to add to each volume's spec, by the volume's name in the cluster. */
+  /** The spec keys that control the import of each volume's initial data, by the volume's name in the cluster. */
   readonly importKeys?: Readonly<
     Record<string, { readonly awaitImport?: true; readonly importDigest?: string }>
   >;
 }
 
-/** What the steps of `apply` must find out or do before it sends the specs. See `lib/interfaces/cli/compose/steps.ts`. */
+/** What `apply` must build, store, import or look up before it sends the specs. See `lib/interfaces/cli/compose/steps.ts`. */
 export interface ComposeNeeds {
   readonly builds: BuildNeed[];
   readonly secrets: SecretNeed[];
@@ -67,7 +67,6 @@ export interface BuildNeed {
   readonly repository: string;
   readonly build: Build;
   readonly platform: string | undefined;
-  /** The service's `image` key, if it has one. */
   readonly image: string | undefined;
   /**
    * The tags that Docker would give the build, normalized by `localImageName`: `image` or PROJECT-SERVICE, and then
@@ -98,7 +97,7 @@ export interface VolumeNeed {
   /** The volume's name in the cluster. */
   readonly name: string;
   readonly at: KeyPath;
-  /** Where Docker keeps the same data. */
+  /** Where Docker keeps this volume's data, so that `apply` can import it. */
   readonly origin:
     | { readonly kind: 'named'; readonly dockerName: string; readonly isExternal: boolean }
     | { readonly kind: 'anonymous'; readonly service: string; readonly target: string }
@@ -136,7 +135,7 @@ export interface ComposeFrame {
   readonly group: string;
   /** The project's workloads by their names in the file, in sorted order. */
   readonly workloads: ReadonlyMap<string, ComposeWorkload>;
-  /** The specs of the project's volumes, which correspond to no service. */
+  /** The specs of the project's volumes, each with the Compose key that it comes from. */
   readonly extras: { readonly at: KeyPath; readonly content: Record<string, unknown> }[];
   readonly answers: ComposeAnswers;
   readonly needs: ComposeNeeds;
@@ -148,6 +147,6 @@ export interface ComposeFrame {
    */
   error(at: KeyPath, text: string): void;
   warn(at: KeyPath, text: string): void;
-  /** Runs an action that reads `loaded.files`. If it throws a TepuiError, reports that at the key and returns undefined. */
+  /** Runs an action that reads `loaded.files`. If it throws a TepuiError, reports the error at `at` and returns undefined. */
   attempt<T>(at: KeyPath, action: () => T): T | undefined;
 }

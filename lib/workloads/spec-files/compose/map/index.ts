@@ -48,7 +48,7 @@ export interface MappedWorkload {
 export interface MappedProject {
   readonly group: string;
   readonly workloads: readonly MappedWorkload[];
-  /** The names of the workloads that `x-tepui` gives no role. */
+  /** The cluster names of the workloads that have no `x-tepui.role`. */
   readonly roleless: readonly string[];
   /** The names that the services of inactive profiles would have. */
   readonly inactive: readonly string[];

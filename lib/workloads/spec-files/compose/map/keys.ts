@@ -14,7 +14,7 @@ export interface KeyRule {
    * none either.
    */
   readonly except?: RegExp;
-  /** Set if the pass that maps the key reports it, so that `text` appears only in the reference. */
+  /** Set if the code that maps the key also warns or fails for it. `checkKeys` then skips it; only the docs use `text`. */
   readonly inPass?: true;
 }
 

@@ -1,6 +1,6 @@
 /**
- * Maps labels and annotations. Those with a value from `.env` or the shell are marked, so that they are hidden from
- * callers who may only read the spec.
+ * Maps labels and annotations. Those with a value from `.env` or the shell are listed in `FILLED_LABEL`, so that their
+ * values are hidden from callers who may only read the spec.
  */
 import { FILLED_LABEL } from '../../../../base/primitives/index.js';
 import type { ComposeFrame, ComposeWorkload } from './frame.js';
@@ -28,7 +28,7 @@ function put(
       draft.put(key, name, value, [...at, ...path, name]);
       if (frame.loaded.isFilled([...at, ...path, name])) filled.set(name, value);
     }
-  // A job runs again when its spec changes, so a deployed job gets the mark only when one of the values changes.
+  // A job runs again when its spec changes, so a deployed job gets `FILLED_LABEL` only when one of the values changes.
   const stored = kind === 'job' ? frame.answers.deployed?.get(workload)?.[key] : undefined;
   const isKept =
     stored !== undefined &&

@@ -47,8 +47,8 @@ function mapJob(frame: ComposeFrame, workload: ComposeWorkload): void {
   const { condition, attempts, delay, at } = restartOf(workload);
   if (instances === 0) draft.set('manual', true, workload.at);
   else if (instances !== 'per-agent') draft.set('count', instances, workload.at);
-  // A leader of release 0.5.0 needs this key to let services share one run. Dropping it would also give each stored job
-  // a new version, although its file is unchanged.
+  // A leader of release 0.5.0 needs `oncePerApply` to let services share one run. Dropping the key would also give each
+  // stored job a new version, although its file is unchanged.
   draft.set('oncePerApply', true, workload.at);
   if (!['', 'no', 'none'].includes(condition)) {
     draft.set('retries', attempts || USUAL_RETRIES, at);
@@ -78,7 +78,7 @@ function mapHealthcheck({ service, at: serviceAt, draft }: ComposeWorkload): voi
   draft.set('imageCheck', {}, at);
   if (words.length > 0)
     draft.put('imageCheck', 'command', form === 'CMD' ? words : words[0], [...at, 'test']);
-  // To Docker, 0 means the default.
+  // To Docker, an interval, timeout or count of 0 means the default.
   draft.put('imageCheck', 'interval', interval ? Math.max(interval, 0.1) : undefined, [...at, 'interval']);
   draft.put('imageCheck', 'timeout', timeout ? Math.max(timeout, 0.1) : undefined, [...at, 'timeout']);
   draft.put('imageCheck', 'failures', retries || undefined, [...at, 'retries']);

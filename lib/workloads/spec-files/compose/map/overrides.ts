@@ -6,7 +6,7 @@ import { WHOLE_LISTS } from '../load/spec-lists.js';
 import type { ComposeFrame, ComposeWorkload } from './frame.js';
 
 export const OVERRIDES = 'x-tepui';
-/** The keys for a volume's copies. In the top-level `x-tepui` they apply to all volumes. */
+/** The keys that configure a volume's copies on other hosts. In the top-level `x-tepui` they apply to all volumes. */
 export const COPY_KEYS: readonly string[] = Object.keys(copyFields);
 
 type Section = Readonly<Record<string, unknown>>;
@@ -100,8 +100,8 @@ export function copiesKey({ copies }: Section): number {
 }
 
 /**
- * Returns a volume's `COPY_KEYS`, from its own overrides and the project's. With `copies: 1` it takes none of the
- * project's.
+ * Returns the keys for a volume's copies, from its own `x-tepui` over the project's. With `copies: 1`, only its own
+ * count.
  */
 export function copyOverrides(project: Extensions, own: Section): Section {
   const all = copiesKey(own) === 1 ? own : { ...overridesIn(project), ...own };

@@ -9,7 +9,7 @@ import type { ComposePort } from '../load/index.js';
 import type { ComposeFrame, ComposeWorkload } from './frame.js';
 import { choosesUpdateOrder, overrideValue } from './overrides.js';
 
-/** The range for ports without a published number. It lies below the agents' ports and the ephemeral ports. */
+/** The range of published numbers for ports that the file gives none. It lies below agents' and ephemeral ports. */
 const SPARE = { first: 20_000, count: 10_000 };
 
 type Publication =
@@ -118,7 +118,7 @@ function isIpv4Only({ workload, port }: Entry): boolean {
   );
 }
 
-/** Returns whether the port bypasses the load balancer. A UDP port always does, since the load balancer has no UDP. */
+/** Returns whether the port bypasses the load balancer: any UDP port, or one with `mode: host` and no host address. */
 function isHostPort(port: ComposePort): boolean {
   return port.protocol === 'udp' || (port.mode === 'host' && addressOf(port) === undefined);
 }
@@ -188,8 +188,8 @@ function publish(frame: ComposeFrame, entry: Entry, { holders, marks }: Taken): 
 }
 
 /**
- * Returns the range of published numbers for a port, and the preferred number. If the file gives none, that is a hash
- * of the service's name and port, so it is stable.
+ * Returns the range of published numbers for a port, and the preferred number. If the file gives no number, the
+ * preferred one comes from a hash of the service's name and port, so that it is stable.
  */
 function numbersFor({ workload, port }: Entry): { first: number; last: number; preferred: number } {
   const [first = 0, last = first] = (port.published || '0').split('-').map(Number);

@@ -30,8 +30,8 @@ export function passwordSecretKeys({ project }: ComposeFrame, overrides: Section
 }
 
 /**
- * Refuses a route's access key, such as `basicAuth`, that has no value. Removing the key, as elsewhere in `x-tepui`,
- * would leave the route open.
+ * Refuses a route's access-control key, such as `basicAuth`, that has no value. Elsewhere in `x-tepui` an empty value
+ * removes the key, which here would leave the route open.
  */
 export function checkEmptyGuards(frame: ComposeFrame): void {
   for (const workload of frame.workloads.values())

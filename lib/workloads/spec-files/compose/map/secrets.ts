@@ -33,8 +33,8 @@ export function mapSecrets(frame: ComposeFrame): void {
     const own = used.filter(({ value }) => value !== null).map(({ name }) => name);
     const versions = [...new Set(own)].sort().flatMap((name) => frame.answers.secretVersions?.[name] ?? []);
     if (versions.length > 0) draft.put('labels', VERSIONS_LABEL, versions.join(' '), [...at, 'secrets']);
-    // Restart when such a secret changes, since `apply` may not be what sets it. Somebody else sets an external secret,
-    // and another project may set a secret that has a `name`.
+    // Restart the service when a secret changes that this `apply` may not be setting: an external secret, or one with a
+    // `name`, which another project may share.
     if (used.some(({ name, value }) => value === null || !name.startsWith(`${frame.group}/`)))
       draft.put('onChange', 'secrets', 'restart', [...at, 'secrets']);
   }

@@ -55,8 +55,8 @@ function sharingFault(owner: ComposeWorkload, user: ComposeWorkload): string | u
 }
 
 /**
- * Gives a network's owner and its users with volumes one empty shared volume. That places the owner on the host of
- * their volumes, and moves it with them.
+ * Mounts one empty shared volume in a network's owner, and in those services sharing the network that have volumes.
+ * That places the owner on the host of their volumes, and moves it with them.
  */
 function keepWithVolumes(
   frame: ComposeFrame,

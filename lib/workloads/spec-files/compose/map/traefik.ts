@@ -1,4 +1,4 @@
-/** Traefik reads its labels from Docker, so they route nothing here. This pass shows the `lb` keys that do the same. */
+/** Traefik reads its labels from Docker, so they route nothing in Tepui. This pass suggests `lb` keys that replace them. */
 import type { ComposeFrame, ComposeWorkload } from './frame.js';
 import { middlewareAdvice, type MiddlewareAdvice } from './traefik-middlewares.js';
 import { isEnginePath } from './volumes/agent-paths.js';

@@ -55,8 +55,8 @@ export function isNeverRestarted({ restart, deploy }: ComposeService): boolean {
 }
 
 /**
- * Returns whether a service looks like a worker that keeps running. If even the project's servers have `restart: "no"`
- * (`restartsNothing`), a setting for how the service is stopped is also a sign of that.
+ * Returns whether a service looks like a worker that keeps running, by its name or a `--watch` flag. If all services
+ * have `restart: "no"` (`restartsNothing`), a stop signal or grace period counts as a sign too.
  */
 function looksLikeWorker(key: string, service: ComposeService, restartsNothing: boolean): boolean {
   const expectsStop = (service.stop_grace_period ?? service.stop_signal) !== undefined;
@@ -79,7 +79,7 @@ function hostsNamedBy({ environment = {}, command = [] }: ComposeService): strin
 
 /**
  * Decides whether a Compose service becomes a service or a job. `awaited` has the conditions with which others depend
- * on it. `looksLasting` is true if a service uses its name as a host, or if it looks like a worker.
+ * on it. `looksLasting` is true if another service connects to it by name, or if it looks like a worker.
  */
 function kindOf(
   service: ComposeService,

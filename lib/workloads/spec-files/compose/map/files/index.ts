@@ -20,8 +20,8 @@ interface Packed extends ReturnType<typeof packEntries> {
 const NO_UPLOAD = '0'.repeat(32);
 
 /**
- * Caches each project's archives. A project is mapped several times, and its specs must name the archives that were
- * uploaded.
+ * Caches each project's packed local files. `apply` maps a project several times, and the specs must name the archives
+ * that were uploaded.
  */
 const packedByMounts = remembered((_project: ComposeFrame['loaded']) => new Map<string, Packed>());
 

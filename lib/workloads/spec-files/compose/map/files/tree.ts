@@ -22,7 +22,7 @@ export class ProjectTreeReader {
 
   constructor(files: ProjectFiles) {
     this.files = files;
-    // A master that parses a text cannot upload, so its files must fit in the spec.
+    // Without local files, the parser is a master. It cannot upload an archive, so the files must fit in the spec.
     this.limits = ARCHIVE_LIMITS[files === NO_FILES ? 'bundle' : 'upload'];
   }
 

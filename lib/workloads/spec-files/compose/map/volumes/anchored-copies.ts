@@ -3,8 +3,8 @@ import type { ComposeFrame } from '../frame.js';
 import { copiesKey } from '../overrides.js';
 
 /**
- * Refuses `copies` for a volume that is mounted together with an anchor (see `host-data.ts`). A drain or a failover
- * would move the anchor along with that volume, away from the host's data.
+ * Refuses `copies` for a volume that is mounted together with an anchor, the empty volume that pins services to their
+ * host paths. A drain or a failover would move the anchor along with that volume, away from the host's data.
  */
 export function refuseAnchoredCopies(frame: ComposeFrame, anchors: ReadonlySet<string>): void {
   const mounted = [...frame.workloads.values()].map(({ draft }) =>

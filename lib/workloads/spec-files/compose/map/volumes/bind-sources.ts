@@ -40,8 +40,8 @@ function fromWorkingDirectory(frame: ComposeFrame, use: MountUse, key: KeyPath):
 }
 
 /**
- * Returns whether a `${PWD}` bind is deployed as a path on the agent, as earlier releases did it, so that its data is
- * there. A new mount counts too if it lies within such a writable path.
+ * Returns whether a `${PWD}` bind is already deployed as a path on the agent, as in earlier releases, so that its data
+ * is there. A new mount counts too if it lies within a deployed writable path on the agent.
  */
 function isDeployedOnAgent(
   { answers: { deployed } }: ComposeFrame,

@@ -21,7 +21,7 @@ export type Bind =
 
 const CHOOSE_DATA = 'give the bind `x-tepui: {kind: data}` in the long syntax';
 
-/** Reports an `x-tepui` of a mount that would have no effect. */
+/** Checks a mount's `x-tepui`, which must be `{kind: data}` or `{kind: config}` on a bind with a relative path. */
 export function checkChoice(frame: ComposeFrame, use: MountUse): void {
   const { mount, at } = use;
   if (mount[OVERRIDES] === undefined) return;

@@ -1,4 +1,4 @@
-/** The names of CIFS mount options, which distinguish an option from the rest of a password with a comma. */
+/** The names of CIFS mount options. They show whether a comma after a password starts an option or is part of it. */
 const words = (text: string): ReadonlySet<string> => new Set(text.split(/\s+/));
 
 /** The options without a value. Each may also be written with `no` before it. */

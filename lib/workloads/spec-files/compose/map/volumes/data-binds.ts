@@ -16,7 +16,7 @@ export interface DataRoot {
   readonly written: string;
   readonly key: string;
   readonly content: 'missing' | 'empty' | 'directory' | 'file';
-  /** Whether `apply` copies local edits into the volume. It does if every writable bind of it looks like configuration. */
+  /** Whether `apply` copies local edits into the volume. It does if all writable binds look like configuration. */
   readonly followsEdits: boolean;
 }
 
@@ -56,8 +56,8 @@ export class DataBinds {
   }
 
   /**
-   * Returns the data root whose volume serves the bind, or undefined if the bind is copied. That is the outermost data
-   * directory around it, so that services share the files that they share under Docker.
+   * Returns the local directory or file whose volume serves the bind, or undefined if the bind's files are copied. It
+   * is the outermost data directory around the source, so that services share files as under Docker.
    */
   rootOf(use: MountUse): DataRoot | undefined {
     const source = use.mount.source!;
@@ -95,8 +95,8 @@ export class DataBinds {
   }
 
   /**
-   * Finds a bind of a parent directory that does not share this bind's volume, and so shows other files at its path.
-   * Returns that bind and the path in its container.
+   * Finds a bind of a parent directory that does not share the volume of `use`, and so shows stale files for that
+   * subdirectory. Returns that outer bind, and the subdirectory's path in its container.
    */
   staleView(use: MountUse): { readonly outer: MountUse; readonly target: string } | undefined {
     const source = use.mount.source!;

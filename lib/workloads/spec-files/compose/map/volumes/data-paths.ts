@@ -1,4 +1,4 @@
-/** The names and paths that data usually has. */
+/** Guesses from names and paths whether a bind holds data. */
 import { posix } from 'node:path';
 
 const DATA_TARGET =

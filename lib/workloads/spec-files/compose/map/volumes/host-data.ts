@@ -9,7 +9,7 @@ import { isRemoval, overrideValue } from '../overrides.js';
 import { allowsVolumes } from './project-volumes.js';
 import { refuseAnchoredCopies } from './anchored-copies.js';
 
-/** Where the anchor appears in the sandbox. */
+/** The path in the sandbox at which the anchor volume is mounted. */
 export const ANCHOR_PATH = 'host-paths';
 
 const SYSTEM_DIRECTORIES = ['/dev', '/proc', '/sys', '/run', '/var/run', '/lib/modules'];
@@ -78,7 +78,7 @@ function staysOnOneHost(workload: ComposeWorkload): boolean {
  * constraints or another role get a separate one, since they may need another host and a volume has one role.
  */
 function anchorName({ group }: ComposeFrame, { draft, overrides }: ComposeWorkload): string {
-  // Skip the constraints in text form, which the mapper uses only for those that compare an instance with its siblings.
+  // Skip constraints that are strings. The mapper writes only UNIQUE and MAX_PER that way, and those select no host.
   const constraints = (draft.get('constraints') ?? []).filter((one) => typeof one !== 'string');
   const own = [constraints, overrides['constraints'] ?? [], overrides['role'] ?? []].flat();
   const suffix =

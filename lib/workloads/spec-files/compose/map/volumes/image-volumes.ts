@@ -12,7 +12,7 @@ import type { ProjectVolumes } from './project-volumes.js';
 import { lenderOf } from './mounts.js';
 import type { MountUse } from './use.js';
 
-/** With these keys of `x-tepui`, the user decides where the service keeps files, or that its instances may move. */
+/** The keys of `x-tepui` that decide where a service keeps files, or let it move. With any of them, VOLUME gets no volume. */
 const OWN_CHOICES = ['stateful', 'volumes', 'sharedVolumes', 'mounts', 'tmpfs', 'autoscale'];
 
 export type ImageVolume = [name: string, use: MountUse];

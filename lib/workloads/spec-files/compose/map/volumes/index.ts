@@ -79,8 +79,8 @@ function mapMounts(
 }
 
 /**
- * Returns a workload's configs and those that it gets through `volumes_from`. Compose binds a config with `file`, so
- * `volumes_from` passes it on. A workload that is deployed without such a config stays without it.
+ * Returns a workload's configs and those that it gets through `volumes_from`, which passes on configs with `file`
+ * because Compose binds them. A workload that is deployed without such a config stays without it.
  */
 function configsWithBorrowed(
   frame: ComposeFrame,
@@ -132,8 +132,8 @@ function tmpfsOf({ mount: { tmpfs: { size, mode } = {} }, target, readOnly }: Mo
 }
 
 /**
- * Returns the cluster name of an anonymous volume, which Compose keeps when it replaces the container. Replicas may
- * share one only if it lies inside a bind, where it just uncovers the image's files.
+ * Returns the cluster name of an anonymous volume, which Compose keeps when it replaces the container. Several replicas
+ * are an error, unless the volume lies inside a bind, where it only makes the image's files visible again.
  */
 function anonymous(
   frame: ComposeFrame,

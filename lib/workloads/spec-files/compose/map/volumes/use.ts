@@ -5,10 +5,10 @@ import type { ComposeWorkload } from '../frame.js';
 export interface MountUse {
   readonly mount: ComposeMount;
   readonly at: KeyPath;
-  /** The service that lists the mount. With `volumes_from`, that is not the service that gets it. */
+  /** The service whose `volumes` lists the mount. With `volumes_from`, it differs from the service that gets the mount. */
   readonly owner: ComposeWorkload;
   readonly target: string;
   readonly readOnly: boolean;
-  /** The bind's source as messages and volume names show it, if that differs from what its key says. */
+  /** The bind's source as messages and volume names show it. Set only if the source was rewritten, as for `${PWD}/data`. */
   readonly written?: string;
 }
