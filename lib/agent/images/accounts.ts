@@ -1,9 +1,6 @@
 import { readAccountFile } from './user.js';
 
-/**
- * The uids of service accounts. `daemon` and `bin` are below the range. Above it are `nobody` and the host's people and
- * teams.
- */
+/** The uids of service accounts. `daemon` and `bin` lie below the range, and `nobody`, human users and teams above it. */
 const [FIRST_UID, LAST_UID] = [10, 999];
 const MAX_ACCOUNTS = 64;
 

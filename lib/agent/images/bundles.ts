@@ -46,7 +46,7 @@ export class Bundles implements Isolator {
     return this.portRemovals.size === 0 ? order : Promise.all(this.portRemovals).then(() => order);
   }
 
-  /** Creates the container's bundle if it has none, and adds the command that removes it after the exit to the order. */
+  /** Creates the container's bundle if it has none. Returns the spawn order with a command that removes it after the exit. */
   async open(container: Container, order: SpawnOrder): Promise<SpawnOrder> {
     if (this.has(container)) return order;
     const bundle = this.pathOf(container);
@@ -58,7 +58,7 @@ export class Bundles implements Isolator {
     return { ...order, afterExit: [removeCommand(bundle), ...(order.afterExit ?? [])] };
   }
 
-  /** Resolves once no bundle that is being removed can still move its writable layer into this directory. */
+  /** Waits for the removal of each bundle that would move its writable layer into this directory. */
   async awaitKeptLayer(directory: string): Promise<void> {
     for (const [bundle, removal] of this.removals)
       if (path.dirname(readRecord(bundle)?.keptLayer ?? '') === directory) await removal;

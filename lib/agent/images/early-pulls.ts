@@ -15,7 +15,7 @@ interface EarlyPull {
   idle?: { cancel(): void };
 }
 
-/** Pulls the image of a task's successor while the task still runs. See `RewriteCall.pull` in relay.proto. */
+/** Pulls the image of a task's successor while the task still runs, which shortens the downtime of an update. */
 export class EarlyPulls {
   private readonly store: Pick<ImageStore, 'acquire' | 'release'>;
   private readonly settings: ContainerSettings;

@@ -15,9 +15,7 @@ import {
   type ExpectedMount,
 } from '../common/platform/mounts.js';
 
-/**
- * How long after the agent's start a launch waits for a disk: twice systemd's limit. A `nofail` disk may never appear.
- */
+/** How long after the agent's start launches wait for a disk to be mounted. It is twice systemd's mount timeout. */
 const LATE_MOUNTS_MS = 180_000;
 const POLL_MS = 500;
 
@@ -27,7 +25,7 @@ export class HostPathDisks {
   private readonly findAbsent: () => readonly ExpectedMount[];
   private readonly agentAgeMs: () => number;
 
-  /** The file `memo` lists the disks that containers have used, which covers disks that a script or ZFS mounts. */
+  /** `memo` is a file that lists the mount points used so far. It covers disks that a script or ZFS mounts. */
   constructor(
     memo: string,
     findAbsent: () => readonly ExpectedMount[] = absentMounts,

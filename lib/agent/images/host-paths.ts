@@ -1,4 +1,4 @@
-/** The host's side of a bind mount. */
+/** Checks and prepares the host paths that containers bind-mount. */
 import fs from 'node:fs';
 import path from 'node:path';
 import { isCommonHostPath, isPathWithin, type HostAccess } from '../../base/primitives/index.js';
@@ -9,7 +9,7 @@ import { mountableShareTypes } from './runtime/shares.js';
 
 type Source = Omit<BindMount, 'target'>;
 
-/** Returns what the agent's configuration lets containers use on the host. An allowed symlink allows its target too. */
+/** Returns the host paths, devices and privileges that the agent allows containers. A symlink allows its target too. */
 export function allowedHostAccess(settings: Partial<ContainerSettings> | undefined): HostAccess {
   const { hostPaths, readOnlyHostPaths, allowedCapabilities, allowPrivileged, devices } = {
     ...CONTAINER_SETTINGS,
@@ -38,8 +38,8 @@ export function allowedHostPaths(mounts: readonly Source[], settings: ContainerS
 }
 
 /**
- * Resolves a mount's host path, and creates it for an admin if it is missing. Throws if the path is not allowed.
- * Returns null for a common path that this host lacks, such as /etc/timezone.
+ * Resolves a mount's host path, and creates a missing one if an admin launched the task. Throws if the path is not
+ * allowed. Returns null for a common path that this host lacks, such as /etc/timezone.
  */
 export function prepareHostPath(
   { source: written, readOnly }: Source,

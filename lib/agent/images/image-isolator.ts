@@ -101,7 +101,7 @@ export class ImageIsolator implements Isolator {
       signal,
     );
     this.provisions.set(container, { spec, command, image });
-    // The order already has the command's user, or else the framework's.
+    // Keep the order's user, which is the command's or else the framework's, unless the image's user applies.
     const keepsUser = command.user !== undefined || (image.config.user === '' && spec.type === 'MESOS');
     if (keepsUser) return order;
     const user = spec.imageUser ?? (image.config.user || '0');

@@ -9,8 +9,7 @@ const SWEEP_MS = 30_000;
 
 /**
  * Keeps the writable layers of exited containers for their successors, each in `FILES_ID/IMAGE_DIGEST` (both hashed).
- * `removeBundle` moves them there, and the masters say which are still wanted. See `TaskLaunch.Restart.files_id` in
- * launch.proto.
+ * `removeBundle` moves them there, and the masters say which are still wanted.
  */
 export class KeptLayers implements Isolator {
   private readonly root: string;
@@ -51,7 +50,7 @@ export class KeptLayers implements Isolator {
     this.timer = undefined;
   }
 
-  /** Deletes the layers that two sweeps in a row find unwanted. One is not enough, since a master's list may be stale. */
+  /** Deletes the layers that two sweeps in a row find unwanted. One sweep could be acting on a master's stale list. */
   private sweep(suspects: readonly string[]): void {
     const unwanted = this.unwanted();
     for (const directory of unwanted) if (suspects.includes(directory)) void this.remove(directory);

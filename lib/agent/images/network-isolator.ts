@@ -204,7 +204,7 @@ export class NetworkIsolator implements Isolator {
     return [{ name: attachment.name, ip_addresses, port_mappings: attachment.ports }];
   }
 
-  /** Returns the network attachment of the task's pod, if the agent is that network's DNS resolver. */
+  /** Returns the network attachment of the task's pod, or undefined if the agent gave the pod no name server. */
   podAttachmentOf(container: Container): CniAttachment | undefined {
     const executor = this.podExecutorOf(container);
     const attachment = executor && this.attachmentOf(executor);

@@ -34,17 +34,14 @@ export function mountWritable(rootfs: string): void {
   mountOverlay(rootfs, 'rootfs', MS.NODEV, WRITABLE);
 }
 
-/**
- * Returns the `mount` options that equal `mountWritable` in a bundle. The symlink `lower` keeps paths short and free of
- * commas.
- */
+/** Returns the options with which `mount` mounts a bundle's overlay. Paths go through its symlink `lower` to stay short. */
 export function writableOptions(bundle: string): string {
   const count = countLayers(fs.readlinkSync(path.join(bundle, 'lower')));
   const layers = Array.from({ length: count }, (_, i) => `lower/../layers/${i}`).toReversed();
   return ['nodev', `lowerdir=${[...layers, 'lower'].join(':')}`, ...WRITABLE].join();
 }
 
-/** Returns a descriptor of the image's merged files. No mount table lists them, and they vanish with the descriptor. */
+/** Opens a directory with the image's merged layers. Its mount is detached, and vanishes when the descriptor is closed. */
 export function openMerged(rootfs: string): number {
   if (countLayers(rootfs) === 0) return fs.openSync(rootfs, 'r');
   mountOverlay(rootfs, rootfs, MS.RDONLY | MS.NOSUID | MS.NODEV | MS.NOEXEC, []);

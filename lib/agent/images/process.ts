@@ -17,7 +17,7 @@ export function containerArgs(
 ): string[] {
   const { shell = true, value = '', arguments: given = [] } = command;
   if (shell) return ['/bin/sh', '-c', value];
-  // With MESOS, `arguments` begins with the program's name, which an OCI runtime cannot set apart from its file.
+  // With MESOS, `arguments` begins with argv[0]. Drop it, since an OCI runtime always uses the program's path there.
   if (value !== '') return [value, ...(type === 'MESOS' ? given.slice(1) : given)];
   const keepsProgram = type === 'MESOS' && image.entrypoint.length === 0;
   if (image.entrypoint.length + image.cmd.length === 0 && (keepsProgram || given.length === 0))
@@ -39,8 +39,8 @@ export function hostVariables(env: Environment, command: mesos.CommandInfo): Env
 }
 
 /**
- * Merges the image's and the order's variables into `NAME=value` entries. The order's win, except those in `ofHost`.
- * The runtime adds HOME.
+ * Returns the container's `NAME=value` entries. The spawn order's variables override the image's, except those in
+ * `ofHost`.
  */
 export function containerEnvironment(
   image: readonly string[],

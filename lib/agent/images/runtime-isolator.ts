@@ -66,7 +66,7 @@ export interface RuntimeOptions {
   readonly podExecutorOf: (container: Container) => Container | undefined;
   readonly devicesOf: (container: Container) => readonly string[];
   readonly cdiEditsOf: (container: Container) => CdiEdits;
-  /** Returns the container's in-memory directory, which exists only if the container has secrets. */
+  /** Returns the container's directory on a tmpfs, which exists only if the container has secrets. */
   readonly memoryOf: (container: Container) => string | undefined;
 }
 
@@ -276,8 +276,8 @@ export class RuntimeIsolator implements Isolator {
       refusesSetId: order.imageOnly === true,
       hostname: container.launch.use_agent_hostname === true ? hostName() : hostname,
       binds: [
-        // Entry points append to /etc/hosts, so these files are writable, except in a restricted container: the disk
-        // limit does not count them.
+        // Entry points append to /etc/hosts, so these files are writable. They are not with a read-only root, or for a
+        // restricted caller, who could use them to evade the disk limit.
         ...nameMounts(bundle).map((one) => ({ ...one, readOnly: spec.readOnlyRoot || isRestricted(order) })),
         ...[...binds, ...tmpfs, ...shares].map((bind, i) => ({
           ...bind,

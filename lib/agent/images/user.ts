@@ -10,7 +10,7 @@ export interface ImageUser {
 const MOST_LINKS = 32;
 const MOST_FILE_BYTES = 1 << 20;
 
-/** Looks up an image's `USER`, which is `name`, `uid`, or either with `:group` or `:gid`, in the image's own files. */
+/** Resolves an image's `USER` (`name` or `uid`, optionally with `:group` or `:gid`) to ids, from the image's own files. */
 export function imageUser(rootfs: string, written: string, extra: readonly string[] = []): ImageUser {
   const user = ownIds(rootfs, written);
   const all = extra.length === 0 ? [] : readAccountFile(rootfs, '/etc/group');

@@ -13,7 +13,7 @@ export function gpuEdits({ own, others, hasFiles }: GivenGpus, directories: read
     if (device !== undefined) return checked(device);
     const suspect = specs.invalid.find(({ text }) => text.includes(path.isAbsolute(gpu) ? gpu : '/gpu'));
     if (suspect !== undefined) throw new Error(`${suspect.fault}; correct it on the agent's host`);
-    // The GPU can do without a spec: the operator may mount the driver's libraries instead.
+    // The container gets the GPU's device files even without a CDI spec. The operator may mount the libraries.
     if (hasFiles) return [];
     throw new Error(
       `an image cannot get GPU ${gpu}, since no CDI spec in containers.cdiSpecDirs describes it; generate one on the agent's host (${GENERATE})`,
@@ -29,7 +29,7 @@ export function gpuEdits({ own, others, hasFiles }: GivenGpus, directories: read
   };
 }
 
-/** Finds the smallest CDI device that has this device file and none of `others`. The device `all` has the file too. */
+/** Finds the smallest CDI device that includes this GPU's device file and no file of the `others` GPUs. */
 function byFile({ devices }: CdiSpecs, file: string, others: readonly string[]): CdiDevice | undefined {
   return devices
     .filter(({ own }) => deviceFiles(own).includes(file))

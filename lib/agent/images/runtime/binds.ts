@@ -40,7 +40,7 @@ export function prepareBindMounts(
   return [...mounted, ...volumes].sort(parentsFirst);
 }
 
-/** Whether each source is the sandbox itself or a mount of another isolator, which no task can replace. */
+/** Returns whether each bind's source is the sandbox itself or another isolator's mount, which no task can replace. */
 export function hasFixedSources(binds: readonly BindMount[], { sandbox, mounts = [] }: SpawnOrder): boolean {
   const fixed = new Set([sandbox, ...mounts.map(({ source }) => source)].map((one) => fs.realpathSync(one)));
   return binds.every(({ source }) => fixed.has(source));

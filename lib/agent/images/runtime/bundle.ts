@@ -30,16 +30,15 @@ export interface BundleRecord {
   readonly runOptions: readonly string[];
   /** The host paths that are mounted at `binds/0`, `binds/1`, …. */
   readonly sources: readonly string[];
-  /** Whether no task can replace any of `sources`. */
+  /** Whether no task can replace any of `sources` with a symlink. If so, a shell script may mount them. */
   readonly hasFixedSources?: boolean;
   /** The options of each tmpfs. They are mounted in `binds`, numbered after `sources`. */
   readonly tmpfs?: readonly string[];
   /** The network shares. They are mounted in `binds`, numbered after `tmpfs`. */
   readonly shares?: readonly ShareMount[];
-  /** The image's digest. */
   readonly digest?: string | undefined;
   readonly dockerFiles?: DockerFiles;
-  /** The path to which the writable layer moves when the container ends, for its successor. See `kept-layers.ts`. */
+  /** The path to which the writable layer is moved when the container ends, so that its successor can reuse it. */
   readonly keptLayer?: string | undefined;
   readonly unkeptVolumes?: readonly string[];
   readonly replacedVariables?: readonly string[];
@@ -47,7 +46,7 @@ export interface BundleRecord {
   readonly process: OciProcess;
   /** The program's standard input. If absent, the program reads end-of-file at once. */
   readonly input?: 'terminal' | 'pipe' | undefined;
-  /** The words that are put before each command that is run in an idle container. */
+  /** The image's entrypoint, which goes before each command that is run in an idle container (one without a program). */
   readonly entrypoint?: readonly string[];
   readonly imageEnv: readonly string[];
   readonly hostVariables: Readonly<Record<string, string>>;
@@ -96,7 +95,7 @@ export function makeLayers(bundle: string, rootfs: string, dockerFiles?: DockerF
   fs.symlinkSync(rootfs, path.join(bundle, 'lower'));
 }
 
-/** Moves a predecessor's writable layer into the bundle, and deletes those of other builds. To be called before `makeLayers`. */
+/** Moves a predecessor's writable layer into the bundle, and deletes those for other images. Call before `makeLayers`. */
 export async function takeKeptLayer(bundle: string, keptLayer: string): Promise<void> {
   if (fs.existsSync(keptLayer)) fs.renameSync(keptLayer, path.join(bundle, 'upper'));
   await removeTree(path.dirname(keptLayer));
@@ -122,7 +121,7 @@ function makeDirectories(bundle: string): void {
 
 function makeWritableLayer(bundle: string, dockerFiles: DockerFiles | undefined): void {
   fs.mkdirSync(path.join(bundle, 'upper'), { recursive: true, mode: 0o700 });
-  // This becomes the container's root directory.
+  // `upper` becomes the container's root directory, so every user must be able to enter it.
   openToAll(path.join(bundle, 'upper'));
   if (dockerFiles !== undefined) addDockerFiles(path.join(bundle, 'upper'), dockerFiles);
 }

@@ -42,7 +42,7 @@ export function checkPrivileges(
   }
 }
 
-/** Returns the container's capabilities. A user other than root gets only the effective ones that the spec asks for. */
+/** Returns the container's capability sets. Unless the spec names effective ones, only root gets any. */
 export function capabilitiesOf(
   spec: ValidatedContainer,
   { uid = 0, imageOnly }: SpawnOrder,

@@ -10,7 +10,7 @@ export function removeCommand(bundle: string): ProcessCommand {
   return nodeCommand('./remove-main.js', bundle);
 }
 
-/** Returns the runtime's options that keep the container below the cgroups that have its limits. */
+/** Returns the OCI runtime's program and options. They keep the container below the cgroups that have its limits. */
 export function runtimeCall(
   file: string,
   bundle: string,

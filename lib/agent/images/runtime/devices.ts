@@ -40,7 +40,7 @@ export function deviceOf(file: string): OciDevice[] {
   ];
 }
 
-/** Adds the devices that a spec names. As under Docker, they keep their owners and modes. */
+/** Adds the host devices that a task's spec names to the CDI edits. As under Docker, they keep their owners and modes. */
 export function withNamedDevices(
   edits: CdiEdits,
   named: readonly api.TaskLaunchDevice[],

@@ -7,10 +7,7 @@ type Permissions = Readonly<Record<'mode' | 'uid' | 'gid', number>>;
 const USUAL: Permissions = { mode: 0o755, uid: 0, gid: 0 };
 
 export interface DockerFiles {
-  /**
-   * The permissions of the image's /etc, to be copied to the writable layer's /etc, which hides them. Null if it is no
-   * directory.
-   */
+  /** The mode and owner of the image's /etc, which the writable layer's /etc must repeat. Null if /etc is no directory. */
   readonly etc: Permissions | null;
 }
 

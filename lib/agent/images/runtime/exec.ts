@@ -36,10 +36,7 @@ export function execCommand(
   };
 }
 
-/**
- * Signals the command's whole process group; the runtime would signal only its leader. Returns false if that leader is
- * not in the container.
- */
+/** Signals the command's whole process group, not just its leader. Returns false if that leader is not in the container. */
 export function signalExec(bundle: string, runtimePid: number, signal: NodeJS.Signals | number): boolean {
   // The runtime writes the pid file only after the command has started, so the command may already have printed a prompt.
   const leader = readPid(bundle, `exec-${runtimePid}`) || childWithOwnGroup(runtimePid);
@@ -63,10 +60,7 @@ function signalInContainer(
   return true;
 }
 
-/**
- * Kills the command's process group and deletes its pid file. Call it after the runtime exits, which cannot pass
- * SIGKILL on.
- */
+/** Kills the command's process group and deletes its pid file. Call it after the runtime exits, as SIGKILL is not relayed. */
 export function finishExec(bundle: string, runtimePid: number): void {
   const name = `exec-${runtimePid}`;
   signalInContainer(bundle, readPid(bundle, name), 'SIGKILL');

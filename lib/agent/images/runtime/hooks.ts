@@ -6,10 +6,7 @@ import { LEAF, copiedSettings, runtimeCgroup } from '../../tasks/isolation/cgrou
 
 const QUOTA_FILES = new Set(['cpu.cfs_quota_us', 'cpu.max']);
 
-/**
- * The script that sets the CPU quota, after draining its input. It keeps a quota that the agent has set meanwhile for a
- * grown executor.
- */
+/** The script that writes the CPU quota `$2` to the cgroup file `$1`, unless the agent has set a quota there meanwhile. */
 const SET_QUOTA = `
 while read -r _; do :; done
 read -r now < "$1" || exit
@@ -32,10 +29,7 @@ for control; do
   echo "$value" > "$inner/$file"
 done`;
 
-/**
- * The script that opens the container's standard pipes, which runc creates, to all users. Its input has the container's
- * pid.
- */
+/** The script that lets all users open the container's standard pipes. It reads the container's pid from its input. */
 const OPEN_STREAMS = `
 pid=$(sed -n 's/.*"pid": *\\([0-9]*\\).*/\\1/p')
 for fd in 0 1 2; do [ ! -p "/proc/$pid/fd/$fd" ] || set -- "$@" "/proc/$pid/fd/$fd"; done
@@ -63,7 +57,7 @@ export function withLateQuota(order: SpawnOrder): { order: SpawnOrder; hooks: Oc
   return { order: cgroups === undefined ? order : { ...order, cgroups }, hooks };
 }
 
-/** Copies the limits to the cgroup that the container sees. It must run after the hooks of `withLateQuota`. */
+/** Returns a hook that copies the limits to the cgroup that the container sees. Put it after `withLateQuota`'s hooks. */
 export function visibleLimitsHook(
   { cgroups = [] }: SpawnOrder,
   containerId: string,
@@ -75,10 +69,7 @@ export function visibleLimitsHook(
   return shellHook(COPY_LIMITS, runtimeCgroup(containerId), String(maxPids ?? ''), ...controls);
 }
 
-/**
- * Returns a hook that lets a program open /dev/stdout after dropping root. Only a process that holds a pipe has a path
- * to it.
- */
+/** Returns a hook that lets a program open /dev/stdout after dropping root. Other users have no path to those pipes. */
 export function openStreamsHook(): OciHook {
   return shellHook(OPEN_STREAMS);
 }

@@ -31,7 +31,7 @@ export interface OciInput {
   readonly binds: readonly (BindMount & { readonly noExec?: boolean })[];
   /** The `createRuntime` hooks, which run on the host before any code of the container. */
   readonly hooks: readonly OciHook[];
-  /** Files of namespaces to join, by OCI type. */
+  /** The path of each existing namespace to join, by its OCI type, such as `network`. */
   readonly joined: Readonly<Partial<Record<string, string>>>;
   readonly devices: readonly string[];
   readonly cdi: CdiEdits;
@@ -58,8 +58,8 @@ export function ociProcess(
   const ambient = uid === 0 ? [] : effective;
   return {
     ...command,
-    // The groups are dropped for a limited caller without `imageOnly`: runc looks them up in the container's
-    // /etc/group, where a group named `1` may have gid 0.
+    // Drop the extra groups if the caller is not allowed to become root (`limited` without `imageOnly`). runc looks
+    // them up in the container's /etc/group, where a group named `1` may have gid 0.
     user: { uid, gid, additionalGids: limited === true && imageOnly !== true ? [] : groups },
     capabilities: { bounding, effective, permitted: effective, inheritable: ambient, ambient },
     noNewPrivileges,
@@ -112,7 +112,7 @@ export function ociConfig(input: OciInput, rlimits: readonly Rlimit[] | undefine
 
 /** Returns the sysctls that let any user listen on a low port and ping, as in a CNI network. */
 function openToUsers(): Record<string, string> {
-  // The kernel refuses groups that the agent's user namespace lacks.
+  // Set the ping range only if the agent's user namespace maps all groups, or the kernel would refuse it.
   const map = '/proc/self/gid_map';
   const hasAllGroups = !fs.existsSync(map) || fs.readFileSync(map, 'utf8').includes('4294967295');
   return {

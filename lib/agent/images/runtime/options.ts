@@ -5,7 +5,7 @@ import type { ValidatedContainer } from '../../../protocol/wire/index.js';
 import type { SpawnOrder } from '../../tasks/supervisor/port.js';
 import type { Container } from '../../tasks/isolation/types.js';
 
-/** Where a container sees its init. `/dev` is its own, so the image gets no mount point. */
+/** The path of the init program in a container. `/dev` is a tmpfs, so the mount point does not change the image's files. */
 export const INIT_PATH = '/dev/init';
 
 /**
@@ -13,7 +13,7 @@ export const INIT_PATH = '/dev/init';
  * catatonit leaves job control signals blocked.
  */
 export const INITS: readonly string[] = ['tini-static', 'docker-init', 'catatonit'];
-/** The init programs that can idle without running a program from the image. */
+/** The init programs that can just wait, without a child process. */
 const WAITING_INITS: readonly string[] = ['catatonit'];
 /** The directories in which Docker's and Podman's packages install their init programs. */
 export const INIT_DIRECTORIES: readonly string[] = ['/usr/libexec/docker', '/usr/libexec/podman'];
@@ -51,12 +51,12 @@ export function initObstacle(): string | undefined {
   return installedInit() === undefined ? NO_INIT : undefined;
 }
 
-/** Returns whether the caller who launched the container must gain no rights on the host. */
+/** Returns whether the container was launched by a caller who must not gain root's rights on the host. */
 export function isRestricted({ limited, imageOnly }: SpawnOrder): boolean {
   return limited === true || imageOnly === true;
 }
 
-/** Whether setuid programs and file capabilities take effect. */
+/** Returns whether setuid programs and file capabilities take effect in the container. */
 export function gainsPrivileges({ launch }: Container, spec: ValidatedContainer, order: SpawnOrder): boolean {
   return !isRestricted(order) && (launch.new_privileges ?? spec.privileged);
 }
@@ -95,7 +95,7 @@ export function stopSignalRule(
   if (spec.init) return { signal: signal ?? SIGTERM, all: false };
   if (frameworkId !== ORCHESTRATOR_ID && (isShell || spec.type === 'MESOS'))
     return signal === undefined ? undefined : { signal, all: isShell };
-  // A supervisor of release 0.2.0 reads only `all`.
+  // `all` is still set because a supervisor of release 0.2.0 does not read `shell`.
   return {
     signal: signal ?? SIGTERM,
     all: isShell || signal === undefined,

@@ -18,7 +18,7 @@ function allowWithout(bits: number, index: number, names: readonly string[]): Se
   return { names, action: 'SCMP_ACT_ALLOW', args };
 }
 
-/** These rules replace the usual rules for their system calls. `mkdir` needs none, since it ignores both bits. */
+/** The seccomp rules that allow these system calls only without the setuid and setgid bits. `mkdir` ignores both bits. */
 export const SET_ID_RULES: readonly SeccompRule[] = [
   allowWithout(SET_ID_BITS, 1, ['chmod', 'fchmod', 'creat', 'mknod']),
   allowWithout(SET_ID_BITS, 2, ['fchmodat', 'fchmodat2', 'mknodat', 'open']),

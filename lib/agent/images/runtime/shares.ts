@@ -25,7 +25,7 @@ export function mountableShareTypes(): string[] {
   return ['nfs', 'cifs'].filter((type) => findTool(`mount.${type}`) !== undefined);
 }
 
-/** Takes the files with the shares' passwords out of the order, so that the container cannot read them. */
+/** Returns the task's network shares, and the spawn order without their password files, which the container must not see. */
 export function takeShares(
   { network_shares: wanted }: api.TaskLaunch,
   order: SpawnOrder,

@@ -11,7 +11,7 @@ export function startFailureFile(bundle: string): string {
   return bundle + SUFFIX;
 }
 
-/** Reads and deletes the reason. Undefined if there is none, or the disk fails. */
+/** Returns why the bundle's container could not be set up, and deletes that file. Undefined if it cannot be read. */
 export function takeStartFailure(bundle: string): string | undefined {
   try {
     const reason = fs.readFileSync(startFailureFile(bundle), 'utf8');

@@ -8,8 +8,8 @@ import { CANNOT_START, NOT_STARTED, readRecord, runtimeRunArgs } from './bundle.
 import { mountShare } from './shares.js';
 import { startFailureFile } from './start-failure.js';
 
-// This program mounts a container's file systems and then becomes its OCI runtime. `start.ts` uses it where its shell
-// script will not do. Unlike that script, it follows no symlink in a mount's source.
+// This program mounts a container's file systems and then becomes its OCI runtime. `start.ts` uses it instead of a
+// shell script if there are network shares, or if a task could replace a mount's source: it follows no symlink there.
 
 const MS_NODEV = 4;
 const SIG_DFL = 0;

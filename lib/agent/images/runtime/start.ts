@@ -17,7 +17,7 @@ import { startFailureFile } from './start-failure.js';
  */
 const MOUNT_ENV = { LIBMOUNT_FORCE_MOUNT2: 'always' };
 
-/** Returns the command that starts the container of a new or reset bundle. */
+/** Prepares a new or reset bundle for its start, and returns the command that starts the container. */
 export function prepareStart(bundle: string, record: BundleRecord): ProcessCommand {
   // `mount` follows symlinks, so the script is used only if no task can replace a source with a symlink.
   const { argv, env } =

@@ -1,4 +1,4 @@
-// Returns whether the directory is marked as synced. If it is not, a power failure may have left its files empty.
+// Marks image and layer directories as synced to disk. A power failure may have left an unmarked one with empty files.
 import { randomUUID } from 'node:crypto';
 import fs from 'node:fs';
 import path from 'node:path';
@@ -8,9 +8,9 @@ export function isSynced(directory: string): boolean {
   return fs.existsSync(path.join(directory, 'synced'));
 }
 
-/** Syncs the file system, then marks the directories in order. That is slow on a busy disk, so no task waits for it. */
+/** Syncs the file system, and then marks the directories as synced. This is slow on a busy disk, so no task waits for it. */
 export async function syncAndMark(directories: readonly string[]): Promise<void> {
-  // A directory that is recreated during the sync loses this file, and so is not marked.
+  // Put a temporary mark first. A directory that is recreated during the sync loses it, and so is not marked as synced.
   const pending = `syncing-${randomUUID()}`;
   const unsynced = directories.filter((directory) => !isSynced(directory));
   if (unsynced.length === 0) return;

@@ -21,9 +21,9 @@ export function totalBytes(images: readonly CachedImage[]): number {
 }
 
 /**
- * Returns the images to remove from a cache that is too large. `images` has the least recently used first. So that a
- * job does not pull for each run, the last image to fall out of use stays, as does each repository's latest oversized
- * image.
+ * Returns the images to remove from a cache that is too large. `images` has the least recently used first. The unused
+ * image that was used last stays, as does each repository's latest oversized image, so that a job need not pull for
+ * each run.
  */
 export function excessImages(
   images: readonly CachedImage[],

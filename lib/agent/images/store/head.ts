@@ -1,4 +1,4 @@
-// Resolves a tag with a HEAD request, which is free. skopeo can only GET the manifest, which Docker Hub counts as a pull.
+// Resolves a tag to a digest with a HEAD request. skopeo can only GET the manifest, which Docker Hub counts as a pull.
 import { once } from 'node:events';
 import fs from 'node:fs';
 import http from 'node:http';
@@ -36,7 +36,7 @@ export async function headDigest(source: ImageSource, signal: AbortSignal): Prom
   }
 }
 
-/** Whether the host has a proxy, or mirrors or blocks registries. Only skopeo follows those settings. */
+/** Returns whether the host has a proxy, or settings that mirror or block registries. Only skopeo follows those. */
 function isRerouted(): boolean {
   const isSet = ([name, value]: [string, string | undefined]): boolean =>
     /^(https?_proxy|CONTAINERS_REGISTRIES_CONF)$/i.test(name) && value !== '';

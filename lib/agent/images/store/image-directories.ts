@@ -89,8 +89,8 @@ export class ImageDirectories {
   }
 
   /**
-   * Removes the image and its names at once, and resolves when its directory is deleted. `collectLayers` deletes its
-   * layers.
+   * Removes the image and its names at once, and resolves when its directory is deleted. Its layers stay for
+   * `collectLayers`.
    */
   remove(directory: string): Promise<void> {
     const removal = this.moveAndDiscard(directory);

@@ -20,7 +20,7 @@ export interface LayerStorageOptions {
 const LEFTOVER_MS = 86_400_000;
 const TOOL_LIMIT_MS = 600_000;
 
-/** One `containers-storage` of skopeo. Several pulls may use it at once, and layers are deleted only while none does. */
+/** A store of image layers, in skopeo's format `containers-storage`. Layers are deleted only while no pull uses the store. */
 export class LayerStorage {
   /**
    * A counter that rises while any pull unpacks a layer. The other pulls wait for skopeo's lock then, and count this as
@@ -30,7 +30,7 @@ export class LayerStorage {
   private readonly options: LayerStorageOptions;
   private users = 0;
   private collection: Promise<unknown> = Promise.resolve();
-  /** Whether it is known that no layer is half deleted or damaged by a power failure. skopeo would reuse such a layer. */
+  /** Whether the storage is known to have no half-deleted or power-cut layer. skopeo would reuse such a damaged layer. */
   private isSound = false;
   private keepsLeftovers = true;
 
@@ -135,7 +135,7 @@ export class LayerStorage {
     for (const layer of layers) removeSyncMarks(this.directoryOf(layer));
     for (const layer of layers) {
       await removeTree(this.filesOf(layer));
-      // If a power failure has emptied this file, skopeo would delete the links of all layers.
+      // Delete a `link` file that a power failure has emptied, or skopeo would delete the links of all layers.
       const link = path.join(this.directoryOf(layer), 'link');
       if (fs.statSync(link, { throwIfNoEntry: false })?.size === 0) fs.unlinkSync(link);
     }

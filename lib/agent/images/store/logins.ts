@@ -22,7 +22,7 @@ export class RegistryLogins {
     this.hasRegistered = true;
   }
 
-  /** Returns the login if `address` is the cluster's own registry. */
+  /** Returns the login of the cluster's own registry if `address` names that registry, and otherwise undefined. */
   async find(address: string, signal: AbortSignal): Promise<api.RegistryLogin | undefined> {
     const login = await this.ask(address, '', signal);
     return login?.cache_id === undefined ? login : undefined;

@@ -21,9 +21,9 @@ export interface PrefetcherOptions {
    * Resolves with why this host should prefetch nothing now, such as low disk space, or with undefined. Never rejects.
    */
   readonly obstacle: () => Promise<string | undefined>;
-  /** Called with the `imageKey` of each wanted image that is in the cache. */
+  /** Called with the keys (`imageKey`) of all wanted images that are in the cache. */
   readonly onStored: (keys: string[]) => void;
-  /** Called with `StandbyImages.kept_files` of each answer, and with undefined when the master disconnects. */
+  /** Called with the ids of the kept writable layers that the masters still want, or with undefined after a disconnect. */
   readonly onKeptFiles: (filesIds: readonly string[] | undefined) => void;
   readonly clock: Clock;
   readonly timers: Timers;
@@ -37,7 +37,7 @@ const RETRY = { firstMs: REVIEW_MS, maxMs: 600_000 };
 /** The delay before retrying a pull that filled the disk, since the retry would probably fill it again. */
 const REST_MS = 3_600_000;
 
-/** Fetches the images of the services that this agent is a standby of, one at a time. */
+/** Pulls, one at a time, the images of the services that this agent would take over if their agent failed. */
 export class ImagePrefetcher {
   private readonly options: PrefetcherOptions;
   /** The images to prefetch, by name, the most important first. */
@@ -149,10 +149,7 @@ export class ImagePrefetcher {
   }
 }
 
-/**
- * Returns the image's entry for `wanted`, or none if its name is invalid, so that one bad name does not block the
- * others.
- */
+/** Returns the pair of an image's name and source, or no pair if the name is invalid, so that it blocks no other image. */
 function sourceEntry(
   image: string,
   settings: ContainerSettings,

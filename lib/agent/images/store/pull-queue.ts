@@ -7,7 +7,7 @@ const PULLS_PER_REGISTRY = 3;
 
 interface Line {
   readonly permits: Semaphore;
-  /** The running pulls, each with its source's cache key. */
+  /** The cache key of each running pull's image, by the pull's progress. */
   readonly active: Map<PullProgress, string>;
   pulls: number;
 }
@@ -43,7 +43,7 @@ export class PullQueue {
     return this.lines.size === 0;
   }
 
-  /** Returns whether any pull from the registry has not timed out. A timed-out pull can stay active on a dead disk. */
+  /** Returns whether a pull from the registry is running and has not timed out. A timed-out pull can hang on a dead disk. */
   isMoving({ registry }: ImageSource): boolean {
     return [...(this.lines.get(registry)?.active.keys() ?? [])].some((progress) => !progress.hasStalled());
   }

@@ -18,7 +18,6 @@ export interface ImageConfig {
   readonly cmd: readonly string[];
   readonly workingDir: string;
   readonly stopSignal?: string | undefined;
-  /** The paths of its VOLUME lines. */
   readonly volumes?: readonly string[] | undefined;
   readonly healthcheck?: ImageHealthcheck | undefined;
   readonly architecture?: string | undefined;
@@ -26,11 +25,11 @@ export interface ImageConfig {
 
 export interface ImageFacts {
   readonly config: ImageConfig;
-  /** The image's unpacked size. */
+  /** The image's unpacked size in bytes. */
   readonly bytes: number;
   /** The manifest's digest. An image that an earlier release stored has neither this nor its stop signal. */
   readonly digest?: string;
-  /** The bytes of each layer, by scope and id. An image of release 0.2.0 has neither this nor the repository. */
+  /** The size of each layer in bytes, by `SCOPE/LAYER_ID`. An image of release 0.2.0 has neither this nor `repository`. */
   readonly layers?: Readonly<Record<string, number>>;
   readonly repository?: string;
 }
@@ -78,7 +77,7 @@ export class Pull {
     return this.source.scope;
   }
 
-  /** Asks the registry which manifest the name stands for now. That also proves the right to use a stored image. */
+  /** Asks the registry for the digest that the name has now. Success also proves the right to use a cached copy. */
   async digest(): Promise<string> {
     const { name, pinned } = this.source;
     const found =
@@ -118,7 +117,7 @@ export class Pull {
     void storage.sync(directory);
   }
 
-  /** Copies the image into the storage, and retries after each failure that at least added a layer. */
+  /** Copies the image into the storage. A failed attempt is retried if it has added at least one layer. */
   private async copyWhileProgressing(digest: string, storage: LayerStorage, id: string): Promise<Layer[]> {
     for (;;) {
       const before = storage.index().layers.length;

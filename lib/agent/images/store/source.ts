@@ -12,22 +12,16 @@ export interface ImageSource {
   readonly name: string;
   /** The registry login, as `user:password` in base64. */
   readonly auth: string | undefined;
-  /** The role that wants the image. Without one, it gets no login of `tepui registries add`. */
+  /** The role of the task that wants the image. It selects the login from `tepui registries add`; without it none is used. */
   readonly role?: string | undefined;
   /** The user name of the role's login from `tepui registries add`, if the pull uses that login. */
   readonly loginUser?: string;
-  /**
-   * When the role's login expires, if it is a token. A token that states no expiry counts as long expired, since it may
-   * be.
-   */
+  /** When the role's login expires, if it is a token. A token that states no expiry counts as expired, since it may be. */
   readonly loginExpiresMs?: number | null;
   readonly insecure: boolean;
   /** A CA certificate, as PEM, that this pull trusts besides the host's CAs. */
   readonly ca?: string;
-  /**
-   * The image's key in the cache. It includes a framework's password, so a private image is not found without that
-   * password.
-   */
+  /** The image's key in the cache. It hashes any password that the framework gave, so only that password finds the image. */
   readonly key: string;
   /**
    * The name of the layer storage to use. Any manifest that names a stored layer gets that layer, so layers pulled with
@@ -101,7 +95,7 @@ function withLogin(source: ImageSource, login: api.RegistryLogin | undefined): I
   };
 }
 
-/** Adds the login for the cluster's own registry. That has all teams' images, so layers are shared only within a role. */
+/** Adds the login for the cluster's own registry. All teams' images are there, so layers are shared only within a role. */
 export function withClusterLogin(source: ImageSource, login: api.RegistryLogin | undefined): ImageSource {
   if (login === undefined) return source;
   const scope = sha256(source.role ? `role\0${source.role}` : source.repository);
@@ -109,8 +103,8 @@ export function withClusterLogin(source: ImageSource, login: api.RegistryLogin |
 }
 
 /**
- * Adds a role's login from `tepui registries add`. Each login has its own keys and layers in the cache. Roles without a
- * login have their own keys too, since the cache may have images from a time when the host itself had a login.
+ * Adds a role's login from `tepui registries add`, and gives it separate cache keys and layers. Roles without a login
+ * get separate keys too, since the cache may have images from a time when the host itself had a login.
  */
 export function withRoleLogin(source: ImageSource, login: api.RegistryLogin | undefined): ImageSource {
   if (login === undefined) return source;

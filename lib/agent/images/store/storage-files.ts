@@ -42,7 +42,7 @@ export class StorageIndex {
   }
 }
 
-/** Writes an image for skopeo's transport `dir:`. It has no blobs of its layers, so the storage must have them. */
+/** Writes a placeholder image of these layers, in skopeo's format `dir:`. It has no blobs, so the storage must have them. */
 export function writePlaceholder(directory: string, chain: readonly Layer[]): void {
   const type = 'application/vnd.oci.image';
   const rootfs = { type: 'layers', diff_ids: chain.map((layer) => layer['diff-digest']) };

@@ -18,7 +18,7 @@ import { isConfigured, mayHaveExpired, withClusterLogin, withRoleLogin, type Ima
 export interface Image extends ImageFacts {
   /** The path of the image's merged files, which only this process can read. */
   readonly rootfs: string;
-  /** The path that a bundle's symlink `lower` points to. See `overlay.ts`. */
+  /** The image's lowest overlay layer, to which a bundle's symlink `lower` points. The other layers are found from there. */
   readonly lower: string;
 }
 
@@ -43,16 +43,13 @@ export class ImageStore {
   private readonly used: Map<string, string> = new Map();
   /** The image that each container is waiting for, by container id. */
   private readonly waiting: Map<string, ImageSource> = new Map();
-  /**
-   * The directories of images stored without a digest by an earlier release, for which this process has asked the
-   * registry.
-   */
+  /** The directories of images that an earlier release stored without a digest, and whose digest was already asked for. */
   private readonly askedAbout: Set<string> = new Set();
   /** A power failure may have left these images with empty files. Each is removed once it is unused. */
   private readonly unsynced: Set<string> = new Set();
   /** The images of the services that this agent could take over. */
   private kept: readonly ImageSource[] = [];
-  /** The directory of each prefetched image, by the key that the image has before its role's login is added. */
+  /** The directory of each prefetched image, by the image's cache key without a role's login. */
   private readonly prefetched: Map<string, string> = new Map();
   private recovered = false;
 
@@ -133,7 +130,7 @@ export class ImageStore {
     this.prune();
   }
 
-  /** The `rootfs` of the container's image, if it has one. */
+  /** Returns the path of the merged files of the container's image, or undefined if it has no image. */
   filesOf(containerId: string): string | undefined {
     const directory = this.used.get(containerId);
     return directory && this.directories.filesOf(directory);
@@ -222,7 +219,7 @@ export class ImageStore {
     return withRoleLogin(source, await this.logins?.findForRole(source.registry, source.role, signal));
   }
 
-  /** Finds the image in the cache. A role with a login may also use what was pulled before the login was added. */
+  /** Finds the image in the cache. A role with a login also gets an image that was pulled before the login was added. */
   private findAllowed(source: ImageSource, withoutLogin: ImageSource): string | undefined {
     const { directories } = this;
     return (
