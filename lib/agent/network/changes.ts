@@ -1,16 +1,16 @@
-// Computes the commands that bring a host to a layout. Each is a line for `ip -batch` or `bridge -batch`.
+// Computes the `ip -batch` and `bridge -batch` commands that give a host the wanted devices and routes.
 import type { NetworkLink, NetworkNamespace, KernelRoute, RouterNamespace } from './host.js';
 import { TUNNEL, UPLINK, routeMetric, type NetworkLayout } from './layout.js';
 
-/** Commands for the host's and the router's namespace. The host's run first. */
+/** Commands for the host's network namespace, which run first, and for that of the agent's router. */
 export interface Commands {
   readonly host: readonly string[];
   readonly router: readonly string[];
 }
 
 /**
- * Returns the commands that create or correct the uplink and the tunnel. `routerFile` is where the router's namespace
- * is mounted. Deleting a device deletes its routes and neighbours too.
+ * Returns the commands that create or correct the uplink (the veth pair between host and router) and the VXLAN tunnel.
+ * `routerFile` is where the router's namespace is mounted. Deleting a device deletes its routes and neighbours.
  */
 export function deviceChanges(
   { name, own, settings, mtu, uplinkMtu, label }: NetworkLayout,

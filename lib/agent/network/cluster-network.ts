@@ -28,7 +28,7 @@ export interface ClusterNetworkOptions extends AgentNetworkSettings {
   readonly logger: Logger;
 }
 
-/** How often the host is compared with the plan, since a firewall's reload may remove rules. */
+/** How often the host is compared with the masters' network plan, since a firewall's reload may remove rules. */
 const REVIEW_MS = 10_000;
 const RETRY_MS = 2000;
 /** The pause between requests for the plan, so that changes in quick succession arrive in one plan. */
@@ -42,7 +42,7 @@ export class ClusterNetwork implements Isolator {
   private readonly options: ClusterNetworkOptions;
   private readonly driver: NetworkDriver;
   private readonly users: NetworkUser[] = [];
-  /** The containers that are attached or about to be, by id. */
+  /** The containers that are attached to the network or about to be, by container id. */
   private readonly containers: Map<
     string,
     { readonly container: Container; address?: string; netns?: string }
@@ -54,9 +54,9 @@ export class ClusterNetwork implements Isolator {
   private offered: Omit<SavedPlan, 'released'>;
   private saved: SavedPlan;
   private written: SavedPlan;
-  /** The last layout that was applied. */
+  /** The devices and routes that were last set up. Undefined while the agent has no router. */
   private layout: NetworkLayout | undefined;
-  /** The id of the router namespace for which `users` have been brought up. */
+  /** The inode of the router's namespace for which `up` was last called on the `users`. */
   private servedRouter: number | undefined;
   private report: api.NetworkReport | undefined;
   private phase: 'recovering' | 'running' | 'closed' = 'recovering';
@@ -120,7 +120,7 @@ export class ClusterNetwork implements Isolator {
     });
   }
 
-  /** Starts the reviews. Call it once `found` has recorded all recovered containers. Never rejects. */
+  /** Starts the periodic reviews of the network. Call it once `found` has recorded all containers. Never rejects. */
   start(): Promise<void> {
     this.phase = 'running';
     this.publish('');
@@ -137,7 +137,7 @@ export class ClusterNetwork implements Isolator {
     this.stream?.abort();
   }
 
-  /** Leaves the network after the agent's removal. Its devices go when the last container exits, and encryption stays. */
+  /** Leaves the network after the agent's removal. Its devices are deleted after the last container. Encryption stays. */
   withdraw(): Promise<void> {
     this.disconnected();
     this.offered = withEncryption({ ...this.offered, plan: NO_PLAN.plan }, this.offered.plan);
@@ -329,8 +329,8 @@ export class ClusterNetwork implements Isolator {
   }
 
   /**
-   * Puts the masters' plan in force, or returns false if containers depend on the old one. Encryption is always adopted
-   * at once.
+   * Puts the masters' latest plan in force, or returns false if containers still need the old one. Encryption never
+   * waits.
    */
   private async adopt(): Promise<boolean> {
     const { plan, clusterId } = this.offered;
@@ -394,7 +394,7 @@ export class ClusterNetwork implements Isolator {
     const attached = [...this.containers.values()].flatMap(({ container, address }) =>
       address === undefined ? [] : { container, address },
     );
-    // -1 matches no namespace, so after a failure here the users are taken down before the next try.
+    // -1 matches no namespace, so if an `up` fails, the next review calls `down` on all users and tries again.
     this.servedRouter = -1;
     for (const user of this.users) await user.up(router, attached);
     this.servedRouter = driver.routerId;

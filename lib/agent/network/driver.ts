@@ -37,16 +37,13 @@ const ROUTER_SYSCTLS = {
   'ipv6/conf/default/disable_ipv6': 1,
 };
 
-/** Reads the host's network, and runs the commands that change it. It decides nothing. */
+/** Reads the network state of the host and of the agent's router, and runs the commands that change it. */
 export class NetworkDriver {
   readonly name: string;
-  /**
-   * The directory with the mount of the router's namespace, and the addresses in use. It is created first and removed
-   * last.
-   */
+  /** The directory with the router's namespace file and the allocated addresses. It is created first and removed last. */
   readonly directory: string;
   readonly routerFile: string;
-  /** The last script for each table, and how nft listed the result. */
+  /** By the name of an nftables table, the script that last wrote it and nft's listing of the result. */
   private readonly tables: Map<string, { readonly script: string; readonly listed: string }> = new Map();
   private readonly listings: Readonly<Record<Place, Listings>>;
 
@@ -78,16 +75,13 @@ export class NetworkDriver {
     return this.listings[place].read(tool, args, () => this.run(place, tool, args));
   }
 
-  /**
-   * Closes the netlink sockets in the router's namespace, so that this process does not keep it alive until the next
-   * listing.
-   */
+  /** Closes the netlink sockets in the router's namespace, which would keep it alive. The next listing reopens them. */
   release(): void {
     this.listings.router.forget();
   }
 
   async read(place: Place): Promise<NetworkNamespace> {
-    // Routes first: an agent of the same host that is just joining has its device before its routes.
+    // List routes before devices. Another agent that is just joining then never shows a route without its device.
     const routes = await this.list<KernelRoute>(place, 'ip', '-4 route show');
     return { routes, links: await this.list<NetworkLink>(place, 'ip', '-details address show') };
   }
@@ -168,10 +162,7 @@ export class NetworkDriver {
     };
   }
 
-  /**
-   * Writes an nftables table if its script has changed, or a firewall's reload has altered it. Returns 1 if it did,
-   * else 0.
-   */
+  /** Writes an nftables table if its script has changed or a firewall has altered it. Returns 1 if it wrote, else 0. */
   async setTable(place: Place, name: string, script: string): Promise<number> {
     const list = (): Promise<string> =>
       this.show(place, 'nft', ['list', 'table', 'ip', name]).catch(() => '');

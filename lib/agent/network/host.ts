@@ -1,4 +1,4 @@
-// What `ip`, `bridge` and `iptables` say about a network namespace.
+// The types of what `ip` and `bridge` report about a network namespace.
 
 /** The WireGuard device that all agents of a host share. It carries the host's address, as the physical link does. */
 export const WIREGUARD_DEVICE = 'tepui-wg';

@@ -1,10 +1,10 @@
-// The devices and routes that an agent should have for a plan. DESIGN.md has the picture.
+// Computes the devices and routes that an agent should have under the masters' network plan. DESIGN.md has a picture.
 import { createHash } from 'node:crypto';
 import { numberToIpv4, parseSubnet, subnetHas } from '../../base/primitives/index.js';
 import type { api } from '../../protocol/wire/index.js';
 import { findLinkWithAddress, type NetworkLink, type NetworkNamespace, type KernelRoute } from './host.js';
 
-/** The router's devices. */
+/** The router's devices: the veth that leads to the host, and the VXLAN device that leads to other agents. */
 export const UPLINK = 'uplink';
 export const TUNNEL = 'tunnel';
 export const RESOLVER_PORT = 5055;
@@ -14,23 +14,20 @@ const VXLAN_BYTES = 50;
 const WIREGUARD_BYTES = 80;
 const ETHERNET_MTU = 1500;
 
-/** An agent in the network. Everything is derived from its subnet and address, so agents need not exchange anything. */
+/** An agent in the cluster network. All else is derived from its subnet and address, so agents exchange nothing. */
 export interface NetworkAgent {
   readonly agentId: string;
   readonly address: string;
   readonly subnet: string;
   readonly gateway: string;
   readonly hostAddress: string;
-  /**
-   * The MAC address of the agent's tunnel device. The agents of one host share the UDP port, and are told apart by
-   * `vni`.
-   */
+  /** The MAC address of the agent's VXLAN device. The agents of one host share its UDP port, and differ in `vni`. */
   readonly mac: string;
   readonly vni: number;
 }
 
 export interface NetworkLayout {
-  /** The name of the host's end of the uplink, and of the host's nftables table. */
+  /** The name of the host's end of the veth pair to the router, and of the host's nftables table. */
   readonly name: string;
   readonly settings: api.NetworkSettings;
   readonly own: NetworkAgent;
@@ -38,16 +35,11 @@ export interface NetworkLayout {
   /** The peers that are reached through the tunnel. */
   readonly tunnelled: readonly NetworkAgent[];
   readonly mtu: number;
-  /**
-   * The uplink's MTU. Encryption does not lower it, so instances that predate encryption reach other networks as
-   * before.
-   */
+  /** The MTU of the link between router and host. Encryption does not lower it, since older instances may rely on it. */
   readonly uplinkMtu: number;
   /** The largest MTU for instances that the host's link can carry. */
   readonly linkMtu: number;
-  /**
-   * The devices' alias. It lists the cluster and the settings that they were created with, so a change can be detected.
-   */
+  /** The alias to give the devices. It lists the cluster and the settings, so that an outdated device is recognized. */
   readonly label: string;
   readonly hostRoutes: readonly KernelRoute[];
   readonly routerRoutes: readonly KernelRoute[];
@@ -71,10 +63,7 @@ export function deviceName(dataDir: string): string {
   return DEVICE_PREFIX + createHash('sha256').update(dataDir).digest('hex').slice(0, 7);
 }
 
-/**
- * Returns the metric that marks one agent's routes on the host. It also lets several agents have a route to the same
- * range.
- */
+/** Returns the route metric that marks one agent's routes on the host, so that agents can share a destination. */
 export function routeMetric(name: string): number {
   return 2 ** 28 + Number.parseInt(name.slice(DEVICE_PREFIX.length), 16);
 }

@@ -52,10 +52,7 @@ export class Listings {
     for (const protocol of this.subscriptions.keys()) this.unsubscribe(protocol);
   }
 
-  /**
-   * Returns the tool's cache, emptied if anything has changed. Undefined if netlink reports no changes, as for
-   * iptables-legacy.
-   */
+  /** Returns the tool's cache, emptied after any change. Undefined if netlink cannot tell of changes (iptables-legacy). */
   private currentOutputs(tool: ListingTool): Subscription['outputs'] | undefined {
     const protocol = tool === 'ip' || tool === 'bridge' ? NETLINK.route : NETLINK.netfilter;
     try {
@@ -63,7 +60,7 @@ export class Listings {
         return undefined;
       const known = this.subscriptions.get(protocol);
       if (known !== undefined && !hasChanges(known.fd)) return known.outputs;
-      // A new socket is quicker than reading the rest of the queue.
+      // Replace the socket, which is quicker than reading the rest of its queued messages.
       this.unsubscribe(protocol);
       const fresh: Subscription = {
         fd: subscribe(protocol, this.groupsOf(protocol), this.routerFile),

@@ -28,7 +28,7 @@ export function probePeers({ own, peers, mtu }: NetworkLayout): Promise<NetworkP
   );
 }
 
-/** Whether queries from the router are lost on their way to the agent's resolver. False if that cannot be tried. */
+/** Returns whether DNS queries from the router get no answer from the agent's resolver. False if it cannot be tested. */
 export function probeResolver({ own }: NetworkLayout, routerFile: string): Promise<boolean> {
   const socket = createSocket('udp4');
   let timer: NodeJS.Timeout | undefined;

@@ -1,4 +1,4 @@
-// The nftables part of the load balancer's return path. Without it, ports that keep their clients' addresses stall.
+// The nftables table that marks instances' replies for a load balancer that connects from its clients' addresses.
 import fs from 'node:fs';
 import { returnPathFile, runTool } from '../../base/tools/index.js';
 import { NETLINK, subscribe, watchMessages } from '../common/platform/netlink.js';

@@ -4,7 +4,7 @@ import { TepuiError, type Clock } from '../../base/primitives/index.js';
 import { openProbe } from '../../protocol/net/index.js';
 import type { api } from '../../protocol/wire/index.js';
 
-/** A probe counts tries instead of time, so that a stall of this process is not taken for the other host's silence. */
+/** How often a probe is sent. Counting tries instead of time keeps a stall of this process from looking like silence. */
 const TRIES = 12;
 const TRY_MS = 150;
 const ADDRESSES_KEPT = 256;
@@ -12,7 +12,7 @@ const ADDRESSES_KEPT = 256;
 /** Probes other hosts for the leader, and remembers when each last answered. */
 export class RequestedProbes {
   private readonly clock: Clock;
-  /** When each address last answered, the oldest first. */
+  /** The monotonic time at which each address last answered, the oldest first. */
   private readonly answeredMs: Map<string, number> = new Map();
 
   constructor(clock: Clock) {

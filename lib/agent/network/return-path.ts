@@ -7,7 +7,6 @@ import { routeMetric, type NetworkLayout } from './layout.js';
 import { REPLY_MARK, replyRules, replyTable } from './reply-table.js';
 import { deleteTableScript } from './rules.js';
 
-/** The part of `NetworkDriver` that is needed here. */
 interface HostCommands {
   readonly name: string;
   list<T>(place: 'host', tool: 'ip', args: string): Promise<T[]>;
@@ -16,7 +15,7 @@ interface HostCommands {
   run(place: 'host', tool: 'nft', args: readonly string[], input: string): Promise<string>;
 }
 
-/** The policy rule's priority. It precedes encryption's rules, since a client may be another agent's host. */
+/** The policy rule's priority. It precedes the WireGuard rules, since a client may be another agent's host. */
 const PRIORITY = 5089;
 
 /**
@@ -54,7 +53,7 @@ export async function keepReturnPath(
   if (!fs.existsSync(returnPathFile(name))) fs.writeFileSync(returnPathFile(name), JSON.stringify(offer));
 }
 
-/** Removes the return path, except its route, which goes with the device. May be repeated. */
+/** Removes the rules for the load balancer's replies. Their route is deleted with the device. May be repeated. */
 export async function removeReturnPath(driver: HostCommands): Promise<void> {
   const { name } = driver;
   await removeTree(returnPathFile(name));

@@ -9,7 +9,7 @@ export function tasksTable(name: string): string {
   return `${name}-tasks`;
 }
 
-/** An nftables script that removes the table if it exists. */
+/** Returns an nftables script that removes the table if it exists. */
 export function deleteTableScript(name: string): string {
   return `add table ip ${name}\ndelete table ip ${name}\n`;
 }

@@ -7,7 +7,7 @@ import type { api } from '../../protocol/wire/index.js';
 export interface SavedPlan {
   readonly plan: api.NetworkPlan;
   readonly clusterId: string;
-  /** See `NetworkReport.released`. */
+  /** An id that this agent had earlier, whose subnet it no longer uses, or ''. The masters can then reuse that subnet. */
   readonly released: string;
 }
 

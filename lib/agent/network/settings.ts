@@ -4,7 +4,7 @@ export interface AgentNetworkSettings {
   readonly address?: string | undefined;
   /** The instances' MTU. The default is the most that the link with `address` can carry. */
   readonly mtu?: number | undefined;
-  /** Whether the agent may overrule the defaults of the host's firewall, also for the bridge. */
+  /** Whether the agent may open the host's firewall for its containers, in the cluster network and on the bridge. */
   readonly openFirewall?: boolean | undefined;
   /** Whether the agent may run wireguard-go if the kernel has no WireGuard. */
   readonly wireguardGo?: boolean | undefined;

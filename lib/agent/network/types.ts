@@ -4,14 +4,14 @@ import type { Container } from '../tasks/isolation/types.js';
 /** This agent's part of the cluster network, while it is up. */
 export interface Router {
   readonly settings: api.NetworkSettings;
-  /** The host's end of the uplink. */
+  /** The name of the host's end of the veth pair to the router. */
   readonly device: string;
   readonly subnet: string;
   /** The router's address, which instances have as their gateway and name server. */
   readonly gateway: string;
   /** The host's address in the subnet. */
   readonly hostAddress: string;
-  /** Where queries for port 53 of the gateway arrive, in the host's network namespace. */
+  /** The address in the host's network namespace to which DNS queries for the gateway are redirected. */
   readonly resolver: { readonly host: string; readonly port: number };
   /** Runs an nftables script in the router's namespace, as one transaction. */
   nft(script: string): Promise<void>;
@@ -34,13 +34,13 @@ export interface AttachedContainer {
  * overlap.
  */
 export interface NetworkUser {
-  /** Called at the agent's start, and whenever the router is new. The agent has not joined until this succeeds. */
+  /** Called when the agent joins the network, and whenever its router is recreated. Joining fails if this rejects. */
   up(router: Router, attached: readonly AttachedContainer[]): Promise<void>;
   /** Called before the router is removed or replaced, and when the agent process ends. */
   down(): void | Promise<void>;
   /** Called after `down` if the agent no longer needs a router, even if `up` was never called in this process. */
   removed?(): Promise<void>;
-  /** Called whenever the host is compared with the plan. */
+  /** Called at each periodic review of the network in which the router is unchanged. */
   review?(): Promise<void>;
   /** Returns the reasons why tasks of this agent escape the access rules, for `tepui doctor`. */
   gaps?(): string[];

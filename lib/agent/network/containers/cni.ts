@@ -29,18 +29,15 @@ export interface CniAttachment {
   /** The file at which the container's network namespace is mounted. */
   readonly netns: string;
   readonly network: CniNetwork;
-  /**
-   * The file of the router's namespace, which has the other end of the container's link. Set only in the cluster
-   * network.
-   */
+  /** The file of the namespace of the agent's router, at the other end of the link. Set only in the cluster network. */
   readonly router?: string;
   readonly pluginDirs: readonly string[];
   readonly ports: readonly PortMapping[];
   /** The plug-ins' result. Absent until all have succeeded. */
   readonly result?: CniResult;
-  /** Where the container reaches its agent's DNS listener. */
+  /** The IP address of the container's name server, if the agent provides one. */
   readonly nameserver?: string | undefined;
-  /** Where the container reaches its host, if that is not its gateway. */
+  /** The IP address at which the container reaches its host, if that is not its gateway. */
   readonly hostAddress?: string;
   readonly options?: api.TaskLaunchNetworkOptions | undefined;
   /** The host name of the container whose namespace and address this one shares, if it shares them. */
@@ -68,7 +65,7 @@ export async function attach(attachment: CniAttachment): Promise<CniAttachment> 
   return done;
 }
 
-/** Mounts the owner's namespace for another container, which then needs no plug-ins. */
+/** Bind-mounts the owner's network namespace for another container, which then needs no plug-ins. */
 export async function shareNamespace(owner: CniAttachment, { netns }: CniAttachment): Promise<void> {
   fs.writeFileSync(netns, '');
   await runTool('mount', ['--bind', owner.netns, netns]);
@@ -101,7 +98,7 @@ function detachMark(netns: string): string {
   return `${netns}.detached`;
 }
 
-/** Calls one of the plug-ins that only add or delete the host's rules. May be repeated. */
+/** Calls the CNI plug-in `firewall` or `portmap` again, to add or delete the container's rules. May be repeated. */
 export async function rerunPlugin(
   command: 'ADD' | 'DEL',
   type: 'firewall' | 'portmap',
@@ -127,7 +124,7 @@ export function isNamespace(file: string): boolean {
 async function call(command: 'ADD' | 'DEL', plugin: Plugin, attachment: CniAttachment): Promise<string> {
   const { containerId, netns, network, pluginDirs, ports, result, router } = attachment;
   const isInRouter = router !== undefined && plugin.type === 'ptp';
-  // The router is gone, and with it the link and the record of its address, so there is nothing to delete.
+  // If the router is gone, so are the link and the record of its address, and there is nothing to delete.
   if (isInRouter && command === 'DEL' && !isNamespace(router)) return '';
   const file = findTool(plugin.type, pluginDirs);
   if (file === undefined)

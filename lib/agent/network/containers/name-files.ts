@@ -36,10 +36,7 @@ export function writeNameFiles(
   }
 }
 
-/**
- * Appends the spec's extra hosts to the bundle's `hosts`. Without a gateway, the host's own address is taken to be
- * 127.0.0.1.
- */
+/** Appends the spec's extra hosts to the bundle's `hosts`. `host-gateway` becomes the host's address, or 127.0.0.1. */
 export function addExtraHosts(bundle: string, hosts: readonly ExtraHost[], attachment?: CniAttachment): void {
   const gateway = attachment?.hostAddress ?? attachment?.result?.ips?.[0]?.gateway ?? '127.0.0.1';
   const lines = hosts.map(({ name, address }) => `${address === HOST_GATEWAY ? gateway : address} ${name}\n`);
@@ -104,7 +101,7 @@ function clusterSettings(ofHost: string, { options }: CniAttachment): string {
   return `${kept}\n${domains.length > 0 ? `search ${domains.join(' ')}\n` : ''}options ${all.join(' ')}\n`;
 }
 
-/** Whether the container would have no name server, because those of the host are on loopback. */
+/** Returns whether the container would have no name server, because the host's are all on loopback. */
 export function lacksResolver(attachment: CniAttachment): boolean {
   const usable = resolverOf(attachment).replaceAll(LOOPBACK_SERVER, '');
   const isOwn = (attachment.result?.dns?.nameservers ?? []).length > 0;

@@ -21,7 +21,7 @@ const LIMIT_MS = 60_000;
 export class NameRemounter implements Isolator {
   private readonly mountsOf: (container: Container) => BindMount[];
   private readonly logger: Logger;
-  /** The `hostFilesVersion` that each container's mounts were last checked against, or '' if that is unknown. */
+  /** The version of the host's /etc files (`hostFilesVersion`) at each container's last check, or '' if unknown. */
   private readonly covered: WeakMap<Container, string> = new WeakMap();
   private due: Remount[] = [];
   private isBusy = false;
@@ -63,10 +63,7 @@ export class NameRemounter implements Isolator {
   }
 }
 
-/**
- * Returns whether the mounts are still there. They survive a rewrite in place, which a DHCP client may do at each
- * renewal.
- */
+/** Returns whether the task still has these mounts. They survive if the host rewrites a file in place, as DHCP may. */
 function isIntact({ pid, mounts }: Remount): boolean {
   try {
     // Read only the task's mount table, since paths inside the task could lead anywhere.

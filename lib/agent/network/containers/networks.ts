@@ -46,7 +46,7 @@ export function isOnBridge({ network }: CniAttachment): boolean {
   return network.name === 'tepui' && network.plugins[0]?.['bridge'] === BRIDGE_DEVICE;
 }
 
-/** Why this agent cannot connect containers to its bridge, with the remedy. */
+/** Returns why this agent cannot connect containers to its bridge, with the remedy, or undefined if it can. */
 export function bridgeObstacle(settings: ContainerSettings): string | undefined {
   const iptables =
     findTool('iptables') === undefined

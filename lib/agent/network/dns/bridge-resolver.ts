@@ -6,10 +6,7 @@ import { BRIDGE_DEVICE, isOnBridge } from '../containers/networks.js';
 import { iptables } from '../firewall/tools.js';
 import { Resolver, type ResolverOptions } from './resolver/resolver.js';
 
-/**
- * The range of the resolvers' ports, above the ephemeral ports. Agents of one host share the bridge, so each needs its
- * own.
- */
+/** The range of the bridge resolvers' ports. Agents of one host share the bridge, so each needs its own port. */
 const PORTS = { first: 61_000, count: 4500 };
 
 /** Forwards the queries of containers on the bridge to resolvers on the host's loopback. Its process runs only while a container uses it. */

@@ -23,7 +23,7 @@ export class AgentCatalogue {
   private readonly watchers: Set<() => void> = new Set();
   private readonly asked: Map<string, Promise<DnsEndpoint[] | null>> = new Map();
   private loaded: Promise<unknown> | null = null;
-  /** Present while the agent has a stream to a master. */
+  /** Aborts when the agent's connection to its master ends. Null while there is no connection. */
   private stream: AbortController | null = null;
   private following: AbortSignal | null = null;
 
@@ -105,10 +105,7 @@ export class AgentCatalogue {
     for (const watcher of this.watchers) watcher();
   }
 
-  /**
-   * Asks the master about a name that the copy lacks, such as a task's, master's or agent's. Null means that it does
-   * not exist.
-   */
+  /** Asks the master for the endpoints of a name that the copy lacks, such as a task's. Null means no such name. */
   ask(name: string): Promise<DnsEndpoint[] | null> {
     const { stream, asked } = this;
     if (stream === null) throw noMaster();

@@ -23,7 +23,7 @@ export class TunnelDriver {
     await this.commands.setTable('host', WIREGUARD_DEVICE, guardRules(tunnel));
   }
 
-  /** Returns the device, which it creates if the host lacks it. */
+  /** Returns the WireGuard device, and creates it first if the host lacks it. */
   async device(host: NetworkNamespace, allowsUserspace: boolean): Promise<NetworkLink> {
     const present = deviceIn(host);
     if (present !== undefined) return present;
@@ -71,10 +71,7 @@ export class TunnelDriver {
     return state;
   }
 
-  /**
-   * Makes a strict rp_filter use packet marks. It would otherwise drop the peers' packets for other addresses of this
-   * link.
-   */
+  /** Makes a strict rp_filter heed packet marks. It would otherwise drop peers' packets for this link's other addresses. */
   validateWithMarks({ ifname }: NetworkLink): void {
     const setting = (link: string, name: string): string => `/proc/sys/net/ipv4/conf/${link}/${name}`;
     const modes = ['all', ifname].map((link) => Number(fs.readFileSync(setting(link, 'rp_filter'), 'utf8')));

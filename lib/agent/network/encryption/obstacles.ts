@@ -38,7 +38,7 @@ export function userspaceObstacle(isAllowed: boolean): string | undefined {
   return remedies.length === 0 ? undefined : `the kernel has no WireGuard; ${remedies.join(', and ')}`;
 }
 
-/** Why this host cannot have a WireGuard device. It changes nothing. */
+/** Returns why this host cannot have a WireGuard device, or undefined if it can. Changes nothing. */
 export async function wireguardObstacle(allowsUserspace: boolean): Promise<string | undefined> {
   const lack = privilegeObstacle() ?? packageObstacle();
   return lack ?? ((await kernelHasWireguard()) ? undefined : userspaceObstacle(allowsUserspace));

@@ -52,7 +52,7 @@ export function changedConfiguration(
   return `[Interface]\nPrivateKey=${privateKey}\nListenPort=${port}\n${sections.join('')}`;
 }
 
-/** Finds the peers that have had time for a handshake, and have none. */
+/** Finds the WireGuard peers that have had no recent handshake, despite time for several tries. */
 export class SilentPeers {
   /** When each peer's handshake was first found stale, by public key. */
   private sinceMs: ReadonlyMap<string, number> = new Map();

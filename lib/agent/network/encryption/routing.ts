@@ -15,10 +15,10 @@ export const DIRECT_MARK = '0x1000';
 export const PROTOCOLS: readonly number[] = [6, 17, 1, 132];
 
 const TABLE = '5090';
-/** The priorities of the rules. */
+/** The priorities of the policy rules: those that bypass the tunnel, those that use it, and the end of both. */
 const [BYPASS, LOOKUP, END] = [5090, 5091, 5092];
 
-/** An encryption plan whose `peers` leave out the agent's own host. */
+/** An encryption plan in which `peers` lists the other hosts, without the agent's own. */
 export interface EncryptedTunnel extends Omit<api.EncryptionPlan, 'hosts'> {
   readonly peers: readonly api.EncryptedHost[];
 }
@@ -75,7 +75,7 @@ function policyRules({ port, direct_ports: directPorts }: EncryptedTunnel): Poli
   const bypasses = [
     { fwmark: DIRECT_MARK },
     { ipproto: '17', dport: port },
-    // A container's reply is routed before NAT restores its published port, so the source port counts only for the host.
+    // Match the source port only for the host's own packets. A container's reply is routed before NAT sets it.
     ...directPorts.flatMap((one) => [
       { ipproto: '6', dport: one },
       { ipproto: '6', sport: one, iif: 'lo' },

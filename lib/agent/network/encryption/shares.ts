@@ -10,7 +10,7 @@ const USERS_DIR = path.join(RUN_DIR, 'users');
 const HOST_KEY = path.join(RUN_DIR, 'key');
 const KEY_BYTES = 32;
 
-/** Records that one agent uses its host's tunnel, as a reference count does. */
+/** One agent's claim on its host's WireGuard tunnel. Each claim is a file, and together they are a reference count. */
 export class TunnelShare {
   private readonly file: string;
   private readonly keyFile: string;

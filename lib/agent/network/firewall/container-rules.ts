@@ -48,8 +48,8 @@ function forwarding(attachment: CniAttachment): RuleGroup {
 }
 
 /**
- * Returns the container's masquerading rules. They are written here, since the plug-in `bridge` cannot be called twice.
- * They equal its own, so it deletes them when the container exits.
+ * Returns the container's masquerading rules. They are restored by hand, since the plug-in `bridge` cannot be called
+ * twice. They equal that plug-in's rules, so it deletes them when the container exits.
  */
 function masquerading(attachment: CniAttachment): RuleGroup {
   const { containerId, network, result } = attachment;

@@ -10,7 +10,7 @@ import { droppingChains, trustInFirewalld } from './other-tables.js';
 import { cachedToolOutput, turnOnForwarding } from './tools.js';
 
 export interface HostFirewallOptions {
-  /** Whether the agent may overrule the defaults of the host's firewall. */
+  /** Whether the agent may open the host's firewall for containers (`network.openFirewall`). */
   readonly mayOpen: boolean;
   /** Called when the report changes, with undefined if nothing blocks containers. */
   readonly onReport: (report: api.FirewallReport | undefined) => void;
@@ -29,7 +29,7 @@ const CHAINS_REPORTED = 5;
 const FAULT_LENGTH = 500;
 const NOTHING: api.FirewallReport = { closes_ports: false, dropping_chains: [], fault: '' };
 
-/** Keeps the host's rules for containers on the bridge and in the cluster network, and reports what it cannot repair. */
+/** Restores containers' iptables rules after a reload of the host's firewall, and reports what it cannot repair. */
 export class HostFirewall {
   private readonly options: HostFirewallOptions;
   /** The containers whose rules are watched, by id. */
@@ -58,10 +58,7 @@ export class HostFirewall {
       await this.turns.run(() => this.openBridge(attachment.ports.length > 0)).catch(() => {});
   }
 
-  /**
-   * Stops watching a container, and deletes any restored rules: the task supervisor may have deleted them just before
-   * the restore.
-   */
+  /** Stops watching a container. If its rules were ever restored, deletes them, as that may have undone their removal. */
   async forget(containerId: string): Promise<void> {
     const one = this.watched.get(containerId);
     this.watched.delete(containerId);

@@ -8,10 +8,7 @@ import { cachedToolOutput, toolOutput } from './tools.js';
 
 export const RULES_FILE = '/etc/tepui/firewall.nft';
 export const RULES_TABLE = 'inet tepui-firewall';
-/**
- * The nftables set of the ports that the cluster listens on. The rules close them to outsiders, unless they are
- * declared public.
- */
+/** The nftables set of the cluster's listening ports, which are closed to outsiders unless declared public. */
 export const LISTENING_SET = 'listening';
 export const WEB_PORTS: readonly number[] = [80, 443];
 
@@ -19,9 +16,9 @@ const HEADER = '# made for: ';
 const REVIEW_MS = 5000;
 const FAULT_LENGTH = 500;
 
-/** What the rules were generated for, as the first line of their file records it. */
+/** The cluster's hosts and the `--allow` addresses that the rules were made for, as their file's header records them. */
 export interface RulesOrigin extends Omit<api.HostRulesReport, 'fault'> {
-  /** The data directory of the agent that keeps the rules. */
+  /** The data directory of the agent that maintains the rules, or null if none does. */
   readonly agent: string | null;
 }
 
@@ -36,7 +33,7 @@ export function rulesHeader(origin: RulesOrigin): string {
   return `${HEADER}${JSON.stringify(origin)}\n`;
 }
 
-/** Returns the elements of `LISTENING_SET`. A port stays open if another program listens on it at another address. */
+/** Returns the cluster's listening ports as elements of `LISTENING_SET`, except web ports and those of other programs. */
 export function portsToClose(sockets: readonly Socket[]): string[] {
   const element = ({ protocol, port }: Socket): string => `${protocol} . ${port}`;
   const isPrivate = (one: Socket): boolean =>

@@ -55,8 +55,8 @@ export async function trustInFirewalld(device: string): Promise<void> {
 }
 
 /**
- * Estimates a chain's verdict on a connection, from the rules without conditions and those that select the connection.
- * A drop with further conditions is ignored as deliberate.
+ * Estimates a chain's verdict on a connection, from the rules that have no condition or that match the connection's
+ * device or NAT status. A drop with further conditions is ignored as deliberate.
  */
 function verdictOf(
   rules: readonly Rule[],

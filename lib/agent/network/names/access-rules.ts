@@ -6,7 +6,7 @@ import type { NamedSet, Ruleset } from './ruleset.js';
 import type { AccessGroup, TaskNameIdentity, LocalTask } from './view.js';
 
 /**
- * The rules that skip the access check. TCP is checked only at its first packet. A client's UDP packets are all
+ * The nftables rules that let packets of accepted connections skip the access check. A client's UDP packets are all
  * checked, since a flow may outlive its instance.
  */
 export const ALREADY_CHECKED = [
@@ -15,7 +15,7 @@ export const ALREADY_CHECKED = [
   'ct direction reply accept',
 ];
 
-/** Returns an nftables match for the first two addresses of each subnet: its router's and its host's. */
+/** Returns an nftables match for the addresses .1 and .2 of each agent's subnet, which are its router and its host. */
 export function isRouterOrHost(subnetPrefix: number): string {
   return `& ${numberToIpv4(2 ** (32 - subnetPrefix) - 1)} { 0.0.0.1, 0.0.0.2 }`;
 }
@@ -75,8 +75,8 @@ export function dropSuperseded({ sets, chains }: Ruleset, addresses: readonly st
 }
 
 /**
- * Adds the chain that checks a task's outgoing connections, and returns its name. It rejects a listed destination that
- * is not allowed, and drops an unlisted one, which may be listed by the client's next attempt.
+ * Adds the chain that checks a task's outgoing connections, and returns its name. It rejects a forbidden destination,
+ * but drops one that the catalogue does not list yet, so that the client's next attempt may succeed.
  */
 export function clientChain(
   ruleset: Ruleset,
@@ -102,8 +102,8 @@ export function clientChain(
 }
 
 /**
- * Adds the chain that checks connections to a group, and returns its name. It accepts an unlisted source, which has
- * just started and was checked by its own router.
+ * Adds the chain that checks connections to a group of tasks, and returns its name. It accepts a source that the
+ * catalogue does not list yet, since that task's own router has checked the connection.
  */
 function serverChain(ruleset: Ruleset, groups: readonly AccessGroup[], group: AccessGroup): string {
   const { roles, clients, name } = group;
@@ -141,10 +141,7 @@ function isInAny(group: AccessGroup, networks: readonly string[]): boolean {
   return networks.some((one) => group.networks.has(one));
 }
 
-/**
- * Adds a set unless it exists. Its name is derived from what selects its members, so services of the same networks
- * share it.
- */
+/** Adds an address set unless one of that name exists, and returns the name. Chains that select the same tasks share it. */
 function sharedSet({ sets }: Ruleset, name: string, members: () => readonly { address: string }[]): string {
   if (!sets.has(name)) sets.set(name, addressSet(members()));
   return name;

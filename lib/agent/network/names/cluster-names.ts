@@ -25,7 +25,7 @@ interface Joined {
   readonly router: Router;
   readonly table: NamesTable;
   readonly hostTable: HostTable;
-  /** Why the host's table for host-network tasks could not be set up, if it could not. */
+  /** Why the host's nftables table for tasks in the host's network could not be set up, if it could not. */
   hostFault: string | undefined;
   readonly stops: (() => void)[];
 }
@@ -80,7 +80,7 @@ export class AgentClusterNames implements NetworkUser {
       async (url, signal) => (await probeHttp(url, signal)).code,
       () => this.changed(),
     );
-    // Wait for the subsets' first check results. Until then, the rules of the previous agent process stay in force.
+    // Wait for the first results of the `subsets` checks. Until then, the previous agent process's rules apply.
     await subsets.follow(this.viewFor(router).services);
     this.view = null;
     const steered = (view: TableInput): TableInput => {
@@ -128,10 +128,7 @@ export class AgentClusterNames implements NetworkUser {
     return this.resolver.stop();
   }
 
-  /**
-   * Restores the host's table if it is missing. If the kernel or nft refuses it, the agent stays joined, and `gaps`
-   * reports why.
-   */
+  /** Restores the host's nftables table if it is missing. A failure does not throw, but is reported by `gaps`. */
   async review(): Promise<void> {
     const { joined } = this;
     if (joined === null || this.hostTasks.obstacle !== undefined) return;

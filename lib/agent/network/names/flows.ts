@@ -49,7 +49,7 @@ export class Flows {
     }
   }
 
-  /** Deletes the UDP flows of the task that had this address before. */
+  /** Deletes the UDP flows from and to this address, which an earlier task may have left. */
   async endAllOf(address: string): Promise<void> {
     await Promise.all(['--orig-src', '--reply-src'].map((end) => this.conntrack('-D', ...UDP, end, address)));
   }
@@ -60,7 +60,7 @@ export class Flows {
     return all.flat().filter(({ instance }) => subnetHas(subnet, instance));
   }
 
-  /** Deletes all translations of one kind to the instances of these flows. */
+  /** Deletes all conntrack entries of one kind, such as TCP, that lead to the instances of these flows. */
   async forget(flows: readonly Flow[], kind: readonly string[] = TCP): Promise<void> {
     for (const instance of new Set(flows.map((one) => one.instance)))
       await this.conntrack('-D', ...kind, '--dst-nat', '--reply-src', instance);

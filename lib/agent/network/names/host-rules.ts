@@ -1,5 +1,5 @@
-// Builds the access rules for the host's users and the tasks in the host's network. Routers see them as the host, so
-// the host decides alone, by their sockets' cgroups.
+// Builds the access rules for the host's users and for tasks in the host's network. To routers they all look like the
+// host, so only the host can tell them apart, by their sockets' cgroups.
 import type { api } from '../../../protocol/wire/index.js';
 import { ALREADY_CHECKED, addressSet, clientChain, isRouterOrHost } from './access-rules.js';
 import type { Ruleset } from './ruleset.js';

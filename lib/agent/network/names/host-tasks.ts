@@ -12,8 +12,8 @@ import { taskNameIdentity } from './local-task.js';
 /** The directory below which nft looks for cgroups. */
 const CGROUP_ROOT = '/sys/fs/cgroup';
 /**
- * The file that a process is added to. As in cgroups with limits, it is in a leaf, beside which an OCI runtime adds its
- * cgroup.
+ * The file, below a task's cgroup, to which its pid is written. It is in a leaf, so that an OCI runtime can add a
+ * sibling.
  */
 const ENTRY = 'leaf/cgroup.procs';
 
@@ -21,14 +21,14 @@ export interface HostTasksOptions {
   /** Returns whether this agent is in the cluster network, or will join once a spec uses the network. */
   readonly mayJoin: () => boolean;
   readonly podExecutorOf: (container: Container) => Container | undefined;
-  /** Awaited before the process of a container starts. */
+  /** Called when a container's cgroup exists. Its process starts only after the result resolves. */
   readonly onStart: () => Promise<void>;
   readonly onEnd: () => void;
 }
 
 /**
- * Tracks the v2 cgroup of each container in the host's network, by which the firewall identifies it. A container
- * without one gets one without controllers, below the agent's. This isolator must follow the one that sets limits.
+ * Tracks the v2 cgroup of each container in the host's network, by which the firewall identifies the container. If it
+ * has none, a cgroup without controllers is created. This isolator must follow the one that sets limits.
  */
 export class HostTasks implements Isolator {
   private readonly options: HostTasksOptions;
@@ -55,7 +55,7 @@ export class HostTasks implements Isolator {
     });
   }
 
-  /** The ids of the running tasks and executors that have no cgroup. */
+  /** Returns the ids of the running tasks and executors that have no cgroup, and so escape the access rules. */
   unknown(): string[] {
     return [...this.containers].flatMap(([{ pid, task, executorId }, directory]) =>
       pid === null || directory !== undefined ? [] : (task?.task_id.value ?? executorId),

@@ -6,10 +6,7 @@ export interface NamedSet {
   readonly type: string;
   /** From each key to its value, which is empty in a set. */
   readonly elements: Map<string, string>;
-  /**
-   * A version for sets whose keys nft may be unable to name again, such as cgroups. If it changes or an element goes,
-   * the set is refilled.
-   */
+  /** Set if nft may be unable to delete single keys, such as vanished cgroups. A new value or a deletion refills the set. */
   readonly edition?: string;
 }
 

@@ -15,26 +15,23 @@ import type { TaskNameIdentity, NamedService } from './view.js';
 interface Entry {
   readonly name: string;
   readonly service: NamedService;
-  /** The position of the name's claim in the order of all claims. The earliest claim wins a conflict. */
+  /** The rank of the service's claim to this name among all claims. The earliest claim wins a conflict. */
   readonly place: number;
   readonly endpoints: readonly DnsEndpoint[];
 }
 
 /** Resolves the cluster network's short names, such as `db` and `db.shop`, from one state of the catalogue. */
 export class ShortNames {
-  /**
-   * The entries by full name, such as `db.shop`. Services come before instances, instances before aliases, and earlier
-   * claims first.
-   */
+  /** The entries by full name, such as `db.shop`, best first: services, then instances, then aliases, each by claim. */
   private readonly entries: ReadonlyMap<string, Entry[]>;
-  /** The networks of each service, by the service's name. */
+  /** The Compose networks (`allowFrom.networks`) of each service, by the service's name. */
   private readonly networks: Map<string, ReadonlySet<string>>;
-  /** The services that have networks, by their names within their groups. Earlier claims first. */
+  /** The entries of the services in Compose networks, by name without the group, such as `db`. Earlier claims first. */
   private readonly neighbours: ReadonlyMap<string, Entry[]>;
   private readonly containers: ReadonlyMap<string, Entry[]>;
 
   constructor(services: readonly NamedService[]) {
-    // Age decides only conflicts that release 0.2.0 stored, since those claims have no order.
+    // Sort by age first. It breaks ties only for names that release 0.2.0 stored, whose claims have no order.
     const oldestFirst = services.toSorted((a, b) => a.createdMs - b.createdMs || (a.name < b.name ? -1 : 1));
     const inLine = (entriesOf: (service: NamedService) => Entry[]): Entry[] =>
       oldestFirst.flatMap(entriesOf).sort((a, b) => a.place - b.place);
@@ -70,14 +67,14 @@ export class ShortNames {
     return found?.endpoints ?? null;
   }
 
-  /** Resolves a full name, without regard to the client. It serves the `.virtual` form, which is unambiguous. */
+  /** Resolves a full name such as `db.shop` the same way for every client. It serves the names that end in `.virtual`. */
   lookupInFull(host: string): readonly DnsEndpoint[] | null {
     return this.entries.get(host)?.[0]?.endpoints ?? null;
   }
 
   /**
-   * Returns the matches for Docker Compose's names: a container's name, or `NAME.NETWORK`. They have no claims, so all
-   * other names win.
+   * Returns the matches for Docker Compose's names: a container's name, or `NAME.NETWORK`. All other names win over
+   * these.
    */
   private composeEntries(host: string): Entry[] {
     if (looksPublic(host)) return [];
@@ -111,8 +108,8 @@ export class ShortNames {
 }
 
 /**
- * Chooses between other roles' entries. `near`, in the client's group, wins unless it would hide a third role's earlier
- * name that the client can reach.
+ * Chooses between two entries of other roles: `near` is in the client's group, and `far` is the name as written. `near`
+ * wins, unless `far` is of a third role, was claimed earlier, and admits the client.
  */
 function foreign(
   near: Entry | undefined,

@@ -11,15 +11,12 @@ type Probe = (url: URL, signal: AbortSignal) => Promise<number | null>;
 interface Check {
   readonly url: URL;
   subset: Subset;
-  /**
-   * The last result. `silent` means that the check timed out after passing, and no other instance has passed since: it
-   * may only be slow.
-   */
+  /** The last result. `silent` means that a passing check has timed out, and no other instance has passed since. */
   result: 'passes' | 'silent' | 'fails';
   timer?: TimerHandle;
 }
 
-/** Finds the members of each subset by running its HTTP check against the instances, which needs no master. */
+/** Decides which instances belong to each of a service's `subsets`, by running its HTTP check. It needs no master. */
 export class SubsetChecks {
   private readonly timers: Timers;
   private readonly probe: Probe;
@@ -49,7 +46,7 @@ export class SubsetChecks {
     await Promise.all(added.map(([key, check]) => this.run(key, check)));
   }
 
-  /** Marks the members of each subset as ready. */
+  /** Returns the services with each subset's `ready` set on the instances that pass its check. */
   steer(services: readonly NamedService[]): NamedService[] {
     return services.map((service) =>
       service.subsets.length === 0

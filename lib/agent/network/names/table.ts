@@ -14,7 +14,7 @@ export interface TableInput {
   readonly superseded?: readonly string[];
 }
 
-/** Keeps the table `ip names` of a router equal to its input. */
+/** Keeps a router's nftables table `ip names`, with its virtual addresses and access rules, up to date. */
 export class NamesTable extends KeptTable {
   readonly flows: Flows;
   private readonly router: Router;

@@ -31,16 +31,16 @@ export interface NamedInstance extends TaskNameIdentity {
   /** The instance's address in the cluster network, or '' if it has none. */
   readonly address: string;
   readonly ready: boolean;
-  /** The ports that have `lb`. */
+  /** The numbers of the instance's ports that have `lb`. */
   readonly balanced: readonly number[];
 }
 
 /** Tasks that admit the same clients: a service, an MPI job, or all other tasks of one role. */
 export interface AccessGroup {
   readonly name: string;
-  /** The roles that may connect. Null: all. */
+  /** The roles that may connect, or null if all may. */
   readonly roles: readonly string[] | null;
-  /** The names within those roles that may connect, besides its own. Null: all. */
+  /** The services and jobs of those roles that may connect, besides the group itself, or null if all may. */
   readonly clients: ReadonlySet<string> | null;
   /** The networks in the spec's `allowFrom`. Services that share a network count as each other's `clients`. */
   readonly networks: ReadonlySet<string>;
@@ -76,10 +76,7 @@ export interface Ranges {
   readonly subnet: string;
 }
 
-/**
- * Returns the services that have a virtual address. An address in the agent's own subnet counts only if `tasks` confirm
- * it.
- */
+/** Returns the services that have a virtual address. Local instances get their addresses from `tasks`, not the catalogue. */
 export function clusterServices(
   catalogue: Iterable<api.DiscoveredService>,
   tasks: readonly LocalTask[],
@@ -200,7 +197,7 @@ export function isOfService({ name }: TaskNameIdentity): boolean {
   return name !== '' && !name.startsWith('job:');
 }
 
-/** The addresses of tasks on other hosts whose volumes have failed over. A host that was frozen may still run them. */
+/** Returns the addresses of tasks on other hosts whose volumes have failed over. A frozen host may still run them. */
 export function supersededAddresses(listed: Iterable<api.NetworkTask>, { subnet }: Ranges): string[] {
   return [...listed].flatMap(({ address, superseded }) =>
     superseded === true && isIPv4(address) && !subnetHas(subnet, address) ? address : [],

@@ -2,13 +2,10 @@
 import type { NamedSet, Ruleset } from './ruleset.js';
 import type { LocalTask, NamedService } from './view.js';
 
-/** The ready instances behind each virtual address, by their place in the map. */
+/** The addresses of the ready instances behind each virtual address, in the order of their slots in the nftables map. */
 export type Backends = ReadonlyMap<string, readonly string[]>;
 
-/**
- * Assigns the ready instances to places in the map. Instances keep their places if they can, so that a change rewrites
- * few elements.
- */
+/** Assigns the ready instances to slots of the nftables map. Instances keep their slots, so a change rewrites few. */
 export function arrangeBackends(services: readonly NamedService[], before: Backends): Backends {
   const all = new Map<string, string[]>();
   for (const { virtualAddress, instances } of services.flatMap((one) => [one, ...one.subsets])) {

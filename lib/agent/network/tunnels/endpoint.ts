@@ -21,9 +21,8 @@ interface DeclaredPort {
 }
 
 /**
- * Returns where a tunnel to the task leads; nothing else decides that. `wanted` is the name or number of a TCP port
- * that the task declares. Throws UNKNOWN_CONTAINER if the task does not run, and INVALID_ARGUMENT if it has no such
- * port.
+ * Returns the addresses and port to which `tepui port-forward` connects. `wanted` is the name or number of a TCP port
+ * that the task declares. Throws UNKNOWN_CONTAINER if the task does not run, and INVALID_ARGUMENT without such a port.
  */
 export function taskEndpoint(
   record: AgentTaskRecord | undefined,

@@ -22,7 +22,7 @@ interface Tunnel {
   readonly end: TunnelEnd;
   readonly port: string;
   lease: TimerHandle;
-  /** The number of the client's last batch. */
+  /** The sequence number of the last batch that the client wrote. */
   written: number;
   /** The last batch sent to the client. It is kept until the client asks for the next, since the reply may be lost. */
   lastRead: api.TunnelBatch;

@@ -58,7 +58,7 @@ export class ResolverConnection {
     return reply !== null;
   }
 
-  /** Has the resolver start its successor. Resolves when the successor accepts connections, or both have exited. */
+  /** Has the resolver start its successor. Resolves when the old resolver disconnects, once the new one is up or died. */
   replace(launch: ResolverLaunch): Promise<void> {
     send(this.socket, { op: 'replace', launch });
     return this.closed;

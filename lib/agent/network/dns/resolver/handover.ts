@@ -13,7 +13,7 @@ type FromSuccessor = 'started' | 'ready' | 'serving';
 
 type ToSuccessor =
   | { readonly op: 'socket' }
-  /** A reply that the successor sends out, to a UDP query that arrived before the handover. */
+  /** A reply for the successor to send, to a UDP query that the predecessor received before the handover. */
   | { readonly op: 'reply'; readonly base64: string; readonly port: number; readonly address: string };
 
 /** How long the old resolver waits for TCP clients that keep their connections open. */

@@ -27,8 +27,8 @@ export class DetachedProcessLifetime {
   }
 
   /**
-   * Returns whether the agent is down while its tasks run, as the supervisor's lock shows. An agent that runs but does
-   * not connect is of a release that needs the DNS port itself.
+   * Returns whether the agent is down while its task supervisor runs. If the agent runs but does not connect, it is of
+   * a release without resolver processes, and needs the DNS port itself.
    */
   private awaitsAgent(): boolean {
     const isHeld = (lock: string): boolean => lockOwner(lock, this.platform) !== undefined;

@@ -14,7 +14,7 @@ import type { ResolverListener, Update } from './protocol.js';
 
 const LONG_FORM = '.virtual';
 
-/** The names that a resolver knows from its agent's last update. */
+/** Answers a resolver process's lookups from the services and tasks that its agent last sent. */
 export class ResolverNames {
   private readonly askMaster: DnsLookup;
   private readonly services: Map<string, api.DiscoveredService> = new Map();

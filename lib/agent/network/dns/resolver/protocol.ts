@@ -9,17 +9,14 @@ import type { api } from '../../../../protocol/wire/index.js';
 import type { LocalTask, Ranges } from '../../names/view.js';
 import type { AgentDnsOptions, ResolverSettings } from '../settings.js';
 
-/** The listener of `listen.dns`, that of the cluster network, or the bridge's forwarder. Each has a process of its own. */
+/** The settings of a resolver process: for `listen.dns` (`host`), the bridge's containers, or the cluster network. */
 export type ResolverListener =
   | (AgentDnsOptions & { readonly kind: 'host'; readonly bridgeSubnet: string })
   | (ResolverSettings & { readonly kind: 'bridge'; readonly listen: string; readonly bridgeSubnet: string })
   | (ResolverSettings & {
       readonly kind: 'cluster';
       readonly listen: string;
-      /**
-       * The host's end of the uplink. The resolver restores this device's reply table (`reply-table.ts`), since it
-       * outlives the agent.
-       */
+      /** The host's device that leads to the router. The resolver keeps its nftables reply table, even without an agent. */
       readonly device?: string;
       readonly ranges: Ranges & { readonly range: string };
     });
@@ -42,7 +39,7 @@ export interface Update {
   readonly complete: boolean;
   readonly services: readonly api.DiscoveredService[];
   readonly removed: readonly string[];
-  /** See `AgentCatalogue.isTooLarge`. */
+  /** Whether the catalogue is too large to copy, so that lookups must ask a master instead of using `services`. */
   readonly isTooLarge: boolean;
   readonly tasks: readonly LocalTask[];
 }
