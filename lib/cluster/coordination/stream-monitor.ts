@@ -10,7 +10,7 @@ const SILENT_TICKS = 4;
 const LEADERLESS_MS = 2_000;
 const HEARTBEATS_PER_TURN = 200;
 
-/** What the monitor asks of a server stream. */
+/** The operations that the monitor needs from a server stream. */
 export interface MonitoredStream {
   /** Writes a heartbeat, unless the stream has nothing to repeat yet or waits for `drained`. */
   heartbeat(): void;

@@ -30,7 +30,7 @@ export interface RecordedChange {
   readonly stat: NodeStat | null;
 }
 
-/** See `WatchZnodesRequest` in znodes.proto. */
+/** A request to watch a znode or subtree. To resume, it has the `index` and `rights` of the last complete reply. */
 export interface ZnodeWatchRequest extends ZnodeScope {
   readonly afterIndex: number;
   readonly rights: string;
@@ -42,14 +42,14 @@ export interface ZnodeWatchRequest extends ZnodeScope {
 
 export type StateReason = 'start' | 'behind' | 'replaced' | 'rights';
 
-/** See `ReadSubtreeReply` in znodes.proto. */
+/** One page of a subtree's znodes at the revision `index`. `complete` is set on the last page. */
 export interface SubtreePage {
   readonly index: number;
   readonly complete: boolean;
   readonly znodes: readonly ZnodeCopy[];
 }
 
-/** See `WatchZnodesReply` in znodes.proto. */
+/** A reply of a watch: changes, a heartbeat, or a page of the whole state, for which `state` gives the reason. */
 export interface ZnodeWatchReply extends SubtreePage {
   readonly state: StateReason | null;
   /** Watchers that see the same changes get the same array, so that a listener can encode it once. */

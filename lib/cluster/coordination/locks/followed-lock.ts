@@ -6,7 +6,7 @@ import { LockQueue } from './queue.js';
 
 const CHILDREN_PER_STEP = 500;
 
-/** A client's stream, as `FollowedLock` sees it. */
+/** A client's stream that follows a lock. */
 export interface LockFollower {
   /**
    * The path of the contender that the stream follows, or null if it follows the first contender, which is the leader.
