@@ -25,7 +25,7 @@ export function cacheDirectory(env: MicromambaEnvironment): string {
   return path.resolve(env['XDG_CACHE_HOME'] || path.join(homedir(), '.cache'), 'tepui');
 }
 
-/** Makes a temporary directory, and deletes those that interrupted commands have left beside it. */
+/** Makes a temporary directory in `parent`, and deletes those over a day old that interrupted commands have left there. */
 export async function makeScratch(parent: string): Promise<string> {
   await mkdir(parent, { recursive: true });
   for (const name of (await readdir(parent)).filter((one) => one.startsWith(SCRATCH_PREFIX))) {
@@ -40,8 +40,8 @@ export async function makeScratch(parent: string): Promise<string> {
 }
 
 /**
- * Runs the user's own mvn, pip or micromamba, whose settings choose the registry. A missing micromamba or pip is
- * fetched, and kept until `close`.
+ * Runs the user's own mvn, pip or micromamba, so that the user's settings choose the package registry. A missing micromamba or pip
+ * is fetched, and kept until `close`.
  */
 export class DownloadTools {
   private readonly env: MicromambaEnvironment;
@@ -55,8 +55,8 @@ export class DownloadTools {
   }
 
   /**
-   * Runs a tool, or throws USAGE. `defaults` fill the variables that the user has left empty. Never pass --quiet to
-   * micromamba, which then hides its errors too.
+   * Runs a tool, or throws USAGE. `coordinates` name the software for the error, and `defaults` fill empty environment variables.
+   * Never pass --quiet to micromamba, which then hides its errors too.
    */
   async run(
     tool: Tool,
@@ -107,7 +107,7 @@ export class DownloadTools {
     const prefix = path.join(scratch, 'python');
     const flags = ['--yes', '--no-pyc', '--channel', 'conda-forge', '--prefix', prefix];
     await this.run('micromamba', ['create', ...flags, ...PIP_PACKAGES], PIP_PACKAGES);
-    // Without the host's bundle, this Python would trust only the certificate authorities that came with it.
+    // Point this Python at the host's CA bundle, or it would trust only the certificate authorities that came with it.
     const env = { SSL_CERT_FILE: CA_BUNDLES.find((file) => existsSync(file)) };
     return { file: path.join(prefix, 'bin/python'), args: ['-I', '-m', 'pip'], env };
   }

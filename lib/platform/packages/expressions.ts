@@ -8,7 +8,7 @@ import { placeholderOf } from './secrets.js';
 /** Returns `IP:PORT` of each instance of a service. Throws if there is no such service or port. */
 export type FindEndpoints = (service: string, port: string) => readonly string[];
 
-/** Whether a needed service is missing. That is no fault of the package, so the error gets no line of package.yaml. */
+/** Whether the error says that a service which the package needs is missing. Such an error blames no line of package.yaml. */
 function isMissingService(error: unknown): boolean {
   return error instanceof TepuiError && error.code === 'UNKNOWN_SERVICE';
 }
@@ -45,8 +45,8 @@ export class Expressions {
   }
 
   /**
-   * Renders each value separately, so that no parameter can change the structure around it. Returns undefined for a
-   * section whose `when` is false, and for a template that renders empty.
+   * Renders the templates in a YAML value one string at a time, so that no parameter can change the structure around it. Returns
+   * undefined for a section whose `when` is false, and for a template that renders empty.
    */
   expand(source: PackageSection, value: unknown, at: KeyPath = []): unknown {
     if (Array.isArray(value))

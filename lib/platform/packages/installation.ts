@@ -12,13 +12,13 @@ import type { PackageNeeds } from './schema.js';
 export const ANNOTATION = 'tepui.package';
 
 export interface SoftwareArchive {
-  /** A hash of the software's coordinates; see `softwareId`. */
+  /** A hash of the software's coordinates and packing options, by which an archive of the same software is recognised. */
   readonly id: string;
   /** Where agents fetch the archive, with its checksum. */
   readonly uri: string;
   /**
-   * The platform that the archive was downloaded for. Set if the masters keep it, or if that is not the downloading
-   * host's.
+   * The platform that the archive was downloaded for. It is set only if the masters store the archive, or if the platform differs
+   * from that of the downloading host.
    */
   readonly platform?: string | undefined;
 }
@@ -58,7 +58,6 @@ export interface PackageInstallation {
   readonly operations: Section;
 }
 
-/** The fields of a service that this module reads. */
 export interface ListedService extends Pick<
   Service,
   'name' | 'spec' | 'manager' | 'role' | 'desired' | 'versionMs'
@@ -137,17 +136,14 @@ export function annotationOf(installation: PackageInstallation): string {
   return JSON.stringify(installation, (_, one: unknown) => (one instanceof Unquoted ? one.value : one));
 }
 
-/**
- * Returns the full name of a service or job that a package names. Its own have short names, and others are written
- * `/NAME`.
- */
+/** Returns the full name of a service or job that a package names. `web` becomes `INSTALLATION/web`, and `/db` becomes `db`. */
 export function fullName(installation: string, name: string): string {
   return name.startsWith('/') ? name.slice(1) : `${installation}/${name}`;
 }
 
 /**
- * Returns a lookup of endpoints. With `complete`, a service that lacks an instance is an error, since a short list
- * would end up in a spec.
+ * Returns a function that lists the endpoints of a service's port. With `complete`, a missing service or instance is an error, since
+ * an incomplete list would end up in a spec.
  */
 export function endpointsIn(
   services: readonly ListedService[],

@@ -20,7 +20,7 @@ import { headSchema, NAME, needsSchema, operationsSchema, type Head } from './sc
 
 export type Section = Readonly<Record<string, unknown>>;
 
-/** Keys of package.yaml that are not rendered yet. */
+/** A part of package.yaml whose templates are not rendered yet. */
 export interface PackageSection {
   readonly content: Section;
   /** Returns where a key is, such as `kafka/package.yaml: line 7`. */

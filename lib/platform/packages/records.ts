@@ -1,6 +1,6 @@
 /**
- * Finds the records of installations among services. The records are validated, since a service's author can write any
- * annotation and manager.
+ * Finds the records of installed packages in services' annotations. The records are validated, since a service's author can set any
+ * annotation and any `manager`.
  */
 import { z } from 'zod';
 import { TepuiError, appendAt } from '../../base/primitives/index.js';
@@ -52,7 +52,7 @@ export interface HeldRecord {
 export interface PackageRecords {
   /** The valid records, sorted by the installation's name. */
   readonly usable: readonly HeldRecord[];
-  /** For each installation without a usable record, the reason and the remedy. */
+  /** Maps the name of each installation without a usable record to the reason and the remedy. */
   readonly faults: ReadonlyMap<string, string>;
 }
 
@@ -73,7 +73,7 @@ function readRecord(name: string, holder: ListedService): HeldRecord | null {
   }
 }
 
-/** Groups the services that have a record by their installation's name, the newest first. */
+/** Groups the services that carry a record by their installation's name, the most recently changed service first. */
 function holdersByName(services: readonly ListedService[]): Map<string, ListedService[]> {
   const byName = new Map<string, ListedService[]>();
   for (const service of services.toSorted((a, b) => b.versionMs - a.versionMs)) {
@@ -94,8 +94,8 @@ function describeHolders(holders: readonly Holder[]): string {
 }
 
 /**
- * Finds the installations' records in `services`, which must have their details. An upgrade that changes the first
- * service leaves two records for a while, and the newer is used.
+ * Finds the installations' records in `services`, which must include their specs. An upgrade that changes a package's first service
+ * leaves two records for a while, and the newer is used.
  */
 export function recordsIn(services: readonly ListedService[]): PackageRecords {
   const usable: HeldRecord[] = [];

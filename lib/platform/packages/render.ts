@@ -25,7 +25,7 @@ import type { Values } from './parameters.js';
 import { needsSchema, operationsSchema, type PackageNeeds, type Operations } from './schema.js';
 import { withSecretsFilled } from './secrets.js';
 
-/** The place of a spec in package.yaml. */
+/** The place of a spec in package.yaml: its list, and its index there. */
 export type PackageSpecPath = readonly ['services' | 'jobs', number];
 
 const INVENTED_ADDRESS = '192.0.2.1:31000';
@@ -78,7 +78,7 @@ export function entriesOf({ content }: Package): PackageSpecPath[] {
   );
 }
 
-/** Returns the keys of a spec that come from the parameters which every package has. */
+/** Returns the spec keys that come from the parameters which every package has: `role`, `user`, `constraints` and `javaHome`. */
 export function commonKeys({ role, user, constraints, javaHome }: Values) {
   const home = javaHome as string;
   return {
@@ -158,8 +158,8 @@ function parameterAt({ content }: Package, path: readonly PropertyKey[]): string
 }
 
 /**
- * Renders one service or job, or returns null if its `when` is false. Throws BAD_SPEC, or USAGE if a setting is the
- * cause.
+ * Renders one service or job, or returns null if its `when` is false. Throws USAGE if a value from `--set` makes it invalid, and
+ * otherwise BAD_SPEC.
  */
 export function renderSpec(
   found: Package,

@@ -22,7 +22,7 @@ const parameter = z.strictObject({
   change: z.enum(['any', 'grow', 'stopped', 'never']).default('any'),
 });
 
-/** The keys that are read without rendering. */
+/** The keys of package.yaml that describe the package and its parameters. They are read without rendering templates. */
 export const headSchema = z.strictObject({
   name,
   version: z.string(),
@@ -69,7 +69,7 @@ export const needsSchema = z.strictObject({
   assert: z.array(z.strictObject({ that: z.string(), else: z.string() })).default([]),
   software: z.record(name, software).default({}),
   java: z.strictObject({ min: z.int(), max: z.int().optional() }).optional(),
-  /** The parameters in which a copy by `tepui backups recover --as` differs from its original. */
+  /** The parameter values that `tepui backups recover --as` overrides when it installs a copy of the original installation. */
   copyWith: z.record(z.string(), z.union([z.string(), z.number(), z.boolean()])).default({}),
   allowRoot: z.boolean().default(true),
   zookeeper: z.boolean().default(false),
@@ -102,7 +102,7 @@ const step = z
 
 const steps = z.array(step).default([]);
 
-/** The keys that are used once the services run. */
+/** The keys of package.yaml that are used once the services run: hooks, commands, endpoints and notes. */
 export const operationsSchema = z.strictObject({
   hooks: z
     .strictObject({ afterInstall: steps, beforeUpgrade: steps, afterUpgrade: steps, beforeUninstall: steps })

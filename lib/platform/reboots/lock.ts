@@ -1,5 +1,5 @@
-// The host lock, which a reboot shares with `upgrade-host` and `leave`. The lock is a znode, which many may read, so
-// the reboot's details, with the names of services, are in a separate record.
+// Reads and writes the lock that lets one host at a time reboot, upgrade or leave. The lock is a znode, which many principals may
+// read, so a reboot's details, which name services, are in a separate record.
 import { HOST_LOCK } from '../../protocol/auth/index.js';
 import { utf8Encode } from '../../base/primitives/index.js';
 import { commit, essentialWrite, type Replica } from '../../consensus/replica/index.js';
@@ -13,7 +13,7 @@ const KEY = 'last';
 export interface Reboot {
   readonly host: api.RebootingHost;
   readonly before: Baseline;
-  /** The host has rebooted in this turn already, and did not recover. */
+  /** Whether the host has already rebooted once while holding the lock, and did not recover. */
   readonly isRepeated: boolean;
 }
 

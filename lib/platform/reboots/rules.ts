@@ -43,7 +43,7 @@ export interface ClusterCondition {
   readonly nowMs: number;
 }
 
-/** What worked before a reboot. The recovery is not held up by anything that was broken already. */
+/** What worked before a reboot. Only this must work again, so that nothing that was already broken delays the next host. */
 export interface Baseline {
   readonly wasAgentFit: boolean;
   readonly readyInstances: readonly (readonly [service: string, count: number])[];
@@ -57,8 +57,8 @@ const START_MS = 10 * 60_000;
 const CRASH_LOOP_FAILURES = 3;
 
 /**
- * Returns why the host must not reboot yet. It lists only what waiting can fix, and no service or volume that the host
- * has no part in.
+ * Returns the reasons why the host must not reboot yet, such as a threatened quorum or a lagging copy. Services and volumes count
+ * only if they have an instance, data or a copy on the host.
  */
 export function rebootBlockers(cluster: ClusterCondition, host: api.RebootingHost): string[] {
   return [
@@ -154,8 +154,8 @@ export function describeDowntime(
 }
 
 /**
- * Warns of services with volumes whose `stopGrace` exceeds a third of the hand-over's timeout. The moves, the earlier
- * tasks and the last snapshots can take the other two thirds.
+ * Warns of the host's services with volumes whose `stopGrace` exceeds a third of the agent's shutdown timeout. The rest may be
+ * needed to move instances, to stop other tasks first, and to send the volumes' last snapshots.
  */
 export function describeLongGraces(
   cluster: ClusterCondition,
@@ -170,7 +170,7 @@ export function describeLongGraces(
     );
 }
 
-/** Returns the services with instances that only this host can run again. */
+/** Returns the services that would lack instances until the host is back, judging by the forecast's `effects`. */
 export function servicesAwaitingHost(effects: readonly api.HostLossEffect[]): string[] {
   const awaiting = effects.filter(
     ({ subject_kind: kind, code, severity }) =>
@@ -180,8 +180,8 @@ export function servicesAwaitingHost(effects: readonly api.HostLossEffect[]): st
 }
 
 /**
- * Blocks the reboot if the host has work but its agent does not answer. Tasks outlive their agent, but only the agent
- * sends their last writes.
+ * Blocks the reboot if the host has instances or volumes but its agent does not answer. Tasks outlive their agent, but only the
+ * agent can send their last writes to the volumes' copies.
  */
 function handOverBlockers({ agents, services, volumes }: ClusterCondition, agentId: string): string[] {
   const agent = agents.find(({ id }) => id === agentId);
@@ -238,8 +238,8 @@ function awaitsInstance(
 }
 
 /**
- * Whether the service lacks an instance whose volume is on another host that is away. A stateful instance that a
- * shutdown has stopped is no longer listed, and starts when its host is back.
+ * Whether the service lacks an instance whose volume is on another host that does not answer. This checks volumes, since a stateful
+ * instance that a shutdown has stopped is not listed until its host is back.
  */
 function awaitsHost(
   { name, ready, desired }: RebootService,

@@ -50,8 +50,8 @@ const RACES: readonly string[] = ['NODE_EXISTS', 'NO_NODE', 'BAD_VERSION'];
 const OVERTAKEN: api.BeginRebootReply = { blockers: ['another host was first'], downtime: [] };
 
 /**
- * Grants and ends the turns to reboot. The masters decide, so a host needs no right to read the cluster, and no process
- * that outlives its reboot.
+ * Grants one host at a time its turn to reboot, and ends the turn once the host has recovered. The masters do this, so a host needs
+ * no right to read the cluster, and no process that outlives its reboot.
  */
 export class RebootTurns {
   private readonly source: Parts;

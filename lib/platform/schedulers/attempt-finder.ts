@@ -1,4 +1,4 @@
-// Finds the attempts whose sandboxes a caller may read. A task's record outlives the masters' history of tasks, and the framework.
+// Finds the attempts of schedulers' tasks, for reading their sandboxes. It works even after the masters have forgotten the Mesos task.
 import { finishInSlices } from '../../base/offload/index.js';
 import { TepuiError } from '../../base/primitives/index.js';
 import type { StateMachine } from '../../consensus/state/index.js';
@@ -7,12 +7,12 @@ import type { api } from '../../protocol/wire/index.js';
 import { findAttempt, latestAttempt, sandboxTarget, type FoundAttempt } from './directory.js';
 import { HEAD_NAMESPACE, PHASES, hexDigest, idsIn, readHead, type SchedulerHead } from './records.js';
 
-/** Parses what `attemptId` returns: the task's id, or else a sanitized id and the hash of the real one. */
+/** Matches an attempt's Mesos task id. It captures the task's id, or else a sanitized id and the hash of the real one. */
 const ATTEMPT_ID = /^([^~]*)(?:~([\da-f]{16}))?(?:~[\da-z]+)?\.\d+$/;
 const REMEMBERED_HASHES = 1000;
 
 export class AttemptFinder {
-  /** The task ids of the latest hashes, cached because reading a sandbox takes many calls. */
+  /** Maps recently looked-up hashes to their task ids. It is a cache, since reading a sandbox takes many calls. */
   private readonly idOfHash: Map<string, string> = new Map();
 
   ofTask(state: StateMachine, access: Access, named: api.SchedulerName, id: string): FoundAttempt {
@@ -20,8 +20,8 @@ export class AttemptFinder {
   }
 
   /**
-   * Returns the latest attempt of a task, in a scheduler whose sandboxes the caller may read, or null. `framework` is an
-   * id, the scheduler's name, or empty for any. Rejects with INVALID_ARGUMENT if several attempts match.
+   * Finds the attempt with this Mesos task id, if it is its task's latest and the caller may read its sandbox, or returns null.
+   * `framework` is an id, the scheduler's name, or empty for any. Rejects with INVALID_ARGUMENT if several attempts match.
    */
   async withTaskId(
     state: StateMachine,

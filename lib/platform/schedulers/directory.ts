@@ -1,4 +1,4 @@
-// Finds the scheduler that a caller names, and decides who may use it.
+// Finds the scheduler that a caller names, and checks the caller's permissions on it.
 import { TepuiError, type FrameworkId } from '../../base/primitives/index.js';
 import { teamsOf } from '../../cluster/master/index.js';
 import type { StateMachine } from '../../consensus/state/index.js';
@@ -18,8 +18,8 @@ import { checkSchedulerName } from './spec.js';
 type Owned = Pick<SchedulerHead, 'name' | 'principal' | 'team' | 'framework_id' | 'settings'>;
 
 /**
- * Returns a scheduler's target for policies, which see it as its framework. Each member of its team counts as the
- * owner.
+ * Returns the object that access policies check for a scheduler, which they treat as its framework. Each member of the scheduler's
+ * team counts as the owner.
  */
 export function schedulerTarget(
   access: Access,
@@ -30,8 +30,8 @@ export function schedulerTarget(
 }
 
 /**
- * Returns the target for a scheduler's sandboxes. They count as those of its team's user, since a rule with `users`
- * needs a user.
+ * Returns the object that access policies check for a scheduler's sandboxes. A team's sandboxes count as those of the team's Unix
+ * user, since a policy rule with `users` needs a user to match.
  */
 export function sandboxTarget(access: Access, head: Owned): Target {
   return { ...schedulerTarget(access, head), ...(head.team !== '' && { user: NOBODY, uidOwner: head.team }) };
@@ -65,8 +65,8 @@ export function creatingTeam(access: Access, roles: readonly string[]): string {
 }
 
 /**
- * Returns the scheduler that the caller names, or null. A name alone never stands for a stranger's scheduler, which could
- * then read what the caller submits. `team` is preferred among the caller's teams.
+ * Returns the scheduler that the caller names, or null. A bare name finds only the caller's or its teams' schedulers, since a
+ * stranger's could read what the caller submits. `team` is preferred among the caller's teams.
  */
 export function findScheduler(
   state: StateMachine,
@@ -98,15 +98,12 @@ export function findScheduler(
     : (headsNamed(state, name).find((head) => teams.includes(head.team)) ?? null);
 }
 
-/**
- * Whether the scheduler is the caller's or its team's. A caller knows of those even if its policies do not cover their
- * roles.
- */
+/** Whether the scheduler is the caller's or its team's. The caller may then find it even if its policies do not cover its roles. */
 function isOwn(access: Access, { principal, team }: Owned): boolean {
   return team === '' ? principal === access.principal.name : teamsOf(access).includes(team);
 }
 
-/** Works like `findScheduler`, and throws unless the scheduler exists and the caller may see it. */
+/** Returns the scheduler that the caller names. Throws unless it exists and the caller may see it. */
 export function requireScheduler(
   state: StateMachine,
   access: Access,
@@ -134,7 +131,7 @@ export function missingScheduler(state: StateMachine, access: Access, named: api
   return new TepuiError('UNKNOWN_SCHEDULER', `no scheduler ${name} was started ${owner}${hint}`);
 }
 
-/** Returns the principals of some schedulers of this name that the caller may see. */
+/** Returns the quoted principals of up to five schedulers of this name that the caller may see. */
 export function visiblePrincipalsOfName(state: StateMachine, access: Access, name: string): string[] {
   const visible = headsNamed(state, name).filter((head) => seesScheduler(access, head));
   return visible.slice(0, 5).map(({ principal }) => JSON.stringify(principal));

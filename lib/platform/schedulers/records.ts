@@ -1,5 +1,5 @@
-// The records of schedulers. Each scheduler has a head, and one namespace for each phase of its tasks, so that a phase is
-// counted and read without a look at the others.
+// The records of schedulers. Each scheduler has a main record (its head), and one namespace for each phase of its tasks, so that one
+// phase can be counted and read without touching the others.
 import { createHash } from 'node:crypto';
 import type { FrameworkId } from '../../base/primitives/index.js';
 import {
@@ -30,8 +30,8 @@ export interface StoredTask {
 }
 
 /**
- * The records that a scheduler has besides its head and its tasks. The version of `forgotten` is the revision at which a
- * task was last forgotten, and that of `missed` the one at which a client last tried to cancel an unknown id.
+ * The keys of a scheduler's bookkeeping records. The version of `forgotten` is the revision at which a client last deleted a task,
+ * and that of `missed` the one at which a client last tried to cancel an unknown id.
  */
 export type NoteKey = 'counters' | 'waits' | 'forgotten' | 'missed';
 
@@ -52,7 +52,7 @@ const GROUP_OF_LETTER = new Map(RECORD_GROUPS.map((group) => [LETTERS[group], gr
 
 const NAME_DIGITS = 8;
 const KEY_DIGITS = 28;
-/** A scheduler's id is its head's key, followed by this many random bytes. */
+/** A scheduler's id is the key of its record, followed by this many random bytes in hex. */
 export const ID_RANDOM_BYTES = 4;
 const NAMESPACE = /^q([\da-f]{36})-([a-z])$/;
 
@@ -81,7 +81,7 @@ export function hexDigest(text: string, digits: number): string {
 }
 
 /**
- * Returns a head's key. It begins with a hash of the name, so that the schedulers of one name are found without
+ * Returns the key of a scheduler's record. It begins with a hash of the name, so that the schedulers of one name are found without
  * decoding others.
  */
 export function headKey(name: string, path: string): string {
@@ -94,7 +94,7 @@ export function keyOfId(schedulerId: string): string {
 
 const heads = new WeakMap<RecordView, SchedulerHead>();
 
-/** Returns the head with this key, or null. An unchanged head is always the same object. */
+/** Returns the scheduler's main record with this key, or null. While it is unchanged, it is always the same object. */
 export function readHead({ store }: StateMachine, key: string): SchedulerHead | null {
   const record = store.get(HEAD_NAMESPACE, key);
   if (record === null) return null;
@@ -116,7 +116,7 @@ export function headsNamed(state: StateMachine, name: string): SchedulerHead[] {
   return found.filter((head) => head.name === name);
 }
 
-/** Returns the write that replaces or deletes a head, unless it changes meanwhile. */
+/** Returns the write that replaces a scheduler's main record, or deletes it for null. It fails if the record changes meanwhile. */
 export function headWrite({ store }: StateMachine, id: string, head: SchedulerHead | null): RecordWrite {
   const key = keyOfId(id);
   const expectedVersion = store.get(HEAD_NAMESPACE, key)?.version ?? 0;
@@ -127,7 +127,7 @@ export function namespaceOf(schedulerId: string, group: RecordGroup): string {
   return `q${schedulerId}-${LETTERS[group]}`;
 }
 
-/** The inverse of `namespaceOf`. Returns null for any other namespace. */
+/** Returns the scheduler and the group of records that a namespace holds, or null if the namespace is not a scheduler's. */
 export function parseNamespace(
   namespace: string,
 ): { readonly schedulerId: string; readonly group: RecordGroup } | null {
@@ -182,8 +182,8 @@ export function hasLostFramework(state: StateMachine, head: SchedulerHead): bool
 }
 
 /**
- * Returns whether the waiting tasks are held back until a program starts or submits. After a restore, they may have run
- * since the snapshot.
+ * Returns whether the waiting tasks are held back until a client starts or submits. That is so after the framework's teardown, and
+ * after a restore of the state, since the tasks may have run since the snapshot.
  */
 export function isPaused(state: StateMachine, head: SchedulerHead): boolean {
   return (

@@ -27,13 +27,13 @@ const MAX_COMPILE_COST = 5_000;
 const MAX_INPUTS = 1000;
 const MAX_OUTPUTS = 100;
 const PATH_BYTES = 255;
-/** The agent keeps these files in the sandbox. */
+/** The names of the files that the agent itself keeps in a sandbox, which no input may replace. */
 const OWN_FILES = ['stdout', 'stderr', '.tepui-result'];
 const SETTINGS_BYTES = 16_384;
 const MAX_ROLES = 64;
 const MAX_FITNESS = 16;
 
-/** The fields that say what a task does, each with the name that the clients give it. */
+/** The spec fields that make two tasks the same work, each mapped to the name that the SDKs give it. */
 const IDENTITY = {
   shell: 'command',
   arguments: 'command',
@@ -72,7 +72,7 @@ export function differingField(a: api.ScheduledTask, b: api.ScheduledTask): stri
   return field === undefined ? null : IDENTITY[field];
 }
 
-/** Returns whether a task that has failed with one spec gets another chance with the other. */
+/** Returns whether two specs differ in resources, retries or time limit. A failed task with a derived id then runs again. */
 export function hasOtherLimits(a: api.ScheduledTask, b: api.ScheduledTask): boolean {
   const limits = (one: api.ScheduledTask): unknown => [
     one.cpus,
@@ -85,8 +85,8 @@ export function hasOtherLimits(a: api.ScheduledTask, b: api.ScheduledTask): bool
 }
 
 /**
- * Returns a salted digest of what a task does. Stored results are found by it, so its inputs must never change, and a
- * new field may count only where it is set.
+ * Returns a salted digest of the fields that say what a task does. Stored results are found by it, so the digest of an existing spec
+ * must never change: a new field may count only where it is set.
  */
 export function identityDigest(salt: string, spec: api.ScheduledTask): string {
   return hexDigest(JSON.stringify([salt, ...IDENTITY_FIELDS.map((field) => canonical(spec, field))]), 20);

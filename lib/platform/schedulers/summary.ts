@@ -15,7 +15,7 @@ import {
 
 const REPLICAS_LISTED = 100;
 const REPLICA_NAME_BYTES = 255;
-/** An election with more contenders is not read, since the scheduler's principal decides how many there are. */
+/** The most replicas in an election that is read. There is a limit since the scheduler's principal decides how many there are. */
 const MOST_CONTENDERS = 20_000;
 
 export function contenderCount(tree: TreeView, path: string): number {

@@ -45,10 +45,7 @@ export class FileStore {
     await this.tasks.mirror.linkInto(path.join(directory, FILES_DIRECTORY));
   }
 
-  /**
-   * Reads a task's value, from another master if need be, without checking rights. Rejects with FILE_MISSING or
-   * TOO_LARGE.
-   */
+  /** Reads a small file, such as a task's return value, from any master and without checking rights. Rejects with FILE_MISSING or TOO_LARGE. */
   readSmall(reference: Pick<api.FileReference, 'sha256'>): Promise<Uint8Array> {
     return this.tasks.readSmall(reference.sha256);
   }

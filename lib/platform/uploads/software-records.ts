@@ -39,7 +39,7 @@ export function masterIds(replica: Pick<Replica, 'status'>): string[] {
   return [...new Set([...voters, ...learners])];
 }
 
-/** Returns this master and the masters that it is connected to. */
+/** Returns the ids of this master and of the masters that it is connected to. */
 export function connectedMasterIds(replica: Pick<Replica, 'status' | 'memberId'>): string[] {
   const { members } = replica.status();
   return masterIds(replica).filter(

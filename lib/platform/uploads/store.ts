@@ -118,7 +118,7 @@ export class UploadStore {
   }
 
   /**
-   * Deletes a new upload that exceeds the limits after all. Uploads that begin together do not see each other before
+   * Deletes a new upload and throws, if it exceeds the limits after all. Uploads that begin together do not see each other before
    * their commits.
    */
   private async undoIfOverbooked(id: string, size: number): Promise<void> {

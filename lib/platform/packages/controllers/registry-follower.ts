@@ -8,13 +8,13 @@ const REVIEW_MS = 1000;
 const PRINCIPAL = 'tepui master';
 
 /**
- * While this master leads, gives the agents an installed registry's new address after its volume has switched to a
- * copy, or after its port has changed.
+ * While this master leads, tells the agents an installed image registry's new address, after the registry has moved to a copy of its
+ * volume, or its port has changed.
  */
 export class RegistryFollower {
   private readonly parts: RegistryParts;
   private readonly logger: Logger;
-  /** The services that have a registry's key. */
+  /** The names of the services that mount a registry's TLS key, and so may be its server. */
   private readonly servers: Set<string> = new Set();
   private readonly timer: LeaderTimer;
 
@@ -90,7 +90,7 @@ export class RegistryFollower {
     const isServer =
       name === fullName(installation.name, service) &&
       Object.values(spec.secretFiles ?? {}).includes(secrets.key);
-    // Without copies, the server does not restart for a new certificate, so follow only a new port on the same host.
+    // Without a replicated volume, the server does not restart for a new certificate, so follow only a new port on the same host.
     // `tepui upgrade` handles a fixed port.
     const hasFreePort = spec.ports.every(({ hostPort }) => hostPort === undefined);
     const isOnSameHost = trusted.some(({ address }) => parseAddress(address).host === slot.ip);

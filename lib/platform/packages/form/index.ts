@@ -1,4 +1,4 @@
-// The gRPC service Catalog; see protos/tepui/v1/catalog.proto.
+// The gRPC service Catalog, which lists the built-in packages and plans their installation.
 import type { Handlers } from '../../../protocol/net/index.js';
 import { parserThread } from '../../../base/offload/index.js';
 import type { CatalogMethods, OrchestratorMethods, api } from '../../../protocol/wire/index.js';

@@ -1,4 +1,4 @@
-// Checks a program's steps on the master that the program is connected to, and forwards them to the leader.
+// Checks the steps that a scheduler's client sends, such as submit or cancel, and forwards them to the leader.
 import { TepuiError } from '../../../base/primitives/index.js';
 import { authorizeTransaction, describeOperation } from '../../../cluster/coordination/index.js';
 import { CALL_METHODS, storedIdentity } from '../../../cluster/master/index.js';
@@ -21,7 +21,7 @@ const OWN_BYTES = 1 << 20;
 const USER_BYTES = 255;
 const NO_TRANSACTION = new Uint8Array(0);
 
-/** The fields of a call that say who makes it. */
+/** The fields of a call to the leader that describe its sender: identity, replica, stream, settings and seen revisions. */
 export type CallSource = Omit<api.SchedulerCall, 'scheduler_id' | 'steps'>;
 
 export function originOf({ access }: Caller, user: string, processUser: string): api.TaskOrigin {
@@ -36,8 +36,8 @@ export function originOf({ access }: Caller, user: string, processUser: string):
 }
 
 /**
- * Returns an answer for each step, once this master's state has their effects. It rejects if the call as a whole has failed,
- * in which case some steps may have taken effect.
+ * Submits a client's steps, and resolves with an answer for each once this master has applied their effects. It rejects if the call
+ * as a whole has failed, in which case some steps may have taken effect.
  */
 export async function takeSteps(
   context: ApiContext,
@@ -86,8 +86,8 @@ function* prepareAll(
       );
     } catch (error) {
       if (!(error instanceof TepuiError) || error.code === 'NO_LEADER') throw error;
-      // Refuse the step as given, without its derived id, which would tell a stranger whether a guess at another task's
-      // variables is right.
+      // Refuse the step without the id that was derived from its spec. That id would tell an unauthorized caller whether a guess at
+      // another task's environment variables is right.
       prepared.push(refusedStep(given, error));
     }
     yield;
@@ -122,7 +122,7 @@ function operationsOf({ submit, commit }: api.SchedulerStep): readonly api.Opera
   return submit?.with_launch ?? commit?.operations ?? [];
 }
 
-/** Returns the step as the leader gets it, or the refusal of one of the program's operations. */
+/** Returns the step for the leader, with its znode operations authorized and encoded, or else the refusal of one of them. */
 function withTransaction(
   { replica, random, treeCallerOf }: ApiContext,
   caller: Caller,

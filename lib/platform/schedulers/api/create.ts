@@ -1,4 +1,4 @@
-// Creates a scheduler's head and znodes.
+// Creates a scheduler: its main record (head) and its znodes.
 import { TepuiError, randomHex, type Random } from '../../../base/primitives/index.js';
 import { historyStart, type PlainCommand, type StateMachine } from '../../../consensus/state/index.js';
 import { schedulerPathOf, teamSchedulerPathOf, type Access } from '../../../protocol/auth/index.js';
@@ -8,7 +8,7 @@ import { creatingTeam, headAt, schedulerTarget } from '../directory.js';
 import { ID_RANDOM_BYTES, headKey, headWrite, newHead, type SchedulerHead } from '../records.js';
 import { masterTransaction, createZnodeOp, withZnodes } from '../znodes.js';
 
-/** Returns the head of a new scheduler of the caller. Throws unless the caller may run a framework with its settings. */
+/** Returns the main record (head) for a new scheduler. Throws unless the caller may run a framework with its settings. */
 export function freshHead(
   state: StateMachine,
   random: Random,
@@ -54,8 +54,7 @@ export function planCreation(
   const path = team === '' ? schedulerPathOf(principal, name) : teamSchedulerPathOf(team, name);
   const head = freshHead(state, random, access, { name, path, settings });
   checkNewScheduler(state, principal, name, path);
-  // The znode may exist already: a standby that campaigns just after a removal creates the missing ancestors of its
-  // contender.
+  // The znode may exist already: a standby replica that joins the election just after a removal recreates the missing parents.
   const container = state.tree.exists(path);
   const data = `${path}/data`;
   const transaction = masterTransaction([
@@ -71,7 +70,7 @@ export function planCreation(
   });
 }
 
-/** Throws if the principal may not create a scheduler at this path. */
+/** Throws if no scheduler can be created at this path: its owner has too many, or the znode or the name is in use. */
 export function checkNewScheduler(state: StateMachine, principal: string, name: string, path: string): void {
   const { tree } = state;
   if ((tree.exists(path.slice(0, path.lastIndexOf('/')))?.numChildren ?? 0) >= SCHEDULERS_PER_OWNER) {
@@ -82,8 +81,8 @@ export function checkNewScheduler(state: StateMachine, principal: string, name: 
     const message = `the znode ${path} holds something other than a scheduler; delete it, or use another name`;
     throw new TepuiError('NODE_EXISTS', message);
   }
-  // Refuse the name of an anonymous scheduler, or a program that gets a token when authentication is turned on would
-  // repeat all its work.
+  // Refuse a name that a scheduler without credentials has. Otherwise its program would repeat all its work under a new scheduler
+  // once authentication is turned on.
   const anonymousPath = schedulerPathOf('', name);
   const anonymous = headAt(state, name, anonymousPath) ?? readZnodeScheduler(tree, anonymousPath)?.head;
   if (principal !== '' && anonymous?.removing === false) {

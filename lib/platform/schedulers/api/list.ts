@@ -18,7 +18,7 @@ import { replicasOf, summarize } from '../summary.js';
 import { taskInfo } from '../task-info.js';
 
 const LISTED = 1_000;
-/** The size at which a reply ends. A client takes up to 4 MiB, and users decide how large the items are. */
+/** The size at which a listing is cut off. A client accepts up to 4 MiB, and users decide how large the items are. */
 const REPLY_BYTES = 3 << 20;
 const IDS_PER_YIELD = 2_000;
 

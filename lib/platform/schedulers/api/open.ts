@@ -21,10 +21,13 @@ const ATTEMPTS = 5;
 /** The refusals that mean that another call changed the scheduler first. */
 const RACES: ReadonlySet<ErrorCode> = new Set<ErrorCode>(['NODE_EXISTS', 'NO_NODE', 'BAD_VERSION', 'FENCED']);
 
-/** Identifies a scheduler both before and after its adoption, and never a later scheduler of the same name. */
+/** Identifies a scheduler, also across its conversion from release 0.5.0's format. A later one of that name has another `czxid`. */
 export type SchedulerPlace = Pick<SchedulerHead, 'name' | 'path' | 'czxid'>;
 
-/** Commits the commands that `plan` returns, until it returns a result. */
+/**
+ * Calls `plan` on the latest state and commits the command that it returns, again and again until it returns a result. Throws
+ * OVERLOADED after `ATTEMPTS` calls.
+ */
 export async function commitUntilResult<Result extends object>(
   replica: Replica,
   plan: (state: StateMachine) => Result | PlainCommand,

@@ -18,15 +18,12 @@ type ReplyContent = Pick<api.AttachReply, 'tasks' | 'answers' | 'notices'>;
  * reads each task when it is sent, so a slow program costs little memory.
  */
 export class ReplyQueue {
-  /** Whether anything of the scheduler has changed since the last reply. */
+  /** Whether any of the scheduler's tasks has changed since the last reply, so that the client's counts are out of date. */
   isStale: boolean = false;
   private readonly context: ApiContext;
-  /** The ids of the watched tasks, each with the state that was last sent to the program. */
+  /** Maps each watched task's id to its phase and attempt count when it was last checked, joined into one text. */
   private readonly watched: Map<string, string> = new Map();
-  /**
-   * The watched tasks that have changed, in the order of their latest changes, so results are sent in the order of
-   * their commits.
-   */
+  /** The ids of the watched tasks that have changed, ordered by their latest change, so that results are sent in commit order. */
   private readonly changed: Set<string> = new Set();
   private readonly answers: { readonly step: api.SchedulerStep; readonly answer: api.StepAnswer }[] = [];
   private readonly toldReasons: Set<string> = new Set();
@@ -47,10 +44,10 @@ export class ReplyQueue {
     for (const [i, step] of steps.entries()) this.answers.push({ step, answer: answers[i]! });
   }
 
-  /** Notes a change of a task's record. Returns whether the program waits for that change. */
+  /** Notes a change of a task's record. Returns whether the client watches the task, and should get a reply at once. */
   taskChanged(phase: TaskPhase, id: string): boolean {
     this.isStale = true;
-    // Ignore RUNNING: the end of an attempt also changes the namespace of the task's next phase.
+    // Ignore RUNNING: the end of an attempt also writes the task's record in its next phase, which calls this again.
     if (phase === 'RUNNING' || !this.watched.has(id)) return false;
     this.changed.delete(id);
     this.changed.add(id);
@@ -117,8 +114,8 @@ export class ReplyQueue {
   }
 
   /**
-   * Watches a task until it has a result. Returns a text that changes whenever there is something new to tell the
-   * program.
+   * Keeps a task in `watched` until its result is committed, and then removes it. Returns its phase and attempt count as one text,
+   * which shows whether the client needs an update.
    */
   private watch(id: string, task: StoredTask | null): string {
     const told = `${task?.phase} ${task?.record.attempts}`;
@@ -154,8 +151,8 @@ function retryNotice({ id, record }: StoredTask): api.AttachReplyNotice {
 }
 
 /**
- * Adds the fence to an activation's answer. The stream has just checked that its replica is active, so the znode is
- * that replica's.
+ * Adds to an activation's answer the fence: a check on a znode that fails once another replica becomes active. The stream has just
+ * checked that its replica is active, so the present znode is that replica's.
  */
 function withFence({ tree }: StateMachine, head: SchedulerHead, answer: api.StepAnswer): api.StepAnswer {
   const path = fencePath(head.path);

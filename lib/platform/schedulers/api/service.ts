@@ -20,10 +20,10 @@ import { AttachedStream } from './stream.js';
 
 const STREAMS = 10_000;
 
-/** The schedulers of one master: the service `Schedulers`, and on the leader their engine. */
+/** Serves the gRPC service `Schedulers` on one master. On the leader it also runs the schedulers' queues. */
 export class SchedulersService {
   private readonly context: ApiContext;
-  /** The open streams, by the key of their scheduler's head. */
+  /** The open `Attach` streams of each scheduler, by the key of the scheduler's record. */
   private readonly streams: Map<string, Set<AttachedStream>> = new Map();
   private streamCount = 0;
 
@@ -34,7 +34,7 @@ export class SchedulersService {
   /** Starts the service, and returns a function that stops it. Call it after the master's own `start`. */
   start(): () => void {
     const { context } = this;
-    // A snapshot skips the events of the tasks that the streams watch, so the streams end, and their clients ask again.
+    // Ends all streams, so that their clients reconnect. A snapshot needs this, since it skips the events of watched tasks.
     const sendAway = (code: 'OVERLOADED' | 'SHUTTING_DOWN', message: string): void => {
       for (const stream of [...this.streams.values()].flatMap((some) => [...some]))
         stream.fail(new TepuiError(code, message));

@@ -28,8 +28,8 @@ const HEARTBEAT_MS = 1_000;
 /** Changes that the program does not wait for, such as the counts, are gathered for this long. */
 const COUNTS_MS = 100;
 /**
- * A master that was silent for this long cannot tell why a client left, since a client leaves a master after 5 s of
- * silence.
+ * How long a master may be silent or leaderless before it gives up on a stream. A client leaves after 5 s of silence, so a later
+ * close does not show that the client has exited.
  */
 const SILENT_MS = 3_000;
 /** How long a replica keeps its lock after its stream has closed, so that it can move to another master. */
@@ -39,11 +39,11 @@ const RETRY_FOR_MS = 3_000;
 const RETRY_MS = 25;
 
 export interface StreamRegistry {
-  /** Starts to tell the stream of the changes of the scheduler at this place. Returns a function that stops that. */
+  /** Starts to pass the scheduler's changes to the stream, and returns a function that stops this. */
   follow(place: SchedulerPlace, stream: AttachedStream): () => void;
 }
 
-/** One program's `Attach` stream. */
+/** Serves one client's `Attach` stream: it takes the client's steps, and sends back answers, results and progress. */
 export class AttachedStream {
   private readonly context: ApiContext;
   private readonly registry: StreamRegistry;
@@ -54,7 +54,7 @@ export class AttachedStream {
     source: CallSource;
     readonly unfollow: () => void;
   } | null = null;
-  /** The replica's contender in the scheduler's election, once this stream has activated the replica. */
+  /** The znode with which the replica won the scheduler's election. Null until this stream has activated the replica. */
   private contender: api.SchedulerStepActivate | null = null;
   private isHandling = false;
   private isSending = false;
@@ -169,8 +169,8 @@ export class AttachedStream {
   }
 
   /**
-   * Begins to adopt a scheduler of release 0.5.0, and returns its head. Returns the refusal if this replica may not
-   * adopt it.
+   * Begins to convert a scheduler that release 0.5.0 stored in znodes, and returns its new record. Returns an error instead unless
+   * the step activates a replica that holds the lock.
    */
   private adopt(activate: api.SchedulerStepActivate | undefined): Promise<SchedulerHead | TepuiError> {
     const { replica, random } = this.context;
@@ -193,8 +193,8 @@ export class AttachedStream {
   }
 
   /**
-   * Returns the scheduler's head, or null before its adoption. Throws if this client must end, for example after a
-   * removal.
+   * Returns the scheduler's record, or null while it is still in the format of release 0.5.0. Throws if this client must exit, for
+   * example after a removal.
    */
   private currentHead(state: StateMachine): SchedulerHead | null {
     const { place, source } = this.opened!;
@@ -292,7 +292,7 @@ export class AttachedStream {
       } as const;
       await commit(replica, masterTransaction([isSameStream, deleteZnodeOp(contender.contender)]));
     };
-    // If this fails, the contender lasts until its znode session expires.
+    // If the release fails, the replica keeps its lock until its znode session expires.
     timers.after(RELEASE_GRACE_MS, () => void release().catch(() => undefined));
   }
 }

@@ -1,4 +1,4 @@
-// Lists and removes the schedulers of release 0.5.0 that have not been adopted.
+// Lists the schedulers that are still in release 0.5.0's format, and checks who may remove them.
 import { orElse, type FrameworkId } from '../../../base/primitives/index.js';
 import { checkFramework, seesFramework } from '../../../cluster/master/index.js';
 import type { StateMachine } from '../../../consensus/state/index.js';

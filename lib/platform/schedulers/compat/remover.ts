@@ -32,11 +32,11 @@ export class SchedulerRemover {
   private readonly ports: SchedulerRemoverPorts;
   private readonly timer: LeaderTimer;
   private isLeading = false;
-  /** The paths of the principals whose heads have not been listed in this term. */
+  /** The principals' znodes whose schedulers this leader has not listed yet. */
   private unlisted: string[] = [];
-  /** The heads that are new to this leader, or have changed. */
+  /** The paths of the schedulers that this leader has not read yet, or that have changed since. */
   private readonly unread: Set<string> = new Set();
-  /** When each head is next due, in ms since the Unix epoch. */
+  /** Maps a scheduler's path to when the next step of its removal is due, in ms since the Unix epoch. */
   private readonly due: Map<string, number> = new Map();
 
   constructor(ports: SchedulerRemoverPorts) {
@@ -44,7 +44,7 @@ export class SchedulerRemover {
     this.timer = new LeaderTimer(ports, () => this.step());
   }
 
-  /** Returns a function that stops the loop. */
+  /** Starts the loop, and returns a function that stops it. */
   start(): () => void {
     const forget = this.ports.replica.listen({
       changed: (event) => {

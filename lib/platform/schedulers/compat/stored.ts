@@ -1,4 +1,4 @@
-// Reads the znodes in which release 0.5.0 keeps a scheduler, which its principal may have filled with anything.
+// Reads the znodes in which release 0.5.0 keeps a scheduler. Its principal may have written anything into them.
 import type { FrameworkId } from '../../../base/primitives/index.js';
 import type {
   FrameworkView,
@@ -21,7 +21,7 @@ export interface ZnodeScheduler {
   readonly head: api.SchedulerHead;
 }
 
-/** Returns the scheduler whose head is at `path`, or null if there is no valid head. */
+/** Returns the scheduler of release 0.5.0 whose main znode is at `path`, or null if that znode is missing or invalid. */
 export function readZnodeScheduler(tree: TreeView, path: string): ZnodeScheduler | null {
   const names = parseSchedulerPath(path);
   const znode = names === null ? null : tree.peek(path);
@@ -34,10 +34,7 @@ export function readZnodeScheduler(tree: TreeView, path: string): ZnodeScheduler
   }
 }
 
-/**
- * Returns the scheduler's framework, or null if the masters know none, or if it is hosted, built in or another
- * principal's.
- */
+/** Returns the scheduler's framework. Returns null if it is unknown, is another principal's, or is run by the masters themselves. */
 export function frameworkOf(
   { frameworks }: StateMachine,
   { head, principal }: ZnodeScheduler,
@@ -61,12 +58,12 @@ export function childPaths(tree: TreeView, path: string, limit: number = SCHEDUL
   return count === 0 || count > limit ? [] : tree.children(path)!.map((name) => `${path}/${name}`);
 }
 
-/** Returns the path of each principal's schedulers. */
+/** Returns the path of the znode under which each principal's schedulers are kept. */
 export function principalPaths(tree: TreeView): string[] {
   return childPaths(tree, SCHEDULERS_PATH, Infinity);
 }
 
-/** Returns the operations that change a head, unless it has changed since it was read. */
+/** Returns the operations that update a scheduler's main znode. They fail if it has changed since it was read. */
 export function updateHead(
   { path, stat, head }: ZnodeScheduler,
   change: Partial<api.SchedulerHead>,

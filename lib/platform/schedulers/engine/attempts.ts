@@ -27,7 +27,7 @@ import { timeLimit, type SchedulerPorts } from './ports.js';
 
 const DEFAULT_LOST_AFTER_MS = 30_000;
 const MESSAGE_CHARACTERS = 500;
-/** A record keeps the agents of at most this many failed attempts. */
+/** A task's record remembers the agents of at most this many failed attempts, so that retries can avoid them. */
 const FAILURES_KEPT = 32;
 const INLINE_BYTES = 1_024;
 const SLICE_MS = 4;
@@ -53,8 +53,8 @@ interface RunningTask {
 }
 
 /**
- * Follows the attempts of one scheduler to their ends. It acts on what the state says now, and not on single updates, so a
- * new leader needs no recovery. An attempt's last update is acknowledged only after its outcome is in the task's record.
+ * Follows the running attempts of one scheduler's tasks until they end. It acts on the present state, not on single status updates,
+ * so a new leader needs no recovery. An attempt's last update is acknowledged only after its outcome is in the task's record.
  */
 export class RunningAttempts {
   private readonly ports: SchedulerPorts;
@@ -65,11 +65,11 @@ export class RunningAttempts {
   /** The Mesos task ids of the attempts that the next `plan` checks. */
   private readonly changed: Set<string> = new Set();
   /**
-   * The running attempts with unacknowledged updates. Acknowledging can wait, so a short task's acknowledgements share
-   * one log entry.
+   * The Mesos task ids of running attempts with unacknowledged updates. These wait for the next tick, so that a short task's
+   * acknowledgements share one log entry.
    */
   private readonly unacknowledged: Set<string> = new Set();
-  /** The ended attempts whose outcomes are stored. Their acknowledgements wait for the scheduler's next commit or tick. */
+  /** The Mesos task ids of ended attempts whose outcomes are stored. They are acknowledged at the next commit or tick. */
   private readonly released: Set<string> = new Set();
 
   constructor(ports: SchedulerPorts, wake: () => void) {
@@ -127,7 +127,7 @@ export class RunningAttempts {
     return Array.from(agentIds).flatMap((id) => [...(this.byAgent.get(id) ?? [])]);
   }
 
-  /** Plans what follows from the attempts that have changed. Every running task must have been added. */
+  /** Plans the results, retries and kills for the attempts that have changed. Every running task must have been added. */
   plan(draft: CommitDraft): void {
     const hasTime = timeLimit(this.ports, SLICE_MS);
     for (const taskId of this.changed) {
@@ -149,7 +149,7 @@ export class RunningAttempts {
     this.unacknowledged.clear();
   }
 
-  /** Acknowledges the last updates of ended attempts. Call it in the turn of a commit, so that they share its Raft entry. */
+  /** Acknowledges the last updates of ended attempts. Called in the same event loop turn as a commit, it shares that Raft entry. */
   acknowledgeEnded(state: StateMachine, frameworkId: string): void {
     for (const taskId of this.released) {
       const view = state.tasks.peek(frameworkId as FrameworkId, taskId as TaskId);
@@ -196,7 +196,7 @@ export class RunningAttempts {
     });
   }
 
-  /** Kills and acknowledges an attempt that no record names any more, because its outcome is stored or it was given up. */
+  /** Cleans up an attempt that no task record names any more: kills it if it still runs, and has its updates acknowledged. */
   private release({ state, head }: CommitDraft, taskId: string): void {
     this.unacknowledged.delete(taskId);
     const view = state.tasks.peek(head.framework_id as FrameworkId, taskId as TaskId);

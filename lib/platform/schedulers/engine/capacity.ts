@@ -47,7 +47,7 @@ export function hasUntriedAgent(agents: Iterable<HostedAgent>, record: TaskRecor
   return false;
 }
 
-/** Returns why no agent could ever take the task, or null if one could. */
+/** Returns why no agent could take the task even if it were empty, or null if one could. */
 export function describeMisfit(agents: Iterable<HostedAgent>, record: TaskRecord): string | null {
   const misfit = misfitTest(record);
   const needs = scalarNeeds(record).map(([name, wanted]) => ({ name, wanted, largest: 0 }));

@@ -24,10 +24,10 @@ import {
 import type { NoteKey, SchedulerHead, StoredTask, TaskPhase, TaskRecord } from '../records.js';
 import { withZnodes } from '../znodes.js';
 
-/** A draft takes no further task once it is this large. The task that crosses the limit still fits into a command. */
+/** The sizes at which a commit takes no further task. The task that crosses a limit still fits into a command. */
 const FULL_BYTES = 512 * 1024;
 const FULL_WRITES = 2_000;
-/** What an operation on a znode adds to a draft's size besides its data, since each operation takes time to apply. */
+/** The bytes that a znode operation counts towards `FULL_BYTES` besides its data, since each operation takes time to apply. */
 const OPERATION_BYTES = 1_024;
 const NOTHING = new Uint8Array(0);
 
@@ -50,7 +50,7 @@ export class CommitDraft {
   readonly nowMs: number;
   /** The ids of the tasks that the draft changes or deletes. */
   readonly touched: Set<string> = new Set();
-  /** The ids of the tasks that the draft stores anew. */
+  /** The ids of the tasks that the draft puts in the queue: new ones, and failed ones that were submitted again. */
   readonly enqueued: Set<string> = new Set();
   /** How many tasks the draft adds, and how much of the memory budget they need. */
   readonly added: { tasks: number; bytes: number } = { tasks: 0, bytes: 0 };
@@ -79,8 +79,8 @@ export class CommitDraft {
   }
 
   /**
-   * Whether further work must wait for the next commit. A changed head fills the draft, since further work would use
-   * the old head.
+   * Whether further work must wait for the next commit: the draft has reached a size limit, or it changes the scheduler's own record
+   * (`head`), of which further work would use the old value.
    */
   get isFull(): boolean {
     return this.changesHead || this.size.bytes >= FULL_BYTES || this.size.writes >= FULL_WRITES;
@@ -90,7 +90,7 @@ export class CommitDraft {
     return readTask(this.state, this.head.id, id, phases);
   }
 
-  /** Stores a new task at the end of the queue, or in the place of `before`. */
+  /** Stores a task at the end of the queue. `before` is its earlier record, which is replaced, or null for a new task. */
   enqueue(before: StoredTask | null, record: TaskRecord): void {
     this.counters = { ...this.counters, sequence: this.counters.sequence + 1 };
     this.enqueued.add(record.spec.id);
@@ -105,7 +105,7 @@ export class CommitDraft {
   }
 
   /**
-   * Ends a task with its `outcome`, which becomes the result at once unless the task waits for the program's
+   * Ends a task whose record has an `outcome`. It becomes SUCCEEDED or FAILED, or UNCOMMITTED if the client has yet to send its
    * `withResult` writes.
    */
   end(before: StoredTask, record: TaskRecord): void {
@@ -153,7 +153,7 @@ export class CommitDraft {
     this.listeners.push(listener);
   }
 
-  /** Plans one command that holds the writes of `plan` and a transaction on znodes, and no other writes. */
+  /** Adds a command that atomically commits a znode transaction and the record writes that `plan` makes. */
   transact(transaction: () => TreeTransaction, plan: () => void): void {
     this.endCommand();
     plan();
@@ -163,7 +163,7 @@ export class CommitDraft {
     this.endCommand((records) => withZnodes(planned, records));
   }
 
-  /** Plans one command that holds the writes of `plan` and a launch or a kill, and no other writes. */
+  /** Adds a command that atomically commits a launch or kill and the record writes that `plan` makes. */
   withCommand(command: Accept | TaskKill, plan: () => void): void {
     this.endCommand();
     plan();
@@ -200,7 +200,7 @@ export class CommitDraft {
     });
   }
 
-  /** References the files that the task's new record names, and drops the references to the others. */
+  /** Marks the task as changed, adds references to the files that its new record names, and drops those to the others. */
   private refer(id: string, before: TaskRecord | null, after: TaskRecord | null): void {
     this.touched.add(id);
     const [had, has] = [filesOf(before), filesOf(after)];

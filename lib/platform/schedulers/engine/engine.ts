@@ -18,10 +18,10 @@ export class SchedulerEngine {
   private readonly ports: SchedulerPorts;
   private readonly slices: SliceQueue;
   private context: QueueContext | null = null;
-  /** The queues, by the key of their scheduler's head. */
+  /** Maps the key of each scheduler's record to its queue and its present framework. */
   private readonly queues: Map<string, { readonly queue: SchedulerQueue; frameworkId: string }> = new Map();
   private readonly byFramework: Map<string, SchedulerQueue> = new Map();
-  /** The keys of the heads that this leader has yet to read. */
+  /** The keys of the schedulers' records that this leader has yet to read. */
   private unloaded: string[] = [];
   private agentEpoch = 0;
 
@@ -81,8 +81,7 @@ export class SchedulerEngine {
       if (this.context === null) throw new TepuiError('NOT_LEADER', 'this master is no longer the leader');
       const call = callCodec.decode(body);
       const queue = this.headChanged(keyOfId(call.scheduler_id));
-      // OVERLOADED makes the caller read the state again, which shows whether a removal or a restore has taken the
-      // scheduler.
+      // OVERLOADED makes the calling master read the state again, and so learn whether a removal or a restore has deleted the scheduler.
       if (queue?.id !== call.scheduler_id)
         throw new TepuiError('OVERLOADED', 'the leader does not know the scheduler');
       queue.inbox.add(call, reply);
@@ -91,7 +90,7 @@ export class SchedulerEngine {
     }
   }
 
-  /** Starts, wakes or stops the queue of the head with this key. Returns the queue, or null if the head is gone. */
+  /** Starts, wakes or stops the queue of the scheduler whose record has this key. Returns the queue, or null if the record is gone. */
   private headChanged(key: string): SchedulerQueue | null {
     const context = this.context!;
     const state = this.ports.replica.stateMachine;

@@ -13,7 +13,7 @@ interface TreapNode<T> {
   readonly weight: number;
   left: TreapNode<T> | null;
   right: TreapNode<T> | null;
-  /** The least of each need in this subtree. */
+  /** The minimum of each element of `Needs` over the items in this subtree. */
   least: Needs;
 }
 
@@ -22,7 +22,7 @@ export function outranks(a: Ranked, b: Ranked): boolean {
 }
 
 /**
- * Keeps items in the order of their rank, and finds those that fit, skipping the subtrees in which none can. It is a
+ * Keeps items ordered by priority and sequence, and finds those whose needs fit, skipping the subtrees in which none can. It is a
  * treap, so each change takes logarithmic time. An item must not change while it is in the tree.
  */
 export class FitTree<T extends Ranked> {
@@ -35,7 +35,7 @@ export class FitTree<T extends Ranked> {
     return node?.item ?? null;
   }
 
-  /** The least of each need among all items, or null if the tree is empty. */
+  /** The minimum of each element of `Needs` over all items, or null if the tree is empty. */
   get least(): Needs | null {
     return this.root?.least ?? null;
   }

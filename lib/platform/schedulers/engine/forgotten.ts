@@ -4,22 +4,22 @@ import type { CommitDraft } from './draft.js';
 
 const REMEMBERED_IDS = 10_000;
 
-/** Thrown for a request that may be a late copy. A client that is still there sends it again on a new stream. */
+/** Thrown for a request that may be a delayed duplicate. A client that still wants it sends it again on a new stream. */
 export class StaleRequest extends TepuiError {}
 
 /**
- * Keeps a late copy of a request, which a frozen master may forward long after its client has moved on, from running or
- * cancelling a task that was forgotten meanwhile.
+ * Remembers when clients deleted (forgot) tasks, so that a delayed duplicate of an older request cannot run or cancel such a task. A
+ * frozen master may forward a request long after its client has moved on.
  */
 export class ForgottenIds {
-  /** The most recently forgotten ids, oldest first, each with a revision at or after the commit that forgot it. */
+  /** Maps the most recently forgotten task ids, oldest first, to a revision at or after the commit that forgot each. */
   private readonly revisions: Map<string, number> = new Map();
   /** No id outside `revisions` was forgotten after this revision. It is read from the state at first use. */
   private floor: number | null = null;
 
   /**
-   * Records that an id was forgotten. `missed` is for an unknown id that a client tried to cancel, and does not change
-   * attempts' ids.
+   * Records that a task id was forgotten. The note `missed` is for an unknown id that a client tried to cancel. Unlike `forgotten`,
+   * it does not change the Mesos task ids of later attempts.
    */
   add(draft: CommitDraft, id: string, note: 'forgotten' | 'missed' = 'forgotten'): void {
     this.floor ??= lastForgotten(draft);

@@ -39,7 +39,7 @@ export function refusedStep(step: api.SchedulerStep, error: TepuiError): api.Ste
   return { id, refusal: apiRefusal(new TepuiError(error.code, message, { notDone: true })) };
 }
 
-/** The calls of programs that wait for one scheduler's next commit. Their steps are planned in the order of arrival. */
+/** Queues clients' calls for one scheduler's next commit. Their steps are planned in the order of arrival. */
 export class Inbox {
   private readonly ports: SchedulerPorts;
   private readonly quota: QueueQuota;
@@ -61,7 +61,7 @@ export class Inbox {
     else reply(failedCall(new TepuiError('OVERLOADED', `${WAITING_CALLS} calls wait for this scheduler`)));
   }
 
-  /** Plans as many steps as the draft takes. */
+  /** Plans the waiting calls' steps, until the draft is full, a step must wait for the next commit, or the time slice is over. */
   plan(draft: CommitDraft): void {
     const hasTime = timeLimit(this.ports, SLICE_MS);
     for (const open of this.calls) {

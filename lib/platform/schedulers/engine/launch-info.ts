@@ -43,8 +43,9 @@ export function frameworkInfo(
 }
 
 /**
- * Returns the Mesos task id of a task's next attempt. Mesos allows few characters there, and at most 255 bytes. A task may
- * run again once it is forgotten or restored, so the id has the revision of the latest such event.
+ * Returns the Mesos task id of a task's next attempt. The task's own id is sanitized if needed, since Mesos allows few characters
+ * and 255 bytes. A task may run again after it is forgotten or the state is restored, so the id includes the revision of the
+ * scheduler's latest such event.
  */
 export function attemptId(
   state: StateMachine,
@@ -132,13 +133,13 @@ function defaultUser({ record: { origin }, access, roles }: AuthorizedTask): str
   return user || (own !== '' && access.allows('task.launch', { role: roles, user: own }) ? own : NOBODY);
 }
 
-/** Returns the user of a task with an image: undefined for the image's own user, which counts as root, or else `nobody`. */
+/** Returns the user of a task with an image: undefined for the image's own user if the submitter may run as root there, or else `nobody`. */
 function userInImage({ access, roles }: AuthorizedTask): string | undefined {
   const target = { role: roles, user: '', privileged: false, imageOnly: true, inImage: true };
   return access.allows('task.launch', target) ? undefined : NOBODY;
 }
 
-/** Throws unless the submitter may use each input of the task. */
+/** Throws unless each input file of the task is stored, and the submitter has permission to give it to a task. */
 export function checkInputs(state: StateMachine, { record, access }: AuthorizedTask): void {
   for (const [path, file] of Object.entries<api.FileReference>(record.spec.inputs)) {
     const fault = fileFault(state, access, file);
@@ -146,7 +147,10 @@ export function checkInputs(state: StateMachine, { record, access }: AuthorizedT
   }
 }
 
-/** Throws if no attempt of the task could be launched now, on any agent. Returns the protocol that its agent needs. */
+/**
+ * Validates a task's launch against the settings, its submitter's rights and the size limit, and throws if it would be refused on
+ * every agent. Returns the oldest agent protocol that can run the task.
+ */
 export function checkLaunchable(ports: SchedulerPorts, head: SchedulerHead, record: TaskRecord): number {
   const state = ports.replica.stateMachine;
   const { spec } = record;

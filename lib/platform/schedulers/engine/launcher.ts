@@ -27,7 +27,7 @@ import { timeLimit, type SchedulerPorts } from './ports.js';
 import { WaitingIndex, type TaskKind } from './waiting.js';
 
 const SLICE_MS = 4;
-/** How long resources that no waiting task can use are left to others, unless something changes first. */
+/** How long an offer that no waiting task can use stays declined, unless new tasks or other changes revive offers first. */
 const DECLINE_MS = 30_000;
 const RETRY_BACKOFF = { firstMs: 100, maxMs: 30_000 };
 const REFUSAL_BACKOFF = { firstMs: 10, maxMs: 5_000 };
@@ -55,19 +55,19 @@ interface Launch {
 /** Keeps one scheduler's waiting tasks, asks for offers while there are any, and launches them. */
 export class Launcher implements HostedDemand {
   readonly waiting: WaitingIndex = new WaitingIndex();
-  /** Why the latest launch was refused, or empty. */
+  /** A message on why the latest launch was refused, or empty if it was not. */
   trouble: string = '';
   hasOffers: boolean = false;
   private readonly ports: SchedulerPorts;
   private readonly host: LauncherHost;
   private readonly attempts: RunningAttempts;
-  /** The tasks that wait for the end of a retry's back-off. */
+  /** Maps the id of each task that waits to be retried to the timer that ends its back-off. */
   private readonly delayed: Map<string, TimerHandle> = new Map();
-  /** The tasks of a launch that was refused without saying which task was at fault. Each is next launched alone. */
+  /** The ids of the tasks of a joint launch that was refused without naming the task at fault. Each is next launched alone. */
   private readonly suspects: Set<string> = new Set();
-  /** The tasks whose launch the state machine has refused permanently, each with the reason. */
+  /** Maps the id of each task whose launch the state machine has refused permanently to the reason. */
   private readonly refused: Map<string, string> = new Map();
-  /** The parked kinds that no agent could ever take. The others are parked only until the next tick. */
+  /** The groups of similar tasks that fit on no agent. They stay out of placement (parked) until an agent changes, not just a tick. */
   private misfits: WeakSet<TaskKind> = new WeakSet();
   private frameworkId: FrameworkId | null = null;
   private needsRevive = false;
@@ -120,7 +120,7 @@ export class Launcher implements HostedDemand {
     this.needsRevive ||= this.waiting.hasCountingConstraints;
   }
 
-  /** Returns the parked kinds to placement. Kinds that fit on no agent return only if the agents have changed. */
+  /** Returns the groups of tasks that were set aside to placement. Those that fit on no agent return only if the agents have changed. */
   unpark(haveAgentsChanged: boolean): void {
     if (haveAgentsChanged) this.misfits = new WeakSet();
     this.needsRevive ||= haveAgentsChanged;
@@ -198,7 +198,7 @@ export class Launcher implements HostedDemand {
     this.request(null);
   }
 
-  /** Parks the kinds whose failures have used up a round, so that the next round reaches the tasks behind them. */
+  /** If a round was used up by failed placements, sets those groups of tasks aside, so that the next round reaches the tasks behind them. */
   private park(draft: CommitDraft, { failed, assignments, isIncomplete }: RoundResult): void {
     if (!isIncomplete || assignments.length > failed.length) return;
     const hasTime = timeLimit(this.ports, SLICE_MS);

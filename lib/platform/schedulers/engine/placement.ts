@@ -44,13 +44,13 @@ export interface RoundInput {
 
 export interface RoundResult {
   readonly assignments: readonly Assignment<TaskRequest>[];
-  /** The kinds with a task that was small enough for an offer, but could not use it. */
+  /** The groups of similar tasks in which a task was small enough for an offer, but was refused for another reason. */
   readonly failed: readonly TaskKind[];
   /** Whether the round has ended while more tasks may fit. */
   readonly isIncomplete: boolean;
 }
 
-/** Places tasks in the order of their rank, and takes them out of `waiting`. */
+/** Places waiting tasks on the offers by priority and then by age, and removes the placed tasks from `waiting`. */
 export function placeWaiting(input: RoundInput): RoundResult {
   const { draft, waiting, offers, running } = input;
   const hosts = hostsOf(offers, running);
@@ -67,7 +67,7 @@ export function placeWaiting(input: RoundInput): RoundResult {
     disk <= (left.others.get('disk') ?? 0) &&
     durationMs <= (freeMs.get(agent.id) ?? Infinity);
   const fitsAny = (some: readonly Bin[]) => (needs: Needs) => some.some((bin) => holds(bin, needs));
-  /** For each kind that has failed, the bins (the offers' resources) that have not refused it. */
+  /** Maps each group of tasks that has failed in this round to the bins (the offers' resources) that have not refused it. */
   const untried = new Map<TaskKind, readonly Bin[]>();
   const fitsKind = (kind: TaskKind): ReturnType<typeof fitsAny> | null => {
     const left = untried.get(kind) ?? bins;
@@ -122,7 +122,7 @@ function agentRule({ state }: CommitDraft, freeMs: ReadonlyMap<string, number>):
   };
 }
 
-/** Returns how long each agent with a maintenance window is still available. */
+/** Maps the id of each offered agent with a maintenance window to the ms until that window begins. */
 function timesUntilMaintenance(offers: readonly mesos.Offer[], nowMs: number): Map<string, number> {
   const freeMs = new Map<string, number>();
   for (const { agent_id: agent, unavailability } of offers) {

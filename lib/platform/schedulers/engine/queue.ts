@@ -26,7 +26,7 @@ import { removedError } from './steps.js';
 import { planWaits } from './waits.js';
 
 const TICK_MS = 1_000;
-/** How often the reasons for waits are worked out again while neither the scheduler nor an agent changes. */
+/** How often the reasons why tasks wait are recomputed while neither the scheduler nor an agent changes. */
 const SETTLED_WAITS_MS = 15_000;
 const SLICE_MS = 4;
 /** A new leader launches after this long even if it has not read all waiting tasks, and so may miss a higher priority. */
@@ -36,7 +36,7 @@ const FAILURE_BACKOFF = { firstMs: 5, maxMs: 1_000 };
 const LONGEST_WAIT_MS = 60_000;
 const INVERSE_OFFER_MS = 30_000;
 
-/** What the queues of one term share. */
+/** What all schedulers' queues share during one leader's term. */
 export interface QueueContext {
   readonly ports: SchedulerPorts;
   readonly term: number;
@@ -49,8 +49,8 @@ export interface QueueContext {
 }
 
 /**
- * Runs one scheduler on the leader. It works in steps, each of which plans one commit from the state and waits for its
- * outcome. All else that it keeps is an index of the scheduler's open tasks, which it reads from their records.
+ * Runs one scheduler on the leader. It works in steps, each of which plans one commit from the state and waits for its outcome. In
+ * memory it keeps only an index of the waiting and running tasks, which it builds from their records.
  */
 export class SchedulerQueue {
   readonly id: string;
@@ -60,7 +60,7 @@ export class SchedulerQueue {
   private readonly attempts: RunningAttempts;
   private readonly launcher: Launcher;
   private readonly sweep = new ResultSweep();
-  /** The team or principal whose turn this queue's steps use, so that teams take turns however many schedulers each has. */
+  /** The team or principal that this queue's CPU time is charged to, so that teams take turns however many schedulers each has. */
   private readonly source: string;
   private readonly startedMs: number;
   /** The ids of the tasks whose records have changed since they were indexed. */
@@ -68,7 +68,7 @@ export class SchedulerQueue {
   /** The running and the waiting tasks that this leader has yet to index. */
   private readonly unloaded: { running: Iterator<string> | null; waiting: Iterator<string> | null };
   private adoption: ZnodeImport | null = null;
-  /** The head that the framework was last found to match. */
+  /** The scheduler's record as of the last check that its framework matches it. Null if a check is due. */
   private reconciled: SchedulerHead | null = null;
   private timer: { readonly handle: TimerHandle; readonly dueMs: number } | null = null;
   private tickMs = 0;
@@ -148,7 +148,10 @@ export class SchedulerQueue {
     if (hasMore || !this.inbox.isEmpty) this.wake();
   };
 
-  /** Plans a commit of a removal or an adoption. The framework is taken over first, so that no old replica acts for it. */
+  /**
+   * Plans one commit of a removal, or of a conversion from release 0.5.0's format. A conversion first takes over the framework, so
+   * that no old replica acts for it.
+   */
   private planTransition(draft: CommitDraft): boolean {
     const { ports } = this.context;
     const { head } = draft;
@@ -189,13 +192,13 @@ export class SchedulerQueue {
     );
   }
 
-  /** Creates, updates or tears down the framework as the head demands. Returns whether that needs a commit. */
+  /** Creates, updates or tears down the framework to match the scheduler's record. Returns whether that needs a commit. */
   private reconcile(draft: CommitDraft): boolean {
     const { state, head } = draft;
     if (this.reconciled === head) return false;
     if (head.finished_ms > 0) planTeardown(draft);
     else if (!hasLostFramework(state, head)) this.subscribe(draft);
-    // Store the pause in the head, since the masters forget a framework some time after its teardown.
+    // Store the pause in the scheduler's record, since the masters forget a framework some time after its teardown.
     else if (!head.paused) draft.setHead({ ...head, paused: true });
     if (!draft.isEmpty) return true;
     this.reconciled = head;
@@ -210,7 +213,7 @@ export class SchedulerQueue {
     const { state, head, term } = draft;
     const framework = frameworkOf(state, head);
     if (hasLostFramework(state, head)) return false;
-    // An adopted framework keeps its user, since its tasks that have yet to start will run as that user.
+    // A framework from release 0.5.0 keeps its user, since its tasks that have yet to start will run as that user.
     const info = frameworkInfo(head, framework?.user ?? (head.settings.user || NOBODY));
     const kept = { ...info, ...(framework?.principal && { principal: framework.principal }) };
     const command = this.context.ports.master.hosted.subscription(
@@ -223,7 +226,7 @@ export class SchedulerQueue {
     return true;
   }
 
-  /** Reads the records that have changed, and more of those that this leader has yet to read. Returns whether the index has every running task. */
+  /** Indexes changed task records, and more of those that this leader has not read yet. Returns whether every running task is indexed. */
   private index(draft: CommitDraft): boolean {
     const { unread, unloaded } = this;
     const hasTime = timeLimit(this.context.ports, SLICE_MS);
@@ -342,8 +345,8 @@ export class SchedulerQueue {
   }
 
   /**
-   * Calls `done` once no earlier command can still be applied. Commands are applied in order or never, so an empty
-   * write shows that.
+   * Calls `done` once no earlier command can still be applied. It commits an empty write to find out, since commands are applied in
+   * order or never.
    */
   private awaitEarlierCommands(done: () => void): void {
     const { ports, term } = this.context;

@@ -18,7 +18,7 @@ interface Usage {
   readonly reserved: number;
 }
 
-/** Counts the memory that the schedulers of each team use and have reserved. Only the leader adds to that memory. */
+/** Counts how much of the state's memory budget each team's schedulers use and have reserved. Only the leader adds their tasks. */
 export class QueueQuota {
   private readonly bySchedulerId: Map<string, Usage> = new Map();
   private readonly byOwner: Map<string, number> = new Map();

@@ -25,7 +25,7 @@ const RECORDS_PER_STEP = 500;
 
 /** Turns the results that have outlived `task_retention_ms` into tombstones, in passes over all results. */
 export class ResultSweep {
-  /** When the next pass is due, by the cluster's time. */
+  /** When the next pass over the results is due, by the cluster's time. */
   dueMs: number = 0;
   private pass: Iterator<string> | null = null;
   private earliestMs = Infinity;
@@ -36,7 +36,7 @@ export class ResultSweep {
     this.dueMs = 0;
   }
 
-  /** Notes that a result has been stored. */
+  /** Notes that a result has been stored, so that a pass is due when that result expires. */
   resultAdded(nowMs: number, retentionMs: number): void {
     this.earliestMs = Math.min(this.earliestMs, nowMs);
     if (this.pass === null) this.dueMs = Math.min(this.dueMs, nowMs + retentionMs);
@@ -79,7 +79,7 @@ export function planTeardown(draft: CommitDraft): boolean {
   return true;
 }
 
-/** Plans the next commit of a removal. It fences the replicas first, and deletes the head last. */
+/** Plans the next commit of a scheduler's removal. It fences the replicas first, and deletes the scheduler's main record last. */
 export function planRemovalStep(draft: CommitDraft, hasTime: () => boolean): void {
   const { state, head } = draft;
   const deletes = (top: string): boolean => {

@@ -1,4 +1,4 @@
-// Decides the steps that programs send. Each step is safe to repeat.
+// Plans the steps that a scheduler's clients send, such as submit, cancel and forget. Each step is safe to repeat.
 import { isDeepStrictEqual } from 'node:util';
 import { TepuiError, randomHex, utf8Encode } from '../../../base/primitives/index.js';
 import {
@@ -40,7 +40,7 @@ export interface PlanningContext {
 
 type Caller = Pick<api.SchedulerCall, 'replica_id' | 'since_index'>;
 
-/** Returns the error that ends a client of this scheduler for good, or null. */
+/** Returns the error with which a client must exit, after a restore, a removal, a teardown or another replica's takeover, or null. */
 export function clientFault(state: StateMachine, head: SchedulerHead, caller: Caller): TepuiError | null {
   const { name } = head;
   if (caller.since_index !== 0 && wasRolledBackSince(caller.since_index, state)) return restoredError(name);
@@ -116,7 +116,7 @@ function write(
   else draft.transact(() => transaction, planAndListen);
 }
 
-/** Returns the head with which a scheduler launches tasks again. It gets a new framework if the old one was torn down. */
+/** Returns the record of a finished or paused scheduler that launches tasks again, with a new framework if the old one has ended. */
 function resumed({ draft: { state, head }, ports }: PlanningContext): SchedulerHead {
   const needsFramework = head.finished_ms > 0 || hasLostFramework(state, head);
   const frameworkId = needsFramework ? randomHex(ports.random, 16) : head.framework_id;
@@ -218,8 +218,8 @@ function planSubmission(context: PlanningContext, task: StoredTask | null, submi
 }
 
 /**
- * Joins a submission to a task that has no result yet. Later attempts get the new limits, if the caller could have
- * submitted the task.
+ * Handles a repeated submission of a task that has no result yet. Later attempts get the new spec's limits, provided that the caller
+ * could launch the task.
  */
 function planJoin(context: PlanningContext, task: StoredTask, submission: Submission): boolean {
   const { draft, call, ports } = context;
@@ -253,8 +253,8 @@ function planJoin(context: PlanningContext, task: StoredTask, submission: Submis
 }
 
 /**
- * Reopens a result that was stored before any replica submitted the task with `withResult`, so that those writes commit
- * too.
+ * Handles a repeated submission of a task that has a result. If it is the first with `withResult`, and the scheduler is not
+ * finished, the task becomes UNCOMMITTED, so that those writes commit too.
  */
 function planLateWrites(context: PlanningContext, task: StoredTask, submission: Submission): boolean {
   const { draft } = context;
@@ -281,8 +281,7 @@ function planForgetting(context: PlanningContext, task: StoredTask): void {
       'NOT_EMPTY',
       `task ${JSON.stringify(task.id)} has not ended; cancel it, and wait for its result`,
     );
-  // Forgetting an unknown id leaves no trace, so only this check keeps a late copy of that step from deleting a later
-  // result.
+  // Forgetting an unknown id leaves no trace, so only this check keeps a delayed duplicate of that step from deleting a later result.
   if (call.seen_index !== 0 && call.seen_index < task.version)
     throw new StaleRequest('STALE_CONNECTION', 'the task has ended since this request was sent');
   write(context, null, () => {

@@ -12,23 +12,23 @@ export interface WaitingTask extends Ranked {
 }
 
 /**
- * The waiting tasks that differ only in their rank and their `Needs`. An agent that refuses one for another reason
- * refuses all.
+ * A group of waiting tasks that differ only in priority, age and `Needs`. If an agent refuses one of them for a reason other than
+ * its `Needs`, it refuses them all.
  */
 export interface TaskKind {
   readonly key: string;
   readonly tasks: FitTree<WaitingTask>;
-  /** Whether a constraint counts the running tasks. */
+  /** Whether these tasks have a constraint that depends on the running tasks, such as UNIQUE. */
   readonly counts: boolean;
   size: number;
   /**
-   * The kind's item in the tree of kinds: the rank of its first task, and its least needs. Null while the kind is
-   * parked.
+   * This group's item in the tree of all groups: its first task's priority and sequence, and its tasks' minimum needs. Null while
+   * the group is empty or parked.
    */
   entry: (Ranked & { readonly kind: TaskKind }) | null;
-  /** When a task of this kind was last placed, or else when the kind got its first task. */
+  /** When a task of this group was last placed, or else when the group got its first task. */
   movedMs: number;
-  /** Why the latest offers did not fit, or empty. */
+  /** Why this group's tasks could not use the latest offers, or empty. */
   refusal: string;
 }
 
@@ -40,11 +40,11 @@ export class WaitingIndex {
   private readonly byId: Map<string, WaitingTask> = new Map();
   private readonly kinds: Map<string, TaskKind> = new Map();
   private readonly order: FitTree<NonNullable<TaskKind['entry']>> = new FitTree();
-  /** The kinds that placement leaves out for now, because their tasks could not use the latest offers. */
+  /** The groups of similar tasks that placement leaves out for now, because they could not use the latest offers. */
   readonly parked: Set<TaskKind> = new Set();
   private countingKinds = 0;
 
-  /** Whether any task waits that is not parked. */
+  /** Whether any task waits in a group that placement has not set aside. */
   get hasCandidates(): boolean {
     return this.order.least !== null;
   }
@@ -60,7 +60,7 @@ export class WaitingIndex {
     const key = JSON.stringify([
       [spec.role, spec.constraints, counts && spec.group, spec.volumes, spec.ports, scalars],
       [[...new Set(record.failed_on)].sort(), record.agent_protocol],
-      // Tasks with many cpus and tasks with much memory stay apart, or the least needs of a subtree would be no task's.
+      // Group by the ratio of memory to cpus too. Otherwise a subtree's minimum cpus and memory could fit where no one task does.
       Math.round(Math.log2(spec.mem_mb / spec.cpus)),
     ]);
     const kind = this.kinds.get(key) ?? this.addKind(key, counts, nowMs);
@@ -106,7 +106,7 @@ export class WaitingIndex {
     return this.order.find(fits) !== null;
   }
 
-  /** Returns the first task in rank that fits. `fitsKind` narrows `fits` for one kind, and returns null to leave it out. */
+  /** Returns the first task that fits, by priority and then age. `fitsKind` narrows `fits` for one group, or returns null to skip it. */
   next(
     fits: (needs: Needs) => boolean,
     fitsKind: (kind: TaskKind) => ((needs: Needs) => boolean) | null,
@@ -122,7 +122,7 @@ export class WaitingIndex {
     return best;
   }
 
-  /** Returns up to `limit` parked kinds, and as many others in the order of their rank. */
+  /** Returns the first `limit` groups of tasks that await placement, followed by parked groups, up to twice `limit` in all. */
   someKinds(limit: number): TaskKind[] {
     const kinds: TaskKind[] = [];
     this.order.find(

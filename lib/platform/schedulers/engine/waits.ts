@@ -6,7 +6,7 @@ import type { CommitDraft } from './draft.js';
 import { launchCapacity, type Launcher } from './launcher.js';
 import { timeLimit, type SchedulerPorts } from './ports.js';
 
-/** A kind of task is reported once none of its tasks has been placed for this long. */
+/** A group of similar tasks is reported as waiting once none of them has been placed for this long. */
 const STUCK_MS = 2_000;
 const KINDS_EXAMINED = 20;
 const WAITS_REPORTED = 5;
@@ -14,8 +14,8 @@ const REASON_CHARACTERS = 500;
 const SLICE_MS = 2;
 
 /**
- * Plans the write of the note that says why tasks wait. Returns true if the stored note is current, and every examined
- * kind has a reason.
+ * Plans the write of the record that says why tasks wait. Returns true if that record is already current, and every examined group
+ * of tasks has a reason.
  */
 export function planWaits(ports: SchedulerPorts, draft: CommitDraft, launcher: Launcher): boolean {
   const hasTime = timeLimit(ports, SLICE_MS);

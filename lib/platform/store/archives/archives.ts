@@ -39,7 +39,7 @@ export class ArchiveStore {
   readonly mirror: StoreMirror;
   private readonly context: MasterContext;
   private readonly config: SoftwareConfig;
-  /** Returns the checksums that specs name. Null until the store has started. */
+  /** Returns the checksums of the archives that specs name, which must not be deleted. Null until the store has started. */
   private namedBySpecs: (() => ReadonlySet<string>) | null = null;
 
   constructor(context: MasterContext, dataDir: string, config: SoftwareConfig, peers: StorePeers) {
@@ -76,8 +76,8 @@ export class ArchiveStore {
   }
 
   /**
-   * Returns the handlers of the service Software. An archive that the caller may not use appears unknown until the
-   * caller has sent all its bytes.
+   * Returns the handlers of the service Software. An archive that the caller has no permission to use appears unknown until the
+   * caller has uploaded all its bytes.
    */
   handlers(mayUse: (access: Access, sha256: string) => boolean): Handlers<SoftwareMethods> {
     return {
@@ -111,8 +111,8 @@ export class ArchiveStore {
   }
 
   /**
-   * Stores a part, and resolves with the offset of the next part. A stored archive must be sent again unless the caller
-   * may use it.
+   * Stores a part of an archive, and resolves with the offset of the next part. If the masters already have the archive, the upload
+   * ends at once, but only for a caller with permission to use it.
    */
   private async write(
     request: api.WriteSoftwareRequest,

@@ -23,10 +23,7 @@ export function checkPart({ sha256, size, offset, data }: FilePart, partBytes: n
     );
 }
 
-/**
- * One sender's transfer of a file. As a `FileContent`, it returns only bytes that this sender has sent, and waits for
- * them.
- */
+/** One sender's transfer of a file to this master. It can be read meanwhile: `read` waits for the bytes that this sender sends. */
 export class Arrival implements IncomingFile, FileContent {
   readonly sha256: string;
   readonly size: number;
@@ -89,7 +86,7 @@ function interrupted(): TepuiError {
   return new TepuiError('UNREACHABLE', 'the transfer of the file was interrupted; send it again');
 }
 
-/** The transfers of files to this master. A transfer stays here until its file has a record. */
+/** The transfers of files to this master that are under way. An upload stays here until its file has a record. */
 export class Arrivals {
   private readonly disk: StoreDisk;
   private readonly clock: Clock;

@@ -29,7 +29,7 @@ export interface DiskOptions {
   readonly directory: string;
   readonly partBytes: number;
   readonly minFreeMb: number;
-  /** The configuration key of `minFreeMb`, which the error for a full disk names. `fullCode` is that error's code. */
+  /** The configuration key that sets `minFreeMb`. The error for a full disk names it, and has the code `fullCode`. */
   readonly minFreeKey: string;
   readonly fullCode: ErrorCode;
 }
@@ -83,9 +83,9 @@ export function wrongChecksum(actual: string, sha256: string): TepuiError {
 export class StoreDisk {
   private readonly options: DiskOptions;
   private readonly verdicts: Map<string, Verdict> = new Map();
-  /** The running hash of each partial file that this process has written from its start, by the file's name. */
+  /** Maps a partial file's name to its running hash and the bytes hashed, if this process has written it from its start. */
   private readonly hashes: Map<string, { readonly hash: Hash; bytes: number }> = new Map();
-  /** The last queued call of `exclusively` for each file name. */
+  /** Maps a file's name to the promise of its last queued rename, touch or deletion, so that these run one at a time. */
   private readonly lastWork: Map<string, Promise<unknown>> = new Map();
 
   constructor(options: DiskOptions) {
@@ -146,10 +146,7 @@ export class StoreDisk {
     return isIntact;
   }
 
-  /**
-   * Reads one part. Resolves with no bytes at the end, and with null if the file is missing. `size` is the most that
-   * the file can have.
-   */
+  /** Reads one part of a file. Resolves with no bytes at the end, and with null if the file is missing. Nothing is read beyond `size`. */
   async read(name: string, offset: number, size: number = Infinity): Promise<Uint8Array | null> {
     const file = await fs.open(this.pathOf(name)).catch(nullIfMissing);
     if (file === null) return null;

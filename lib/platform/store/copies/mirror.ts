@@ -18,7 +18,7 @@ const ARRIVING_MS = 5_000;
 type ReadMethod = PeerSoftwareMethods['read'];
 type PeerReadRequest = ReturnType<ReadMethod['request']['decode']>;
 
-/** What differs between packages' archives and tasks' files. */
+/** The settings and hooks of one kind of stored file: packages' archives, or tasks' files. */
 export interface StoredKind extends DiskOptions {
   /** The namespace of the files' records, whose keys are checksums. */
   readonly namespace: string;
@@ -31,7 +31,7 @@ export interface StoredKind extends DiskOptions {
   sizeOf(sha256: string): number | null;
   /** Returns the error for a file that every connected master lacks. */
   missing(sha256: string): TepuiError;
-  /** Called in each review once the missing files are known, and again after copying them. */
+  /** Reports how many files this master lacks. It is called after each check of the directory, and again after copying them. */
   report(missingCount: number, moment: 'compared' | 'changed' | 'copied'): Promise<void>;
 }
 
@@ -45,11 +45,11 @@ export class StoreMirror {
   private readonly context: MasterContext;
   private readonly kind: StoredKind;
   private readonly peers: StorePeers;
-  /** The names of the files that the next review checks. */
+  /** The names of the files that the next `review` checks against their records. */
   private due: Set<string> = new Set();
   /**
-   * The files that no connected master had. They are asked for again only at a comparison, or when their record
-   * changes.
+   * The checksums of the files that no connected master had. They are requested again only when all files are compared with the
+   * records, or when their own record changes.
    */
   private readonly lost: Set<string> = new Set();
   private comparisonAtMs = 0;
@@ -94,10 +94,7 @@ export class StoreMirror {
     };
   }
 
-  /**
-   * Adds a sender's part, as `Arrivals.append` does, and schedules a comparison that deletes what the transfer leaves
-   * behind.
-   */
+  /** Adds a sender's part to its transfer, and schedules a check of the directory, which deletes what an abandoned transfer leaves behind. */
   async append(delivery: IncomingFile, offset: number, data: Uint8Array): Promise<Arrival> {
     this.compareIn(ABANDONED_MS);
     const arrival = await this.arrivals.append(delivery, offset, data);
@@ -123,10 +120,7 @@ export class StoreMirror {
     return { data };
   }
 
-  /**
-   * Resolves with whether this master has a good copy. A damaged copy is deleted, so that a review pulls the file
-   * again.
-   */
+  /** Resolves with whether this master has an intact copy. A damaged copy is deleted, and later pulled again from another master. */
   async verify(sha256: string): Promise<boolean> {
     const isIntact = await this.disk.isIntact(sha256);
     if (isIntact === true) return true;
@@ -134,7 +128,7 @@ export class StoreMirror {
       this.context.logger.warn({ sha256 }, 'a stored file is damaged, and is copied again');
       await this.disk.remove(sha256);
     }
-    // Schedule no pull of a lost file, or two masters that both lack it would keep prompting each other.
+    // Schedule no pull of a file that no master had, or two masters that both lack it would keep prompting each other.
     if (this.kind.sizeOf(sha256) !== null && !this.lost.has(sha256)) this.lookAt(sha256, RETRY.firstMs);
     return false;
   }
@@ -164,7 +158,7 @@ export class StoreMirror {
     this.linkedMs = startMs;
   }
 
-  /** Pulls or deletes the files that are due. Reviews run one at a time, and never reject. */
+  /** Checks the files in `due`: pulls the missing ones, and deletes those without a record. Calls run one at a time, and never reject. */
   review(): Promise<void> {
     if (this.isReviewQueued) return this.lastReview;
     this.isReviewQueued = true;

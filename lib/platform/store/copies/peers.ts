@@ -7,7 +7,7 @@ import { connectedMasterIds, masterIds } from '../../uploads/index.js';
 
 export interface PeerDialing {
   readonly security: ChannelSecurity;
-  /** Peer addresses by master id, which override the advertised addresses. */
+  /** Maps master ids to the `host:port` to dial, in place of the peer addresses that those masters advertise. */
   readonly addresses: Readonly<Record<string, string>>;
 }
 

@@ -34,7 +34,7 @@ interface LedgerEntry {
   readonly teams: readonly string[];
   /** When this master last saw the record or a reference change. A start or a restore counts as a change. */
   readonly changedMs: number;
-  /** The last change was to a reference, so the file's upload has served its purpose. */
+  /** Whether the last change was to a reference. A task has then used the upload, so a full store may delete it without a grace period. */
   readonly wasUsed: boolean;
 }
 
@@ -46,7 +46,7 @@ function chargedBytes(size: number): number {
 export class FileLedger {
   private readonly context: Pick<MasterContext, 'replica' | 'clock' | 'timers' | 'logger'>;
   private readonly config: FilesConfig;
-  /** The entries, by the namespace of the file's markers. */
+  /** The entry of each file, keyed by the namespace that holds the file's references. */
   private readonly entries: Map<string, LedgerEntry> = new Map();
   /** The files that are unreferenced or marked for deletion. Garbage collection looks at no others. */
   private readonly candidates: Set<LedgerEntry> = new Set();
@@ -76,15 +76,18 @@ export class FileLedger {
     };
   }
 
-  /** Whether a full store may delete the file at once. Writing the file's record again protects it. */
+  /**
+   * Whether the file is unreferenced, and either was used or is past its grace period, so that a full store may delete it at once.
+   * Writing the file's record again protects it.
+   */
   isSpent(sha256: string): boolean {
     const entry = this.entries.get(markerNamespace(sha256));
     return entry !== undefined && this.candidates.has(entry) && this.isExpendable(entry);
   }
 
   /**
-   * Throws FILES_FULL unless the file fits beside the stored files and those that are `arriving`. To make space, it
-   * first marks the team's unreferenced files for deletion, in spite of their leases.
+   * Throws FILES_FULL unless the file fits beside the stored files and those that are `arriving`. If space is short, it first marks
+   * for deletion the files that only this team holds and that `isSpent` accepts, in spite of their leases.
    */
   async reserve(delivery: IncomingFile, arriving: () => readonly IncomingFile[]): Promise<void> {
     await this.loaded;

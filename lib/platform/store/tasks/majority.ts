@@ -10,7 +10,7 @@ import type { StorePeers } from '../copies/peers.js';
 export class MajorityCopier {
   private readonly replica: Replica;
   private readonly peers: StorePeers;
-  /** The copies that run while the sender's transfer does, by master id. */
+  /** Maps each upload to the copies to other masters that began while it was still arriving, by master id. */
   private readonly early: WeakMap<FileContent, Map<string, Promise<unknown>>> = new WeakMap();
 
   constructor(replica: Replica, peers: StorePeers) {
@@ -31,8 +31,8 @@ export class MajorityCopier {
   }
 
   /**
-   * Resolves once a majority of the voters has the file. This master must have a good copy. The copying to the others
-   * goes on.
+   * Copies a file to all connected masters, and resolves once a majority of the voters has it; the other copies continue. This
+   * master must have an intact copy.
    */
   copy(delivery: IncomingFile, content: FileContent): Promise<void> {
     const voters: readonly string[] = this.replica.status().group?.voters ?? [];

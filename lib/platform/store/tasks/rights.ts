@@ -5,7 +5,7 @@ import { agentName, isTerminal, type StateMachine } from '../../../consensus/sta
 import type { Caller } from '../../../protocol/net/index.js';
 import { findStoredInputs, findTaskWork, type api } from '../../../protocol/wire/index.js';
 
-/** Returns the name of the agent that a certificate is for, or null if it names none. Throws for any other certificate. */
+/** Returns the agent's name in a certificate, or null if it has none. Throws if the certificate is not a valid agent's. */
 export type AgentNamer = (certificate: NonNullable<Caller['certificate']>) => string | null;
 
 export interface FileCaller extends Pick<Caller, 'access' | 'certificate'> {
@@ -13,14 +13,14 @@ export interface FileCaller extends Pick<Caller, 'access' | 'certificate'> {
   readonly nameAgent: AgentNamer;
 }
 
-/** Returns the team that will hold what the caller sends. */
+/** Returns the team that will own the files that the caller uploads. Throws unless the caller may upload. */
 export function writerTeam(state: StateMachine, caller: FileCaller): string {
   if (caller.attempt !== undefined) return readOwnTask(state, caller, caller.attempt, findTaskWork).team;
   caller.access.check('upload.write');
   return teamOf(caller.access) ?? '';
 }
 
-/** Returns the record of a file that the caller may read. */
+/** Returns a file's record, or throws unless the file exists and the caller may read it. */
 export function readableFile(state: StateMachine, caller: FileCaller, sha256: string): api.StoredTaskFile {
   const { access, attempt } = caller;
   const file = findFile(state, sha256);

@@ -28,7 +28,7 @@ const COMPARISON_MS = 3_600_000;
 /** A call returns after this long, even if the file is not yet on a majority. The sender then asks again. */
 const ANSWER_MS = 5_000;
 const MOST_ARRIVALS_PER_TEAM = 1000;
-/** A lease is stored longer than promised by this factor, so that repeated uploads need no commit. */
+/** A file's lease, during which it is kept without references, is stored longer by this factor, so that repeated uploads need no commit. */
 const LEASE_FACTOR = 1.1;
 
 interface TeamFile extends IncomingFile {
@@ -43,7 +43,7 @@ export class TaskFileStore {
   private readonly peers: StorePeers;
   private readonly ledger: FileLedger;
   private readonly copier: MajorityCopier;
-  /** The copies to a majority that are under way, by the name of the partial file. */
+  /** Maps each upload's partial file name to the promise that a majority of the masters has the file, while that is pending. */
   private readonly copying: Map<string, Promise<void>> = new Map();
 
   constructor(context: MasterContext, dataDir: string, config: FilesConfig, peers: StorePeers) {
@@ -172,8 +172,7 @@ export class TaskFileStore {
       if (reply.complete) arrivals.close(arrival);
       return reply;
     } catch (error) {
-      // Keep the transfer after a passing failure, such as the loss of a leader, so that the sender need not send the
-      // bytes again.
+      // Keep the transfer after a transient failure, such as the loss of a leader, so that the sender need not send the bytes again.
       const isPassing = error instanceof TepuiError && error.code !== 'FILES_FULL';
       if (!isPassing || (await this.mirror.disk.stat(sha256)) === null) arrivals.close(arrival);
       throw error;
@@ -217,7 +216,7 @@ export class TaskFileStore {
     return isHeld;
   }
 
-  /** Resolves with whether this master has a good copy, and keeps that copy until its record can be committed. */
+  /** Resolves with whether this master has an intact copy, and touches it, so that it is not deleted before its record commits. */
   private async keepsCopy({ sha256, size }: IncomingFile): Promise<boolean> {
     const { disk } = this.mirror;
     return (

@@ -1,4 +1,4 @@
-// The work that the gRPC service Catalog gives to a master's parser thread. It reads no file outside the catalogue.
+// Lists packages and plans installations for the gRPC service Catalog, in a master's parser thread. It reads only the catalogue's files.
 import { TepuiError } from '../../../../base/primitives/index.js';
 import type { OffloadTask } from '../../../../base/offload/index.js';
 import { decodeSpec, encodeSpec } from '../../../../workloads/spec/index.js';
