@@ -1,4 +1,4 @@
-// The request for a failover. While the primary answers, and unless the caller accepts a loss, it is a planned move.
+// Handles a failover request. With `host_is_off` it promotes a copy at once. Otherwise the primary must answer, and it is a move.
 import { randomUUID } from 'node:crypto';
 import type { Access } from '../../../protocol/auth/index.js';
 import { TepuiError } from '../../../base/primitives/index.js';

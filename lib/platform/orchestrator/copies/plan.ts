@@ -72,7 +72,7 @@ export function peerOf(stateMachine: StateMachine, world: World, agentId: string
 export class CopyPlanFeed {
   private readonly parts: ApiParts;
   private readonly waiting: Map<string, (isChanged: boolean) => void> = new Map();
-  /** The agents whose last plan had a set. */
+  /** The ids of the agents whose last plan had at least one copy set. */
   private readonly holders: Set<string> = new Set();
   private isFollowing = false;
 

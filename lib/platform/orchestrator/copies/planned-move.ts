@@ -14,7 +14,7 @@ export function checkMayChange(world: World, access: Access, { role, members }: 
   for (const { name } of presentMembers(world, members)) access.check('service.write', { role, name });
 }
 
-/** The records that begin a user's move of a set. Throws if it cannot move now. */
+/** Returns the writes that begin a planned move of a copy set, as a user has requested. Throws if the set cannot move now. */
 export function plannedMoveWrites(
   { world, access }: ApplyContext,
   set: CopySet,

@@ -22,7 +22,7 @@ export interface CopiedVolume extends api.VolumeCopies {
   readonly isPrimaryLost: boolean;
 }
 
-/** The volumes that have a place, and have copies or ask for them. */
+/** Returns the volumes that the caller may see, that exist on an agent, and that have copies or ask for them. */
 export async function copiedVolumes(parts: VolumeParts, access: Access): Promise<CopiedVolume[]> {
   const world = parts.view.world();
   const asking = await mapInSlices(world.owners(), (owner) =>
@@ -45,7 +45,7 @@ export async function copiedVolumes(parts: VolumeParts, access: Access): Promise
   return found.flat();
 }
 
-/** The entries of the trash with the writes that failovers have left behind. */
+/** Returns the trash entries that hold a failed primary's files, which may have writes that its copy lacked. */
 export async function keptWrites(parts: VolumeParts, access: Access): Promise<api.TrashEntry[]> {
   const { replica, view } = parts;
   const agents = [

@@ -32,12 +32,12 @@ export class Agenda {
     for (const owner of this.watchers.get(subject) ?? []) this.add(owner);
   }
 
-  /** Whether the owner's last step still reflects the world. */
+  /** Whether the owner is neither due for a step nor still carrying out its last one, so that its wants are up to date. */
   isSettled(owner: Owner): boolean {
     return !this.due.has(owner) && !this.busy.has(owner);
   }
 
-  /** Removes and returns due owners that are not busy, so that no more than `limit` owners can be busy. */
+  /** Removes and returns due owners that are not busy. Together with the busy ones they number at most `limit`. */
   take(limit: number): Owner[] {
     const taken: Owner[] = [];
     for (const owner of this.due) {

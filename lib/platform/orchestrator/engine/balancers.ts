@@ -10,7 +10,7 @@ export interface BalancerFacts {
   readonly host: string;
   /** The load balancer's routes include every change up to this revision. */
   readonly revision: number;
-  /** `World.ledMs` at the load balancer's last confirmation, or 0 if this leader has received none. */
+  /** The milliseconds into this leader's term at which the load balancer last confirmed its routes, or 0 if it has not yet. */
   readonly heardMs: number;
   /** Whether `id` is the id of a service's task. */
   readonly isTask: boolean;
@@ -27,7 +27,7 @@ export class Balancers {
     this.known.set(id, { id, host, revision, heardMs: ledMs, isTask: before?.isTask ?? false });
   }
 
-  /** Notes that the task is a load balancer, as its record says, so that its confirmations are awaited. */
+  /** Registers the task with this id as a load balancer, so that deployments wait for its confirmations. */
   expect(id: string): void {
     this.known.set(id, { id, host: '', revision: 0, heardMs: 0, ...this.known.get(id), isTask: true });
   }

@@ -14,7 +14,7 @@ import type { Want } from './core.js';
 import type { EnginePorts } from './ports.js';
 import { whyNoCopies, type EngineAgent } from './world.js';
 
-/** The key of the label on each reservation of a stateful instance. No other task may use those resources. */
+/** The key of the label on each reservation for a stateful instance or a volume. Ordinary tasks are not placed on these. */
 export const RESERVATION_LABEL = 'tepui.instance';
 
 export const KEPT_FOR_PRIORITY = 'kept for a task with a higher priority';
@@ -57,7 +57,7 @@ export class AgentCapacities {
     if (this.capacities.has(agentId)) this.changed.add(agentId);
   }
 
-  /** The agents that have changed since the last call. */
+  /** Returns the ids of the agents that have changed since the last call. */
   takeChanged(): ReadonlySet<string> {
     const { changed } = this;
     this.changed = new Set();
@@ -96,7 +96,7 @@ export function placerFacts({ id, hostname, attributes, region, zone }: EngineAg
   return { id, hostname, attributes, region: region || undefined, zone: zone || undefined };
 }
 
-/** Returns the resources that any task of the role may use. */
+/** Returns the unreserved resources and those reserved for the role or an ancestor, without volumes and instances' reservations. */
 export function usableBy(role: string, resources: Resources): Resources {
   return resources.filter((resource) => isUsableBy(role, resource));
 }

@@ -32,17 +32,17 @@ export interface EngineStep {
   /** Whether the step left ended tasks for the next step, so that their updates must not be acknowledged yet. */
   readonly partial?: boolean;
   readonly wakeAtMs?: number | null;
-  /** Further subjects whose changes cause a step of this owner. `agents` stands for any agent. */
+  /** What else causes a step of this owner when it changes, besides its own records, tasks and agents. */
   readonly watches?: readonly WatchSubject[];
-  /** Whether to step the other owners that watch `alerts:OWNER` for this owner. */
+  /** Whether this step wakes the owners that watch `alerts:OWNER`, where OWNER is the owner that was just stepped. */
   readonly alerts?: boolean;
   /** Whether the core reads `World.capacities`. If so, each later round begins with a survey of the allocator. */
   readonly readsCapacities?: boolean;
   /** Agents whose usage the engine samples, stepping the owner after each sample. */
   readonly measures?: readonly string[];
-  /** Calls to make to instances' agents, until the next step. Each attempt causes a step; see `World.delivery`. */
+  /** The calls to make to instances' agents, in force until the next step. `World.delivery` has the result of each. */
   readonly deliveries?: readonly Delivery[];
-  /** Keys of the owner's records that constraints and spreads do not count. */
+  /** The keys of the owner's records that placement leaves out when it counts tasks for constraints and spreads. */
   readonly uncounted?: ReadonlySet<string>;
   /** Tasks that have failed, or have run well, since the last step. They count once the writes are committed. */
   readonly outcomes?: readonly { readonly agentId: string; readonly ok: boolean }[];
@@ -54,7 +54,7 @@ export interface EngineStep {
  */
 export interface Delivery {
   readonly instanceId: string;
-  /** Identifies the content, so that changed content is delivered again. */
+  /** Identifies what is delivered. After a success, the call is repeated only if this id changes. */
   readonly id: string;
   readonly agentId: string;
   /** Returns one call for each affected task. It renders templates, and may throw. */
@@ -88,22 +88,22 @@ export interface Want {
     readonly hostAccess?: HostAccess;
     /** Host ports that are not resources. The record that the grant writes must list them in `RecordClaim.directPorts`. */
     readonly directPorts?: readonly api.TaskLaunchDirectPort[];
-    /** The agent protocol that a key of the spec needs. */
+    /** The lowest protocol level that the agent must have, and the key of the spec that needs it. */
     readonly needs?: { readonly protocol: number; readonly key: string };
   };
-  /** Set if the want makes a reservation. `request` then gets only unreserved resources, and these are obtained in addition. */
+  /** Set if the want uses or makes a reservation: the reserved resources to obtain, besides unreserved ones for `request`. */
   readonly reserved?: Resources;
-  /** Whether the launch uses up one of a few attempts. One failure on an agent then outweighs every preference for it. */
+  /** Whether the launch uses up one of a job's limited attempts. An agent with even one recent failure is then a last resort. */
   readonly isRetry?: boolean;
   /** Whether placement ignores the recent failures on each agent. */
   readonly ignoresFailures?: boolean;
   /** Makes the want optional and limits it to these agents. If none has space, the want does not count as waiting. */
   readonly optionalOn?: ReadonlySet<string>;
-  /** Spreads count only the records with this `hash`, so that instances about to be replaced do not skew them. */
+  /** The hash of the spec's version. Spreads count only its instances, so that those about to be replaced do not skew them. */
   readonly hash?: string;
   /** Whether constraints, too, count only the records with this `hash`, because two versions run side by side. */
   readonly amongEquals?: boolean;
-  /** When a job's run that has had no task yet began to wait. Gangs that were queued later keep no resources from the run. */
+  /** When the run began to wait, if the want is for a job's run with no task yet. It can put the run ahead of later gangs. */
   readonly queuedMs?: number | undefined;
   /**
    * Turns the granted resources into writes and offer operations. It is called at most once, in
@@ -126,7 +126,7 @@ export interface PlacementGrant {
   readonly nowMs: number;
   /** The time allowed for rendering templates, if below the usual limit. A grant that needs more throws DEADLINE. */
   readonly renderMs?: number;
-  /** Takes `wanted` out of the granted resources, and returns it with the reservations that it was drawn from. */
+  /** Takes `wanted` out of the granted resources, and returns those resources with their reservations. */
   take(wanted: Resources): Resources;
 }
 
@@ -134,16 +134,16 @@ export interface PlacementGrant {
 export interface GangWant {
   /** The number of the job's run. */
   readonly run: number;
-  /** The request of one member. Its `needs` must rule out agents that cannot hold a task until its release. */
+  /** The request of one member. Its `needs` must rule out agents too old to prepare a task and start it later. */
   readonly request: Want['request'];
   readonly count: number;
-  /** All members go to agents with one value of this field. */
+  /** An agent field, such as `rack`, whose value must be the same on the agents of all members. */
   readonly within?: string | undefined;
   /** When the gang joined the queue. The time comes from a record, so it survives a change of leader. */
   readonly queuedMs: number;
-  /** Whether the launch uses up one of a few attempts. See `Want.isRetry`. */
+  /** Whether the launch uses up one of a job's limited attempts. An agent with even one recent failure is then a last resort. */
   readonly isRetry?: boolean;
-  /** Works like `Want.grant`. The writes of all members form one commit. */
+  /** Turns the granted resources into writes and offer operations. The writes of all members form one commit. */
   grant(grant: GangGrant): {
     readonly writes: readonly Write[];
     /** The operations of each member, by rank. Empty to launch nothing. */
@@ -165,20 +165,17 @@ export interface RestrictedGrant extends LaunchGrant {
   readonly principal: string;
   /** The rights under which the spec's dump runs. Present if the spec has a dump, unless release 0.3.0 stored the spec. */
   readonly dumpAuthor?: DumpAuthor;
-  /**
-   * The hashes of earlier versions that no rollback may deploy: the author could not launch
-   * them, and they would get this version's files.
-   */
+  /** The hashes of earlier versions that no rollback may deploy. They have more rights than the author, and would get its files. */
   readonly noRollbackTo?: readonly string[];
 }
 
-/** What the author of a dump could launch, write and exec into when it applied the spec. */
+/** The rights that the author of a spec with a backup dump command had when applying the spec. */
 export interface DumpAuthor {
   readonly principal: string;
   readonly rules: readonly AuthorizationRule[];
-  /** The author's team in the volume's role, or its principal. Absent if release 0.5.0 or an earlier one stored the rules. */
+  /** Whose uid the author's tasks get: its team in the volume's role, or its principal. Absent if stored by 0.5.0 or earlier. */
   readonly uidOwner?: string | undefined;
-  /** The tokens of the volume's users (the key `api`) whose rights the author had. */
+  /** The API identities (the spec key `api`) of the volume's users, limited to those whose rights the author had too. */
   readonly apis?: readonly ApiIdentity[];
 }
 
@@ -192,10 +189,7 @@ export interface Readable {
 export interface Desired<Spec> {
   readonly spec: Spec;
   readonly grant: SpecGrant;
-  /**
-   * Whether containers run without no_new_privs. Specs stored by release 0.2.0 or earlier
-   * lack it, and keep their promised no_new_privs.
-   */
+  /** Whether containers run without no_new_privs. Specs stored by release 0.2.0 or earlier lack this field, and keep no_new_privs. */
   readonly mayGainPrivileges?: true | undefined;
   /** The package installation whose uid the tasks get. Absent if release 0.5.0 or an earlier one stored the spec. */
   readonly installation?: string | undefined;
@@ -225,7 +219,7 @@ export interface WaitingRecord {
   readonly refused?: { readonly atMs: number; readonly refusals: readonly AgentRefusal[] };
   /** The owner's gangs in the queue. */
   readonly gangs?: readonly QueueEntry[];
-  /** The jobs whose gangs keep resources that this owner could use. `reasons` names no job, since other teams read it. */
+  /** The jobs for whose queued gangs resources are withheld from this owner. `reasons` names no job, since other teams read it. */
   readonly keptFor?: readonly Owner[];
 }
 

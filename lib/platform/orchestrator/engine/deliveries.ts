@@ -6,7 +6,7 @@ import type { DeliveryOutcome } from './world.js';
 
 const AT_ONCE = 16;
 const RETRY_MS = 2_000;
-/** After rendering a delivery's templates, the engine pauses deliveries for this many times as long. */
+/** After rendering a delivery's templates, the engine pauses deliveries for this multiple of the time that it took. */
 const REST_FACTOR = 9;
 
 interface Entry {
@@ -32,7 +32,7 @@ export class Deliveries {
     this.onOutcome = onOutcome;
   }
 
-  /** Replaces the deliveries of the owner's last step. */
+  /** Sets the deliveries that the owner wants, and drops those of its earlier steps. */
   want(owner: Owner, deliveries: readonly Delivery[]): void {
     const before = this.entries.get(owner);
     if (before === undefined && deliveries.length === 0) return;

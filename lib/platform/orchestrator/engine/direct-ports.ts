@@ -4,8 +4,8 @@ import type { RecordClaim, World } from './world.js';
 type Ports = readonly api.TaskLaunchDirectPort[];
 
 /**
- * The direct ports that are in use during one round of placement. The allocator does not count them, since they are no resources.
- * If a round misses a launch that is not committed yet, the agent refuses the second task.
+ * Tracks, for one round of placement, the direct ports in use: host ports that are not among an agent's resources. If a round misses
+ * a launch that is not committed yet, the agent refuses the second task.
  */
 export class DirectPortUse {
   private readonly world: World;

@@ -15,7 +15,7 @@ const RACES: ReadonlySet<ErrorCode> = new Set<ErrorCode>(['INVALID_OFFER', 'FRAM
 export interface EffectsPlan {
   readonly writes: Write[];
   readonly kills: readonly string[];
-  /** Terminal updates that the step has seen. */
+  /** The terminal status updates to acknowledge once the writes are committed. */
   readonly updates: readonly mesos.TaskStatus[];
 }
 

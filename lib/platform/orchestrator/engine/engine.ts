@@ -27,9 +27,9 @@ const PENALTY_MS = 5_000;
 
 interface Answered {
   readonly obtained: ObtainedLaunch[];
-  /** A reason for each want that the allocator refused. */
+  /** For each owner, the allocator's reason for each of its tasks that was refused. */
   readonly refusals: Map<Owner, string[]>;
-  /** The run of each gang that was granted. */
+  /** For each job whose gang got its resources, the number of the run that the gang belongs to. */
   readonly started: Map<Owner, number>;
 }
 
@@ -47,7 +47,7 @@ export class Engine {
   private readonly pauses: LaunchPauses;
   private readonly sampler: UsageSampler;
   private readonly deliveries: Deliveries;
-  /** The terminal updates to acknowledge once their owner has recorded them. Until then the task stays in the bounded history. */
+  /** The terminal status updates of each owner. They are acknowledged only once recorded, so the masters keep the tasks until then. */
   private readonly updates: Map<Owner, mesos.TaskStatus[]> = new Map();
   private readonly orphans: Set<string> = new Set();
   /** The owners that were part of a refused ACCEPT. Each gets an ACCEPT of its own, to find the one at fault. */
@@ -81,7 +81,7 @@ export class Engine {
   changed(changes: Changes): void {
     // Read the clock first, since the times in these changes may be from after a step of the wall clock.
     if (this.isConnected) this.world.stopwatch.read(this.ports.clock);
-    // The allocator does not know who is in the cluster network, who is silent, or who can hold copies.
+    // Report these changes to the planner, since the allocator does not track network membership, silence or `copyHost`.
     for (const [id, agent] of changes.agents) {
       const before = this.world.agent(id);
       if (
@@ -129,7 +129,7 @@ export class Engine {
     this.isConnected = false;
   }
 
-  /** Notes that the allocator may grant more than at the last survey. */
+  /** Notes that the allocator may now grant more than when it was last asked, so that waiting wants are placed again. */
   stirred(): void {
     this.planner.stirred();
   }
@@ -167,7 +167,7 @@ export class Engine {
     if (this.scheduled) this.ports.timers.soon(() => void this.run());
   }
 
-  /** Steps the due owners and places their wants. It awaits the launches, so the next round sees them and every waiting owner. */
+  /** Steps the due owners and places their wants. It awaits the launches, so that the next round counts their tasks. */
   private async round(): Promise<void> {
     const { planner, agenda, world } = this;
     const roles = planner.roles();
@@ -336,7 +336,7 @@ export class Engine {
     );
   }
 
-  /** Preempts where that helps. Returns why each owner's unmet wants wait. */
+  /** Adds the kills of preempted tasks to `plans`, and returns why each owner's unmet wants and gangs wait. */
   private review(
     plans: Map<Owner, EffectsPlan>,
     unmet: readonly UnmetWant[],

@@ -1,4 +1,4 @@
-// On which agents each owner's tasks have failed, and which agents placement therefore avoids.
+// Tracks the agents on which each service or job has failed, so that placement can avoid those agents.
 import type { EngineStep, Write } from './core.js';
 import { partKey, type Owner } from './records.js';
 import type { World } from './world.js';
@@ -6,8 +6,8 @@ import type { World } from './world.js';
 const FADE_MS = 600_000;
 const AGENTS_KEPT = 32;
 /**
- * All owners avoid an agent once the weights of the owners that failed there add up to `enough`: two owners of which
- * one is confirmed, or any three.
+ * The weight of one owner's failure on an agent, by whether it is `confirmed`. All owners avoid the agent once the weights add up to
+ * `enough`: after two owners of which one is confirmed, or after any three.
  */
 const EVIDENCE = { confirmed: 3, unconfirmed: 2, enough: 5 } as const;
 /** On an agent that all owners avoid, the placer adds this many failures to each owner's own. */
@@ -26,7 +26,7 @@ interface Entry {
   /** The failures in a row. 0 means that a task ran well on the agent after other owners' tasks had failed there. */
   readonly failures: number;
   readonly atMs: number;
-  /** The owner has run well elsewhere since, so its program is not the cause. */
+  /** Whether the owner has since run well on another agent, which shows that its program is not the cause. */
   readonly confirmed?: true;
 }
 
@@ -63,7 +63,7 @@ export class Failures {
     return { writes: [{ key, value: entries.length === 0 ? null : { version, agents: entries } }], counts };
   }
 
-  /** Returns the agents on which several owners have failed since a task last ran well there, each with its penalty. */
+  /** Returns the agents on which several owners have failed lately: by agent id, the failures to count there for every owner. */
   suspects(nowMs: number): Map<string, number> {
     const suspects = new Map<string, number>();
     for (const [id, weight] of this.evidence(nowMs))

@@ -1,4 +1,4 @@
-// Turns matches into launches. That renders templates, whose cost their authors choose, so the thread's time is shared out.
+// Builds the launches of placed wants. Templates can be slow to render, so each role gets a limited share of the thread's time.
 import { TepuiError, randomHex, errorMessage } from '../../../base/primitives/index.js';
 import { RENDER_LIMIT_MS } from '../../../workloads/spec/index.js';
 import type { PlacementGrant } from './core.js';
@@ -9,9 +9,9 @@ import type { Stopwatch } from './stopwatch.js';
 
 /** The time that one role's launches may take in a round. An owner that needs more for one launch counts as slow. */
 const ROLE_SLICE_MS = 100;
-/** The time that each launch adds to its role's slice. Without it, most of a large round would be placed in vain. */
+/** The time that each launch adds to its role's time slice. Without it, a large round would drop most of its matches. */
 const PER_LAUNCH_MS = 1;
-/** After a slow owner's launch, all slow owners wait for this many times as long as the launch took. */
+/** After a slow owner's launch, all slow owners wait for this multiple of the time that the launch took. */
 const REST_FACTOR = 9;
 /** The time limit for rendering the templates of a whole gang, whose members cannot be split over rounds. */
 const GANG_RENDER_MS = 5_000;

@@ -3,7 +3,7 @@ import type { mesos } from '../../../protocol/wire/index.js';
 import type { LaunchEffect } from './effects.js';
 import type { Owner } from './records.js';
 
-/** The masters' limits for one ACCEPT. `bytes` is half of their limit, since sizes here are estimates. */
+/** The limits for one ACCEPT. They are the masters', except that `bytes` is half of theirs, since sizes here are estimates. */
 const PER_ACCEPT = { tasks: 500, conversions: 100, bytes: 1 << 20 } as const;
 
 /** A want's operations, and the offers that the allocator made for it. */

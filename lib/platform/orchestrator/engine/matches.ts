@@ -10,7 +10,7 @@ export type PlacementSeat = Omit<PlacementGrant, 'unique' | 'nowMs' | 'renderMs'
 export interface PlacementMatch extends ResourceRequest {
   readonly owner: Owner;
   readonly gang?: GangWant;
-  /** Hands the grants to the core, and returns the core's writes and operations. */
+  /** Builds the launch by calling the want's `grant`. `complete` adds the fields of a grant that placement does not decide. */
   make(complete: (seat: PlacementSeat) => PlacementGrant): BuiltLaunch;
 }
 

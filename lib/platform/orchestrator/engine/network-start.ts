@@ -7,8 +7,8 @@ export const AWAITS_NETWORK = 'other agents are still joining the cluster networ
 const LONGEST_WAIT_MS = 10_000;
 
 /**
- * Agents join the cluster network only once a service or job uses it, and each takes its own time. Placement waits for all of
- * them, or the fastest agent would get every instance, and every volume for good.
+ * Holds placement back while agents first join the cluster network, which they do only once a service or job uses it. Otherwise the
+ * fastest agent would get every instance, and every volume for good.
  */
 export class NetworkStart {
   private readonly timers: Timers;

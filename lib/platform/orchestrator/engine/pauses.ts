@@ -3,7 +3,7 @@ import type { Owner } from './records.js';
 
 const PENALTY = { firstMs: 5_000, maxMs: 60_000 };
 
-/** Owners that get no launches for now. Their other work goes on. */
+/** Tracks the services and jobs whose launches are paused. Their steps, writes and kills go on. */
 export class LaunchPauses {
   private readonly timers: Timers;
   private readonly onEnd: (owner: Owner) => void;

@@ -52,7 +52,7 @@ const PER_ROUND = {
   grants: 1_000,
 } as const;
 
-/** While space is ample an owner gets this many tasks in a row, since each round that serves it costs steps and commits. */
+/** While space is ample, an owner gets this many tasks before the next owner's turn. That saves steps and commits. */
 const TASKS_PER_TURN = 16;
 
 export interface UnmetWant {
@@ -66,7 +66,7 @@ export interface UnmetWant {
   readonly willFit?: true;
   /** Returns why the agents refuse the want. It examines some agents again, so call it only to write a record. */
   readonly explain?: (() => AgentRefusal[]) | undefined;
-  /** The jobs whose gangs keep resources from the want. */
+  /** The jobs for whose queued gangs resources are withheld from the want. */
   readonly keptFor?: readonly Owner[] | undefined;
 }
 
@@ -74,7 +74,7 @@ export interface WantRequest extends ExtendedPlacementRequest {
   readonly owner: Owner;
   readonly want: Want;
   readonly role: string;
-  /** How many wants the request stands for. Of very many wants only the first are tried, and the last tried stands for the rest. */
+  /** How many wants the request stands for: 1, except that an owner's last tried want also stands for its untried ones. */
   readonly count: number;
 }
 
@@ -118,7 +118,7 @@ export class PlacementRound {
     this.matchGangs();
   }
 
-  /** Returns the keeps that the request must respect. `all` adds those that it may use if it fits nowhere else. */
+  /** Returns a check against the keeps that the request must respect, or null if none. `all` adds the keeps that it outranks. */
   barrierFor(request: WantRequest, all = false): KeepBarrier | null {
     if (this.queue === null) return null;
     const { world, nowMs } = this.cluster;
@@ -208,7 +208,7 @@ export class PlacementRound {
     }
   }
 
-  /** Matches the gangs that fit. It runs after the single tasks are placed, since some of them outrank a gang. */
+  /** Adds the gangs that fit to `matches`. It runs after the single tasks are placed, since some of those outrank a gang. */
   private matchGangs(): void {
     const { roles, cluster } = this;
     const owners = new Set<Owner>();
@@ -316,7 +316,7 @@ export class PlacementRound {
       const shun = new Map([...avoid].map(([id, count]) => [id, count + 1]));
       const isJob = splitOwner(owner).kind === 'job';
       const { wants = [] } = step;
-      // The limit does not apply to wants for particular agents: those that cannot be met would block the rest.
+      // Try all wants that name an agent, beyond the limit too. Otherwise those that cannot be met would block the rest.
       const tried = wants.filter(
         ({ request }, i) => i < PER_ROUND.grantsOfOwner || request.agentId !== undefined,
       );
@@ -350,7 +350,7 @@ export class PlacementRound {
     return ranked.sort((a, b) => compare(a.ranks, b.ranks)).map(({ request }) => request);
   }
 
-  /** Whether there are more wants than a round grants, and twice as much is free as they need. */
+  /** Whether there are more wants than one round grants, and the free CPUs and memory are at least twice what they need. */
   private isAmple(demands: readonly OwnerDemand[]): boolean {
     const { capacities } = this.cluster;
     const wanted = demands.flatMap(({ step }) => step.wants ?? []).map(({ request }) => request);

@@ -17,7 +17,7 @@ import type { Mirror } from './world.js';
 const TIMING = {
   /** How long a want waits before a review preempts for it and records why it waits. Most wants are met sooner. */
   waitLimitMs: 250,
-  /** Stretches the time between two reviews in a large cluster, to keep their share of the thread small. */
+  /** Reviews are at least 1 ms apart for each this many agents, so they take little of the thread's time in a large cluster. */
   reviewedAgentsPerMs: 10,
   /** The time between reviews while nothing changes. They renew holds, and notice failures that have expired. */
   reviewMs: 30_000,
@@ -29,7 +29,7 @@ export interface PlannedRound {
   readonly unmet: readonly UnmetWant[] | null;
   /** The gangs in the queue. Empty unless this round is a review. */
   readonly queued?: readonly QueuedGang[];
-  /** What is kept for gangs. */
+  /** The resources that are set aside for queued gangs, which the allocator must leave out of its offers. */
   readonly kept?: ResourceRequest['parts'];
 }
 
@@ -41,7 +41,7 @@ export interface QueuedGang {
   readonly victims: readonly string[];
 }
 
-/** Collects the owners' wants, and decides when a round of placement or a review is worth running. */
+/** Collects the owners' wants, and decides when to run a round of placement or a review, which also preempts and explains waits. */
 export class Planner {
   readonly holds: PreemptionHolds;
   readonly networkStart: NetworkStart;
@@ -53,7 +53,7 @@ export class Planner {
   private readonly demands: Map<Owner, OwnerDemand> = new Map();
   /** Owners that were stepped since the last placement. */
   private readonly renewed: Set<Owner> = new Set();
-  /** The owners whose requests the allocator all refused. Asking again before it reports a change would be a busy loop. */
+  /** The owners that had all their requests refused. Asking again before the allocator reports a change would be a busy loop. */
   private readonly refused: Set<Owner> = new Set();
   private reservingGangs: ReadonlySet<string> = new Set();
   private meetsQuota = false;
@@ -100,7 +100,7 @@ export class Planner {
     if (this.demands.size === 0) this.cancelReview();
   }
 
-  /** Removes a granted gang from the owner's demand, so that its keep ends even if the owner's next step is late. */
+  /** Removes a granted gang from the owner's demand, so that nothing stays set aside for it even if the next step is late. */
   gangGranted(owner: Owner, gang: GangWant): void {
     const demand = this.demands.get(owner);
     if (demand === undefined) return;
@@ -135,7 +135,7 @@ export class Planner {
     return this.capacities.refresh(this.ports, roles);
   }
 
-  /** Places the wants of the settled owners. Returns null if there is nothing to tell the allocator. */
+  /** Places the wants of the owners whose last step is up to date. Returns null if nothing has changed and no review is due. */
   plan(
     isSettled: (owner: Owner) => boolean,
     suspects: () => ReadonlyMap<string, number>,

@@ -26,10 +26,7 @@ export interface EnginePorts {
   decline(offerIds: readonly string[]): Promise<unknown>;
   kill(taskId: string): Promise<unknown>;
   acknowledge(status: mesos.TaskStatus): Promise<unknown>;
-  /**
-   * Returns the allocator's view as of the changes that the engine has received; see
-   * `Requester`. `survey` and `obtain` never reject.
-   */
+  /** Returns the allocator's view of free resources and of the `waiting` roles' shares. `survey` and `obtain` never reject. */
   survey(waiting: readonly string[]): Promise<Survey | null>;
   obtain(
     waiting: readonly string[],
@@ -38,6 +35,6 @@ export interface EnginePorts {
   ): Promise<readonly RequestAnswer[]>;
   rewrite(agentId: string, call: api.RewriteCall): Promise<Pick<api.AgentReply, 'busy'>>;
   containers(agentId: string): Promise<readonly agent.ResponseGetContainersContainer[]>;
-  /** Returns the resources that volumes tie to unreachable agents. It is a port because the engine does not know their records. */
+  /** Returns the reservations on unreachable agents, and their users' resources. The engine cannot read volumes' records itself. */
   readonly findStranded: (world: World) => StrandedResources[];
 }

@@ -27,14 +27,14 @@ interface Tenant {
   readonly unit: Unit;
 }
 
-/** Tasks that are killed together. */
+/** Tasks that are killed together: a gang, a pod, or a single task. */
 interface Unit {
   readonly isGang: boolean;
   readonly taskIds: string[];
   /** The highest priority among the unit's records. */
   priority: number;
   stopping: boolean;
-  /** Whether any want that needs the unit's resources may kill it. */
+  /** Whether any want that needs the unit's resources may kill the unit, even a want without `preempt`. */
   readonly givesWay: boolean;
 }
 
@@ -176,7 +176,7 @@ function asVictim(world: Mirror, { record, tasks, unit }: Tenant, role: string):
   };
 }
 
-/** Returns the placer's group for the owner's victims. It differs from the owner, under which constraints already count the tasks. */
+/** Returns the placer's group for the owner's victims. The owner's own group has these tasks already, and would count them twice. */
 function victimGroup(owner: Owner): string {
   return `${owner} victim`;
 }

@@ -36,7 +36,7 @@ export function ownerOfKey(key: string): Owner {
   return (hash < 0 ? key : key.slice(0, hash)) as Owner;
 }
 
-/** Main records and earlier versions hold a spec, always under this name. */
+/** The fields that main records and the records of earlier versions share. Other records have neither. */
 interface SpecRecord {
   readonly spec?: Spec;
   readonly grant?: AuthorGrant | undefined;

@@ -1,4 +1,4 @@
-// What a round of placement starts from.
+// The inputs of a round of placement.
 import type { EngineStep } from './core.js';
 import type { Owner } from './records.js';
 import type { AgentCapacities } from './capacities.js';
@@ -10,23 +10,23 @@ export interface OwnerDemand {
   readonly step: EngineStep;
   /** How often in a row the owner's tasks have failed on each agent, by agent id. */
   readonly failures: ReadonlyMap<string, number>;
-  /** Whether `step` is out of date. The owner's gangs then keep their resources, but nothing of the owner is launched. */
+  /** Whether `step` is out of date. Resources then stay set aside for the owner's gangs, but none of its tasks is launched. */
   readonly isStale?: boolean;
 }
 
 export interface RoundCluster {
   readonly world: Mirror;
   readonly capacities: AgentCapacities;
-  /** The lowest priority that each held agent accepts, by agent id. */
+  /** By agent id, the lowest priority that an agent accepts while it is held for a task that has preempted others there. */
   readonly floors: ReadonlyMap<string, number>;
   /** The failures that count against each agent for every owner, by agent id. */
   readonly suspects: ReadonlyMap<string, number>;
   /** Varies the ports, so that a task that found its port in use gets another the next time. */
   readonly seed: number;
   readonly nowMs: number;
-  /** Whether placement waits for agents to join the cluster network. See `NetworkStart`. */
+  /** Whether placement in the cluster network waits, because the agents are still joining it for the first time. */
   readonly isNetworkStarting?: boolean;
-  /** `GangQueueRound.reservingGangs` of the last round. */
+  /** The `gangKey` of each gang that had resources set aside in the last round. */
   readonly reservingGangs: ReadonlySet<string>;
   readonly findStranded: () => StrandedResources[];
 }

@@ -18,7 +18,7 @@ export class Stopwatch {
   /** The stretches of this term, oldest first. */
   private readonly stretches: Stretch[] = [];
   private readonly storedStamps: () => Iterable<number>;
-  /** The timestamps that existed at the last step of the wall clock, each with its time on the monotonic clock. */
+  /** Maps each wall-clock timestamp that existed at the last step of the wall clock to its time on the monotonic clock. */
   private known: ReadonlyMap<number, number> = new Map();
   /** The latest results of `read`, which may be about to be written to a record. */
   private readonly recent: number[] = [];
@@ -39,7 +39,7 @@ export class Stopwatch {
       const future = [...this.storedStamps()].filter((stampMs) => stampMs > wallMs);
       this.known = new Map(future.map((stampMs) => [stampMs, monotonicMs]));
     } else if (Math.abs(offsetMs - last.offsetMs) > STEP_MS) {
-      // Fix the true time of each existing timestamp, since the stepped clock may show the same times again.
+      // Remember the monotonic time of each existing timestamp, since the stepped clock may show the same times again.
       const stamps = [...this.storedStamps(), ...this.recent];
       this.known = new Map(stamps.map((stampMs) => [stampMs, this.monotonicMsOf(stampMs, monotonicMs)]));
       // The step came at some time since the last reading, so that time belongs to both stretches.

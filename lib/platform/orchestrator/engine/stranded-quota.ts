@@ -1,5 +1,5 @@
-// The allocator does not count what services hold on an unreachable agent. What is tied to a volume there cannot start elsewhere
-// yet, so the engine keeps its quota from the role's other work until a failover or a restore needs it.
+// Resources are stranded if they are reserved on an unreachable agent, or held by tasks that use a volume there. The allocator stops
+// counting them against quota. The engine goes on counting them, so that the quota is still free for a failover or a restore.
 import {
   quantityOf,
   roleAndAncestors,
@@ -25,7 +25,7 @@ export class StrandedQuota {
     this.find = find;
   }
 
-  /** Returns the role's allowances, less what is stranded under the role's nearest limit of each resource. */
+  /** Returns how much more quota allows the role, less what is stranded under the role's nearest limit of each resource. */
   allowances({ allowances, limits = [] }: RoleShare): Map<string, RoleAllowance> {
     const result = new Map(allowances);
     for (const [name, allowance] of allowances) {

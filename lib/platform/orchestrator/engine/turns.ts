@@ -23,11 +23,11 @@ export class RoleTurns<R extends { readonly role: string }> {
   private readonly total: AgentCapacities['total'];
   private readonly shares: AgentCapacities['shares'];
   private readonly queues: Map<string, Queue<R>> = new Map();
-  /** What each node of the role tree has gained in this round, and the dominant share of that gain. */
+  /** By name of a node in the role tree, the resources that it has gained in this round, and their dominant share. */
   private readonly gains: Map<string, { readonly milli: Map<string, number>; share: number }> = new Map();
   private waiting: Queue<R>[];
 
-  /** Each role's requests are served in the given order. */
+  /** `requests` must be in the order in which each role's own requests are to be served. */
   constructor({ findStranded, capacities: { total, shares } }: RoundCluster, requests: readonly R[]) {
     this.total = total;
     this.shares = shares;
@@ -57,7 +57,7 @@ export class RoleTurns<R extends { readonly role: string }> {
     return a === b ? 0 : this.precedence(this.queues.get(a)!, this.queues.get(b)!);
   }
 
-  /** Whether the role came after `other` when the round began. */
+  /** Whether the role came after `other` in the allocator's fair order when the round began. */
   wasBehind(role: string, other: string): boolean {
     const [left, right] = fork(this.shares.get(role)!.path, this.shares.get(other)!.path);
     return left.rank > right.rank;

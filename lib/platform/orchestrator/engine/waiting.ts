@@ -8,7 +8,7 @@ import type { World } from './world.js';
 const REASONS_KEPT = 10;
 const GANGS_KEPT = 100;
 
-/** What a review has found out about one owner. */
+/** Why one owner's wants and gangs wait, in the form from which its `#waiting` record is written. */
 export interface WaitingFindings {
   /** One reason for each task that waits. */
   readonly reasons: readonly string[];

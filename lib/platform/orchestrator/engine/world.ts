@@ -41,7 +41,7 @@ export interface TaskFacts {
   readonly unkeptVolumes?: readonly string[];
   /** The image's environment variables that the task's port variables override. */
   readonly replacedVariables?: readonly string[];
-  /** Set while the task waits for its image; `message` describes the pull. Above 0, the pull made progress at `stateMs`. */
+  /** Set while the agent downloads the task's image or files, as `message` describes. Above 0, it made progress at `stateMs`. */
   readonly pullSteps?: number;
   readonly architectureWarning?: string;
   /** Set while the agent holds the prepared task in TASK_STARTING; see `launch/release.ts`. `address` is known by then. */
@@ -49,7 +49,7 @@ export interface TaskFacts {
 }
 
 export interface RestartFacts {
-  /** How often the process has ended. It rises at the end, not at the next start. */
+  /** How often the process has exited. The count rises at the exit, not at the next start. */
   readonly count: number;
   /** While the process backs off, the time of its next start, by the agent's clock. */
   readonly dueMs?: number;
@@ -76,9 +76,9 @@ export interface EngineAgent {
   readonly mode: 'active' | 'deactivated' | 'draining';
   /** Set from the agent's announcement that its host shuts down until the agent is back. `mode` is `draining` meanwhile. */
   readonly shutdown?: { readonly sinceMs: number } | undefined;
-  /** The agent's protocol level. See `Register.protocol` in agent.proto. */
+  /** The agent's protocol level, which says what features of a launch it understands. See `Register.protocol` in agent.proto. */
   readonly protocol?: number;
-  /** The access to the host that the agent allows containers. Absent if the agent has not registered since release 0.2.0. */
+  /** The host paths, devices and privileges that the agent allows containers. Absent if it last registered with 0.2.0. */
   readonly hostAccess?: HostAccess;
   /** Why the agent cannot start tasks, such as a full disk. */
   readonly fault?: string | undefined;
@@ -119,7 +119,7 @@ export function whyNoCopies(agent: EngineAgent | null): string | null {
   return agent.copyHost.fault === '' ? null : `cannot hold copies: ${agent.copyHost.fault}`;
 }
 
-/** What a command task or a pod used between the last two samples. */
+/** The CPU use of a command task or a pod between the last two samples, and its memory use at the last one. */
 export interface TaskUsageSample {
   /** When the leader asked for the earlier of the two samples. */
   readonly sinceMs: number;
@@ -146,7 +146,7 @@ export interface RecordClaim {
   readonly givesWay?: true;
   /** The host ports that the record's tasks use, and that are not among the agent's resources. */
   readonly directPorts?: readonly api.TaskLaunchDirectPort[];
-  /** The hash of the version that the record's tasks run. See `Want.hash`. */
+  /** The hash of the spec's version that the record's tasks run. Placement uses it to spread each version on its own. */
   readonly hash?: string;
   /** Names the record's gang. An owner's records with the same value are preempted together or not at all. */
   readonly gang?: string;
@@ -171,10 +171,10 @@ export interface World {
   readonly restoredMs: number | undefined;
   /** The first revision after the last restore or recovery. A record with a lower version may have lost later writes. */
   readonly historyStart: number;
-  /** The unused resources of each agent; see `EngineStep.readsCapacities`. Absent in the views that the API reads. */
+  /** The unused resources of each agent. They stay current only with `EngineStep.readsCapacities`, and the API's views lack them. */
   readonly capacities?: { of(agentId: string): AgentCapacity | null } | undefined;
   readonly balancers: Pick<Balancers, 'has' | 'list'>;
-  /** Returns how long this leader's orchestrator has been running, or Infinity in a view. */
+  /** Returns how long this leader's orchestrator has been running. In the API's views of the world it returns Infinity. */
   ledMs(nowMs: number): number;
   /**
    * Returns how long ago the orchestrator wrote the timestamp `stampMs`, even if the wall clock has
@@ -191,13 +191,13 @@ export interface World {
   task(id: string): TaskFacts | null;
   agent(id: string): EngineAgent | null;
   agents(): EngineAgent[];
-  /** The keys of the records that have this `RecordClaim.agentId`. */
+  /** Returns the keys of the records whose `agentId` is this agent. */
   keysOn(agentId: string): string[];
   /** Returns the latest usage of a task, or of a pod by its executor id. Null unless a step asked to measure its agent. */
   usage(id: string): TaskUsageSample | null;
   /** Returns how the instance's last delivery ended. Null if the last step asked for none, or the agent is still working on it. */
   delivery(instanceId: string): DeliveryOutcome | null;
-  /** Describes for whom this leader preempted the task, as in `a job of priority 90`. It has no name, since other teams read it. */
+  /** Describes for whom this leader preempted the task, as in `a job of priority 90`. It omits the name, since other teams read it. */
   preemptor?(taskId: string): string | undefined;
   /** Returns a number that changes each time the secret is set, but not when keys are rotated. Null if there is no such secret. */
   secretVersion(name: string): number | null;
@@ -218,15 +218,15 @@ export class Mirror implements World {
   private readonly records: Map<Owner, Map<string, StoredRecord<RecordClaim>>> = new Map();
   private readonly taskFacts: Map<string, TaskFacts> = new Map();
   private readonly agentFacts: Map<string, EngineAgent> = new Map();
-  /** The keys of the records that claim each task id, and in `residents` of those that name each agent id. */
+  /** By task id, the keys of the records that claim the task. `residents` has the keys of the records that name each agent. */
   private readonly claims: Map<string, Set<string>> = new Map();
   private readonly residents: Map<string, Set<string>> = new Map();
-  /** The ids of the live tasks that belong to a job or are being killed. See `leavingTasks`. */
+  /** The ids of the live tasks that are expected to end: those that belong to a job or are being killed. */
   private readonly leaving: Set<string> = new Set();
   private readonly secrets: Map<string, number> = new Map();
   readonly deliveries: Map<string, DeliveryOutcome> = new Map();
   readonly balancers: Balancers = new Balancers();
-  /** For whom each task was preempted, by task id. See `World.preemptor`. */
+  /** By id of a preempted task, who preempted it, as in `a job of priority 90`. */
   readonly preemptors: Map<string, string> = new Map();
   readonly stopwatch: Stopwatch = new Stopwatch(() => this.stamps());
   usages: ReadonlyMap<string, TaskUsageSample> = new Map();
@@ -326,7 +326,6 @@ export class Mirror implements World {
     return this.secrets.get(name) ?? null;
   }
 
-  /** The number of owners and tasks. */
   get size(): number {
     return this.records.size + this.taskFacts.size;
   }
@@ -349,7 +348,7 @@ export class Mirror implements World {
     return [...ids].flatMap((id) => this.task(id) ?? []).filter(({ terminal }) => !terminal);
   }
 
-  /** The record that claims a task. */
+  /** Returns the record that lists the task in its `taskIds`, or null. */
   claimOf(taskId: string): StoredRecord<RecordClaim> | null {
     const [key] = this.claims.get(taskId) ?? [];
     return key === undefined ? null : this.record(key);

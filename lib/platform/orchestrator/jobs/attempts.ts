@@ -16,7 +16,7 @@ export type AttemptVerdict =
       readonly lostMs: number | undefined;
       readonly wakeAtMs: number | null;
     }
-  /** `agentOk` says whether the attempt speaks for or against its agent, and is null if it does neither. */
+  /** `agentOk` says whether the attempt counts as a success or a failure of its agent. It is null if it counts as neither. */
   | { readonly kind: 'ended'; readonly attempt: TaskAttempt; readonly agentOk: boolean | null };
 
 export function attemptVerdict(

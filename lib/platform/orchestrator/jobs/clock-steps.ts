@@ -1,12 +1,12 @@
-// A schedule never goes back, so that no slot runs twice. If a clock that was ahead is corrected, the schedule is therefore
-// in the future. The slots that it skipped on the way have not run, and this file runs them when their times really come.
+// A slot is a time at which a job's schedule is due. The schedule never goes back, so no slot runs twice. If a clock that was ahead
+// is corrected, the slots that were skipped on the way have not run, and this file runs them when their times really come.
 import type { NextSlot } from '../../../workloads/spec/index.js';
 import type { JobDraft } from './draft.js';
 
 /** A clock that is less than this behind the schedule has only drifted. It is also how late a skipped slot may start. */
 const TOLERANCE_MS = 10_000;
 
-/** Notes that the slots after `afterMs` and up to `untilMs` get no run. */
+/** Notes that the scheduled times after `afterMs` and up to `untilMs` were skipped, so that they can run if the clock goes back. */
 export function notePassedOverSlots(draft: JobDraft, afterMs: number, untilMs: number): void {
   const { passedOver } = draft.state;
   const isContinued = passedOver !== undefined && passedOver.untilMs >= draft.state.lastSlotMs;
@@ -23,13 +23,13 @@ export function regainedSlotMs({ state, nowMs, isPaused }: JobDraft, next: NextS
   return slotMs !== null && slotMs <= passedOver.untilMs ? slotMs : null;
 }
 
-/** Removes a slot that is about to run from `passedOver`. */
+/** Removes a scheduled time from the skipped ones in `passedOver`, because it is about to run after all. */
 export function regainSlot(draft: JobDraft, slotMs: number): void {
   const { passedOver, lastSlotMs } = draft.state;
   draft.set({ passedOver: { ...passedOver!, afterMs: slotMs }, lastSlotMs: Math.max(lastSlotMs, slotMs) });
 }
 
-/** Whether the clock has gone back behind a slot that was dealt with already. */
+/** Whether the clock has gone back to before the last scheduled time that the job has dealt with. */
 export function isAheadOfClock({ state, nowMs }: JobDraft): boolean {
   return state.lastSlotMs > nowMs + TOLERANCE_MS;
 }

@@ -13,8 +13,8 @@ import { followRestore, nextSlotMs, openDueRuns } from './triggers.js';
 const DELETED_PER_STEP = 200;
 
 /**
- * Runs one step of a job. Each slot of its schedule starts once, because one write both opens the run and moves the schedule
- * past the slot, and because a task is recorded before it is launched. Only the current leader can commit either.
+ * Runs one step of a job. Each scheduled time starts one run at most, because one write both opens the run and advances the
+ * schedule, and a task is recorded before it is launched. Only the current leader can commit either.
  */
 export const stepJob: WorkloadCore = (name, world, nowMs) => {
   const desired = desiredOf(world, name);
@@ -25,7 +25,7 @@ export const stepJob: WorkloadCore = (name, world, nowMs) => {
   if (isDeleted) draft.stop(draft.openRuns().slice(0, RUNS_PER_STEP), 'the job was removed');
   followRestore(draft, world);
   const progress = new RunProgress(draft, world);
-  // Settle first, so that a run that has just ended does not count as overlapping with the next.
+  // Record the ended tasks first, so that a run that has just ended does not count as overlapping with the next.
   const tasksByRun = progress.settle();
   if (!isDeleted && !progress.partial) openDueRuns(draft, world);
   progress.ask(tasksByRun);
@@ -36,7 +36,7 @@ export const stepJob: WorkloadCore = (name, world, nowMs) => {
     wants: progress.wants,
     gangs: progress.gangs,
     deliveries: progress.deliveries,
-    // A failed drill says nothing about its agent.
+    // Report no outcomes for a backup drill, since its failure says nothing about its agent.
     outcomes: desired.drill ? [] : progress.outcomes,
     partial: progress.partial,
     wakeAtMs: earliest([isDeleted ? null : nextSlotMs(draft), ...progress.alarmsMs]),

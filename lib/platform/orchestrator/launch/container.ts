@@ -6,7 +6,7 @@ type Mount = Omit<ContainerSpec['mounts'][number], 'noCopy'>;
 type Rlimit = NonNullable<mesos.RLimitInfo['rlimits']>[number];
 type Capability = NonNullable<mesos.CapabilityInfo['capabilities']>[number];
 
-/** Returns a container that only sets the network, for a pod or a task without an image. Null in the host's network. */
+/** Returns a `ContainerInfo` that only sets the network, for a pod or a task without an image. Null in the host's network. */
 export function networkContainer(spec: Spec, ports: Ports): mesos.ContainerInfo | null {
   if (spec.network === 'host') return null;
   return { type: 'MESOS', network_infos: [{ name: spec.network, port_mappings: mappingsOf(spec, ports) }] };
@@ -97,7 +97,7 @@ export function withUlimits(
   return rlimits.length === 0 ? container : { type: 'MESOS', ...container, rlimit_info: { rlimits } };
 }
 
-/** Returns the container with its image pinned to its digest, if known. Such an image is pulled only if it is missing. */
+/** Returns the container with its image pinned to its digest, if that is known. A pinned image is pulled only if it is missing. */
 export function withPinnedImage(
   one: ContainerSpec,
   digests: Readonly<Record<string, string>>,

@@ -58,7 +58,7 @@ export function requestOf(
   };
 }
 
-/** The most copies that a volume of the spec asks for. */
+/** Returns the highest `copies` among the spec's volumes, or 1 if it has none. */
 export function copiesIn(spec: Spec | null): number {
   return Math.max(1, ...(spec?.kind === 'service' ? spec.volumes : []).map(({ copies = 1 }) => copies));
 }

@@ -1,4 +1,4 @@
-// What a spec needs of its agent's host. An unrestricted spec gets the common things on every agent.
+// Works out the host access that a spec needs. An admin's spec gets common host paths and capabilities on every agent.
 import { UNRESTRICTED, type AuthorGrant } from '../../../protocol/auth/index.js';
 import {
   COMMON_CAPABILITIES,

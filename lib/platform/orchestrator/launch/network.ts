@@ -11,7 +11,7 @@ export function isInClusterNetwork(spec: Spec, agent: Pick<EngineAgent, 'network
   return spec.network === CLUSTER_NETWORK && agent.network !== undefined;
 }
 
-/** The ports at which others reach an instance that was given these host ports. */
+/** Returns the ports at which others reach an instance: its host ports, or its container ports in the cluster network. */
 export function reachablePorts(spec: Spec, agent: Pick<EngineAgent, 'network'>, hostPorts: Ports): Ports {
   if (!isInClusterNetwork(spec, agent)) return hostPorts;
   const own = spec.ports.flatMap(({ name, containerPort }) => (containerPort ? [[name, containerPort]] : []));
@@ -32,7 +32,7 @@ export function reachablePeer<Peer extends { readonly ordinal: number; readonly 
   return { ...peer, host, ip: host, ports: reachablePorts(spec, agent, peer.ports) };
 }
 
-/** The ports that are mapped from the host. */
+/** Returns the ports that are mapped from the host: all of them, or in the cluster network only those with a `hostPort`. */
 export function publishedPorts(spec: Spec, agent: Pick<EngineAgent, 'network'>): Spec['ports'] {
   return spec.ports.filter(({ hostPort }) => hostPort !== undefined || !isInClusterNetwork(spec, agent));
 }

@@ -49,7 +49,7 @@ export interface LaunchIdentity extends TaskLaunchFacts {
   /** The endpoints of each lookup, by its name in the spec's `lookups`. */
   readonly lookups?: Readonly<Record<string, readonly LookupEndpoint[]>>;
   readonly volumes?: Resources;
-  /** The digests to which tags are pinned, by the spec's name of the image. */
+  /** The digest to which each image is pinned, by the image's name as the spec writes it. */
   readonly pins?: Readonly<Record<string, string>> | undefined;
 }
 
@@ -61,7 +61,7 @@ export function taskIdsOf(spec: Spec, id: string): string[] {
   return containers.length === 1 ? [id] : containers.map(({ name }) => `${id}.${name}`);
 }
 
-/** The spec with its templates rendered. Throws as `renderSpec` does. */
+/** Returns the spec with its templates rendered for one instance or task. Throws if a template fails or exceeds `limitMs`. */
 export function renderFor(
   spec: Spec,
   { hostname: host, ip }: Place['agent'],

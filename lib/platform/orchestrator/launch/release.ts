@@ -2,11 +2,11 @@ import type { api } from '../../../protocol/wire/index.js';
 import type { Delivery } from '../engine/core.js';
 import type { TaskFacts } from '../engine/world.js';
 
-/** The values that a held task gets right before its start. */
+/** The values that a task gets right before its start, if its agent has prepared it and holds it until a release. */
 export interface TaskRelease {
   /**
-   * The task's address as its peers were told it, which must therefore come from a record. If the
-   * task has got another address since, because its agent restarted, it fails instead of starting.
+   * The address that the task's peers were given, so it must come from a record. If the task has got another address since, because
+   * its agent restarted, it fails instead of starting.
    */
   readonly address: string | null;
   /** Environment variables that replace those of the launch. */

@@ -1,4 +1,4 @@
-// What a spec asks of an agent beyond Mesos's messages, and which agents understand that.
+// Builds the `TaskLaunch`, which has the settings that Mesos's messages lack, and says which agents understand them.
 import { PROTOCOL_OF } from '../../../base/primitives/index.js';
 import { UNRESTRICTED, type AuthorGrant } from '../../../protocol/auth/index.js';
 import {
@@ -18,7 +18,7 @@ import { isInClusterNetwork, networkLaunch } from './network.js';
 
 /** The values of a `TaskLaunch` that depend on the instance or run, and not on the spec. */
 export interface TaskLaunchFacts {
-  /** The paths of the volumes that an instance has run with before, so that their directories must exist. */
+  /** The paths of the volumes that were used before. Their directories must already exist on the agent. */
   readonly used?: readonly string[] | undefined;
   /** The ids of the volumes that the task reads without having them among its resources. */
   readonly borrowed?: readonly string[] | undefined;
@@ -37,9 +37,9 @@ export interface TaskLaunchFacts {
    * listeners. Needs `PROTOCOL_OF.portChecks`.
    */
   readonly unroutedPorts?: readonly string[] | undefined;
-  /** The main container's port check. Needs `PROTOCOL_OF.portChecks`. */
+  /** The main container's readiness check on its ports. Only agents from `PROTOCOL_OF.portChecks` on understand it. */
   readonly portCheck?: PortCheck | undefined;
-  /** The id under which the agent keeps the main container's files. See `TaskLaunch.Restart.files_id`. */
+  /** The id under which the agent keeps the main container's writable layer after the task has ended. */
   readonly filesId?: string | undefined;
   /** The names of the ports on which the main container must not listen only on loopback. */
   readonly routedPorts?: readonly string[] | undefined;
@@ -47,7 +47,7 @@ export interface TaskLaunchFacts {
   readonly allowed: AuthorGrant;
   /** Whether containers run without no_new_privs. See `Desired.mayGainPrivileges`. */
   readonly mayGainPrivileges?: true | undefined;
-  /** The package installation whose uid the tasks get. See `Desired.installation`. */
+  /** The package installation whose uid the tasks run under, if they belong to a package. */
   readonly installation?: string | undefined;
 }
 
@@ -162,7 +162,7 @@ export function podLaunch(
 ): api.TaskLaunch {
   return {
     ...emptyLaunch(),
-    // The agent must know whose pod it is before the tasks start.
+    // The agent must know the pod's service or job before the tasks start.
     ...(isInClusterNetwork(spec, agent) && launchOwner(spec)),
     ...apiLaunch(spec),
     filled_mounts: containersOf(spec).flatMap((container) => filledMounts(spec, container)),

@@ -10,23 +10,23 @@ import type { Spec } from '../../../workloads/spec/index.js';
 import type { Want } from '../engine/core.js';
 import { usedRights } from './used-rights.js';
 
-/** A stored version of a service or job. */
+/** A spec with what its author was allowed to launch, and the package installation that it belongs to, if any. */
 export interface GrantedSpec {
   readonly spec: Spec;
   readonly grant: AuthorGrant;
   readonly installation?: string | undefined;
 }
 
-/** Returns the owner whose uid replaces `nobody` and the default user in containers without an image. */
+/** Returns the team, principal or installation whose uid replaces `nobody` and the default user in tasks without an image. */
 export function uidOwnerOf({ grant, installation }: Omit<GrantedSpec, 'spec'>): string | undefined {
   const { root, uidOwner } = toLaunchGrant(grant);
-  // Only an author who may be root gets the uid of an admin's installation.
+  // An author without a uid of its own gets the installation's uid only if it may run tasks as root.
   return installation === undefined || (uidOwner === undefined && !root)
     ? uidOwner
     : installationOwner(installation, uidOwner);
 }
 
-/** Returns what each container uses, with the uid that it runs under. */
+/** Returns the launch rights that each container of the spec needs, including whose uid it runs under. */
 export function grantedRights(granted: GrantedSpec): LaunchRights[] {
   return usedRights(granted.spec, uidOwnerOf(granted));
 }
@@ -37,7 +37,7 @@ export function usesOwnerUid(granted: GrantedSpec): boolean {
   );
 }
 
-/** Returns the agent protocol that an owner's uid needs. An older agent would run the tasks as the shared `nobody`, or as root. */
+/** Returns the agent protocol that is needed if the tasks run under a uid of their own. An older agent would use `nobody` or root. */
 export function uidNeeds(granted: GrantedSpec): Pick<Want['request'], 'needs'> {
   return usesOwnerUid(granted)
     ? { needs: { protocol: PROTOCOL_OF.uidOwners, key: 'a Unix user of its own' } }

@@ -17,7 +17,7 @@ import {
 import { isHostFileUri, secretName } from '../../../protocol/wire/index.js';
 import { sharePasswords } from './shares.js';
 
-/** Returns the rights that each container of a spec uses, whatever its grant allows. A shared volume has no container. */
+/** Returns the launch rights that each container of a spec needs, whatever its grant allows. A shared volume has no container. */
 export function usedRights(spec: Spec, uidOwner?: string): LaunchRights[] {
   if (kindOf(spec) === 'volume') return [];
   const uses = containersOf(spec).map((one) => containerRights(spec.role, one, uidOwner));

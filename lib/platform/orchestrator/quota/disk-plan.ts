@@ -16,7 +16,7 @@ import { instanceVolumeName, type HolderRef } from '../volumes/volume.js';
 const MEGABYTE = 2 ** 20;
 
 export interface DiskPlan {
-  /** Every volume at its full size, and for those with copies the whole file system on each agent. */
+  /** The disk for all volumes at their full size. Volumes with copies count with their whole file system on each agent. */
   readonly volumesMb: number;
   /** The part of `volumesMb` that the allocator counts already. */
   readonly reservedMb: number;

@@ -1,4 +1,4 @@
-// The check of a role's disk limit for calls. It refuses only gains, so a role above its limit keeps its copies and failovers.
+// Checks API calls against a role's disk limit. It refuses only growth, so a role above its limit keeps its copies and failovers.
 import { TepuiError, remembered } from '../../../base/primitives/index.js';
 import { quotaOf, roleTree } from '../../../cluster/master/index.js';
 import {
@@ -17,7 +17,7 @@ import type { OrchestratorView } from '../host/view.js';
 import { liveSpec } from '../volumes/core/users.js';
 import { planDisk } from './disk-plan.js';
 
-/** The guard record. Every gain under a limit rewrites it, so two calls cannot both take what is left. */
+/** The record that every call rewrites if it takes more disk under a limit, so that two calls cannot both take what is left. */
 const GUARD = { namespace: 'quota-changes', key: 'disk' } as const;
 
 export interface Limit {
@@ -25,7 +25,7 @@ export interface Limit {
   readonly mb: number;
 }
 
-/** Throws QUOTA_EXCEEDED if the writes take a role beyond its disk limit. Returns the guard that must be committed with them. */
+/** Throws QUOTA_EXCEEDED if the writes take a role with copies beyond its disk limit. Returns the guard write to commit with them. */
 export function checkDiskOfWrites(
   stateMachine: StateMachine,
   world: World,
@@ -79,7 +79,7 @@ export function diskLeftMb(stateMachine: StateMachine, world: World, role: strin
   return Math.max(0, Math.min(...left));
 }
 
-/** Returns the disk that counts against the limit of a role with copies, besides what the allocator counts. */
+/** Returns the disk that is promised to a role's volumes but that the allocator does not count. It is 0 for a role without copies. */
 export function unreservedDiskMb(world: World, role: string): number {
   const { hasCopies, volumesMb, reservedMb } = planDisk(world, role);
   return hasCopies ? Math.max(0, volumesMb - reservedMb) : 0;

@@ -5,7 +5,7 @@ import type { World } from '../engine/world.js';
 import type { Instance, ReleaseRecord } from '../services/records.js';
 import { isUnderWay, type VolumeMove } from '../volumes/core/move-records.js';
 
-/** The reservations on unreachable agents, and what the tasks that share their volumes hold. */
+/** Returns the reservations on unreachable agents, and the resources of the tasks there that mount their shared volumes. */
 export function findStranded(world: World): StrandedResources[] {
   const lost = new Set(world.agents().flatMap(({ id, status }) => (status === 'unreachable' ? id : [])));
   if (lost.size === 0) return [];

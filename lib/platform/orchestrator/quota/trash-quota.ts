@@ -13,17 +13,17 @@ import { readTrash, type TrashedFiles } from '../volumes/trash/entries.js';
 import { planDisk } from './disk-plan.js';
 import { limitsOver, rolesOfWrite, type Limit } from './disk-quota.js';
 
-/** How long to wait for an agent's trash. That of a slower agent does not count. */
+/** How long to wait for an agent to list its trash. The trash of an agent that answers later is not counted. */
 const ANSWER_MS = 3_000;
 
-/** Returns the disk limits that bound the trash of these roles for this caller. A caller who could raise a limit may pass it. */
+/** Returns the disk limits that bound the trash of these roles, without the limits that the caller has the right to raise. */
 export function trashLimits(stateMachine: StateMachine, access: Access, roles: readonly string[]): Limit[] {
   return limitsOver(stateMachine, roles).filter(({ role }) => !access.allows('role.update', { role }));
 }
 
 /**
- * Returns the limits under which the writes add, grow, replace, move or restore a volume.
- * Removals and recoveries from a lost agent have none.
+ * Returns the limits to check the trash against: those under which the writes add, grow, replace, move or restore a volume.
+ * Removals, and recoveries from a lost agent, are not checked.
  */
 export function trashLimitsOfWrites(
   stateMachine: StateMachine,

@@ -1,5 +1,5 @@
-// Counts the instances that a deployment does not wait for: their agents are lost, so no
-// version could run them. A place is the capacity for one instance.
+// Counts the instances that a deployment does not wait for, because their agents are lost and no version could run them. A "place"
+// is the capacity for one instance.
 import { hasReplicas, unreachablePolicy, type ServiceSpec } from '../../../workloads/spec/index.js';
 import { WAITING_PART, type WaitingRecord } from '../engine/core.js';
 import { partKey } from '../engine/records.js';
@@ -26,10 +26,7 @@ export function placesAtStart(
   return { placed: before.count, vacant: Math.max(0, missing), lost: [] };
 }
 
-/**
- * Returns the deployment with autoscaling's new instances counted as vacant places. The
- * version is not to blame if they fit nowhere.
- */
+/** Returns the deployment with the instances that autoscaling has added counted as vacant, so it does not fail if they fit nowhere. */
 export function withAutoscaledPlaces(
   { deployment, autoscale }: ServiceStatusRecord,
   next: Scaling | null,
@@ -68,7 +65,7 @@ export function placesNow(pass: Pass, deployment: Deployment, count: number): Pl
   };
 }
 
-/** Returns how many of the places that were vacant at the start still are. A ready instance of any version fills a place. */
+/** Returns how many of the instances that were missing when the deployment began are still missing. Any ready version counts. */
 function stillVacant({ members }: Pass, { placed = 0, vacant = 0 }: Deployment, count: number): number {
   if (vacant === 0) return 0;
   const ready = members.filter(
@@ -85,7 +82,7 @@ function sum(lost: Places['lost']): number {
   return lost.reduce((all, [, places]) => all + places, 0);
 }
 
-/** Counts the members' places on each agent. An instance and its successor on one agent share a place. */
+/** Counts the instances on each agent. Of several versions on one agent only the most numerous counts, as one replaces the other. */
 function placesOf(members: readonly ServiceMember[]): Places['lost'] {
   const [counts, places] = [new Map<string, number>(), new Map<string, number>()];
   for (const { instance } of members) {
@@ -96,7 +93,7 @@ function placesOf(members: readonly ServiceMember[]): Places['lost'] {
   return [...places];
 }
 
-/** Returns how many instances the deployment may complete without. It is always less than the service's number of instances. */
+/** Returns how many instances may be missing when the deployment completes. At least one instance is always required. */
 export function absentCount(
   pass: Pass,
   spec: ServiceSpec,
@@ -117,10 +114,10 @@ function absentOrdinals({ world, records, members }: Pass, count: number): numbe
 
 function absentReplicas(pass: Pass, deployment: Deployment, count: number): number {
   const { placed, vacant, lost } = placesNow(pass, deployment, count);
-  // If some instances never had a place, the deployment must fail, whatever else is lost.
+  // If some instances were never placed at all, excuse none: the deployment must fail, whatever else is lost.
   if (placed < count) return 0;
   const current = pass.members.filter((one) => one.instance.hash === deployment.hash && isActive(one));
-  // Whether a lost instance fits on another agent shows only after `replaceAfter`. Until then no old instance may stop on its account.
+  // Whether a lost instance fits elsewhere is known only after `replaceAfter`. While old instances run, do not excuse it sooner.
   const awaited = hasOld(pass, deployment)
     ? []
     : current.filter((one) => isAwaited(one) && one.instance.readyMs !== undefined);

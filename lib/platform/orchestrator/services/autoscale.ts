@@ -4,14 +4,14 @@ import { measureLoad, neededInstances } from './load.js';
 import type { Pass } from './pass.js';
 import type { DesiredService, LowNeed, Scaling, ServiceStatusRecord } from './records.js';
 
-/** As in Kubernetes, one change doubles the number or adds four, whichever is more. */
+/** As in Kubernetes, one change at most doubles the number of instances or adds four, whichever is more. */
 const GROWTH = { factor: 2, instances: 4 } as const;
-/** The most entries in `Scaling.low`. A further fall in need is noted only once there is space, which just delays scaling down. */
+/** The most entries in `Scaling.low`. While the list is full, a further fall in load is not noted, which only delays scaling down. */
 const LOW_NEEDS_KEPT = 64;
 
 /**
- * Returns the next state of autoscaling, or null if it is off. It scales up at once, and
- * down to the highest need of the last cooldown.
+ * Returns the next state of autoscaling, or null if it is off. It scales up as soon as `interval` allows, and down to the highest
+ * number of instances that was needed during the last `cooldown`.
  */
 export function autoscale(pass: Pass, desired: DesiredService, status: ServiceStatusRecord): Scaling | null {
   const { spec } = desired;
@@ -72,10 +72,7 @@ function withinLimits({ min, max }: NonNullable<ServiceSpec['autoscale']>, count
   return Math.min(max, Math.max(min, count));
 }
 
-/**
- * Adds a need to the rolling maximum, which lists the largest and oldest first. A steady
- * need changes nothing, so it causes no commit.
- */
+/** Adds the needed number of instances to the rolling maximum, largest and oldest first. A steady need causes no commit. */
 function withNeed(low: Scaling['low'], needed: number, nowMs: number): LowNeed[] {
   const needs = low === null ? [] : [{ sinceMs: low.sinceMs, count: low.count }, ...(low.lower ?? [])];
   const sinceMs = needs.find(({ count }) => count <= needed)?.sinceMs ?? nowMs;

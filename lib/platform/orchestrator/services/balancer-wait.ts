@@ -1,4 +1,4 @@
-// The kill of an instance and the end of a deployment wait until the load balancers have the change.
+// Delays the kill of an instance, and the end of a deployment, until the load balancers have confirmed the new routes.
 import { hasServicePorts } from '../../../workloads/spec/index.js';
 import type { BalancerFacts } from '../engine/balancers.js';
 import { isHeard, type World } from '../engine/world.js';
@@ -13,8 +13,8 @@ const REVIEW_MS = 1_000;
 const NAMED_HOSTS = 3;
 
 /**
- * Delays the kill of stopped instances until the load balancers have confirmed the stop, since one that lags may know
- * none of the instances that serve now. Returns whether the service's notes show that wait.
+ * Delays the kill of stopped instances until the load balancers have confirmed the stop. A load balancer that lags may know only
+ * those instances. Returns whether the service's notes show the wait.
  */
 export function holdKills(pass: Pass): boolean {
   const passing = pass.members.filter((one) => one.passing);
@@ -33,7 +33,7 @@ export function holdKills(pass: Pass): boolean {
   return isShown;
 }
 
-/** Returns null while a load balancer has yet to confirm the routes to `available`. Then returns the hosts of those that never did. */
+/** Returns null while waiting for load balancers to confirm the routes to `available`, and then up to three hosts that never did. */
 export function awaitRoutes(
   pass: Pass,
   available: readonly ServiceMember[],
@@ -46,7 +46,7 @@ export function awaitRoutes(
   return hostNames(pass.world, behind(pass, storedRevision(pass.world, keys)));
 }
 
-/** Waits for the load balancers to confirm the last change of these records. */
+/** Checks whether the load balancers have confirmed these records. `brief` and `shown` both mean waiting; `shown` adds a note. */
 function awaitBalancers(pass: Pass, keys: readonly string[], sinceMs: number): 'over' | 'brief' | 'shown' {
   const { world, nowMs } = pass;
   const isUncommitted = keys.some((key) => pass.isWritten(key));

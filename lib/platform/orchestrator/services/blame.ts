@@ -1,4 +1,4 @@
-// Which failures count against a version, during its deployment and during its watch.
+// Decides which failures count against a version, during its deployment and during the watch period that follows.
 import { takesTasks } from '../engine/world.js';
 import type { FailedInstance } from './observe.js';
 import type { Pass } from './pass.js';
@@ -9,7 +9,7 @@ import { withVerdict } from './verdicts.js';
 /** Task states that do not count against a version, since the cluster kept its program from running. */
 const NOT_ITS_FAULT: ReadonlySet<string> = new Set(['TASK_DROPPED', 'TASK_LOST', 'TASK_UNKNOWN']);
 
-/** If an instance was ready for this long before it failed, its agent is not the suspect. */
+/** A failure of an instance that was ready for this long is blamed on the version in full, and not on the agent. */
 const STARTED_MS = 5_000;
 
 export function withFailures(
@@ -45,9 +45,8 @@ export function withFailures(
 }
 
 /**
- * Returns how many times a failure counts against the version. The agent may be what is
- * broken, so if instances can go elsewhere, the first attempts that were on one agent
- * together count once. That includes the first retry, which may still be placed there.
+ * Returns how many times a failure counts against the version. The agent may be what is broken, so if instances can run elsewhere,
+ * the first launches that fail together on one agent count once. The first retry is free too, since it may still be placed there.
  */
 function timesBlamed(
   pass: Pass,
@@ -71,7 +70,7 @@ function timesBlamed(
   return lastMs !== undefined && world.ageMs(launchedMs, nowMs) >= world.ageMs(lastMs, nowMs) ? 0 : 1;
 }
 
-/** Returns a message if this many failures exceed what `update.maxFailures` allows, or else null. */
+/** Returns a message if `failures` has reached `update.maxFailures`, or an instance has no restarts left. Otherwise null. */
 export function tooManyFailures(
   { spec }: DesiredService,
   status: ServiceStatusRecord,

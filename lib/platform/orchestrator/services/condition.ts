@@ -3,7 +3,7 @@ import type { Instance } from './records.js';
 
 /** The state of an instance, as derived from its tasks. */
 export interface Condition {
-  /** `ended` includes an instance that was never launched, and `starting` one that waits for a restart in place. */
+  /** `ended` includes an instance that was never launched. `starting` includes one that waits for its agent to restart it. */
   readonly phase: 'starting' | 'running' | 'unreachable' | 'ending' | 'ended';
   readonly tasks: readonly TaskFacts[];
   /** Whether the instance runs, and passes its health and readiness checks. */

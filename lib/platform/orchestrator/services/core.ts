@@ -55,8 +55,8 @@ function runPass(pass: Pass): EngineStep {
   const desired = pass.records.desired();
   const failed = observeInstances(pass);
   noteEvictions(pass);
-  // Forget a stopped instance that is unreachable; its kill waits for the agent. Only the
-  // writer of a volume or a share must be awaited.
+  // Forget a stopped instance that is unreachable; its tasks are killed when the agent returns. Keep the record of a stateful
+  // instance, and of one that may still write to a shared volume or a network share.
   for (const member of pass.members) {
     const { killAtMs, ordinal } = member.instance;
     const awaited =
@@ -97,7 +97,7 @@ function runPass(pass: Pass): EngineStep {
   markSteady(pass, spec, begun, inputs);
   const rollout = new Rollout(pass, desired, begun, retries, inputs);
   for (const member of pass.members) {
-    // Restart a stale instance that was never ready at once, since it may be waiting for the very value that has changed.
+    // Restart at once an instance that was never ready and has outdated lookups or secrets. It may be waiting for the new value.
     if (inputs.isStale(member) && !member.passing && member.instance.readyMs === undefined)
       rollout.stop(member);
   }
@@ -184,7 +184,7 @@ function remove(pass: Pass, desired: DesiredService | null): EngineStep {
       ...(records.inputs() === null ? [] : [records.inputsKey]),
       ...records.versions().map(({ version }) => records.keyOf('version', version)),
     ];
-    // Clear the slots' targets, since the next service of this name has its own versions.
+    // Clear the version (`target`) in each kept slot, since the next service of this name numbers its own versions.
     const slots = records
       .slots()
       .filter((slot) => slot.target !== undefined && holdingOf(pass.world, slot).all.length > 0);

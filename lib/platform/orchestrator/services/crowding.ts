@@ -1,4 +1,4 @@
-// Finds a replica that shares its agent with others, and the agents that it could move to.
+// Finds a replica that shares its agent with other replicas of its service, and the agents that it could move to.
 import { fieldOf, valueTest } from '../../../client/placement/index.js';
 import type { ServiceSpec } from '../../../workloads/spec/index.js';
 import { placerFacts } from '../engine/placement.js';

@@ -16,9 +16,9 @@ import { runJobs } from './required-jobs.js';
 import { hasStartedFor } from './started.js';
 import { awaitImports } from './shared-volumes.js';
 
-/** The most entries in the status's `prepared`. It exceeds the number of versions that a service keeps. */
+/** The most entries in the status's `prepared`, the versions whose jobs have run. It exceeds the versions that a service keeps. */
 const PREPARED_KEPT = 30;
-/** A deployment that waits for more services than this watches only one of them, and only the alerts of the others. */
+/** A deployment that waits for more services than this is stepped for every change of only one, and for trouble in the others. */
 const MOST_FOLLOWED = 8;
 
 /** Starts a blocked deployment once its dependencies are met, and fails it if one cannot be. */
@@ -32,7 +32,7 @@ export function stepDependencies(
   if (!isHeld(deployment)) return cleared(desired, status);
   // The jobs of a version that is applied to a stopped service run when it is started.
   if (deployment.state === 'failed' || desired.stopped !== undefined) return status;
-  // Going back to the version that serves must not depend on anything.
+  // A rollback, or a return to the last deployed version, does not wait for any dependency.
   const goesBack = desired.cause === 'rollback' || desired.hash === status.stable?.hash;
   let prerequisites = prerequisitesFor(pass, desired, status.prerequisites);
   let obstacle = goesBack ? null : awaitServices(pass, desired, prerequisites);
@@ -61,7 +61,7 @@ export function stepDependencies(
   };
 }
 
-/** Retries a deployment that a dependency has failed, once no dependency is at fault. Only with `update.autoResume`. */
+/** Retries a deployment that failed because of a dependency, once no dependency is at fault. Only with `update.autoResume`. */
 function resumed(pass: Pass, desired: DesiredService, status: ServiceStatusRecord): ServiceStatusRecord {
   const { deployment, prerequisites } = status;
   if (deployment.resumes !== true || prerequisites === undefined) return status;
@@ -152,7 +152,7 @@ function bisect(names: readonly string[], pending: ReadonlySet<string>): string 
   return bisect(names.slice(0, middle), pending) ?? bisect(names.slice(middle + 1), pending);
 }
 
-/** Whether the service may fail a deployment that waits for it, or make it wait for a promotion. */
+/** Whether the services that depend on this one must be woken: it is removed, stopped or failed, went back, or awaits a promotion. */
 export function concernsDependants(records: ServiceRecords): boolean {
   const status = records.status();
   return (

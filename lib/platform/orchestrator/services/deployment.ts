@@ -56,7 +56,7 @@ export function beginDeployment(
     ...placesAtStart(pass, desired, before),
     ...((before?.count === 0 || (last?.state === 'blocked' && last.fromZero)) && { fromZero: true }),
   };
-  // Scaling does not give a version that failed another chance.
+  // A failed deployment stays failed if only the number of instances has changed.
   const deployment = last?.version === version && last.state === 'failed' ? { ...last, instances } : fresh;
   const empty = { stable: null, count: 0, backoff: null, lastFailure: null, autoscale: null, notes: [] };
   const kept = new Set(pass.records.versions().map((one) => one.hash));
@@ -71,7 +71,7 @@ export function beginDeployment(
   });
 }
 
-/** Returns the status with the deployment failed, if it was cancelled. The version gets no verdict, so nothing is rolled back. */
+/** Returns the status with the deployment failed, if it was cancelled. The version is not marked as bad, so nothing is rolled back. */
 export function withCancellation(
   { nowMs }: Pass,
   desired: DesiredService,
@@ -102,7 +102,7 @@ export function advanceDeployment(
   const { pass, desired } = rollout;
   const { status, fault } = stepWatch(rollout, rollout.status);
   const { deployment } = status;
-  // Note the lost places now, since a lost host's instances may be forgotten by the time the deployment may begin.
+  // Count the instances on lost hosts now, since their records may be deleted before the deployment can begin.
   if (isHeld(deployment))
     return {
       ...status,
@@ -113,7 +113,7 @@ export function advanceDeployment(
   const pull = rollout.pull.state;
   if (pull.kind === 'failed') return failedBeforeStart(rollout, status, pull.message);
   if (routes.failure !== undefined && deployment.state !== 'failed') {
-    // The instances are those of the working version, so their hash keeps its verdict.
+    // Only the routes changed, so the hash is that of the working version. Do not mark it as failed.
     const failed = failedWith(status, routes.failure.message, pass.nowMs);
     if (desired.spec.update.autoRollback) writeRollback(rollout, failed, routes.failure.working);
     return failed;
@@ -129,10 +129,7 @@ export function advanceDeployment(
   );
 }
 
-/**
- * Fails a deployment before it has started an instance. Without a rollback the version gets
- * no verdict, and the next apply retries it.
- */
+/** Fails a deployment whose image pull failed before any instance started. Without `autoRollback`, the next apply retries it. */
 function failedBeforeStart(
   rollout: Rollout,
   status: ServiceStatusRecord,
@@ -212,7 +209,7 @@ function underWay(
   const pulledMs = lastPullProgressMs(rollout);
   const hasPulled = pulledMs > 0 && pulledMs !== deployment.pulledMs;
   const { deadline } = spec.update;
-  // Instances that are ready for promotion only for moments must not renew the deadline for ever.
+  // A deployment that keeps entering and leaving `awaiting-promotion` must not get a new deadline each time.
   const isFlapping =
     deployment.state === 'awaiting-promotion' &&
     pass.world.ageMs(deployment.progressMs, nowMs) < (2 * deadline * 1000) / DEADLINE_PARTS;
@@ -226,7 +223,7 @@ function underWay(
   const delay = isLate ? `no progress for ${deadline} s: ${counts}` : closedPortsFault(rollout);
   if (crashes !== null || delay !== null) {
     const reason = crashes ?? [delay, ...pass.notes.slice(0, 1)].join('; ');
-    // A version that has run is not to blame if more instances of it fit nowhere.
+    // Do not mark the last deployed version as failed if it merely ran out of time, or has already passed its watch.
     const isKnown = status.stable?.hash === desired.hash;
     const isExcused = isKnown && (crashes === null || status.verdicts?.[desired.hash] === 'proven');
     const checked = isExcused ? status : withVerdict(status, desired.hash, 'failed');

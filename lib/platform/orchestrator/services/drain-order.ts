@@ -1,4 +1,5 @@
-// A per-agent service, such as the load balancer or a log shipper, serves the other instances of its host. So it leaves a draining agent last.
+// Orders the services that leave a draining agent. Per-agent services, such as a load balancer or a log shipper, serve the other
+// instances of their host, so they leave last.
 import type { ServiceSpec } from '../../../workloads/spec/index.js';
 import { ownerOfKey, type Owner } from '../engine/records.js';
 import type { World } from '../engine/world.js';

@@ -1,4 +1,4 @@
-// An update that stops an instance before its successor runs pulls the images first, so a failed pull stops nothing.
+// Pulls the new images first in an update that stops an instance before its successor runs, so a failed pull stops nothing.
 import { PROTOCOL_OF } from '../../../base/primitives/index.js';
 import { containersOf } from '../../../workloads/spec/index.js';
 import { NO_REWRITE, type Delivery } from '../engine/core.js';
@@ -8,10 +8,10 @@ import type { ServiceMember, Pass } from './pass.js';
 import type { DesiredService, ServiceStatusRecord } from './records.js';
 import { suitabilityTest } from './standbys.js';
 
-/** Ranks the states of pulls. If a step has several pulls, it reports the highest. */
+/** Ranks the states of pulls. If a step has several pulls, `EarlyPull.state` is the one with the highest rank. */
 const RANK = { none: 0, pulled: 1, unanswered: 2, pulling: 3, failed: 4 } as const;
 
-/** The early pulls of one step. They are not stored, since an agent that has the images answers a new leader at once. */
+/** The image pulls that one step asks for before it stops old instances. They are not stored: a new leader simply asks again. */
 export class EarlyPull {
   readonly deliveries: Delivery[] = [];
   /** The combined state of the pulls. It is `pulling` until the agent answers. The agent gives up a pull that makes no progress. */

@@ -11,7 +11,7 @@ const MOST_ENDPOINTS = 500;
 
 export interface FoundEndpoints {
   readonly endpoints: readonly LookupEndpoint[];
-  /** Why none of the endpoints can be used, or null. */
+  /** Why the lookup has no usable endpoint, such as no ready instance, or null if it has one. */
   readonly fault: string | null;
 }
 

@@ -7,8 +7,8 @@ import type { Pass, ServiceMember } from './pass.js';
 import type { Slot } from './records.js';
 
 /**
- * How long instances let the agent's volumes leave first. It is enough for a small database, which in a drain first
- * waits for its `drainDelay`. A host that shuts down must still have time to take its instances out of the routes.
+ * How long instances stay on a draining agent so that its volumes can leave first. That is enough for a small database and its
+ * `drainDelay`. It is shorter in a shutdown, since the instances must still leave the routes before the host goes down.
  */
 const VOLUMES_FIRST_MS = { drain: 5_000, shutdown: 3_000 } as const;
 

@@ -17,7 +17,7 @@ export function exposedTo(
   if (at <= 0) return [];
   const { spec, grant: own, exposedTo: recorded = [] } = versions[at]!;
   const mounted = mountedHolders(spec);
-  // Also derive them from later versions, since neither release 0.4.0 nor an undo to another author's version records them.
+  // Also derive such principals from the later versions, since release 0.4.0 and an undo do not record them in `exposedTo`.
   const writers = versions.slice(0, at).flatMap(({ spec: later, grant }) => {
     if (grant === UNRESTRICTED || !writtenHolders(later).some((name) => mounted.includes(name))) return [];
     const isSameAuthor = own !== UNRESTRICTED && own.principal === grant.principal;

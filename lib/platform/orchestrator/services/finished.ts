@@ -1,4 +1,4 @@
-// Instances that have done their work: with `restart.afterSuccess: false`, exit status 0 leaves their place empty.
+// Counts the instances that have finished. With `restart.afterSuccess: false`, one that exits with 0 is not replaced.
 import type { ServiceMember, Pass } from './pass.js';
 import type { DesiredService, ServiceStatusRecord } from './records.js';
 import { restartKeysOf } from './restart-limits.js';

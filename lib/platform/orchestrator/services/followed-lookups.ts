@@ -1,4 +1,4 @@
-// How much of each lookup a spec's templates can print. A change of the rest need not disturb an instance.
+// Finds how much of each lookup a spec's templates can print, so that a change of the rest does not restart an instance.
 import { containersOf, type LookupSpec, type ServiceSpec } from '../../../workloads/spec/index.js';
 
 export interface FollowedLookup extends LookupSpec {

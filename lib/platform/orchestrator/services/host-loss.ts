@@ -1,10 +1,10 @@
-// When a replica on a lost host gives up its place to another.
+// Decides when a replica on a lost host may be replaced by another.
 import type { EngineAgent, World } from '../engine/world.js';
 import type { ServiceMember } from './pass.js';
 import type { Rollout } from './rollout.js';
 import { unreachablePolicy } from '../../../workloads/spec/index.js';
 
-/** The wait before replacing an instance on a gone host. Hosts that fail together are found to be gone up to this far apart. */
+/** The wait before replacing an instance whose host is gone. It allows for other hosts that failed with it to be found gone too. */
 const VERDICTS_APART_MS = 2_000;
 /** Hosts that fall silent within this time of each other count as one event. */
 const TOGETHER_MS = 60_000;

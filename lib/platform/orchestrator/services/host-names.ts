@@ -1,11 +1,11 @@
-// Host names that outlast a container. Programs such as RabbitMQ find their data by the host name.
+// Gives containers host names that their successors keep, since programs such as RabbitMQ find their data by the host name.
 import { createHash } from 'node:crypto';
 import { remembered } from '../../../base/primitives/index.js';
 import { isActive } from './pass.js';
 import type { Instance, VersionRecord } from './records.js';
 import type { Rollout } from './rollout.js';
 
-/** Returns the host names that staying instances and this step's launches use, each as `HASH INDEX`. */
+/** Returns the kept host names in use by staying instances and this step's launches, each as the version's hash and `nameIndex`. */
 const takenNames = remembered((rollout: Rollout): Set<string> => {
   const staying = rollout.pass.members.filter(
     (one) => isActive(one) && one.instance.replacedMs === undefined && !rollout.isEvicted(one),
@@ -13,7 +13,7 @@ const takenNames = remembered((rollout: Rollout): Set<string> => {
   return new Set(staying.map(({ instance }) => `${instance.hash} ${instance.nameIndex}`));
 });
 
-/** Takes the first of the service's host names that is free in this version. Null if the spec keeps none. */
+/** Takes a host name for a new instance: its ordinal's, or the first free one in this version. Null if the spec keeps none. */
 export function takeHostName(
   rollout: Rollout,
   { spec, hash }: VersionRecord,

@@ -1,5 +1,5 @@
-// A host that shuts down takes its instances along, whatever the disruption budget says. The masters stop those whose
-// clients can go elsewhere, so that they leave the routes first. The agent stops the rest, in order.
+// Stops the instances on a host that shuts down, whatever the disruption budget says. The masters stop those whose clients can go
+// elsewhere, so that they leave the routes first. The agent stops the rest, in order.
 import type { ServiceSpec } from '../../../workloads/spec/index.js';
 import type { World } from '../engine/world.js';
 import { isActive, isDeferred, type ServiceMember } from './pass.js';
@@ -20,7 +20,7 @@ export function isServedElsewhere(world: World, records: ServiceRecords, spec: S
   return instancesInTraffic(world, records).some((instance) => !isOnStoppingHost(world, { instance }));
 }
 
-/** Stops those of `members` that are on stopping hosts, once they have had `waitMs` to be replaced. */
+/** Stops the `members` on hosts that shut down, after `waitMs` for a replacement. It stops none unless the service runs elsewhere. */
 export function leaveStoppingHosts(
   rollout: Rollout,
   members: readonly ServiceMember[],

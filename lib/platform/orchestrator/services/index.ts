@@ -1,4 +1,4 @@
-/** What the backups use of services. */
+/** The parts of the services code that the backups module imports. */
 export { ServiceRecords, isDeploymentOf, type Slot } from './records.js';
 export { instancesInTraffic } from './traffic.js';
 export { whyUnusable } from './absent.js';

@@ -1,4 +1,4 @@
-// What instances are given besides their spec: the endpoints of `lookups`, and secrets. A change is adopted once it has lasted.
+// Tracks a service's inputs: its `lookups` endpoints and secret versions. A change is "adopted" once it has lasted for a while.
 import { createHash } from 'node:crypto';
 import { isDeepStrictEqual } from 'node:util';
 import { exactBackoffMs } from '../../../base/primitives/index.js';
@@ -41,7 +41,7 @@ export class Inputs {
   private readonly desired: DesiredService;
   private readonly faults: Map<string, string> = new Map();
   private values: InputValues = NO_VALUES;
-  /** The members that would get other values if they were restarted. */
+  /** The instances of the current version that need a restart to get the adopted endpoints or secrets. */
   private stale: ReadonlySet<ServiceMember> = new Set();
 
   constructor(pass: Pass, desired: DesiredService) {
@@ -49,7 +49,7 @@ export class Inputs {
     this.desired = desired;
   }
 
-  /** Compares the adopted values with the cluster's, and writes `#inputs`. */
+  /** Adopts the cluster's current endpoints and secret versions if that is due, and writes `#inputs` if it changes. */
   follow(): this {
     const { pass } = this;
     const { records } = pass;
@@ -65,7 +65,7 @@ export class Inputs {
     return this;
   }
 
-  /** Returns why no instance of the version can start, or null. */
+  /** Returns why no instance of the version can start, if a lookup has no endpoints yet. Otherwise null. */
   obstacle({ spec }: VersionRecord): string | null {
     const missing = [...followedLookups(spec).values()].find((one) => this.endpointsOf(one) === undefined);
     return missing === undefined ? null : `waiting for a lookup: ${this.faults.get(missing.key)}`;
@@ -87,7 +87,7 @@ export class Inputs {
     return this.stale.has(member);
   }
 
-  /** Whether a successor would start with the same values. Unlike `isStale`, it also answers for an instance that has ended. */
+  /** Whether the instance has the endpoints and secrets that a successor would get. It also answers for an instance that has ended. */
   areThoseOf({ instance }: ServiceMember): boolean {
     return instance.inputs?.restart === this.digests(this.desired)?.restart;
   }
@@ -113,10 +113,7 @@ export class Inputs {
     return [...numbers].flatMap((version) => records.version(version ?? 0)?.spec ?? []);
   }
 
-  /**
-   * Returns the cluster's current values. A required value that is gone keeps its last
-   * value, since a restart without it could only fail.
-   */
+  /** Returns the current endpoints and secret versions. A required one that is gone keeps its last value, as a restart would fail. */
   private liveValues(specs: readonly ServiceSpec[], last: InputValues): InputValues {
     const { world, watches } = this.pass;
     const lookups = new Map(
@@ -214,7 +211,7 @@ export class Inputs {
     const stale = pass.members.filter(
       ({ instance }) => instance.hash === desired.hash && instance.inputs?.restart !== restart,
     );
-    // An apply refuses a cycle, but a rollback, or two applies at once, can make one.
+    // Look for a cycle of restarts. An apply refuses one, but a rollback, or two applies at once, can make one.
     const specOf = (name: string): ServiceSpec | undefined => {
       if (name === spec.name) return spec;
       pass.watches.push(ownerOf('service', name));
@@ -248,7 +245,7 @@ function digestOf(value: unknown): string {
 function secretsOf(spec: ServiceSpec): Record<'variables' | 'files', string[]> {
   const named = (key: 'secrets' | 'secretFiles'): string[] =>
     containersOf(spec).flatMap((one) => Object.values(one[key] ?? {}).map((name) => name.replace(/^\//, '')));
-  // Like a variable, a share's password is read only at the start.
+  // A network share's password is read only at the start, so treat it like a secret in an environment variable.
   const passwords = containersOf(spec).flatMap(({ networkShares }) =>
     networkShares.flatMap(({ passwordSecret }) => passwordSecret?.replace(/^\//, '') ?? []),
   );

@@ -1,4 +1,4 @@
-// What the code of volumes needs to know of a stateful instance: what to reserve, and when it may stop for a move.
+// Adapts a stateful instance to the core of volumes: what to reserve for it, and when it may stop for a move.
 import type { ServiceSpec } from '../../../workloads/spec/index.js';
 import type { Want } from '../engine/core.js';
 import { demandOf, requestOf, storedGrant } from '../launch/index.js';
@@ -62,7 +62,7 @@ export function instanceFault(pass: Pass, spec: ServiceSpec, slot: Slot | null):
   return null;
 }
 
-/** How many ordinals run, or will run after a start. A service that was scaled to 0 may get any of them back. */
+/** Returns how many ordinals run, or will run once the service is started. Infinity if it is scaled to 0, since any may return. */
 export function returningCount({ count, desired, status }: Rollout): number {
   return count || countToResume(desired, status) || Infinity;
 }
@@ -72,7 +72,7 @@ export function instanceMover(rollout: Rollout): Mover {
   return {
     needs: needsOf(pass, spec),
     subject: ({ ordinal }) => `instance ${ordinal}`,
-    // Volumes that a scale-down has left ignore constraints such as UNIQUE, so that a rebuild need not wait for another host.
+    // In a rebuild, volumes left by a scale-down ignore constraints such as UNIQUE, so the rebuild need not wait for another host.
     choose: (want, move) =>
       isRestore(move) && move.restore.retries && move.ordinal >= returningCount(rollout)
         ? { ...want, request: { ...want.request, constraints: valueConstraints(spec) } }
@@ -91,7 +91,7 @@ function stopInstance(rollout: Rollout, move: VolumeMove): VolumeMove {
   if (member === undefined) return { ...move, state: 'copying', message: '' };
   const obstacle = isActive(member) ? whyNotStop(rollout.pass, move) : null;
   if (obstacle !== null) return { ...move, state: 'waiting', message: obstacle };
-  // The move of a shared volume stops all its users at once.
+  // The disruption budget does not apply to a move with shared volumes, which stops all their users at once.
   if (isActive(member) && move.group === undefined && !mayStop(rollout, member))
     return { ...move, state: 'waiting', message: 'waits for the disruption budget (maxUnavailable)' };
   rollout.stop(member);

@@ -5,12 +5,12 @@ import { isActive, type Pass, type ServiceMember } from './pass.js';
 import type { DesiredService, Instance, KeptFiles, ServiceStatusRecord, VersionRecord } from './records.js';
 import type { Rollout } from './rollout.js';
 
-/** Whether two hashes differ at most by a restart. See `hashOf`. */
+/** Whether two hashes are of the same spec. The part after the dot only counts restarts. */
 function isSameSpec(a: string, b: string | undefined): boolean {
   return a.split('.')[0] === b?.split('.')[0];
 }
 
-/** Returns the status with the files that wait for a successor. It drops files whose place another instance has taken, as outdated. */
+/** Returns the status with `keptFiles` updated: the files of ended instances, less those that are outdated or were taken over. */
 export function withKeptFiles(
   pass: Pass,
   { spec, hash, stopped }: DesiredService,
@@ -23,7 +23,7 @@ export function withKeptFiles(
   const waiting = [...left, ...(status.keptFiles ?? []).filter(({ filesId }) => !taken.has(filesId))];
   const running = pass.members.filter((one) => isActive(one) && one.phase !== 'unreachable');
   const places = spec.instances === 'per-agent' || stopped ? Infinity : status.count;
-  // The files of the last deployed version wait for a rollback.
+  // Also keep the files of the last deployed version, which a rollback would need.
   const hashes = isSameSpec(hash, status.stable?.hash) ? [hash] : [hash, status.stable?.hash];
   const keptFiles = hashes.flatMap((one) => {
     const instances = running.map(({ instance }) => instance).filter((it) => isSameSpec(it.hash, one));
@@ -68,7 +68,7 @@ export function takeFiles(
   return kept?.filesId ?? id;
 }
 
-/** Makes each of the first wants prefer an agent that has files for it, even if a reboot has failed that agent's tasks. */
+/** Makes one want for each set of kept files prefer the agent that has them. Failures there are ignored if the files ran well. */
 export function nearKeptFiles({ status }: Rollout, { hash }: VersionRecord, wants: readonly Want[]): Want[] {
   const kept = (status.keptFiles ?? []).filter((one) => isSameSpec(one.hash, hash));
   return wants.map((want, i) => {

@@ -1,4 +1,4 @@
-// Going back to earlier instances must not open what was protected since.
+// Keeps the current access rules of routes in a rollback, so that it does not expose what has been protected since.
 import { expandRoutes, type ServiceSpec } from '../../../workloads/spec/index.js';
 
 type Port = ServiceSpec['ports'][number];

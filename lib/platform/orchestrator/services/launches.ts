@@ -36,7 +36,7 @@ export function instanceWant(
   const network = locateNetwork(rollout.pass.world, version);
   if (network !== null && 'obstacle' in network) throw new Error(`cannot launch: ${network.obstacle}`);
   const directPorts = findDirectPorts(rollout.pass.world, spec, version.grant);
-  // Which ports are direct depends on the agents' resources.
+  // Watch the agents, since their resources decide which fixed host ports are direct ports (those that no agent offers).
   if (mayUseUnofferedHostPort(spec)) rollout.pass.watches.push('agents');
   return {
     request: {
@@ -68,7 +68,10 @@ export function instanceWant(
   };
 }
 
-/** Returns a preference for the agents that have the version's image. After a failed pull, it outweighs the spec's own preferences. */
+/**
+ * Returns a preference for the agents that have the version's image, or none. It outweighs the spec's own preferences after a failed
+ * pull, and if an agent has pulled early for the only instance.
+ */
 function imagePreference(
   { pass, status }: Rollout,
   { hash, spec }: VersionRecord,

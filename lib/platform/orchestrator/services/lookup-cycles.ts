@@ -8,13 +8,13 @@ import {
 
 export type SpecByName = (name: string) => ServiceSpec | undefined;
 
-/** The services that must have a ready instance before this one starts. */
+/** Returns the services that this one waits for before it starts: those of `dependsOn` and of its required lookups. */
 export function startPrerequisites(spec: ServiceSpec): string[] {
   const required = Object.values(spec.lookups ?? {}).filter(({ optional }) => !optional);
   return [...prerequisitesOf(spec), ...required.map(({ service }) => service)];
 }
 
-/** Returns the looked-up services whose changes restart this service, and so change its addresses. */
+/** Returns the looked-up services whose changes restart this service at new addresses. Empty if its instances keep their addresses. */
 export function restartTriggers(spec: ServiceSpec): string[] {
   if (keepsAddresses(spec) || onChangeOf(spec).lookups !== 'restart') return [];
   return Object.values(spec.lookups ?? {}).map(({ service }) => service);

@@ -7,7 +7,7 @@ import { isOutOfRestarts } from './restart-limits.js';
 
 /** An instance that was ready for this long had started well, so its next failure is not part of a crash loop. */
 export const SETTLED_MS = 60_000;
-/** Task states in which the agent or an operator ended the task, and not its own code. */
+/** The task states that are not counted as failures, because the task was lost with its agent or declared gone by an operator. */
 const BLAMELESS: ReadonlySet<string> = new Set(['TASK_GONE', 'TASK_GONE_BY_OPERATOR']);
 
 export interface FailedInstance {
@@ -16,7 +16,7 @@ export interface FailedInstance {
   readonly failure: LastInstanceFailure;
   /** The number of failures. It exceeds 1 if the agent restarted the instance several times between two reports. */
   readonly times: number;
-  /** The member, if its agent restarts it in place. Null if the instance has ended. */
+  /** The running instance, if its agent restarts it in place. Null if the instance has ended. */
   readonly member: ServiceMember | null;
   /** Whether the instance ended because its host lost power or crashed. */
   readonly lostWithHost?: boolean;
@@ -124,7 +124,7 @@ function restarted(pass: Pass, member: ServiceMember): FailedInstance | null {
     state: 'TASK_FAILED',
     message: task.restarts!.message,
     exitStatus: task.restarts!.exitStatus ?? null,
-    // The agent restarts beyond the limit if the task was launched before the spec got that limit.
+    // Mark the failure as final here too: the agent does not know a `maxRestarts` that was set after the task's launch.
     ...(isOutOfRestarts(pass, instance, tasks[0]?.restarts?.count ?? 0) && { final: true }),
     timeMs: Math.min(task.stateMs, pass.nowMs),
   };

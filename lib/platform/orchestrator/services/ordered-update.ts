@@ -5,7 +5,6 @@ import { takesTasks } from '../engine/world.js';
 import type { Slot } from './records.js';
 import type { Rollout } from './rollout.js';
 
-/** One ordinal of a stateful service. */
 export interface OrdinalSeat {
   readonly ordinal: number;
   slot: Slot | null;
@@ -44,16 +43,16 @@ export function updateInOrder(
         (seat.member!.passing ? !isUp(seat) : seat.member!.instance.streak !== undefined && unproven(seat)),
     );
   const candidates = outdated.filter((seat) => !unprepared.includes(seat));
-  // Unlike an ordinal that is being added, one that was replaced has been a member of the quorum.
+  // Whether an existing ordinal is waiting for a new slot. Unlike one that is being added, it was a member of the service's quorum.
   const isReplaced = (seat: OrdinalSeat): boolean =>
     !started.includes(seat) && seat.ordinal < (rollout.status.deployment.placed ?? 0);
   const isAway = (seat: OrdinalSeat): boolean => isReplaced(seat) || (seat.slot !== null && !canReturn(seat));
   const down = seats.filter((seat) => (started.includes(seat) ? !isUp(seat) : isAway(seat)));
   const away = down.filter(isAway);
-  // Instances whose agents are away use up the disruption budget.
+  // An instance may stop only if all of the `others` that are down are on absent agents, and the disruption budget has room.
   const mayStop = (others: number): boolean =>
     others === away.length && others < Math.max(1, spec.maxUnavailable);
-  // Ordinals that are being added count towards a quorum too. But those that fit nowhere may need the update to free capacity.
+  // Wait for ordinals that are being added, since they enlarge a quorum. Do not if they fit nowhere: the update may free capacity.
   const isGrowing =
     launchObstacle(pass) === undefined &&
     seats.some((seat) => !started.includes(seat) && (seat.slot === null || canReturn(seat)));

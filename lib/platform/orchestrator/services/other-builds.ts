@@ -3,8 +3,8 @@ import { reportedDigests } from './pins.js';
 import type { Rollout } from './rollout.js';
 
 /**
- * Replaces instances that run another image build than the pinned one, within the disruption
- * budget. Their agent was silent when the pin was made.
+ * Replaces instances whose image digest differs from the pinned one, within the disruption budget. That happens if their agent was
+ * silent when the digest was pinned.
  */
 export function stopOtherBuilds(rollout: Rollout): void {
   const { pass, status, count } = rollout;

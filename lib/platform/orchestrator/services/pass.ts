@@ -21,7 +21,7 @@ export class Pass {
   readonly notes: string[] = [];
   readonly watches: WatchSubject[] = [];
   readonly uncounted: Set<string> = new Set();
-  /** The ids of stopped instances that must not be killed yet. */
+  /** The ids of stopped instances that must not be killed yet, because a load balancer has not confirmed the stop. */
   readonly held: Set<string> = new Set();
   readonly outcomes: NonNullable<EngineStep['outcomes']>[number][] = [];
   /** The service's instances, oldest first. */
@@ -53,7 +53,7 @@ export class Pass {
     return this.writes.has(key);
   }
 
-  /** Whether `durationMs` have passed since `stampMs`. If not, the service is stepped again when they have. */
+  /** Whether `durationMs` have passed since `stampMs`. If not, it schedules a step of the service for that time. */
   hasAged(stampMs: number, durationMs: number): boolean {
     const leftMs = durationMs - this.world.ageMs(stampMs, this.nowMs);
     return this.isOver(leftMs);
@@ -85,7 +85,7 @@ export class Pass {
     this.write({ key: this.records.keyOf('instance', member.instance.id), value: member.instance });
   }
 
-  /** Takes the instance out of discovery. It is killed after the delay, or at once if it never got traffic. */
+  /** Takes the instance out of discovery. It is killed after the drain delay, or at once if it was never ready or is not running. */
   stop(member: ServiceMember, drainDelaySeconds: number): void {
     if (member.instance.killAtMs !== undefined) return;
     const hadTraffic =
@@ -144,10 +144,7 @@ export function isActive({ instance, phase }: ServiceMember): boolean {
   return instance.killAtMs === undefined && phase !== 'ending' && phase !== 'ended';
 }
 
-/**
- * Whether the instance stays on its draining agent for now. It checks `evictedMs` too, since
- * a leader of 0.4.0 never clears `deferredMs`.
- */
+/** Whether the instance stays on its draining agent until the volumes have left. A leader of 0.4.0 never clears `deferredMs`. */
 export function isDeferred({ deferredMs, evictedMs }: Instance): boolean {
   return deferredMs !== undefined && evictedMs === undefined;
 }

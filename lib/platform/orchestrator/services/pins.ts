@@ -1,16 +1,16 @@
-// All instances of a version run one build of each image. Only agents can ask a registry, so the first instance finds out which.
+// Pins each image tag of a version to one digest. Only agents can ask a registry, so the first instance's agent reports it.
 import { containersOf, type ServiceSpec } from '../../../workloads/spec/index.js';
 import type { Want } from '../engine/core.js';
 import { isActive, type ServiceMember, type Pass } from './pass.js';
 import type { DesiredService, Digests, ServiceStatusRecord, VersionRecord } from './records.js';
 import { ranWell } from './verdicts.js';
 
-/** The images of a spec that name no digest themselves. */
+/** Returns the spec's images that are named by a tag, and not by a digest. */
 function tagsOf(spec: ServiceSpec): string[] {
   return containersOf(spec).flatMap(({ image }) => (image === undefined || image.includes('@') ? [] : image));
 }
 
-/** The digests that an instance's agent has reported for its tags. */
+/** Returns the digest that the instance's agent has reported for each image that the spec names by a tag. */
 export function reportedDigests(
   { records, world }: Pass,
   { instance }: ServiceMember,
@@ -35,7 +35,7 @@ export function withPins(
   const active = pass.members.filter(isActive);
   const { hash } = desired;
   if (before?.deployment.hash !== hash && !active.some(({ instance }) => instance.hash === hash)) {
-    // Only a rollback or an undo returns to an older build. A user who applies a failed spec again may have pushed a fixed image.
+    // An apply does not reuse the pins of a spec that failed, since the user may have pushed a fixed image. A rollback or undo does.
     const earlier = ranWell(status.verdicts?.[hash]) ? pins.get(hash) : undefined;
     if (desired.cause === 'apply' || !pins.has(hash))
       pins.set(hash, inherited(desired.spec, { ...earlier, ...pins.get(status.stable?.hash ?? '') }));
@@ -54,10 +54,7 @@ function byKey([a]: readonly [string, unknown], [b]: readonly [string, unknown])
   return a < b ? -1 : 1;
 }
 
-/**
- * Returns the known digests that a new version keeps. With `pull: missing`, a change
- * elsewhere in the spec does not change the build.
- */
+/** Returns the digests in `known` that a new version inherits: those of its own tags, except tags with `pull: always`. */
 function inherited(spec: ServiceSpec, known: Digests): Digests {
   const asked = new Set(containersOf(spec).flatMap(({ image, pull }) => (pull === 'always' ? image : [])));
   const tags = tagsOf(spec);
@@ -70,7 +67,7 @@ function inherited(spec: ServiceSpec, known: Digests): Digests {
 export class PinGate {
   private readonly pass: Pass;
   private readonly status: ServiceStatusRecord;
-  /** How many launches each hash may still have in this step. */
+  /** By a version's hash, how many launches this step allows: any (`open`), none (`closed`), `one`, or one that is already `taken`. */
   private readonly states: Map<string, 'open' | 'closed' | 'one' | 'taken'> = new Map();
 
   constructor(pass: Pass, status: ServiceStatusRecord) {
@@ -79,8 +76,8 @@ export class PinGate {
   }
 
   /**
-   * Returns the wants that may launch. While a version has no pin only one instance starts,
-   * but all are wanted, since some may fit nowhere.
+   * Returns the wants that may launch. Until a version is pinned, all its wants are placed but only the first grant launches, since
+   * some may fit nowhere. While that instance starts, none is returned.
    */
   admit(version: VersionRecord, wants: readonly Want[]): readonly Want[] {
     if (wants.length === 0) return wants;

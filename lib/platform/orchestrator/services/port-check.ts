@@ -1,4 +1,4 @@
-// An instance that has no check of its own is ready only once it listens on a port that clients are sent to.
+// Gives an instance without a check of its own a readiness check that waits until it listens on a routed port.
 import { PROTOCOL_OF } from '../../../base/primitives/index.js';
 import {
   DEFAULT_DEADLINE,
@@ -13,7 +13,10 @@ import type { Rollout } from './rollout.js';
 
 /** A closed port appears in the service's notes only after this long, since most programs listen by then. */
 const QUIET_MS = 10_000;
-/** While nothing serves, a new instance gets `factor` times the working version's time to listen, and at least `least` seconds. */
+/**
+ * The seconds for which an update may leave the service down: `factor` times the working version's start time (`unknownStart` if
+ * that was not measured), and at least `least`.
+ */
 const DOWNTIME = { least: 60, factor: 3, unknownStart: 60 } as const;
 
 export function routedPorts({ ports }: ServiceSpec): string[] {
@@ -37,7 +40,7 @@ export function unroutedPorts(spec: ServiceSpec, agent: Pick<EngineAgent, 'proto
 
 export function checksPorts(spec: ServiceSpec, agent: Pick<EngineAgent, 'protocol'> | null): boolean {
   const hasOwnCheck = (spec.ready ?? spec.health ?? spec.imageCheck?.command) !== undefined;
-  // The services that join its network may be the ones that listen, and they start after it.
+  // Skip the check if other services join this one's network: they may be the ones that listen, and they start after it.
   const isJoined = (spec.networkUsers ?? []).length > 0;
   return !hasOwnCheck && !isJoined && (agent?.protocol ?? 0) >= PROTOCOL_OF.portChecks;
 }
@@ -61,10 +64,7 @@ export function portCheckFor(
   return { ports, required: required.filter((name) => ports.includes(name)) };
 }
 
-/**
- * Returns the routed ports that must not be loopback-only. None for a version that has run
- * well, so that it keeps passing its checks.
- */
+/** Returns the routed ports on which the task must not listen only on loopback. None for a version that has already run well. */
 export function unprovenPorts(rollout: Rollout, { spec, hash }: VersionRecord): string[] {
   return hash === rollout.status.stable?.hash || rollout.ranWell(hash) ? [] : routedPorts(spec);
 }

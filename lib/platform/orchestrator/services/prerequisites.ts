@@ -1,9 +1,9 @@
-// What the API and the cores of services and jobs ask about a deployment's progress with its `dependsOn`.
+// Answers questions about a deployment's progress with its `dependsOn`, for the API and the cores of services and jobs.
 import { ownerOf, partKey } from '../engine/records.js';
 import type { World } from '../engine/world.js';
 import type { DesiredService, ServiceStatusRecord } from './records.js';
 
-/** Why a deployment does not start. */
+/** Why a deployment or a run does not start. With `fails` it is failed, and otherwise it waits. */
 export interface Obstacle {
   readonly message: string;
   readonly fails: boolean;
@@ -15,7 +15,7 @@ export function codeHash(hash: string): string {
   return hash.split('.')[0]!;
 }
 
-/** Whether a version may start without running its jobs: its code is deployed now, or the jobs ran for it and this is no new apply. */
+/** Whether a version may skip its `dependsOn` jobs: the same spec is deployed now, or they ran for it and this is no new apply. */
 export function jobsDone(
   { hash, cause }: Pick<DesiredService, 'hash' | 'cause'>,
   status: ServiceStatusRecord | null,

@@ -18,12 +18,11 @@ const DRAINS_SHOWN = 100;
 export interface ProblemEvidence {
   readonly spec: ServiceSpec;
   readonly status: Omit<api.ServiceStatus, 'spec_json' | 'state' | 'problems'>;
-  /** The places of failed instances that have no successor yet. */
+  /** One record for each failed instance that has no successor yet. */
   readonly retries: readonly Retry[];
 }
 
 export interface DiagnosedProblem extends api.ServiceProblem {
-  /** The structured remedy from which the text in `remedy` is made. */
   readonly options: Remedy;
 }
 
@@ -58,10 +57,7 @@ export function serviceProblems(world: World, evidence: ProblemEvidence): Diagno
   return [...problems, ...replacedVariables(world, evidence, inState('running'))];
 }
 
-/**
- * Warns that port variables override the image's own, unless a passing check shows that this
- * is harmless. A failure's message has the same note.
- */
+/** Warns that port variables override the image's own variables, unless a passing check shows that this is harmless. */
 function replacedVariables(world: World, { spec }: ProblemEvidence, running: Instances): DiagnosedProblem[] {
   const isChecked = (spec.health ?? spec.ready) !== undefined;
   const doubtful = running.find(({ current, ready }) => current && !(isChecked && ready));
@@ -219,7 +215,7 @@ function unreachable(world: World, { spec }: ProblemEvidence, instances: Instanc
   const sooner = replaceWhenGone === false ? '' : ', or within seconds if its host alone is gone';
   const message = `${counted(instances.length, 'is', 'are')} unreachable, on ${agents(world, instances)}`;
   const [start, remove] = agentOptions(world, instances);
-  // Refer to the doctor for volumes, since only it asks the agents and reads the backups.
+  // Refer to `tepui doctor` for a service with volumes, since only the doctor asks the agents and reads the backups.
   if (spec.stateful || spec.sharedVolumes.length > 0) {
     const elsewhere =
       spec.volumes.length + spec.sharedVolumes.length > 0
@@ -237,7 +233,7 @@ function unreachable(world: World, { spec }: ProblemEvidence, instances: Instanc
   return [problem('unreachable', message, [start, otherwise], 'tepui agents')];
 }
 
-/** Returns the options to start or to remove the agent of the first instance. */
+/** Returns two remedies for the first instance's agent: start it, or remove it. */
 function agentOptions(world: World, [first]: Instances): [start: RemedyOption, remove: RemedyOption] {
   const agent = { id: first!.agent_id, name: agentName(world, first!.agent_id) || first!.host };
   return [
@@ -278,10 +274,7 @@ function unready(world: World, running: Instances, { spec, status }: ProblemEvid
   ];
 }
 
-/**
- * Returns the agent's reason for a failed health check, such as `: it timed out`, which the
- * task's log lacks. Empty after a later status.
- */
+/** Returns the agent's reason for a failed health check, such as `: it timed out`. Empty once a later status has replaced it. */
 function healthFailure(world: World, taskIds: readonly string[]): string {
   const task = taskIds.map((id) => world.task(id)).find((one) => one?.healthy === false);
   return /^The health check failed \(\d+ in a row\)(: .*)/.exec(task?.message ?? '')?.[1] ?? '';
@@ -329,7 +322,7 @@ function stopping(world: World, instances: Instances): DiagnosedProblem[] {
     : [problem('stopping', `${counted(instances.length, 'is', 'are')} stopping`)];
 }
 
-/** Returns one problem for each draining agent that the service has not begun to leave. */
+/** Returns one problem for each draining agent that still has instances which are not stopping. */
 function drains(world: World, evidence: ProblemEvidence, staying: Instances): DiagnosedProblem[] {
   const held = new Map<string, api.InstanceStatus[]>();
   for (const one of staying) {

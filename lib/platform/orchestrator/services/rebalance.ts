@@ -1,4 +1,4 @@
-// Spreads replicas that share an agent: one at a time, and the new instance before the old one stops.
+// Moves replicas off crowded agents, one at a time. The new instance becomes available before the old one stops.
 import { rebalanceObstacle, wantsRebalancing } from '../../../workloads/spec/index.js';
 import { crowding, findRelief, type Relief } from './crowding.js';
 import { instanceWant } from './launches.js';
@@ -13,12 +13,12 @@ const TIMING = {
   mostDoublings: 6,
   /** An earlier move no longer counts after this long. */
   memoryMs: 3_600_000,
-  /** The time for the new instance to be placed, and in `startingMs` to become ready if the spec has no deadline. */
+  /** How long a move waits for its new instance to be placed. `startingMs` is its time to become ready if the spec has no deadline. */
   placingMs: 10_000,
   startingMs: 600_000,
 } as const;
 
-/** Ends the move that is under way, if it is over. Returns the members that count towards the number of instances. */
+/** Finishes or gives up the rebalancing move under way, once that is due. Returns `current` without the move's extra instance. */
 export function settleMove(rollout: Rollout, current: readonly ServiceMember[]): readonly ServiceMember[] {
   const { pass, count, spec, status } = rollout;
   const added = current.find(({ instance }) => instance.relieves !== undefined);
@@ -33,12 +33,12 @@ export function settleMove(rollout: Rollout, current: readonly ServiceMember[]):
     return others;
   }
   pass.update(added, { relieves: undefined });
-  // Stop the relieved instance if all others serve. If not, the new one is an ordinary instance, and the least useful one stops.
+  // Stop the moved instance if all others serve. If not, the new one counts as an ordinary instance, and the least useful stops.
   if (isOnTop && others.every((one) => rollout.isServing(one))) rollout.stop(relieved);
   return current.filter(isActive);
 }
 
-/** Asks for the next move when it is due. Returns the state after this step. */
+/** Adds the want for the next rebalancing move when it is due. Returns the new value of the status's `rebalancing`. */
 export function stepRebalancing(rollout: Rollout): Rebalancing | undefined {
   const { desired, spec, status } = rollout;
   const state = status.rebalancing ?? {};

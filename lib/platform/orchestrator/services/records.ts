@@ -15,7 +15,7 @@ export interface VersionRecord {
   readonly mayGainPrivileges?: true | undefined;
   readonly installation?: string | undefined;
   readonly version: number;
-  /** Identifies the instances that run this version. It changes with the spec and with `restart`. */
+  /** A hash of the spec and of `restart`. Instances record it, and those with another hash are replaced. */
   readonly hash: string;
   /** The version at which the service was last restarted; 0 if never. */
   readonly restart: number;
@@ -23,43 +23,34 @@ export interface VersionRecord {
   readonly versionMs: number;
   /** The number of instances that the version began with. Present once the version was scaled. */
   readonly firstInstances?: ServiceSpec['instances'] | undefined;
-  /** In an earlier version: the principals that could not launch it, and have since been allowed to change its volumes or secrets. */
+  /** Only in an earlier version: principals without the rights to launch it that could since change its volumes or secrets. */
   readonly exposedTo?: readonly string[] | undefined;
 }
 
 export interface DesiredService extends Desired<ServiceSpec>, VersionRecord {
   readonly promoted?: true;
-  /**
-   * Enables automatic rebalancing. It is set only when a release that rebalances applies a
-   * version, so an upgrade moves no instance.
-   */
+  /** Enables automatic rebalancing. Only a new apply sets it, so an upgrade from a release without rebalancing moves no instance. */
   readonly mayRebalance?: true;
-  /**
-   * Enables deadlines for dumps. It is set only when a release that has them applies a
-   * version with volumes, so an upgrade aborts no dump.
-   */
+  /** Enables deadlines for backup dumps. Only a new apply of a spec with volumes sets it, so an upgrade aborts no dump. */
   readonly limitsDumps?: true;
   /** The offset of the service's virtual address in the virtual range. The service keeps it until its records are deleted. */
   readonly virtualNumber?: number;
-  /** The virtual number of each subset, by name. A removed subset keeps its number, since a rollback may bring it back. */
+  /** For each subset, its name and the offset of its virtual address. A removed subset keeps its entry for a rollback. */
   readonly subsetNumbers?: readonly (readonly [string, number])[];
   /** The service ports that the masters assigned, also to the ports of earlier versions. */
   readonly servicePorts?: AssignedPorts | undefined;
   readonly claimOrder?: ClaimOrder | undefined;
-  /** The id of a change whose deployment was cancelled. */
+  /** The id of the change whose deployment a user has cancelled. It counts only while that is the latest change. */
   readonly cancelled?: string;
   /** Whether the service's HTTP routes show the maintenance page. */
   readonly maintenance?: true | undefined;
   /** Set while the service is stopped. It then runs no instance, whatever the spec says. */
   readonly stopped?: { readonly sinceMs: number; readonly byRebuild?: true };
-  /** The services and jobs that the same call stopped, deleted or started, and that go before this one. See `sequence.ts`. */
+  /** The services and jobs that must stop or start before this one, because one call stopped, deleted or started them together. */
   readonly after?: readonly Owner[] | undefined;
-  /** The jobs of `dependsOn`, as they were when a caller was last allowed to run them. */
+  /** The identity of each job in `dependsOn` when the service was applied. A job that no longer matches is not run. */
   readonly jobs?: readonly (JobIdentity & { readonly name: string })[] | undefined;
-  /**
-   * The numbers of instances that this version has had since a conditional apply last set
-   * one. Present once the version was scaled.
-   */
+  /** The earlier numbers of instances of this version, reset when an apply with an expected version scales it. Absent until scaled. */
   readonly scaledFrom?: readonly ServiceSpec['instances'][];
   /** The number of instances before the last scaling of this version. */
   readonly instancesBefore?: ServiceSpec['instances'];
@@ -75,9 +66,9 @@ export interface DesiredService extends Desired<ServiceSpec>, VersionRecord {
 export interface Instance {
   readonly id: string;
   readonly taskIds: readonly string[];
-  /** For each task, which checks it has. `ready` lists the HTTP statuses that mean ready, if they are not the usual ones. */
+  /** For each task, whether it has a health check and a readiness check. `ready` is a list if only those HTTP statuses mean ready. */
   readonly checks: readonly { readonly health: boolean; readonly ready: boolean | readonly number[] }[];
-  /** The port check that the main task got because it has no check of its own. See `port-check.ts`. */
+  /** The readiness check on ports that the main task got because it has no check of its own. */
   readonly portCheck?: PortCheck | undefined;
   readonly agentId: string;
   readonly host: string;
@@ -88,27 +79,27 @@ export interface Instance {
   readonly version: number;
   readonly hash: string;
   readonly launchedMs: number;
-  /** The priority for preemption. Absent for a stateful instance, which is never preempted. */
+  /** The priority for preemption. Absent for an instance that is stateful or mounts shared volumes, which is never preempted. */
   readonly priority?: number;
   readonly ordinal?: number;
-  /** The id under which the agent keeps the container's files. See `kept-files.ts`. */
+  /** The id under which the agent keeps the container's writable layer for a successor, with `restart.keepFiles`. */
   readonly filesId?: string;
-  /** The number from which the instance's kept host name is made. See `host-names.ts`. */
+  /** With `keepHostname`, the number from which the container's host name is derived. */
   readonly nameIndex?: number;
   /** The label of a stateful instance's reservation. */
   readonly reservation?: string;
   readonly shares?: readonly Share[];
   /** The network shares that the instance writes to, and its devices. Absent if there are none. */
   readonly exclusive?: readonly string[];
-  /** The instance whose network namespace this one has joined. */
+  /** The service and id of the instance whose network namespace this one has joined. */
   readonly networkOf?: { readonly service: string; readonly id: string };
-  /** The protocol of a stateful instance's agent at its launch. Absent from records that an earlier release wrote. */
+  /** The protocol level of a stateful instance's agent at the launch. Absent from records that an earlier release wrote. */
   readonly agentProtocol?: number;
   /** When the instance first passed its checks. */
   readonly readyMs?: number;
   /** When the instance last began to pass its checks again after failing them. Null while it fails them. */
   readonly recoveredMs?: number | null;
-  /** When the instance had passed its checks for long enough to count as available. Removed when it fails them. */
+  /** When the instance began to count as available, after passing its checks for long enough. Removed when it fails them. */
   readonly steadyMs?: number | undefined;
   /** How many restarts in place by the agent the core has counted so far. */
   readonly restarts?: number;
@@ -120,29 +111,23 @@ export interface Instance {
   readonly lastUpMs?: number | undefined;
   /** Whether the instance replaces one that failed. */
   readonly retried?: true;
-  /**
-   * When the instance was first seen unreachable, and in `replacedMs` when another was
-   * allowed to replace it. Removed when it returns.
-   */
+  /** When a task was first seen unreachable. `replacedMs` is when a replacement was allowed. Both are removed when it returns. */
   readonly lostMs?: number | undefined;
   readonly replacedMs?: number | undefined;
-  /** The id of the instance that this one replaces in a rebalancing. This one runs in addition until it is available. */
+  /** The id of the instance that this one replaces in a rebalancing. Both run until this one is available. */
   readonly relieves?: string | undefined;
-  /** When the instance's host was first seen gone. See `isGone`. */
+  /** When the instance's host was first seen gone, meaning that neither the masters nor other hosts reach it. */
   readonly goneMs?: number | undefined;
   /** When the instance's agent was first seen draining, if the instance lets that agent's volumes leave first. */
   readonly deferredMs?: number | undefined;
   /** When the instance began to leave its draining agent. */
   readonly evictedMs?: number | undefined;
-  /**
-   * When the instance was asked to make way for a volume's users, and in `stayedMs` when it
-   * gave up because no replacement started.
-   */
+  /** When the instance was asked to move, to free resources after a volume's failover. `stayedMs` is when it gave up doing so. */
   readonly yieldsMs?: number | undefined;
   readonly stayedMs?: number | undefined;
   /** The digests of the instance's endpoints and secrets. Absent if its version follows no lookup and no secret. */
   readonly inputs?: InputDigests | undefined;
-  /** When the instance was given new files while it got traffic. Removed once it has stayed ready with them. */
+  /** When the instance, while ready, was sent changed files and a signal. Removed once it has stayed ready with them. */
   readonly signalledMs?: number | undefined;
   /** When the instance is to be killed. Once this is set, the instance has left discovery for good. */
   readonly killAtMs?: number;
@@ -150,14 +135,14 @@ export interface Instance {
   readonly stoppedMs?: number;
   /** When the load balancers had confirmed the instance's stop, or were no longer awaited. The drain delay counts from then. */
   readonly unroutedMs?: number;
-  /** The id of the instance's task that is a load balancer. See `RecordClaim.balancerTaskId`. */
+  /** The id of the instance's task that is a load balancer. It is stored so that the next leader awaits its confirmations too. */
   readonly balancerTaskId?: string;
 }
 
 /** Digests of an instance's endpoints and secrets, grouped by whether a change causes a restart or a signal. */
 export interface InputDigests {
   readonly restart: string;
-  /** The digest of only the secrets that `restart` covers. */
+  /** A digest of only the secrets whose change causes a restart, without the endpoints. */
   readonly secrets: string;
   /** The digest of the values whose change causes a signal. Null while new files are on their way to the instance. */
   readonly signal: string | null;
@@ -174,13 +159,13 @@ export interface InputsRecord {
   readonly adoptedMs: number;
   /** Present if the change at `adoptedMs` restarts instances. If it lists no secrets, a lookup has changed. */
   readonly restartsFor?: { readonly secrets: readonly string[] };
-  /** How many changes have come soon after the one before. */
+  /** How many changes in a row were adopted soon after the one before. It lengthens the pause before the next restart. */
   readonly streak: number;
   /** A change that is not adopted yet. The cluster has had other values since `firstMs`, and those with `digest` since `sinceMs`. */
   readonly pending?: { readonly digest: string; readonly sinceMs: number; readonly firstMs: number };
 }
 
-/** `#retry/ID`: the place of the failed instance ID. Its successor starts after the delay, and deletes the record. */
+/** `#retry/ID`: the back-off of the failed instance ID. Its successor starts after the delay, and that launch deletes the record. */
 export interface Retry {
   readonly id: string;
   readonly hash: string;
@@ -190,12 +175,9 @@ export interface Retry {
   readonly lastUpMs: number;
   readonly sinceMs: number;
   readonly delayMs: number;
-  /**
-   * Set if the instance was stopped, or its place could not be filled for a time. The retry
-   * then only hands on `streak`, without a delay.
-   */
+  /** Set if the record only passes `streak` on to a successor, without a delay, as when the instance was stopped and did not fail. */
   readonly stopped?: true;
-  /** The instance has used up `restart.maxRestarts`, so its place stays vacant. */
+  /** Set if the instance has used up `restart.maxRestarts`, so that it gets no successor. */
   readonly final?: true;
   /** The sizes of the shared volumes that the instance wrote to. A change of size ends the delay. */
   readonly limits?: readonly { readonly from: string; readonly limitMb: number }[];
@@ -220,9 +202,9 @@ export interface Slot {
   readonly addedMs?: number;
   /** The last restore from the trash, for the timeline. */
   readonly fromTrash?: { readonly atMs: number; readonly volumes: readonly string[] };
-  /** The key of the copy set that the slot last joined. Read it with `copySetOf`. */
+  /** The record key of the copy set that the slot last joined. It may have left since, so look the set up with `copySetOf`. */
   readonly copySet?: string;
-  /** Present once the slot has a shared volume. Only `compat/stored-volumes.ts` reads it. */
+  /** Present if the slot holds a shared volume, with that volume's size limit. Only `compat/stored-volumes.ts` reads it. */
   readonly shared?: { readonly limitMb?: number | undefined } | undefined;
 }
 
@@ -241,34 +223,34 @@ export interface Deployment {
   readonly version: number;
   readonly hash: string;
   readonly instances: ServiceSpec['instances'];
-  /** `blocked` means that the deployment waits for a dependency. */
+  /** The deployment's state. `blocked` means that it waits for a dependency or for the import of a volume. */
   readonly state: 'blocked' | 'running' | 'awaiting-promotion' | 'complete' | 'failed';
   readonly message: string;
   readonly startedMs: number;
   readonly finishedMs: number;
-  /** The most new instances that were available at once. At `progressMs`, that number had not risen for `stalledMs`. */
+  /** The most new instances that were available at once. A rise counts as progress, and restarts the deadline. */
   readonly best: number;
   readonly progressMs: number;
   readonly stalledMs?: number;
   /** When the pull of a new instance's image last made progress, which counts like a rise of `best`. */
   readonly pulledMs?: number;
-  /** The agent that pulled the new images before the old instance stopped. See `early-pull.ts`. */
+  /** The id of the agent that pulled the new images before the old instance was stopped. */
   readonly pulledOn?: string;
-  /** Whether the deployment waited for instances at its last step, so that its deadline runs. Read it with `awaitsInstances`. */
+  /** Whether the deployment waited for instances at its last step, so that its deadline runs. Absent in older releases' records. */
   readonly awaitsInstances?: boolean;
   /** The hosts of the load balancers that had not confirmed the routes when the deployment completed. */
   readonly unconfirmedOn?: readonly string[];
   readonly failures: number;
-  /** Whether a dependency or the early pull failed the deployment. It then starts no instance, and its version is not to blame. */
+  /** Set if the deployment failed before it began, as through a dependency or a pull. It then starts no instance. */
   readonly unmet?: true | undefined;
-  /** Whether the deployment resumes once the service that failed it recovers, through `update.autoResume`. */
+  /** Set if the deployment failed because of a dependency, and `update.autoResume` retries it once that service recovers. */
   readonly resumes?: true | undefined;
   /** Whether the deployment began with no instances. The old version then does not start while the new one waits for `dependsOn`. */
   readonly fromZero?: true | undefined;
-  /** The most instances that the service has had a place for. `vacant` is how many of those places it has lacked since the start. */
+  /** The most instances that the service has had placed at once. `vacant` is how many have been missing since the deployment began. */
   readonly placed?: number;
   readonly vacant?: number;
-  /** The number of places on each agent that is still away. It is stored because their instances may be forgotten. */
+  /** For each agent that is lost or draining, how many instances it had. It is stored because their records may be deleted. */
   readonly lost?: readonly (readonly [agentId: string, places: number])[];
   /** For a shared volume: the services that restart to get its new size. */
   readonly writers?: readonly AwaitedWriter[] | undefined;
@@ -302,7 +284,7 @@ export function isHeld({ state, unmet }: Deployment): boolean {
   return state === 'blocked' || (state === 'failed' && unmet === true);
 }
 
-/** Returns a deployment that a dependency has failed, reset to wait for its dependencies again. */
+/** Returns a deployment that failed because of a dependency, reset to wait for its dependencies again. */
 export function retriedDeployment(deployment: Deployment, nowMs: number): Deployment {
   const cleared = { unmet: undefined, resumes: undefined, fromZero: undefined, message: '', finishedMs: 0 };
   return { ...deployment, ...cleared, state: 'blocked', startedMs: nowMs };
@@ -317,9 +299,8 @@ export interface LastInstanceFailure {
   readonly version: number;
   readonly state: string;
   readonly message: string;
-  /** See `InstanceFailure.exit_status`. Absent from records that an earlier release wrote. */
+  /** The program's own exit status, or null if it did not exit by itself. Absent from records that an earlier release wrote. */
   readonly exitStatus?: number | null;
-  /** The instance has used up `restart.maxRestarts`. */
   readonly final?: true;
   readonly timeMs: number;
 }
@@ -341,13 +322,13 @@ export interface ServiceStatusRecord {
   readonly stable: Pick<VersionRecord, 'version' | 'hash'> | null;
   /** Present while `stable` is being watched for failures after its deployment. */
   readonly watch?: VersionWatch | undefined;
-  /** The verdict on each version, by hash. Read it with `verdictsOf`, since an earlier release wrote none. */
+  /** How each version has fared, by hash. An earlier release wrote none, so read it with `verdictsOf`. */
   readonly verdicts?: Readonly<Record<string, VersionVerdict>>;
-  /** Versions below this number have given up their claims, whatever the verdicts say now. See `claims/lifetime.ts`. */
+  /** Versions below this number have given up their claims on routes, ports and names for good. See `claims/lifetime.ts`. */
   readonly releasedBelow?: number;
-  /** The image digests that each version's instances run, by hash. See `pins.ts`. */
+  /** By a version's hash, the digest to which each of its image tags is pinned. */
   readonly pins?: Readonly<Record<string, Digests>> | undefined;
-  /** The routed ports on which the instances of a deployed version listen, and how soon. See `port-check.ts`. */
+  /** The routed ports on which all instances of the version `hash` listened, and the longest time that one took to become ready. */
   readonly listening?:
     { readonly hash: string; readonly ports: readonly string[]; readonly startSeconds: number } | undefined;
   /** The files of ended instances that wait for a successor. See `kept-files.ts`. */
@@ -356,14 +337,14 @@ export interface ServiceStatusRecord {
   readonly standbys?: readonly string[] | undefined;
   /** How often instances have failed since the current hash was applied. */
   readonly restarts?: number;
-  /** When a failure on each agent last counted against a version. */
+  /** By agent id, when a failure on that agent last counted against a version. */
   readonly blamedMs?: Readonly<Record<string, number>>;
   readonly prerequisites?: Prerequisites;
   /** The `codeHash` of each version for which the jobs of `dependsOn` have succeeded, the newest first. */
   readonly prepared?: readonly string[];
   /** Hashes whose instances get no traffic: the idle side of a blue/green deployment. */
   readonly idle: readonly string[];
-  /** How many instances of this hash have finished. See `finished.ts`. */
+  /** How many instances of the version `hash` have exited with 0 and are not replaced, with `restart.afterSuccess: false`. */
   readonly finished?: { readonly hash: string; readonly count: number } | undefined;
   /** How many instances the service should have. */
   readonly count: number;
@@ -372,7 +353,7 @@ export interface ServiceStatusRecord {
   readonly lastFailure: LastInstanceFailure | null;
   readonly autoscale: Scaling | null;
   readonly rebalancing?: Rebalancing | undefined;
-  /** The `signal` digest that a ready instance was last given. */
+  /** The digest of the endpoints and secrets with which a ready instance was last signalled. */
   readonly signalled?: string | undefined;
   /** For a shared volume: whether it is being moved, or waits for something other than capacity on an agent. */
   readonly volumeWaits?: true | undefined;
@@ -382,9 +363,9 @@ export interface ServiceStatusRecord {
 
 /** The progress of a deployment's `dependsOn`. It is part of `#status` while no instance of the current version may start. */
 export interface Prerequisites {
-  /** The version of the service; 0 once an apply has asked for another try. */
+  /** The version of the service that waits. An apply sets it to 0 to have the dependencies checked anew. */
   readonly version: number;
-  /** The `codeHash` of the version. */
+  /** The version's hash without the part that a restart changes. A version with the same value takes over `runs`. */
   readonly hash: string;
   /** The version that each dependency had when the wait began. */
   readonly services: readonly (readonly [name: string, version: number])[];
@@ -408,11 +389,11 @@ export interface Rebalancing {
   readonly requested?: true | undefined;
   /** Why the last request was given up. */
   readonly fault?: string | undefined;
-  /** Since when a move has been possible, and the number of suitable agents has not risen. */
+  /** Since when a move has been possible, and the number of suitable agents. The wait begins again if that number rises. */
   readonly due?: { readonly sinceMs: number; readonly agents: number };
   /** Whether the move in `last` waits for its new instance to be placed. */
   readonly placing?: true;
-  /** How things stood when the last move began. `setbacks` counts the moves before it that had no lasting effect. */
+  /** The time, the crowding and the number of suitable agents at the last move. `setbacks` counts earlier moves that did not help. */
   readonly last?:
     | { readonly atMs: number; readonly crowding: number; readonly agents: number; readonly setbacks: number }
     | undefined;
@@ -431,7 +412,7 @@ export interface Scaling {
   readonly from: number;
   readonly count: number;
   readonly changedMs: number;
-  /** Present while fewer instances would do. `lower` has the later, smaller needs; release 0.2.0 ignores and drops it. */
+  /** Present while the load needs fewer instances. `lower` has the later, smaller needs; release 0.2.0 ignores and drops it. */
   readonly low: (LowNeed & { readonly lower?: readonly LowNeed[] }) | null;
 }
 
@@ -441,7 +422,7 @@ export interface LowNeed {
   readonly count: number;
 }
 
-/** Returns a service's name in the form for task ids and labels. Slashes become underscores, which no service name contains. */
+/** Returns the last 150 characters of a service's name, for task ids and labels. Slashes become underscores, which no name has. */
 export function flatName(name: string): string {
   return name.replaceAll('/', '_').slice(-150);
 }
@@ -462,7 +443,7 @@ export class ServiceRecords {
     return partKey(this.key, 'status');
   }
 
-  /** The key of an empty record that outlives a package's service, whose files may be kept, in the trash or in backups. */
+  /** The key of an empty record that marks the name as a package's. It outlives the service, since its files may do so too. */
   get packageKey(): string {
     return partKey(this.key, 'package');
   }
@@ -507,12 +488,11 @@ export class ServiceRecords {
     );
   }
 
-  /** Returns the slots, ordered by ordinal. */
   slots(): Slot[] {
     return this.values<Slot>('slot/').sort((a, b) => a.ordinal - b.ordinal);
   }
 
-  /** The retries of instances that have failed, and have no successor yet. */
+  /** Returns the back-off records of the instances that have failed and have no successor yet. */
   failedPlaces(): Retry[] {
     return this.retries().filter(({ stopped }) => !stopped);
   }

@@ -1,4 +1,4 @@
-// A service of interchangeable instances: new ones start before old ones stop.
+// Steps a service of interchangeable instances. New instances start before old ones stop, unless the spec rules that out.
 import { hasReplicas, stopsBeforeSuccessor, writesSharedVolume } from '../../../workloads/spec/index.js';
 import type { Want } from '../engine/core.js';
 import { launchObstacle } from './absent.js';
@@ -18,7 +18,10 @@ import { evictSoleUser, lacksAgentForSuccessor, placesForSoleUser } from './sole
 export const PLACEMENT_MS = 3_000;
 /** An instance on a stopping host waits this long for a slow replacement. It must still leave the routes before its agent stops it. */
 const SHUTDOWN_WAIT_MS = 10_000;
-/** How long an instance that makes way waits for a `stuck` or `slow` replacement, and for how long (`rest`) it is then left alone. */
+/**
+ * An instance that is asked to move for a volume's users gives up after `stuck` if its replacement fails or fits nowhere, and after
+ * `slow` in any case. It is not asked again for `rest`.
+ */
 const YIELD_MS = { stuck: 15_000, slow: 600_000, rest: 3_600_000 } as const;
 
 export function stepReplicas(rollout: Rollout): void {
@@ -30,7 +33,7 @@ export function stepReplicas(rollout: Rollout): void {
   const current = staying.filter((one) => rollout.isCurrent(one));
   const old = staying.filter((one) => !rollout.isCurrent(one));
   const serving = (): number => active.filter((one) => rollout.isServing(one)).length;
-  // Constraints such as UNIQUE would otherwise keep a replacement from starting.
+  // Hide outgoing instances from placement, or constraints such as UNIQUE would keep their replacements from starting.
   const counted = new Set([...current, ...old.filter(({ instance }) => instance.hash === fallback?.hash)]);
   for (const member of pass.members)
     if (!counted.has(member)) pass.uncounted.add(pass.records.keyOf('instance', member.instance.id));
@@ -72,18 +75,18 @@ function evict(rollout: Rollout, active: readonly ServiceMember[], serving: numb
   const evicted = active.filter((one) => isActive(one) && rollout.isEvicted(one));
   if (stopsBeforeSuccessor(rollout.spec) && hasReplicas(rollout.spec)) return evictSoleUser(rollout, evicted);
   const drained = evicted.filter((one) => !isOnStoppingHost(pass.world, one));
-  // While replacements fail, nothing would bring back an instance that stops.
+  // Do not use the disruption budget while replacements fail, since nothing would bring back an instance that stops.
   const overdue =
     (pass.wants.length > 0 || evicted.some(({ instance }) => instance.shares !== undefined)) &&
     !retries.arePending &&
     drained.some(({ instance }) => pass.hasLasted(instance.evictedMs ?? pass.nowMs, PLACEMENT_MS));
-  // An instance that only makes way for a volume's users never uses the budget.
+  // An instance that only frees resources for a volume's users never uses the disruption budget.
   const leaving = overdue ? drained.filter(({ instance }) => instance.evictedMs !== undefined) : evicted;
   rollout.stopWithin(leaving, serving - (count - retries.givenUp) + (overdue ? rollout.drainBudget : 0));
   leaveStoppingHosts(rollout, evicted, pass.wants.length > 0 ? PLACEMENT_MS : SHUTDOWN_WAIT_MS);
 }
 
-/** Stops the instances beyond the quota, but keeps one more for each instance that is in doubt. */
+/** Stops the current version's surplus instances, but keeps one extra for each that has only just recovered and may fail again. */
 function stopSurplus(rollout: Rollout, current: readonly ServiceMember[]): void {
   const spare = new Set(surplus(rollout, current, rollout.quota));
   if (spare.size === 0) return;
@@ -102,7 +105,7 @@ function isInDoubt(rollout: Rollout, member: ServiceMember): boolean {
  */
 function surplus(rollout: Rollout, members: readonly ServiceMember[], keep: number): ServiceMember[] {
   if (members.length <= keep) return [];
-  // The doubt about an instance, from 0 to 1, is greater the more recently it has recovered.
+  // Rates from 0 to 1 how doubtful an instance is: the more recently it has recovered, the higher.
   const { world, nowMs } = rollout.pass;
   const doubt = (one: ServiceMember): number =>
     isInDoubt(rollout, one)
@@ -119,7 +122,7 @@ function surplus(rollout: Rollout, members: readonly ServiceMember[], keep: numb
 function retire(rollout: Rollout, old: readonly ServiceMember[], current: readonly ServiceMember[]): void {
   const { status, count, spec } = rollout;
   if (old.length > 0 && lacksAgentForSuccessor(rollout)) return;
-  // The writer of a shared volume stops before its successor starts.
+  // An instance that writes to a shared volume or share, hands over files, or has `stopFirst` stops before its successor starts.
   const stopsFirst =
     writesSharedVolume(spec) || stopsBeforeSuccessor(spec) || old.some((one) => handsOverFiles(rollout, one));
   const minHealthy = Math.min(rollout.minHealthy, stopsFirst ? Math.max(0, count - 1) : count);
@@ -153,7 +156,7 @@ function headroom(rollout: Rollout): number {
   return count + surge - present.length;
 }
 
-/** Starts at most `most` instances for `vacant` places. */
+/** Adds wants for `vacant` missing instances of the version, but at most `most`, and none whose back-off still runs. */
 function spawn(rollout: Rollout, version: VersionRecord, vacant: number, most: number): void {
   const { pass, retries, fallback, pins } = rollout;
   if (rollout.obstacleTo(version) !== null) return;

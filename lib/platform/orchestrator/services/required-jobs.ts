@@ -59,7 +59,7 @@ function advanceJob(
     return [failure(`job ${name} is not the job that the service was applied with; ${RETRY}`), before];
   const { createdMs } = job;
   const earlier = before?.createdMs === createdMs ? before : undefined;
-  // A shared run is stopped if the deployment that opened it has moved on.
+  // Another service's run that this one shares is stopped if that service's deployment moves on first. A new run is then needed.
   const isWithdrawn = ({ number }: RequiredRun): boolean => {
     const run = pass.world.record<RunRecord>(runKey(name, number))?.value;
     return (
@@ -99,7 +99,7 @@ function sharedRun(
   );
 }
 
-/** Returns a run that a user started after the failed one. It does the same work, so the retry takes its result. */
+/** Returns a manual or one-off run that began after the failed run and has not failed. The deployment's retry takes its result. */
 function repairOf({ world }: Pass, { spec, version }: DesiredJob, failed: number): RunRecord | undefined {
   const run = runsOf(world, spec.name).findLast(({ trigger }) => trigger === 'manual' || trigger === 'once');
   const counts = run !== undefined && run.number > failed && run.version === version && run.stop === null;

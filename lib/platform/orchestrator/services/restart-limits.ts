@@ -14,10 +14,7 @@ export function isOutOfRestarts(pass: Pass, instance: Instance, exits: number): 
   return exits > (restartKeysOf(pass, instance)?.maxRestarts ?? Infinity);
 }
 
-/**
- * Whether a failing instance must be restarted in place. A new task would have neither the
- * container's files nor its count of restarts.
- */
+/** Whether a failing instance must be restarted in place, because a new task would lose its kept files or its count of restarts. */
 export function keepsItsTask(pass: Pass, instance: Instance): boolean {
   const { keepFiles = false, maxRestarts } = restartKeysOf(pass, instance) ?? {};
   return keepFiles || maxRestarts !== undefined;

@@ -20,7 +20,7 @@ const RENEW_AFTER = 5;
 /** Returns the want for one instance, whose record gets the fields in `more`. */
 export type InstanceLauncher = (more: Partial<Instance>) => Want;
 
-/** The retries of one step. Those that no vacant place claims lose their delay, and are deleted once no instance is missing. */
+/** The back-off records of one step. A record that no missing instance uses loses its delay, and is deleted once none is missing. */
 export class Retries {
   private readonly pass: Pass;
   private readonly all: Retry[];
@@ -28,7 +28,7 @@ export class Retries {
   private readonly unclaimed: Map<string, Retry[]> = new Map();
   private readonly claimed: Set<Retry> = new Set();
 
-  /** Loads the retries. A new version drops the earlier ones. Any new deployment must fill all places, so it drops the final ones. */
+  /** Loads the stored retries and adds `fresh`. A new version drops the stored ones. A new deployment drops those that are `final`. */
   constructor(pass: Pass, fresh: readonly Retry[], isNewVersion: boolean, isNewDeployment: boolean) {
     this.pass = pass;
     this.isNewVersion = isNewVersion;
@@ -42,7 +42,7 @@ export class Retries {
     }
   }
 
-  /** Whether a vacant place is that of a failed instance that is to be started again. */
+  /** Whether a missing instance is one that failed and is to be started again. Call `wants` first. */
   get arePending(): boolean {
     return [...this.claimed].some(({ final, stopped }) => !final && !stopped);
   }
@@ -53,8 +53,8 @@ export class Retries {
   }
 
   /**
-   * Returns one want for each of `vacant` places whose back-off is over. Places without a failure come first. The last of those
-   * inherit the streaks of `leaving`, so that a streak is handed on only once if the places are filled over several steps.
+   * Returns a want for each of `vacant` missing instances whose back-off is over, those without a failure first. The last of those
+   * inherit the failure counts of `leaving`, so that each count is passed on only once over several steps.
    */
   wants(
     hash: string,
@@ -81,7 +81,10 @@ export class Retries {
     return [...untried, ...heirs.reverse(), ...due.map((retry) => this.successor(retry, launch))];
   }
 
-  /** Settles the retries that no launch took, and returns the backoff. The service should have `count` instances of the version `hash`. */
+  /**
+   * Deletes or defuses the retries that `wants` did not use, and returns the status's `backoff`. `count` instances of `hash` are
+   * due.
+   */
   finish(hash: string, count: number): ServiceStatusRecord['backoff'] {
     const { pass } = this;
     const staying = pass.members.filter(
@@ -91,7 +94,7 @@ export class Retries {
     const mayHandOn = (retry: Retry): boolean =>
       retry.hash === hash && staying.length < count && !filled.has(retry.place ?? '') && !retry.final;
     const fresh = new Set(this.all.slice(pass.records.retries().length));
-    // The place of an instance that was stopped for its failures is not vacant until it has ended.
+    // Keep the retry of an instance that was stopped for its failures but has not ended yet. Its successor needs it later.
     const stopping = new Set(pass.members.map(({ instance }) => instance.id));
     for (const retry of this.all) {
       if (stopping.has(retry.id) && !this.isNewVersion) continue;
@@ -148,7 +151,7 @@ export function retriesAfter(pass: Pass, spec: ServiceSpec, failed: readonly Fai
   });
 }
 
-/** The retries that hand on the streaks of instances that have ended after a kill, a drain or a move. */
+/** Returns retries without a delay, which pass on the failure counts of instances that ended after a kill, a drain or a move. */
 export function retriesAfterStops(
   pass: Pass,
   spec: ServiceSpec,
@@ -159,7 +162,7 @@ export function retriesAfterStops(
   if (ended.length === 0) return [];
   const others = [...pass.records.retries(), ...[...failed, ...pass.members].map(({ instance }) => instance)];
   const taken = new Set(others.map(({ id }) => id));
-  // Hand on no streak if the inputs have changed, since the outdated inputs may have caused the failures.
+  // Do not pass the count on if lookups or secrets have changed, since the outdated values may have caused the failures.
   return ended
     .filter((one) => !taken.has(one.instance.id) && inputs.areThoseOf(one))
     .map(({ instance }) => ({

@@ -27,19 +27,21 @@ export class Rollout {
   readonly spec: ServiceSpec;
   readonly status: ServiceStatusRecord;
   readonly count: number;
-  /** The earlier version that fills the places which the current version may not take yet. Null if no version fills in. */
+  /** The last deployed version, if it runs the instances that the current version may not have yet, as beside canaries. Else null. */
   readonly fallback: VersionRecord | null;
   /** How many instances of the current version may run. */
   readonly quota: number;
   /** Whether the deployment awaits a promotion, as a canary or the idle side of blue/green does. */
   readonly gated: boolean;
-  /** How many instances the deployment does without, because the cluster has lost their place. */
+  /** How many missing instances the deployment does not wait for, because their agents are lost and they fit nowhere else. */
   readonly absent: number;
   readonly retries: Retries;
   readonly inputs: Inputs;
   /** Why no instance of the current version can start, apart from `dependsOn`. Null if one can. */
   readonly obstacle: string | null;
-  /** Whether instances with outdated inputs are replaced like those of an old version. That happens only between deployments. */
+  /**
+   * Whether instances with outdated lookups or secrets are replaced like those of an old version. That happens between deployments.
+   */
   private readonly replacesStale: boolean;
   readonly pins: PinGate;
   readonly pull: EarlyPull;
@@ -133,7 +135,7 @@ export class Rollout {
     if ('obstacle' in located) return located.obstacle;
     const agent = this.pass.world.agent(located.agentId);
     if (agent === null || constraintTest(version.spec)(agent)) return null;
-    // Report this as an obstacle, or a writer would stop for a successor that cannot start.
+    // Report the constraints as an obstacle, or an instance that writes to the volume would stop for a successor that cannot start.
     this.pass.watches.push('agents');
     return `its volumes are on ${agent.hostname}, which its constraints rule out; change them, or run \`tepui volumes move\``;
   }
@@ -146,7 +148,7 @@ export class Rollout {
     return ranWell(this.status.verdicts?.[hash]);
   }
 
-  /** Whether the instance is known to pass its checks, and has finished its trial. */
+  /** Whether the instance is not stopping, its agent is heard, and it has passed its checks for long enough. */
   isAvailable(member: ServiceMember): boolean {
     const isSteady = member.instance.steadyMs !== undefined;
     return isSteady && member.passing && isActive(member) && this.pass.isHeardFrom(member);

@@ -1,13 +1,10 @@
-// A change of `lb` replaces no instance, so its deployment has a running instance probed instead. See `port-check.ts`.
+// Probes a running instance's newly routed ports. A change of `lb` replaces no instance, so no readiness check would do that.
 import { NO_REWRITE, type Delivery } from '../engine/core.js';
 import { checksPorts, routedPorts } from './port-check.js';
 import type { VersionRecord } from './records.js';
 import type { Rollout } from './rollout.js';
 
-/**
- * How old the deployment and the instance must be before a closed port fails. The routes are
- * already in force, but a young instance may still open it.
- */
+/** A closed port fails the deployment only once the deployment and the instance are this old, since it may still be opened. */
 const WAIT_MS = { deployment: 5_000, instance: 60_000 } as const;
 
 export interface RouteCheck {
@@ -20,10 +17,7 @@ export interface RouteCheck {
 
 const PASSED: RouteCheck = { deliveries: [], isPending: false };
 
-/**
- * Probes an instance after a change of routes. One routed port must accept a connection: a
- * newly routed one if a route has left its port.
- */
+/** Probes an instance after ports were newly routed. One routed port must accept a connection: a new one, if a route was moved. */
 export function checkRoutes(rollout: Rollout): RouteCheck {
   const { pass, spec, desired, status } = rollout;
   const { stable, deployment } = status;

@@ -1,4 +1,4 @@
-// `networkOf`: the instance whose network namespace a task joins.
+// Finds the instance whose network namespace a task joins through `networkOf`.
 import { UNRESTRICTED, type AuthorGrant } from '../../../protocol/auth/index.js';
 import type { Spec } from '../../../workloads/spec/index.js';
 import { ownerOf, type Owner } from '../engine/records.js';
@@ -9,7 +9,7 @@ import { ServiceRecords, type Instance } from './records.js';
 
 export type SharedNetwork = NonNullable<Instance['networkOf']> & { readonly agentId: string };
 
-/** Returns the service named by `networkOf`, which a step must watch. */
+/** Returns the service named by `networkOf`, if any, so that the step can watch it. */
 export function networkOwners({ networkOf }: Spec): Owner[] {
   return networkOf === undefined ? [] : [ownerOf('service', networkOf)];
 }

@@ -1,4 +1,4 @@
-// What shared volumes change for the instances of a service that mounts them.
+// Stops, limits and holds back the instances of a service according to the state of the shared volumes that they mount.
 import { writesSharedVolume, type ServiceSpec } from '../../../workloads/spec/index.js';
 import { splitOwner } from '../engine/records.js';
 import type { World } from '../engine/world.js';
@@ -11,7 +11,7 @@ import type { Pass } from './pass.js';
 import type { Obstacle } from './prerequisites.js';
 import { borrowersIn, mounts, nameSome, liveSpec } from '../volumes/core/users.js';
 
-/** Stops the instances whose volume is about to be copied, was replaced, or has another limit. */
+/** Stops the instances whose shared volume is about to be moved or restored, was replaced, or has a new limit for its writers. */
 export function stopDisplaced(rollout: Rollout): void {
   const { pass } = rollout;
   for (const member of pass.members) {
@@ -33,7 +33,7 @@ export function mayStillWrite(world: World, { shares = [] }: Instance): boolean 
   );
 }
 
-/** The shared volumes of an instance that is about to be launched. Throws if the spec has an obstacle. */
+/** Returns the shared volumes for an instance that is about to be launched, or null if it has none. Throws if they are not ready. */
 export function volumesForLaunch({ pass, count }: Rollout, spec: ServiceSpec): LocatedVolumes | null {
   const located = locateShared(pass.world, spec);
   if (located === null) return null;
@@ -45,7 +45,7 @@ export function volumesForLaunch({ pass, count }: Rollout, spec: ServiceSpec): L
   return { ...located, shared };
 }
 
-/** How many instances of the spec may start. A writer starts only in the place of one that has ended, so a database never runs twice. */
+/** Returns how many instances may start. With a writable shared volume, one starts only after its predecessor has ended. */
 export function placesForWriters({ pass, count }: Rollout, spec: ServiceSpec): number {
   if (!writesSharedVolume(spec)) return Infinity;
   const writers = pass.members.filter(({ instance }) => mayStillWrite(pass.world, instance));

@@ -43,7 +43,7 @@ export function stepSignals(rollout: Rollout): { deliveries: Delivery[]; signall
       confirmed++;
     } else onTrial += Number(isHeard);
   }
-  // The first instance may have died of the signal, and been replaced by one that fails too.
+  // Send no signal while instances fail and none has survived this change: the first one may have died of the signal.
   const isSuspect = isFailing && confirmed === 0 && due.some(({ digest }) => digest === signalled);
   let allowance = onTrial > 0 || isSuspect ? 0 : Math.max(1, confirmed);
   let waiting = 0;

@@ -1,4 +1,5 @@
-// A service's only instance that writes to a network share, has a device or has `update.stopFirst` ends before its successor starts.
+// A sole user is a service's only instance that writes to a network share, has a device or has `update.stopFirst`. It ends before
+// its successor starts.
 import { take } from '../../../base/resources/index.js';
 import { exclusiveSources, stopsBeforeSuccessor, type ServiceSpec } from '../../../workloads/spec/index.js';
 import { resourcesOf } from '../engine/amounts.js';
@@ -16,7 +17,7 @@ import { suitabilityTest } from './standbys.js';
 /** How often to look again for an agent with space, since a gain in capacity causes no step. */
 const REVIEW_MS = 5_000;
 
-/** Returns how many instances of the spec may start: 0 or 1 for a sole user, and otherwise no limit. */
+/** Returns how many instances may start: 0 or 1 if the only instance must end before its successor starts, and otherwise Infinity. */
 export function placesForSoleUser({ pass, spec: desired }: Rollout, spec: ServiceSpec): number {
   // Use the current number of instances, since an earlier version that fills in may have had another.
   if (!stopsBeforeSuccessor({ ...spec, instances: desired.instances, autoscale: desired.autoscale }))
@@ -65,7 +66,7 @@ export function lacksAgentForSuccessor({ pass, spec, desired, count }: Rollout):
   return true;
 }
 
-/** Stops a sole user on a draining agent once another agent has capacity for its replacement, which cannot start first. */
+/** Stops a service's only instance on a draining agent once another agent has room for its replacement, which cannot start first. */
 export function evictSoleUser(rollout: Rollout, evicted: readonly ServiceMember[]): void {
   const { pass, spec } = rollout;
   const movable = evicted.filter((one) => spec.maxUnavailable > 0 || isOnStoppingHost(pass.world, one));

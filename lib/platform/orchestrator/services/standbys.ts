@@ -17,7 +17,7 @@ const STANDBYS = 2;
 const MOST_WATCHED_AGENTS = 50;
 const REVIEW_MS = 60_000;
 
-/** The images of a version whose digests are known, as its launches name them. */
+/** Returns the version's images whose digests are known, each as `IMAGE@DIGEST`. */
 export function pinnedImages({ spec, hash }: VersionRecord, status: ServiceStatusRecord): string[] {
   const images = containersOf(spec).flatMap(
     (one) => withPinnedImage(one, status.pins?.[hash] ?? {}).image ?? [],
@@ -25,10 +25,7 @@ export function pinnedImages({ spec, hash }: VersionRecord, status: ServiceStatu
   return images.filter((image) => image.includes('@'));
 }
 
-/**
- * Returns the ids of the service's standby agents. A standby keeps its role while it
- * qualifies, so that nothing is fetched in vain.
- */
+/** Returns the ids of the agents that pull the service's images in advance. A chosen agent stays while it qualifies. */
 export function chooseStandbys(
   pass: Pass,
   desired: VersionRecord,

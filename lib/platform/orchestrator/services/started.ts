@@ -5,7 +5,7 @@ interface Dependent {
   readonly dependsOnStart?: readonly string[] | undefined;
 }
 
-/** Whether `dependent` needs only the start of the service `name`, and a process of its current version has run. */
+/** Whether `name` is in the dependent's `dependsOnStart`, and a process of that service's current version has run. */
 export function hasStartedFor(
   world: Pick<World, 'record' | 'parts' | 'task'>,
   { dependsOnStart }: Dependent,

@@ -93,10 +93,7 @@ function noteUsedVolumes(pass: Pass, seat: OrdinalSeat): void {
   pass.write({ key: pass.records.keyOf('slot', slot.ordinal), value: seat.slot });
 }
 
-/**
- * Whether the next ordinal may start. A first start replaces no instance, so a trial is
- * awaited only if `update.stableFor` asks for one.
- */
+/** Whether the instance is ready, so that the next ordinal may start. It must also stay ready if `update.stableFor` is set. */
 function hasStarted(rollout: Rollout, member: ServiceMember): boolean {
   return rollout.spec.update.stableFor > 0 ? rollout.isAvailable(member) : member.passing && isActive(member);
 }
@@ -136,7 +133,7 @@ function evict(rollout: Rollout, seats: readonly OrdinalSeat[], moving: Readonly
   leaveStoppingHosts(rollout, unmoved);
   const available = members.filter((one) => rollout.isAvailable(one)).length;
   const allowance = available - rollout.count + rollout.drainBudget;
-  // An instance that fails its check for a moment may still be needed for a quorum.
+  // While the budget is overdrawn, keep an instance that was ready once: it may pass its check again and be needed for a quorum.
   const isNeeded = ({ instance }: ServiceMember): boolean => allowance < 0 && instance.readyMs !== undefined;
   const evicted = unmoved.filter(
     (one) => isActive(one) && rollout.isEvicted(one) && !isOnStoppingHost(rollout.pass.world, one),
@@ -151,8 +148,8 @@ function start(rollout: Rollout, slot: Slot): void {
   const { pass, desired, fallback } = rollout;
   const { target = fallback ?? desired } = slot;
   const earlier = target.hash === desired.hash ? null : pass.records.version(target.version);
-  // Do not start an exposed version with shared volumes. No later version has had this
-  // ordinal's own volumes, but other ordinals write to the shared ones.
+  // Do not start an earlier version with shared volumes that a principal with fewer rights may have changed. Other ordinals write to
+  // those, whereas no later version has had this ordinal's own volumes.
   const isBarred = earlier !== null && earlier.spec.sharedVolumes.length > 0 && rollout.isExposed(earlier);
   const version = earlier === null || isBarred ? desired : earlier;
   const agent = pass.world.agent(slot.agentId);

@@ -1,4 +1,4 @@
-// Returns the instances that get traffic. An instance stays in if only the masters have lost contact with it.
+// Returns the instances that get traffic: the ready ones, and those that were ready when only the masters lost contact with them.
 import { isGone, type World } from '../engine/world.js';
 import { conditionOf, passedWhenLastHeard } from './condition.js';
 import type { Instance, ServiceRecords } from './records.js';

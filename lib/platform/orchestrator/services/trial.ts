@@ -1,4 +1,4 @@
-// How long an instance must be ready before it counts as healthy.
+// An instance's trial is the time for which it must be ready before it counts as available.
 import type { ServiceSpec } from '../../../workloads/spec/index.js';
 import type { Inputs } from './inputs.js';
 import { SETTLED_MS, upSince } from './observe.js';
@@ -11,7 +11,7 @@ const TRIAL_MS = { checked: 1_000, unchecked: 5_000 } as const;
 /** The shorter trial of a version that ran well, used while no other instance stops in favour of the new one. */
 const SHORT_TRIAL_MS = { checked: 0, unchecked: 1_000 } as const;
 
-/** Marks the instances whose trial is over. */
+/** Sets `steadyMs` on the instances that have been ready for long enough to count as available. */
 export function markSteady(
   pass: Pass,
   spec: ServiceSpec,
@@ -27,7 +27,7 @@ export function markSteady(
   const mayPassAtOnce = spec.imageCheck !== undefined && spec.imageCheck.command === undefined;
   const trialMs = ({ instance }: ServiceMember): number => {
     const { hash, checks, recoveredMs, streak = 0, lastUpMs = 0 } = instance;
-    // An open port says too little about a program to shorten its trial.
+    // A mere port check does not count as a check, since an open port says too little about a program.
     const isChecked =
       instance.portCheck === undefined &&
       checks.some(({ health, ready }) => (health && !mayPassAtOnce) || ready !== false);

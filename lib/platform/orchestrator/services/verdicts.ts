@@ -4,8 +4,8 @@ import { exposedTo } from './exposure.js';
 import type { ServiceRecords, ServiceStatusRecord, VersionVerdict, VersionRecord } from './records.js';
 
 /**
- * Returns the verdict on each version, by hash. An earlier release stored none, so its
- * versions up to the last deployed one count as good unless they were rolled back.
+ * Returns how each version has fared, by hash. An earlier release stored no verdicts, so its versions up to the last deployed one
+ * count as good unless they were rolled back.
  */
 export function verdictsOf(
   records: ServiceRecords,
@@ -37,7 +37,7 @@ export function withVerdict(
   return { ...status, verdicts };
 }
 
-/** The versions to go back to: the one that was deployed last, and then the others from the newest. */
+/** Returns the versions that ran well: the one that was deployed last, and then the others from the newest. */
 export function goodVersions(records: ServiceRecords, status: ServiceStatusRecord | null): VersionRecord[] {
   const verdicts = verdictsOf(records, status);
   const last = records.version(status?.stable?.version ?? 0);
@@ -46,7 +46,7 @@ export function goodVersions(records: ServiceRecords, status: ServiceStatusRecor
   );
 }
 
-/** The good versions to which the orchestrator may go back by itself. */
+/** Returns the versions that ran well, less those that a principal with fewer rights may have tampered with. */
 export function rollbackCandidates(
   records: ServiceRecords,
   status: ServiceStatusRecord | null,

@@ -114,7 +114,7 @@ export function revertedTo(
   };
 }
 
-/** The same version with another number of instances. */
+/** Returns the main record with `spec`, which differs only in the number of instances. The version number stays the same. */
 export function rescaled(
   desired: DesiredService,
   spec: VersionRecord['spec'],
@@ -144,7 +144,7 @@ export function changeIdOf({ changeId, spec, version }: DesiredService): string 
 
 export const CANCELLED = 'it was cancelled';
 
-/** Whether the service's latest change was cancelled. The next change ends that. */
+/** Whether the deployment of the service's latest change was cancelled. */
 export function isCancelled(desired: DesiredService): boolean {
   return desired.cancelled === changeIdOf(desired);
 }

@@ -128,7 +128,7 @@ function stopView(desired: DesiredService, status: ServiceStatusRecord | null): 
   return spec.instances === 'per-agent' ? stop : { ...stop, instances: countToResume(desired, status) };
 }
 
-/** Returns the deployment's state for a stopped service. It depends only on the instances' end, whatever else holds up the version. */
+/** Returns the deployment's state for a stopped service: `complete` once no reachable instance is left, and `running` until then. */
 function stoppingView(instances: readonly api.InstanceStatus[]): Partial<api.DeploymentStatus> {
   const isOver = instances.every(({ state }) => state === 'unreachable');
   return { state: isOver ? 'complete' : 'running', message: '', awaits_promotion_of: '' };

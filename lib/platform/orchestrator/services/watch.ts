@@ -1,14 +1,11 @@
-// The watch: a version that has been deployed is on probation until it has run for a while without a failure.
+// Implements the watch: the period after a deployment in which the version can still fail and be rolled back.
 import { tooManyFailures } from './blame.js';
 import { isActive } from './pass.js';
 import type { ServiceStatusRecord } from './records.js';
 import type { Rollout } from './rollout.js';
 import { withVerdict } from './verdicts.js';
 
-/**
- * Returns the status with the just deployed version as `stable`, and its watch begun. A
- * version without instances has proved nothing.
- */
+/** Returns the status with the just deployed version as `stable`, and its watch begun. With no instances, a new one is not marked. */
 export function beginWatch(
   { pass, desired, count }: Rollout,
   status: ServiceStatusRecord,
@@ -27,7 +24,7 @@ export function beginWatch(
   };
 }
 
-/** Ends the watch once its version has passed or failed it. Returns why it failed, if so. */
+/** Ends the watch if its version has passed or failed it. Returns the new status, and the reason for a failure or null. */
 export function stepWatch(
   rollout: Rollout,
   status: ServiceStatusRecord,

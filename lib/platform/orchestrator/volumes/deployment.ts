@@ -1,4 +1,4 @@
-// A shared volume has a deployment like a service's, which `tepui apply` waits for.
+// Gives a shared volume a deployment like a service's, which `tepui apply` waits for.
 import { WAITING_PART, type EngineStep } from '../engine/core.js';
 import { ownerOf, partKey } from '../engine/records.js';
 import type { World } from '../engine/world.js';
@@ -69,7 +69,7 @@ function advanced(pass: Pass, before: Deployment, deadlineSeconds: number): Depl
   return { ...deployment, state: 'failed', message: reason, finishedMs: nowMs };
 }
 
-/** The `state` of a deployed volume in the list of services. Null for a service. */
+/** Returns the `state` that the list of services shows for the shared volume `name`, or null if `name` is no shared volume. */
 export function stateAsService(world: World, name: string): 'healthy' | 'degraded' | null {
   if (declarationOf(world, name) === null) return null;
   const records = new ServiceRecords(world, name);

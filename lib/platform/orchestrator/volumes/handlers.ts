@@ -125,8 +125,8 @@ function checkMayImport(world: World, access: Access, volume: KnownVolume): void
 }
 
 /**
- * Returns the target on which `service.write` lets the caller fill a volume that awaits its
- * import. Null unless the caller has that right, and needs it.
+ * Returns the target on which `service.write` lets the caller fill a volume that awaits its first import. Null if the caller lacks
+ * that right, or has `volume.import` anyway.
  */
 function firstImportTarget(world: World, access: Access, volume: KnownVolume): Target | null {
   if (access.allows('volume.import', volumeTarget(volume)) || !access.allows('service.write')) return null;

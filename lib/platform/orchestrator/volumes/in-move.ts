@@ -1,4 +1,4 @@
-// The part that a volume has in a move, and what must therefore not be done to it.
+// Finds a volume's part in a move, such as source or target, and refuses the calls that would harm the move.
 import { TepuiError } from '../../../base/primitives/index.js';
 import { volumeId, type Resources } from '../../../base/resources/index.js';
 import type { World } from '../engine/world.js';
@@ -12,7 +12,7 @@ import { movesOf } from '../compat/stored-volumes.js';
 /** The parts that a reservation can have in a move. `VolumeStatus.move` describes each. */
 type Part = 'source' | 'target' | 'abandoned' | 'kept' | 'copy';
 
-/** Returns the part of each reservation that is in a move, held, or a copy, by the reservation's label. */
+/** Returns, by label, the part of each reservation that is in a move, was left by one, or belongs to a copy. */
 export function partsInMoves(world: World): Map<string | undefined, Part> {
   const parts = new Map<string | undefined, Part>();
   for (const records of allServiceRecords(world)) {
@@ -29,7 +29,7 @@ export function partsInMoves(world: World): Map<string | undefined, Part> {
   return parts;
 }
 
-/** Throws VOLUME_IN_USE for the source or the target of a move, and for a shared volume that a task has. */
+/** Throws VOLUME_IN_USE for a move's source or target, for the disk of a copy, and for a shared volume that a task mounts. */
 export function checkMayDestroy(world: World, volumes: Resources): void {
   const parts = partsInMoves(world);
   const borrowers = borrowersIn(world);

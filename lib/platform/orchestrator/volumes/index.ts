@@ -1,4 +1,4 @@
-/** What the backups use of volumes. */
+/** The parts of the volumes code that the backups module imports. */
 export { askEach, callVolumes, type VolumeParts } from './agent-calls.js';
 export {
   BACKUPS_NAMESPACE,

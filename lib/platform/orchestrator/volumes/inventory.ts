@@ -11,7 +11,7 @@ import { reservationLabel, volumePath } from './core/reservations.js';
 import { holderNames, volumeOwner, volumesOf } from '../compat/stored-volumes.js';
 import type { WorkloadVolume } from './volume.js';
 
-/** The largest size that a spec can give. */
+/** The limit that stands for an unlimited volume. It is the largest size that a spec can give. */
 const UNLIMITED_MB = 1e9;
 
 export interface KnownVolume {
@@ -51,7 +51,7 @@ export function allServiceRecords(world: World): ServiceRecords[] {
   return holderNames(world).map((name) => new ServiceRecords(world, name));
 }
 
-/** The most that an import or a move may put into the volume, on an agent that enforces limits. */
+/** Returns how many MB an import or a move may put into the volume, on an agent that enforces limits. */
 export function limitMbOf(volume: WorkloadVolume | undefined, { sizeMb }: KnownVolume): number {
   return volume !== undefined && volume.limitMb === undefined ? UNLIMITED_MB : sizeMb;
 }

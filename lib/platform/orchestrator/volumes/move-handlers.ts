@@ -1,4 +1,4 @@
-// The calls that begin, cancel and list moves. They only write the record that the core then follows.
+// The calls that begin, cancel and list moves. A call only writes records, and the core of volumes then does the work.
 import { randomUUID } from 'node:crypto';
 import type { Access } from '../../../protocol/auth/index.js';
 import { TepuiError, type AgentId } from '../../../base/primitives/index.js';
@@ -38,9 +38,9 @@ type MoveMethods = Pick<VolumesMethods, 'moveInstance' | 'adoptVolumes' | 'cance
 interface Subject {
   readonly records: ServiceRecords;
   readonly slot: Slot;
-  /** What messages call the instance or volume. */
+  /** The subject's name in messages, such as `instance 0` or `the volume data`. */
   readonly title: string;
-  /** What commands call the subject's volumes. */
+  /** The name of the subject's volumes on the command line, such as `db:0`. */
   readonly volumeName: string;
   readonly last: VolumeMove | undefined;
 }
@@ -158,7 +158,7 @@ export function checkNotMoving(world: World, { name, reservation }: KnownVolume)
     );
 }
 
-/** The copy set of the volumes, or of those that move with them. */
+/** Returns the copy set of the moved volumes, or null if they have none. Throws if the volumes of the group are in different sets. */
 function setToMove(world: World, name: string, move: VolumeMove): CopySet | null {
   const sets = [{ name, ordinal: move.ordinal }, ...otherGroupHolders(name, move)].map((holder) =>
     copySetOf(world, slotOf(world, holder)),

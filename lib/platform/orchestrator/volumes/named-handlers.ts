@@ -1,4 +1,4 @@
-// The calls that take the name of a volume.
+// The API calls that list, place, resize and remove volumes by their names.
 import type { Access } from '../../../protocol/auth/index.js';
 import { TepuiError, type AgentId } from '../../../base/primitives/index.js';
 import { askSilentAgents } from '../../../cluster/master/index.js';
@@ -82,8 +82,8 @@ export function seesVolume(access: Access, { role, holder: { name } }: WorkloadV
 }
 
 /**
- * Returns the named volume, or for `SERVICE:ORDINAL` all of that instance. Throws
- * UNKNOWN_VOLUME, also for volumes that the caller may not see.
+ * Returns the named volume, or for `SERVICE:ORDINAL` all volumes of that instance. Throws UNKNOWN_VOLUME if there is none that the
+ * caller may see.
  */
 export function findVolumes(
   world: World,

@@ -5,8 +5,8 @@ import { volumeExposureWrites } from '../rights/old-versions.js';
 import type { VolumeHolder } from '../rights/reach.js';
 
 /**
- * Marks the earlier versions with more rights than the caller, so that no rollback gives
- * them its files. Call it before the files enter the volumes.
+ * Bars rollbacks to the earlier versions that have more rights than the caller, since they would get the caller's files. Call it
+ * before the files enter the volumes.
  */
 export async function recordNewFiles(
   parts: ApiParts,

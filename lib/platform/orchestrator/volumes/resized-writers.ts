@@ -5,7 +5,7 @@ import { conditionOf } from '../services/condition.js';
 import { ServiceRecords, type AwaitedWriter } from '../services/records.js';
 import { borrowersIn } from './core/users.js';
 
-/** The services whose instances write to the volume under another limit than `limitMb`. */
+/** Returns the services whose instances write to the volume, and were launched with a size limit other than `limitMb`. */
 function outdatedWriters(world: World, volume: string, limitMb: number | undefined): Set<string> {
   return new Set(
     borrowersIn(world)

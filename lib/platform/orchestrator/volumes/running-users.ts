@@ -1,4 +1,4 @@
-// The tasks that must end before the files of a volume can be replaced.
+// A running instance that must be killed before the files of a volume can be replaced.
 import { TepuiError } from '../../../base/primitives/index.js';
 import { agentName } from '../../../consensus/state/index.js';
 import { splitOwner } from '../engine/records.js';

@@ -17,7 +17,7 @@ interface User extends api.VolumeUser {
   readonly role: string;
 }
 
-/** Indexes the users of each holder's volumes, reading every spec only once. */
+/** Indexes the services and jobs that use each shared volume or stateful instance's volumes, reading every spec only once. */
 export class HolderUsers {
   private readonly world: World;
   private readonly byHolder: Map<string, Set<User>> = new Map();

@@ -3,14 +3,10 @@ import type { BackupSpec } from '../../../workloads/spec/index.js';
 import type { ReleaseRecord } from '../services/records.js';
 import { isRestoring, type VolumeMove } from './core/move-records.js';
 
-/**
- * A holder: a stateful instance or a shared volume. Its volumes have one reservation, so
- * they are placed, moved and released together.
- */
+/** A holder: a stateful instance or a shared volume. Its volumes have one reservation, so they are placed and moved together. */
 export interface HolderRef {
   /** The name of the stateful service, or of the shared volume itself. Access rules use this name. */
   readonly name: string;
-  /** The instance's ordinal, or 0 for a shared volume. */
   readonly ordinal: number;
 }
 
@@ -23,7 +19,7 @@ export interface WorkloadVolume {
   readonly path: string;
   /** Whether specs may list the volume in `sharedVolumes`. */
   readonly isShared: boolean;
-  /** Whether a spec asks for the volume. If none does, the volume is only kept. */
+  /** Whether a spec asks for the volume. If none does, the volume just keeps its files until it is removed. */
   readonly isDeclared: boolean;
   /** The size that is reserved, or is to be. */
   readonly sizeMb: number;
@@ -31,7 +27,7 @@ export interface WorkloadVolume {
   readonly limitMb: number | undefined;
   /** Where the volume is, or null until it has been created on an agent. */
   readonly place: VolumeLocation | null;
-  /** Whether a task has had the volume, so that a missing directory means lost data. */
+  /** Whether a task has ever mounted the volume, so that a missing directory means lost data. */
   readonly wasUsed: boolean;
   /** The volume's backup settings. Undefined if its spec has none, or the volume has no spec. */
   readonly backup: BackupSpec | undefined;

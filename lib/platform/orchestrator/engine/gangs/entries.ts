@@ -75,7 +75,7 @@ function reasonOf(facts: Facts): string {
   return keep!.isStalled ? `${obstacles}; it waits for long-running tasks` : obstacles;
 }
 
-/** Describes why the gang does not fit. Each agent counts once, under the reason that keeps the next member off it. */
+/** Describes why the gang does not fit. Each agent counts once, under the reason why no further member fits on it. */
 function obstaclesOf({ want, prospect, fit, excluded, free }: Facts): string {
   const { need, suited, left } = prospect;
   const rules = describeRules(want);

@@ -6,7 +6,7 @@ import type { GangProspect } from './outlook.js';
 import { openingsOn, packWithMasterPort, type Opening, type Seats } from './packing.js';
 
 const DEFAULT_WEIGHT = 50;
-/** The penalty for one failure on an agent. As in the placer, it is below the default weight of an affinity. */
+/** What one recent failure takes off an agent's score. As in the placer, it is below the default weight of an affinity. */
 const ONE_FAILURE = 10;
 const MORE_FAILURES = 1e9;
 
@@ -15,10 +15,10 @@ interface Scored extends Opening {
 }
 
 export interface GangFit {
-  /** The members on each site, or null unless all members fit. Rank 0 is on the first site. */
+  /** The number of members on each site, or null unless all members fit. Rank 0 is on the first site. */
   readonly seats: Seats | null;
   readonly fitting: number;
-  /** How many members there is space for in all domains together, ignoring the constraints that count tasks. */
+  /** How many members there is space for on all suitable agents, ignoring `within` and the constraints that count tasks. */
   readonly slots: number;
 }
 

@@ -1,4 +1,4 @@
-// A keep sets resources aside for a queued gang. This file decides who may use those resources all the same.
+// A keep sets resources aside for a queued gang. This file decides which other tasks may still be placed on them.
 import { scalars, add, type ResourceRequest, type RoleAllowance } from '../../../../base/resources/index.js';
 import type { Want } from '../core.js';
 import type { Owner } from '../records.js';
@@ -20,7 +20,7 @@ export interface GangKeep {
   readonly count: number;
   /** The places that are kept from other work of the gang's own role. */
   readonly places: Places;
-  /** The part of `places` that is also kept from other roles and frameworks. */
+  /** The subset of `places` that other roles and frameworks must leave free too. */
   readonly shared: Places;
   /** A task that will have ended by this time may use the kept resources. */
   readonly backfillUntilMs: number;
@@ -41,7 +41,7 @@ export interface KeepClaimant {
   /** The latest time at which the task would end if it started now. */
   readonly endsMs: number;
   readonly queuedMs: number | undefined;
-  /** Whether the quota guarantee of the task's role is unmet. */
+  /** Whether the task's role is still below its quota guarantee in a resource that the task needs. */
   readonly isOwed: boolean;
   /** Whether the task's role comes after `role` in the fair order. */
   isBehind(role: string): boolean;
@@ -55,8 +55,8 @@ export function isOwed(need: MemberNeed, allowances: ReadonlyMap<string, RoleAll
 }
 
 /**
- * Returns the priority that counts between roles. Anyone may write a high one, so it exceeds
- * the default only with `preempt`, which needs a right.
+ * Returns the priority for comparing different roles. It is capped at the default unless the spec has `preempt`, since that needs a
+ * permission and a high priority does not.
  */
 export function priorityAmongRoles({
   priority = 0,
@@ -65,7 +65,7 @@ export function priorityAmongRoles({
   return preempt === true ? priority : Math.min(priority, DEFAULT_PRIORITY);
 }
 
-/** Whether a single task goes before the gang. */
+/** Whether a task that is in no gang goes before the gang, and so may take kept resources if it fits nowhere else. */
 export function outranks(claimant: KeepClaimant, keep: GangKeep): boolean {
   const { priority = 0, role } = keep.request;
   const lead =
@@ -92,9 +92,9 @@ export function placesAgainst(
   return owed && !keep.preempts ? NOWHERE : keep.shared;
 }
 
-/** Checks one want against the keeps that it must respect. */
+/** Checks whether one want would take resources or quota that are set aside for queued gangs. */
 export class KeepBarrier {
-  /** The gangs that have kept the want from an agent, or from its quota. */
+  /** The jobs whose gangs have blocked the want so far, on an agent or through quota. */
   readonly met: Set<Owner> = new Set();
   private readonly need: MemberNeed;
   private readonly kept: readonly { readonly keep: GangKeep; readonly places: Places }[];
@@ -126,7 +126,7 @@ export class KeepBarrier {
     return this.kept.some(({ places }) => places.has(agentId));
   }
 
-  /** Whether the role's quota limit allows the want alone, but not together with the role's gangs. This binds backfill too. */
+  /** Whether the role's quota limit allows the want alone, but not together with the role's gangs. Backfilling jobs are not exempt. */
   barsQuota(role: string, allowances: ReadonlyMap<string, RoleAllowance>): boolean {
     const own = this.kept.map(({ keep }) => keep).filter(({ request }) => request.role === role);
     const isBarred = [...this.need].some(([name, wanted]) => {

@@ -1,4 +1,4 @@
-// Where a gang that does not fit now will fit soonest, as the tasks of jobs and of other frameworks end.
+// Finds where a gang that does not fit now will fit soonest, as the tasks of jobs and of other frameworks end.
 import type { AgentCapacities } from '../capacities.js';
 import type { RoundCluster } from '../round.js';
 import { openingsOn, packGang, type Opening, type Seats, type GangShape } from './packing.js';
@@ -15,9 +15,9 @@ export interface GangProspect {
 }
 
 export interface GangTarget {
-  /** The members on each site, ordered by when the site's first slot becomes free. */
+  /** The number of members on each site, ordered by when the site's first slot becomes free. */
   readonly seats: Seats;
-  /** When the last of the awaited tasks with a time limit reaches its limit. */
+  /** The latest time at which a task that the gang waits for reaches its time limit. Tasks without a limit do not count. */
   readonly knownMs: number;
   /** Whether an awaited task has no time limit. */
   readonly isOpenEnded: boolean;
@@ -32,7 +32,7 @@ interface Leaver {
   amountOf(name: string): number;
 }
 
-/** Slots on one site that become free once some leavers have ended. */
+/** Space for members on one site that becomes free once some of the site's tasks have ended. */
 interface Later extends Opening, Omit<Leaver, 'amountOf'> {
   readonly knownMs: number;
   /** The fraction of the first slot that is held by leavers without a time limit, from 0 to 1. */
@@ -48,7 +48,7 @@ export class GangOutlook {
   /** The resources in use on each site, except by services that keep running. */
   private readonly leaving: Supply;
 
-  /** `tenancy` has the tasks that are expected to end. */
+  /** `tenancy` lists, by site, the running tasks that are expected to end. */
   constructor(sites: Sites, tenancy: TasksBySite, { world, capacities, nowMs }: RoundCluster) {
     this.world = world;
     this.sites = sites;
@@ -159,10 +159,7 @@ function byEnd(a: Omit<Leaver, 'amountOf'>, b: Omit<Leaver, 'amountOf'>): number
   return Number(a.isOld) - Number(b.isOld) || (a.endsMs === b.endsMs ? 0 : a.endsMs - b.endsMs);
 }
 
-/**
- * Orders openings, soonest first. No task without a time limit enters a kept slot, so that
- * slot only moves up and the choice is stable.
- */
+/** Orders openings by when they become free. Kept slots take only tasks with a time limit, so the choice stays stable. */
 function bySoonest(a: Later, b: Later): number {
   return byEnd(a, b) || a.missing - b.missing;
 }

@@ -14,7 +14,7 @@ type Agent = HostCapacity['agent'];
 
 export type GangShape = Pick<GangWant, 'request' | 'count' | 'within'>;
 
-/** Space for members on one site. A site may have several, which are used in their order. */
+/** Space for `slots` members on the site with the index `at`. A site may have several openings, which are filled in order. */
 export interface Opening {
   readonly at: number;
   readonly slots: number;
@@ -41,7 +41,7 @@ export interface GangPackings<O extends Opening> {
 export interface PackRules<O extends Opening> {
   /** Sorts the better opening first. Omit it if only the number of members that fit matters. */
   readonly order?: (a: O, b: O) => number;
-  /** The agent of each task that constraints and spreads count already. */
+  /** The agent of each running task of the same job. Constraints and spreads count these tasks too. */
   readonly running?: readonly Agent[];
 }
 
@@ -152,7 +152,7 @@ function fill<O extends Opening>(
   const taken = new Int32Array(openings.length);
   const seats = new Map<number, number>();
   let seated = 0;
-  /** Assigns members where they have at most `neighbours` neighbours. Returns the limit for the next pass, or Infinity if done. */
+  /** Assigns members to openings whose spread domains have at most `neighbours` tasks. Returns the next limit, or Infinity if done. */
   const pass = (neighbours: number, withLastResorts: boolean): number => {
     const before = seated;
     let next = Infinity;

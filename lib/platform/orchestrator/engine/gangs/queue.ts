@@ -36,7 +36,7 @@ export interface GangCandidate {
 export interface GangDecision extends GangCandidate {
   /** Where the members go, or null unless all of them fit now. */
   readonly places: Places | null;
-  /** Tasks to kill. */
+  /** The ids of the tasks to preempt for the gang. */
   readonly victims: readonly string[];
   /** Builds the gang's entry for `#waiting`. It scans the agents again, so only reviews call it. */
   readonly entry: (position: number) => QueueEntry;
@@ -60,7 +60,7 @@ export class GangQueueRound {
   private readonly turns: RoleTurns<GangCandidate>;
   private readonly fitted: Set<GangKeep> = new Set();
   private readonly evicted: Set<string> = new Set();
-  /** The size of the smallest gang of each shape that found nothing to keep. Free space only shrinks, so larger ones are skipped. */
+  /** By member request and `within`, the size of the smallest gang that found no places to keep. Larger ones are then skipped. */
   private readonly hopeless: Map<string, number> = new Map();
   private readonly foundNoVictims: Set<GangCandidate> = new Set();
   private preemptors = 0;
@@ -169,7 +169,7 @@ export class GangQueueRound {
       return {
         queueState: beyondQuota === null ? { kind: 'behind' } : { kind: 'quota', reason: beyondQuota },
       };
-    // A gang may backfill other gangs' places, but not keep them, so leave those places out.
+    // A gang may run briefly on other gangs' places, but not keep them, so treat this gang as never ending.
     const prospect = this.prospectOf(gang, Infinity);
     const victims = want.request.preempt === true ? this.preempt(gang, prospect) : null;
     if (victims !== null) return { queueState: { kind: 'preempts' }, victims };
@@ -272,7 +272,7 @@ export class GangQueueRound {
     return { sites, shape: want, need, suited: sites.suitedTo(want.request, want.within).sites, left };
   }
 
-  /** Returns for how many members the gang may keep resources from other roles. */
+  /** Returns the number of members whose resources may be withheld from other roles, given the fair share of the gang's role. */
   private membersWithinShare({ shape, need }: GangProspect, isStalled: boolean): number {
     const { total, shares } = this.cluster.capacities;
     const { path, fairShare = 1 } = shares.get(shape.request.role)!;

@@ -19,7 +19,7 @@ const FIXED_PORT = 'port ';
 /** What one member needs, by name: thousandths of each scalar, the number of `ports`, and 1 for a fixed port such as `port 80`. */
 export type MemberNeed = ReadonlyMap<string, number>;
 
-/** Returns how much of the named resource the role may use on each site. */
+/** Returns the amount of the named resource that is available to the role on each site, by the site's index. */
 export type Supply = (role: string, name: string) => Float64Array;
 
 export interface SuitedSites {
@@ -47,7 +47,7 @@ export function scalarsFor(need: MemberNeed, members: number): Record<string, nu
   return Object.fromEntries(scalars.map(([name, milli]) => [name, (milli * members) / 1000]));
 }
 
-/** Returns how much of the named resource in `resources` the role may use, in the units of `MemberNeed`. */
+/** Returns how much of the named resource in `resources` is available to the role, in the units of `MemberNeed`. */
 export function usableAmount(resources: Resources, role: string, name: string): number {
   const port = isFixedPort(name) ? Number(name.slice(FIXED_PORT.length)) : null;
   let sum = 0;

@@ -1,4 +1,4 @@
-// What runs on each agent, as far as a waiting gang cares: when it may be gone, and whether it may be preempted.
+// Groups the running tasks by agent for a waiting gang, with when each will end and whether it may be preempted.
 import type { Spec } from '../../../../workloads/spec/index.js';
 import type { Desired } from '../core.js';
 import { ownerOfKey, type Owner } from '../records.js';
@@ -36,7 +36,7 @@ export function longestRunMs(world: World, owner: Owner): number {
   return (spec.timeLimit + spec.stopGrace) * 1000;
 }
 
-/** How many tasks on these sites `priority` could preempt if their jobs had a retry left. */
+/** Counts the job tasks on these sites that are below `priority`, but cannot be preempted because they have no retry left. */
 export function countLastAttempts(
   world: World,
   { bySite }: TasksBySite,

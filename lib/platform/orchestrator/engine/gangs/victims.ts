@@ -7,8 +7,8 @@ import { victimRank, type TasksBySite, type PreemptionUnit } from './tenants.js'
 import type { Owner } from '../records.js';
 
 /**
- * The most failed attempts to spare a victim, since each scans all agents with space. After
- * that, only victims that free no slot are spared.
+ * How often the gang may fail to fit without a victim before such trials stop, since each scans all agents with space. After that,
+ * only victims that free no slot are spared.
  */
 const FAILED_SEATINGS = 20;
 
@@ -18,7 +18,7 @@ export interface Eviction {
   readonly victims: readonly PreemptionUnit[];
 }
 
-/** Slots that are free once these units are gone. */
+/** Space for members on one site that is free once `units` have been killed. */
 interface Cleared extends Opening {
   readonly units: readonly PreemptionUnit[];
   readonly rank: number;
@@ -92,8 +92,8 @@ function clearedOn(
 }
 
 /**
- * Removes needless victims, the most important first, and returns the gang's seats. A killed
- * gang also frees other agents, so some are needless.
+ * Drops from `victims` those that the gang can do without, the most important first, and returns the gang's seats. Some are needless
+ * because a killed gang frees other agents too.
  */
 function spare(prospect: GangProspect, tenancy: TasksBySite, victims: Set<PreemptionUnit>): Seats | null {
   const { sites, suited, shape } = prospect;
@@ -134,7 +134,7 @@ function spare(prospect: GangProspect, tenancy: TasksBySite, victims: Set<Preemp
   return seating();
 }
 
-/** Returns the victims, plus enough of the gang's own role for its quota limit to allow the gang. Null if there are too few. */
+/** Returns the victims, plus enough tasks of the gang's own role to bring it within its quota limit. Null if there are too few. */
 function withinQuota(
   { need, shape: { request, count } }: GangProspect,
   allowances: ReadonlyMap<string, RoleAllowance>,

@@ -1,4 +1,4 @@
-// One step of a gang's attempt, from the commit of its records until they are deleted.
+// Steps one attempt of a gang (a run whose tasks start together), from the commit of its tasks' records until they are deleted.
 import type { Delivery, EngineStep, Write } from '../../engine/core.js';
 import type { World } from '../../engine/world.js';
 import { endOfDuration, attemptVerdict, withAttempt } from '../attempts.js';
@@ -183,16 +183,13 @@ export class GangAttempt {
   }
 }
 
-/** Returns a reason to stop waiting for unreachable tasks, or null while one may run a command that another attempt would repeat. */
+/** Returns a reason to stop waiting for unreachable ranks. Null unless the attempt is stopping and no retry could run beside them. */
 function waiver(state: GangPlaced | GangStopping): string | null {
   if (state.phase !== 'stopping') return null;
   return state.wasReleased && state.cause.kind !== 'completion' ? null : state.cause.message;
 }
 
-/**
- * Returns a rank's ended attempt with its outcome set by the gang's cause. Only the rank in
- * the cause has failed, however the others exit.
- */
+/** Returns a rank's ended attempt as `failed` if that rank caused the gang to stop, and otherwise as `stopped`, however it exited. */
 function blame(attempt: TaskAttempt, cause: GangCause): TaskAttempt {
   if (cause.kind !== 'failure') return { ...attempt, outcome: 'stopped', message: cause.message };
   return cause.rank === attempt.index

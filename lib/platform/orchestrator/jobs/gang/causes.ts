@@ -33,8 +33,8 @@ export function isPrepared(sight: RankObservation): boolean {
 }
 
 /**
- * Returns the cause for the first rank that was lost, or null. Before the release nothing
- * has run, so only a task's own failure uses a retry.
+ * Returns the reason to stop the gang if a rank has failed or was killed or lost, or null. Until the ranks' commands start
+ * (`isReleased`), only a task's own failure uses up a retry.
  */
 export function firstLoss(
   world: World,
@@ -43,8 +43,7 @@ export function firstLoss(
   mayRepeat: boolean,
 ): GangCause | null {
   const losses = sights.flatMap((sight) => lossOf(world, sight, isReleased) ?? []);
-  // After the release, blame a killed or lost rank first: its peers then fail, and may be
-  // reported before it. Before the release they cannot notice.
+  // Once the commands run, blame a killed or lost rank first: its peers then fail too, and may be reported before it.
   const order = ({ isOwn }: Loss): number => Number(isOwn === isReleased);
   const [first] = losses.sort((a, b) => order(a) - order(b) || a.atMs - b.atMs);
   if (first === undefined) return null;
@@ -53,7 +52,7 @@ export function firstLoss(
   const isShutDown = verdict?.kind === 'ended' && verdict.attempt.outcome === 'stopped';
   if (isShutDown || (!isReleased && !isOwn))
     return { kind: 'interruption', message: `${title(member)}: ${why}` };
-  // Blame a host that shuts down, since the masters learn that its agent stops a rank only when that rank has ended.
+  // If a rank's host is shutting down, blame that: the rank may have been stopped, which the masters learn only once it has ended.
   const leaving = sights.find(
     (one) => one.verdict?.kind === 'live' && world.agent(one.member.agentId)?.shutdown,
   );

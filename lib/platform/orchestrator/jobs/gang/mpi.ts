@@ -15,8 +15,8 @@ export function mpiSeat({ gpus, cpus }: JobSpec, { ports }: PlacementGrant): Non
 }
 
 /**
- * Returns the command of an MPI rank other than 0. It only serves rank 0's commands, unless
- * the spec has both `command` and `rankZeroCommand`.
+ * Returns the command of an MPI rank other than 0. It runs the launcher that executes rank 0's commands, and also `command` if the
+ * spec has both that and `rankZeroCommand`.
  */
 export function servingCommand({ command, gang }: JobSpec): NonNullable<JobSpec['command']> {
   if (command === undefined || gang?.rankZeroCommand === undefined) return `exec ${SERVE}`;

@@ -14,7 +14,7 @@ export class GangRoster {
   readonly addresses: Variables;
   private readonly spec: JobSpec;
   private readonly members: readonly GangMember[];
-  /** The ranks of each node. */
+  /** For each node, its ranks. A node is an agent, or a single rank if the job uses GPUs. */
   private readonly nodes: readonly (readonly number[])[];
 
   constructor(spec: JobSpec, members: readonly GangMember[]) {

@@ -6,7 +6,7 @@ import type { api } from '../../../../protocol/wire/index.js';
 import type { ArchiveHistory, BackupHistory } from './records.js';
 
 const LONGEST_MESSAGE = 1_000;
-/** The least time between base backups that a task or a gap in the archive requests, since each displaces older backups. */
+/** The least time between two base backups that a task asks for, or that a gap causes. Each one displaces older backups. */
 const BASE_AFTER_MS = { asked: 10_000, gap: 1_800_000 } as const;
 const GAP_SHOWN_MS = 86_400_000;
 

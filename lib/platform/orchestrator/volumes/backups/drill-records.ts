@@ -13,7 +13,6 @@ export interface DrillRecord {
   readonly location: string;
   /** When the leader first saw the volume with `backup.verify` and a backup, or got the first request. */
   readonly sinceMs: number;
-  /** Whether a user waits for a drill that has not begun yet. */
   readonly requested?: true | undefined;
   readonly running?: { readonly requested?: true | undefined } | undefined;
   /** Set only in the write that ends an attempt, so that this write becomes an event. */
@@ -21,7 +20,7 @@ export interface DrillRecord {
   readonly proof?: (Proof & { readonly atMs: number }) | undefined;
   /** The last failure since `proof`, and the number of such failures. */
   readonly failure?: (Failure & { readonly atMs: number; readonly count: number }) | undefined;
-  /** The times of the proved backups before and after the last series of failed drills. Backups between them are in doubt. */
+  /** The times of the backups that passed a drill before and after the last failed drills. Backups between them are in doubt. */
   readonly failedBetweenMs?: readonly [number, number];
   /** What kept the last attempt from testing the backup. */
   readonly obstacle?: (Obstacle & { readonly atMs: number }) | undefined;
@@ -37,7 +36,7 @@ interface Failure {
   readonly kind: 'failure';
   readonly message: string;
   readonly output?: string;
-  /** The time of the backup that was tried, which an earlier drill may have proved. */
+  /** The time of the backup that was tested. The same backup may have passed an earlier drill. */
   readonly backupMs?: number;
 }
 

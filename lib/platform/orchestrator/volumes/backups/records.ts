@@ -35,7 +35,7 @@ export interface BackupHistory {
   readonly role: string;
   /** When the leader first saw the volume, state or repository. */
   readonly sinceMs: number;
-  /** Whether the volume's last spec had `backup: false`. That still holds while the volume is only kept. */
+  /** Whether the volume's last spec had `backup: false`. The setting still applies once no spec declares the volume. */
   readonly optedOut?: true | undefined;
   /** Whether a user waits for a run that has not begun yet. */
   readonly requested?: true | undefined;
@@ -48,10 +48,10 @@ export interface BackupHistory {
 }
 
 export interface ArchiveHistory {
-  /** The last idle mark that the volume's agent reported before it was lost. */
+  /** Until when the database had committed nothing after its last archived file, as its agent last reported before it was lost. */
   readonly idle?: IdleMark | undefined;
   readonly sinceMs: number;
-  /** Identifies the task's last request for a base backup that was acted on. */
+  /** The stream and id of the task's last request for a base backup that was acted on, so that no request counts twice. */
   readonly base?: string | undefined;
   readonly failure?: string | undefined;
   readonly gap?: RecoveryGap | undefined;
@@ -90,8 +90,7 @@ export interface Completed {
 type Records = Pick<StateMachine, 'store'>;
 
 /**
- * Returns the key of a volume's history. It includes the role, since another role may use
- * the name later. No role contains a space.
+ * Returns the key of a volume's history. It includes the role, since another role may use the name later. No role contains a space.
  */
 export function volumeKey({ role, name }: { readonly role: string; readonly name: string }): string {
   return `${VOLUME_PREFIX}${role} ${name}`;

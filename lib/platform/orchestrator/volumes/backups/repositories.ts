@@ -29,9 +29,9 @@ export const BACKUP_CONFIGURATION: readonly Pick<RecordWrite, 'namespace' | 'key
   { namespace: SECRETS_NAMESPACE, key: ACCESS_SECRET },
 ];
 const ACCESS = ownCodec<api.RepositoryAccess>('tepui.v1.RepositoryAccess');
-/** The most listings that may wait. It needs a limit because a caller may name any role. */
+/** The most listings of backups that may be queued. A limit is needed because a caller may name any role. */
 const QUEUED_LISTINGS = 1_000;
-/** The cores that restic may use. It runs in the master's cgroup, which outweighs all tasks together, whatever its nice value. */
+/** How many cores restic gets. Nice is not enough: restic runs in the master's cgroup, which outweighs all tasks together. */
 const RESTIC_CORES = Math.ceil(availableParallelism() / 2);
 
 type Listing<Item> = (repository: Repository) => Promise<Item[]>;
@@ -43,7 +43,7 @@ export function notConfigured(): TepuiError {
   );
 }
 
-/** Returns the write that stores the credentials, like `Repositories.store`, for a state that no master is running. */
+/** Returns the write that stores the repositories' credentials, for editing a saved state that no master is running. */
 export function accessWrite(keys: KeySet, cluster: api.RepositoryAccess, nowMs: number): RecordWrite {
   return secretWrite(keys, ACCESS_SECRET, ACCESS.encode(cluster), nowMs);
 }
@@ -59,7 +59,7 @@ export function accessDeletion({ store }: StateMachine): RecordWrite[] {
 export class Repositories {
   readonly workDir: string;
   private readonly secrets: SecretStore;
-  /** Listings run one at a time, since each restic process needs about 100 MB. */
+  /** The end of the queue of listings. They run one at a time, since each restic process needs about 100 MB. */
   private lastListing: Promise<unknown> = Promise.resolve();
   private readonly queuedListings: Map<string, Promise<unknown[]>> = new Map();
   private readonly creations: Map<string, Promise<void>> = new Map();

@@ -1,4 +1,4 @@
-// The records that begin a restore.
+// Builds the writes that begin a restore. A holder is a stateful instance or a shared volume.
 import type { StoredBackup } from '../../../../workloads/restic/index.js';
 import type { Write } from '../../engine/core.js';
 import { isHeard, type World } from '../../engine/world.js';
@@ -32,7 +32,7 @@ export interface RestoreUnit {
   /** The id of the target agent. By default the placer chooses one. */
   readonly to?: string | undefined;
   readonly holders: readonly RestoredHolder[];
-  /** Whether the other units go on without waiting for this one. See `Restore.isLate`. */
+  /** Whether the other units are restored without waiting for this one, which may find no agent for a long time. */
   readonly isLate?: true;
 }
 
@@ -103,7 +103,7 @@ export function plannedMoves(
   });
 }
 
-/** Whether the agent has all volumes of the holder. */
+/** Whether all volumes of the holder (a stateful instance or a shared volume) exist on this agent. */
 export function isIntactOn(world: World, holder: HolderRef, agentId: string | undefined): boolean {
   const volumes = volumesOf(world, holder);
   return (

@@ -10,7 +10,7 @@ import { spoolOf } from './subjects.js';
 const AGENT_WAIT_MS = 3_000;
 const DRAIN = { pollMs: 250, longestMs: 45_000 } as const;
 
-/** Returns the volumes with a spool among all instances of the named volumes' services. */
+/** Returns the role's volumes that have a spool, among all volumes of the services and shared volumes that `volumeNames` refer to. */
 export function spoolingVolumes(
   parts: VolumeParts,
   role: string,

@@ -117,7 +117,7 @@ export function activeSettings(stateMachine: Records): BackupSettings | undefine
   return settings?.enabled === true && !isRehearsal(stateMachine) ? settings : undefined;
 }
 
-/** Returns when the item's next run should begin, or Infinity if never. Several missed slots make one run. */
+/** Returns when the item's next run should begin, or Infinity if never. Several missed times of the schedule cause only one run. */
 export function dueMs(subject: BackupItem, settings: BackupSettings): number {
   const { kind, history } = subject;
   if (history === undefined || !isWanted(subject)) return Infinity;

@@ -14,7 +14,7 @@ export function concernsVolumes({ key }: Write): boolean {
   return VOLUME_RECORD.test(key);
 }
 
-/** Throws if the writes could lose data. */
+/** Throws if the writes break a rule that protects volumes' data, such as deleting a reservation that a slot still names. */
 export function assertInvariants(world: World, writes: readonly Write[]): void {
   const after = (key: string): Partial<Slot & CopySet> =>
     (writes.findLast((one) => one.key === key) ?? world.record(key))?.value ?? {};
@@ -44,7 +44,7 @@ function checkSet(world: World, before: CopySet, set: CopySet | null, must: Must
   const agentIds = [set.primary, ...set.copies.map(({ agentId }) => agentId)];
   must(new Set(agentIds).size === agentIds.length, 'an agent has one part in a set');
   must(set.epoch >= before.epoch, 'the epoch never falls');
-  // After a restore of the state, the record follows a promotion that has happened already.
+  // Skip these rules after a restore of the masters' state: the record then only catches up with an earlier promotion.
   if (set.primary !== before.primary && isConfirmed(world, before)) {
     const { phase, to, awaitsLease, abort } = switchOf(before) ?? {};
     must(phase === 'fenced' && to === set.primary && abort === undefined, 'only a fenced copy is promoted');

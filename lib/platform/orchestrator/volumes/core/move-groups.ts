@@ -1,4 +1,4 @@
-// Volumes that are mounted together move together, or not at all.
+// Keeps volumes that are mounted together in one group, so that they move together or not at all.
 import type { World } from '../../engine/world.js';
 import type { Pass } from '../../services/pass.js';
 import type { Slot } from '../../services/records.js';
@@ -22,7 +22,7 @@ export function groupOf(world: World, name: string, { role, agentId }: Slot): Gr
   return group.length > 1 ? { group } : {};
 }
 
-/** Returns the other holders in the group of a move of `name`. */
+/** Returns the other shared volumes and stateful instances that move together with this move of `name`. */
 export function otherGroupHolders(
   name: string,
   { ordinal, group = [], groupInstances = [] }: VolumeMove,
@@ -59,7 +59,7 @@ export function leadingMove(pass: Pass, move: VolumeMove): VolumeMove | undefine
   return first === pass.records.name ? move : otherGroupMoves(pass, move)[0]?.[1];
 }
 
-/** Returns why the users should not stop yet, or null. They keep running for as long as the copying could not begin. */
+/** Returns why the volumes' users should not be stopped yet, or null. They keep running until the copying could begin. */
 export function whyNotStop(pass: Pass, move: VolumeMove): string | null {
   const ends = move.kind === 'adoption' || isRestore(move) ? [move.target!] : [move.from, move.target!];
   if (ends.some(({ agentId }) => pass.world.agent(agentId)?.status !== 'connected'))

@@ -27,9 +27,9 @@ export interface VolumeOperation<State = SharedState> {
   readonly abort?: string;
 }
 
-/** An operation that reserves its own target, which the driver then fills. */
+/** A move that reserves new volumes, into which the leader's volume driver then puts the files. */
 interface Filling<State = SharedState> extends VolumeOperation<State> {
-  /** The agent of `target`. It is here for the engine, as `RecordClaim.agentId`. */
+  /** The agent of `target`. The engine reads this field, and steps the owner when that agent changes. */
   readonly agentId?: string | undefined;
   readonly volumes?: readonly MovedVolume[] | undefined;
   readonly copiedBytes?: number;
@@ -58,10 +58,7 @@ export interface RestoreMove extends Filling<SharedState | 'staging'> {
 export interface ConversionMove extends VolumeOperation {
   readonly kind: 'conversion';
   readonly set: string;
-  /**
-   * The holder's previous move, put back afterwards. A conversion may follow a restore at
-   * once, while clients still await the restore's result.
-   */
+  /** The member's previous move, which is put back afterwards, since clients may still await the result of a restore. */
   readonly previous: VolumeMove | undefined;
 }
 
@@ -95,7 +92,7 @@ export interface Restore {
    * for the other instances' restores, but they do not wait for it.
    */
   readonly isLate?: true;
-  /** The resources that an instance of a recovered copy will ask for. By default, as much as its original. */
+  /** The CPUs and memory for an instance that will run on volumes recovered under a new name. By default, the original's. */
   readonly demand?: { readonly cpus: number; readonly mem: number };
   readonly totalBytes?: number;
   /** Why the last attempt failed, while the restore is retried. */
@@ -119,9 +116,9 @@ export const NO_AGENT = '';
 export interface MovedVolume {
   readonly path: string;
   readonly size: number;
-  /** For an adoption from the instance's removed agent: the id of the orphan, which the new volume gets too. */
+  /** For an adoption from the instance's removed agent: the former volume's id, which the new volume gets too. */
   readonly orphan?: string | undefined;
-  /** For an adoption: where the orphan is. */
+  /** For an adoption: the directory on the agent that has the orphaned files. */
   readonly directory?: string | undefined;
 }
 
@@ -145,7 +142,7 @@ export function isRestoring(move: VolumeMove | undefined): boolean {
   return isRestore(move) && isUnderWay(move);
 }
 
-/** Whether the move is a late restore that still waits for an agent. It holds nothing yet, and may wait for days. */
+/** Whether the move is a restore with `isLate` that still waits for an agent. It has reserved nothing, and may wait for days. */
 export function awaitsHost(move: VolumeMove | undefined): boolean {
   return isRestore(move) && move.restore.isLate === true && move.state === 'placing';
 }

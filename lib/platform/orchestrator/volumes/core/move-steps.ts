@@ -17,7 +17,7 @@ export interface Mover {
   readonly needs: ReservationNeeds;
   /** Returns what the service's notes call the moved instance or volume. */
   subject(move: VolumeMove): string;
-  /** Completes the want that chooses the new agent. */
+  /** Returns `want` with the further requirements that the new agent must meet. */
   choose(want: Want, move: VolumeMove): Want;
   /** Whether a task may still have the old copy mounted. */
   isUsed(move: VolumeMove): boolean;
@@ -43,7 +43,7 @@ export function movedVolumesOf({ world }: Pass, place: ReleaseRecord): MovedVolu
   }));
 }
 
-/** The slot after its switch to another reservation. */
+/** Returns the slot with the reservation, agent and ports of the second slot. */
 export function switchedTo(slot: Slot, { reservation, agentId, host, ip, ports }: Slot): Slot {
   return { ...slot, reservation, agentId, host, ip, ports };
 }

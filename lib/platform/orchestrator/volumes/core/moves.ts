@@ -1,4 +1,4 @@
-// Moves the volumes of one holder. Until the one commit that rewrites its slot, the old copy counts.
+// Moves the volumes of a stateful instance or a shared volume. The old copy stays valid until one commit rewrites the slot.
 import type { Pass } from '../../services/pass.js';
 import type { Slot } from '../../services/records.js';
 import {
@@ -27,13 +27,13 @@ import { isResultKept, stepRestore } from './restores.js';
 export interface Moves {
   /** The ordinals that have a move under way. A drain leaves the stop of their instances to the move. */
   readonly moving: Set<number>;
-  /** The ordinals that must not start. */
+  /** The ordinals whose instances must not start, because their move has reached `stopping` or has just ended. */
   readonly held: Set<number>;
   /** Whether a slot was rewritten. Nothing else may then write slots in this step. */
   switched: boolean;
 }
 
-/** Advances all moves of one service or shared volume. `mover` is null if that is being deleted, or only its volumes are left. */
+/** Advances all moves of one service or shared volume. `mover` is null if no spec asks for the volumes any more. */
 export function stepMoves(pass: Pass, mover: Mover | null): Moves {
   const moves: Moves = { moving: new Set(), held: new Set(), switched: false };
   const { world, records } = pass;
@@ -120,10 +120,7 @@ function faultOf(pass: Pass, move: TransferMove | Adoption, slot: Slot, mover: M
   return isCopying && mover.isUsed(move) ? 'a task used the volume during the copy' : null;
 }
 
-/**
- * Points the slot to the new copy, and releases the old one. Both are committed with the
- * move's end, so not if a cancellation came first.
- */
+/** Points the slot to the new copy, and releases the old one. Both commit with the move's record, so an earlier cancellation wins. */
 function switchOver(pass: Pass, move: TransferMove | Adoption, slot: Slot): VolumeMove {
   const { name } = pass.records;
   const hold = move.kind === 'adoption' || move.xattrsVerified === true ? undefined : 'kept';

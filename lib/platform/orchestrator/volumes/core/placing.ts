@@ -1,4 +1,4 @@
-// A shared volume is placed before its users, so it asks for an agent that suits them too.
+// Chooses the agent of a shared volume. The volume is placed before its users, so the agent must suit them too.
 import { mergeAccess } from '../../../../base/primitives/index.js';
 import { add, scalars, type Resources } from '../../../../base/resources/index.js';
 import type { Spec } from '../../../../workloads/spec/index.js';
@@ -23,8 +23,8 @@ export function valueConstraints({ constraints }: Pick<Spec, 'constraints'>): Sp
 }
 
 /**
- * Returns the want of the volume that chooses the agent, enlarged to need space for its
- * companions and users too. It reserves only its own space.
+ * Returns a shared volume's want, extended so that its agent also suits the given volumes and users. The want still reserves only
+ * the volume's own space.
  */
 export function withCapacityFor(
   world: World,

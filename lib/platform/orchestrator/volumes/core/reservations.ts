@@ -1,4 +1,4 @@
-// The reservation of a holder, on one agent and under one label: its volumes, and a stateful instance's CPUs, memory and ports.
+// A labelled reservation on one agent holds a shared volume, or a stateful instance's volumes, CPUs, memory and ports.
 import { appendAt } from '../../../../base/primitives/index.js';
 import {
   add,
@@ -31,7 +31,7 @@ export interface ReservationNeeds extends ReservedSizes {
   readonly ports: ServiceSpec['ports'];
   /** The suffix of a new volume's id, in place of the volume's index. */
   readonly idSuffix?: string;
-  /** Returns the placement request for a reservation that lacks these ports. */
+  /** Returns the placement request for the reservation. `ports` are those that it still has to get. */
   request(ports: ServiceSpec['ports']): Want['request'];
 }
 
@@ -96,7 +96,7 @@ export function volumePath({ traits }: ParsedResource): string | undefined {
   return traits?.disk?.volume?.containerPath;
 }
 
-/** The slot's ports that the spec can use. */
+/** Returns, by name, the host port of each of the spec's ports that the slot has reserved already. */
 export function portsOf(
   spec: Pick<ReservationNeeds, 'ports'>,
   slot: Slot | null,

@@ -42,8 +42,8 @@ export function stepRestore(
 }
 
 /**
- * Returns the mover for volumes without a spec. A recovered copy is about to run like its
- * original, so it gets an agent that could run that service.
+ * Returns the mover for volumes without a spec. Volumes recovered from an archive get an agent that could run their original
+ * service, since they are about to be used the same way.
  */
 function moverWithoutSpec(pass: Pass, { from, to, restore }: RestoreMove): Mover {
   const mover = sharedMover(pass, diskNeeds(from.role, [], restore.isShared));
@@ -87,7 +87,7 @@ function findFault(pass: Pass, mover: Mover | null, move: RestoreMove): string |
   const hasSwapped = all.some((one) => one?.state === 'copied' || one?.state === 'done');
   if (name !== undefined && !hasSwapped)
     return `the restore of ${name} ended: ${failed?.message ?? 'it was deleted'}`;
-  // Do not give up from here on: some volumes may have their new files, so the others must follow.
+  // Once the swap has begun, do not give up: some volumes may have their new files, so the others must follow.
   if (hasReachedSwap(move)) return null;
   if (records.desired()?.deleted === true) return `${records.name} was deleted`;
   const isShared = declarationOf(world, records.name) !== null;
@@ -174,7 +174,10 @@ function finish(pass: Pass, move: RestoreMove, slot: Slot): VolumeMove {
   return endedMove(move, 'done', move.message);
 }
 
-/** Whether the users of all volumes of the restore have stopped, or one of these volumes has its new files. */
+/**
+ * Whether this restore may swap in its files: its users have stopped, and so have those of the other volumes in its group, unless
+ * one of them has been swapped already.
+ */
 export function maySwap(world: World, name: string, move: RestoreMove): boolean {
   const fellows = otherGroupHolders(name, move)
     .map((holder) => lastMoveOf(world, holder))

@@ -1,4 +1,4 @@
-// Which slots stay, what can be wrong with one, and the release of those that nothing needs.
+// Decides which slots stay, describes what is wrong with one, and releases the reservations that nothing needs.
 import { takesTasks, type StoredRecord, type World } from '../../engine/world.js';
 import type { Pass } from '../../services/pass.js';
 import type { Slot } from '../../services/records.js';
@@ -9,7 +9,7 @@ import { holdingOf, releaseWant, volumePath } from './reservations.js';
 import { borrowersIn } from './users.js';
 import { copySetOf, liveCopies } from './copies/records.js';
 
-/** `#place/ORDINAL`: the volumes of this ordinal are to be created, although its instance does not start yet. */
+/** Returns the `#place/ORDINAL` records. Each asks for an ordinal's volumes to be created before its instance starts. */
 export function placementRequests({ world, records }: Pass): StoredRecord<{ readonly ordinal: number }>[] {
   return world.parts(records.key, 'place/');
 }

@@ -19,7 +19,7 @@ import { growthWant, holdingOf, reserveWant, volumePath } from './reservations.j
 import { keptSlots, releaseUnused, slotFault } from './slots.js';
 import { borrowersOf, companionsOf, instancesAmong, mounts, sharersIn } from './users.js';
 
-/** Whether a volume `waits` for something other than space on an agent. */
+/** `waits` if the volume is held up by something other than a lack of space on an agent, such as a move. Otherwise `proceeds`. */
 type Progress = 'waits' | 'proceeds';
 
 export function stepVolume(pass: Pass, volume: Declaration): Progress {
@@ -49,8 +49,8 @@ function wait(pass: Pass, note: string): Progress {
 }
 
 /**
- * Asks for a new volume's place, beside a companion or a stateful user that has one. If none
- * has, the first volume by name chooses for all.
+ * Adds the want that places a new volume. It goes to the agent of a volume or stateful instance that it is mounted with. If none is
+ * placed yet, the first volume by name chooses the agent for all.
  */
 function place(pass: Pass, volume: Declaration): Progress {
   const { world, records } = pass;
@@ -73,7 +73,7 @@ function place(pass: Pass, volume: Declaration): Progress {
   return 'proceeds';
 }
 
-/** Records in the slot, for the users, that the volume is there, what its limit is, and whether its directory must exist. */
+/** Records in the slot what the volume's users need for a launch: its path, its size limit, and whether it was used before. */
 function publish(pass: Pass, { name, path, unlimited }: Declaration, slot: Slot): void {
   const held = holdingOf(pass.world, slot).volumes.filter((one) => volumePath(one) === path);
   const value = readySlot(pass.records, slot, {

@@ -8,7 +8,7 @@ import type { Share } from './share.js';
 import { ServiceRecords, type Slot } from '../../services/records.js';
 import type { HolderRef } from '../volume.js';
 
-/** The tasks of an instance or an attempt that may still have the volume mounted. */
+/** An instance or a job's attempt whose tasks may still have a shared volume mounted. */
 export interface Borrower extends Share {
   readonly owner: Owner;
   readonly taskIds: readonly string[];
@@ -38,7 +38,7 @@ export function liveSpec(world: World, owner: Owner): Spec | null {
   return desired === undefined || desired.deleted === true ? null : desired.spec;
 }
 
-/** The specs that list shared volumes. */
+/** Returns the specs of all services and jobs that mount a shared volume. */
 export function sharersIn(world: World): Spec[] {
   return world.owners().flatMap((owner) => {
     const spec = liveSpec(world, owner);
@@ -50,10 +50,7 @@ export function mounts({ sharedVolumes }: Spec, name: string): boolean {
   return sharedVolumes.some(({ from }) => from === name);
 }
 
-/**
- * Returns the volumes that must be on one agent with `name`, itself first and then the
- * nearest, and the specs whose mounts tie them together.
- */
+/** Returns the shared volumes that must be on one agent with `name`, itself first, and the specs whose mounts tie them together. */
 export function companionsOf(world: World, name: string, role: string): { volumes: string[]; users: Spec[] } {
   const sharers = new Map<string, Set<Spec>>();
   for (const spec of sharersIn(world))
@@ -68,7 +65,7 @@ export function companionsOf(world: World, name: string, role: string): { volume
   return { volumes: [...volumes], users: [...users] };
 }
 
-/** The stateful instances of these specs that have a place. */
+/** Returns the instances of the stateful services among `specs` that have a slot in their spec's role. */
 export function instancesAmong(world: World, specs: readonly Spec[]): { holder: HolderRef; slot: Slot }[] {
   return specs.flatMap((spec) => {
     const { name, role } = spec;

@@ -1,4 +1,4 @@
-// The work that the records ask of the driver, and how its outcomes change them.
+// Lists the calls to agents that volumes' records need from the driver, and says how a failure changes a move.
 import { takesTasks, type World } from '../../engine/world.js';
 import { ServiceRecords, type ReleaseRecord } from '../../services/records.js';
 import { isStaleMove, movesOf } from '../../compat/stored-volumes.js';
@@ -25,10 +25,7 @@ export type VolumeWork =
   | { readonly kind: 'inspect' | 'discard'; readonly release: ReleaseRecord }
   | { readonly kind: 'call'; readonly set: CopySet; readonly call: DueCall };
 
-/**
- * Returns the due work for a service or volume, each under a key that stays the same while
- * it is due. An outcome counts only for that long.
- */
+/** Returns the due work for a service or volume, each under a stable key. An outcome counts only while its key is still returned. */
 export function dueWork(world: World, name: string): Map<string, VolumeWork> {
   const records = new ServiceRecords(world, name);
   const due = new Map<string, VolumeWork>();
@@ -56,7 +53,10 @@ export function needsFiles(world: World, name: string, move: VolumeMove): move i
   return hasTarget && !isStaleMove(world, name, move);
 }
 
-/** Returns the move after a failed attempt. Once some volumes may have their new files, it is retried instead of given up. */
+/**
+ * Returns the move after a failed attempt. A transfer is given up, and an adoption is retried. A restore is retried if the fault is
+ * temporary, if it has `retries`, or once its swap has begun.
+ */
 export function afterFailure(move: FillingMove, failure: string, isPassing: boolean = false): VolumeMove {
   if (move.kind === 'adoption') return { ...move, message: failure };
   if (move.kind === 'restore' && (isPassing || move.restore.retries || hasReachedSwap(move)))

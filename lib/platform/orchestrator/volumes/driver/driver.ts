@@ -145,8 +145,8 @@ export class VolumeDriver {
   }
 
   /**
-   * Asks the agents about the sets, and commits what `step` makes of the reports. Reports
-   * are dropped if the term, the history or the record has changed since.
+   * Asks the agents about the sets, and commits the writes that `step` returns. Reports are dropped if the leader's term or the
+   * set's record has changed meanwhile, or the state was restored.
    */
   private async decide(sets: CopySet[], step: (set: CopySet, reports: Reports) => Write[]): Promise<void> {
     const { view } = this.parts;

@@ -19,7 +19,6 @@ import { MoveCopy } from './transfer.js';
 
 const REPEAT_MS = 100;
 
-/** The context of one piece of work. `key` is its key in `dueWork` for the service or volume `name`. */
 interface Job {
   readonly leaderTerm: LeaderTerm;
   readonly logger: Logger;
@@ -72,7 +71,7 @@ async function callAgent(job: Job, call: DueCall): Promise<void> {
   }
 }
 
-/** Inspects a held reservation. It lifts the hold if the volumes are empty and unused, and marks them as kept if they have files. */
+/** Checks the volumes that an abandoned move has left. They are deleted if empty and unused, and kept if they have files. */
 async function inspect(job: Job, release: ReleaseRecord): Promise<void> {
   const { parts } = job.leaderTerm;
   const agent = parts.replica.stateMachine.agents.get(release.agentId as AgentId)!;

@@ -62,8 +62,7 @@ async function renew(leaderTerm: LeaderTerm, key: string, request: LeaderRenewal
 }
 
 /**
- * Asks a copy's agent for its epoch, and reports that to the lease. A removed agent counts
- * as having no set, on the operator's word.
+ * Asks a copy's agent for its epoch, and reports that to the lease. An agent that an operator has removed counts as having no copy.
  */
 async function hear({ parts }: LeaderTerm, lease: LeaderLease, set: CopySet, agentId: string): Promise<void> {
   const sets = parts.view.world().agent(agentId) === null ? [] : (await askStatus(parts, agentId))?.sets;

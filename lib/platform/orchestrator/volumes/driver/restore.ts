@@ -81,7 +81,7 @@ export class RestoreRun {
         'VOLUME_IN_USE',
         'a task still uses the volume, such as that of a job with volumesFrom',
       );
-    // A leader that was replaced must not swap the files of an instance that runs by now.
+    // Confirm the leadership first: a replaced leader must not swap the files of an instance that has started again.
     await currentState(this.leaderTerm.parts.replica);
     if (this.current() === null) return;
     for (const source of sources) await this.call(source, { verb: 'COMMIT' });

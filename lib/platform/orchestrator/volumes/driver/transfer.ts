@@ -66,8 +66,8 @@ export class MoveCopy {
   }
 
   /**
-   * Throws unless a target that already has files equals the source. They are from an
-   * earlier leader's copy or from before a restore, and are never replaced.
+   * Throws unless a target that already has files equals the source, or the source is empty. Such files are from an earlier leader's
+   * copy or from before a restore, and are never replaced.
    */
   private async checkCopied(source: KnownVolume, target: KnownVolume): Promise<void> {
     // An empty source means that a restore of the state has taken the masters back into a move that had finished.
@@ -122,7 +122,7 @@ export class MoveCopy {
         ({ offset } = await this.call(target, { verb: 'WRITE', offset, data }));
       this.report(this.bytes + offset);
     }
-    // A leader that was replaced must not swap the files of an instance that runs by now.
+    // Confirm the leadership first: a replaced leader must not swap the files of an instance that has started again.
     await currentState(this.leaderTerm.parts.replica);
     await this.call(target, { verb: 'COMMIT' });
     return offset;

@@ -8,7 +8,7 @@ import { reservationLabel, volumePath } from '../core/reservations.js';
 import { callVolumes, type VolumeParts } from '../agent-calls.js';
 import { instanceVolumeName } from '../volume.js';
 
-/** Where a volume of the orchestrator belongs. */
+/** The service and ordinal, or the shared volume, that a persistent volume of the orchestrator belongs to. */
 export interface Home {
   readonly service: string;
   readonly ordinal: number;
@@ -20,7 +20,7 @@ export interface TrashedFiles {
   readonly agent: AgentView;
   readonly id: string;
   readonly name: string;
-  /** The volume's resource. Absent, with an empty role, if only masters of 0.2.0 have known the volume. */
+  /** The volume's resource. It is absent, and `role` is empty, if only masters of release 0.2.0 have known the volume. */
   readonly resource: ParsedResource | undefined;
   readonly role: string;
   readonly home: Home | undefined;

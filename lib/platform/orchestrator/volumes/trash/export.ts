@@ -18,7 +18,7 @@ export async function exportEntry(
   const entry = await findEntry(parts, access, request);
   if (entry === undefined) throw new TepuiError('NOT_IN_TRASH', `the trash has no entry ${request.id}`);
   const target = entryTarget(entry);
-  // The audit log gets the start, and not each part.
+  // Only `check` writes to the audit log, so call it for the start and for a denial, and not for each part.
   if (verb === 'START_EXPORT' || !access.allows('volume.export', target))
     access.check('volume.export', target);
   const answer = await callVolumes(parts, entry.agent, {

@@ -1,4 +1,4 @@
-// Makes an empty volume for an entry of the trash that has no successor. A service's or shared
+// Creates an empty volume to restore an entry of the trash into, if no volume has taken the entry's place. A service's or shared
 // volume comes back as if it had been kept at the removal, so the next apply finds it.
 import type { Access } from '../../../../protocol/auth/index.js';
 import { TepuiError, type AgentId } from '../../../../base/primitives/index.js';
@@ -69,7 +69,7 @@ function findObstacle(
     : null;
 }
 
-/** Whether the core wants a volume with the entry's name. */
+/** Whether the current spec asks for the entry's shared volume or instance, so that the core creates its volume. */
 export function isBeingPlaced(world: World, { home, role }: TrashedFiles): boolean {
   const desired = home && new ServiceRecords(world, home.service).desired();
   if (!desired || desired.deleted === true || desired.spec.role !== role) return false;

@@ -54,7 +54,7 @@ export async function restoreVolumes(
       };
     for (const entry of missing) await recreate(parts, caller, entry);
     pairs = findPairs();
-    // The next call checks the new volumes like any others.
+    // After creating volumes, stop here: the client's next call checks them like any other target.
     return missing.length > 0 ? { state: 'creating' } : await advance(parts, caller, pairs);
   } catch (error) {
     if (!request.dry_run) await close(parts, pairs);

@@ -1,4 +1,4 @@
-// The volume that an entry of the trash is restored into.
+// Finds and checks the volume that an entry of the trash is restored into.
 import type { Access } from '../../../../protocol/auth/index.js';
 import { TepuiError } from '../../../../base/primitives/index.js';
 import { quantityOf } from '../../../../base/resources/index.js';

@@ -19,7 +19,7 @@ export interface DueCall {
   readonly agentId: string;
   readonly epoch: number;
   readonly members: readonly SetMember[];
-  /** Keeps the late answer for one change from counting for the next. */
+  /** The id of the conversion or switch that the call is for, so that a late answer does not count for the next one. */
   readonly changeId?: string;
   readonly to?: string;
   readonly snapshot?: SnapshotId | undefined;

@@ -1,4 +1,4 @@
-// A copy reserves only disk. This finds out where the users of a set could run, for the core and for `doctor --what-if`.
+// Finds the agents with CPUs and memory for the services that use a copy set's volumes, since a copy reserves only disk.
 import { add, scalars, take, type Resources } from '../../../../../base/resources/index.js';
 import { kindOf, type ServiceSpec } from '../../../../../workloads/spec/index.js';
 import { resourcesOf } from '../../../engine/amounts.js';
@@ -25,7 +25,10 @@ import { candidatesFor, diskMbOf, promotableCopies } from './places.js';
 import { copyOn, placeOf, setWrite, type CopySet } from './records.js';
 import { MOVE_RETRY_MS, beginMove, readyCopies } from './switches.js';
 
-/** Returns what the set's users need after a failover: on the agent of a copy, or else on an agent that they move on to. */
+/**
+ * Returns the resources that the set's services would need after a failover, on each agent with a copy that can take over. If there
+ * is such a copy, it adds the agents that could get a new one.
+ */
 export function failoverDemand(world: World, set: CopySet): CapacityDemand {
   const copies = promotableCopies(world, set).map(({ agentId }) => agentId);
   const others = copies.length === 0 ? [] : candidatesFor(world, set).map(({ id }) => id);
@@ -37,7 +40,7 @@ function capacityDemand(world: World, set: CopySet, agentIds: readonly string[])
   const specs = specsOf(world, set).filter((one): one is ServiceSpec => kindOf(one) === 'service');
   const users = specs.map(({ name }) => {
     const [user, last] = [runningService(world, name), new ServiceRecords(world, name).status()?.deployment];
-    // Replicas that have never fitted must not keep the other users down.
+    // After a failed deployment, count only the replicas that were placed. Replicas that never fitted must not block a failover.
     const most = last?.state === 'failed' && user.tie !== 'volumes' ? last.placed : undefined;
     return { ...user, desired: Math.min(user.desired, most ?? Infinity) };
   });
@@ -77,8 +80,8 @@ function capacityDemand(world: World, set: CopySet, agentIds: readonly string[])
 }
 
 /**
- * Returns the agents among `agentIds` on which the users fit now. If there are none, returns
- * the first on which replicas could make way.
+ * Returns the agents among `agentIds` on which the set's services fit now. If there are none, returns at most one agent on which
+ * they would fit once other tasks have left.
  */
 export function capacitiesAmong(
   world: World,

@@ -1,4 +1,4 @@
-// Volumes join and leave a set while their users are stopped.
+// Converts volumes into members of a copy set, or back, while the services that use them are stopped.
 import { createHash } from 'node:crypto';
 import { isDeepStrictEqual } from 'node:util';
 import type { Write } from '../../../engine/core.js';
@@ -30,10 +30,7 @@ import {
 /** The wait before a failed conversion is retried. It is long because each attempt restarts the users. */
 const RETRY_MS = 3_600_000;
 
-/**
- * Returns the writes that create a copy set for the slot. None if a volume that is mounted
- * with it has a set, which then takes the slot in.
- */
+/** Returns the writes that create a copy set for the slot. None if a volume mounted with the slot's has a set, which it will join. */
 export function createSet(pass: Pass, slot: Slot): Write[] {
   const { world, records, nowMs } = pass;
   const { role, ordinal, reservation, agentId: primary } = slot;
@@ -58,7 +55,7 @@ export function createSet(pass: Pass, slot: Slot): Write[] {
   return members.length === 0 ? [] : beginConversion(world, { ...set, count }, members, nowMs);
 }
 
-/** Brings a set that has no change under way in line with the specs. */
+/** Returns the writes that adapt a set's members and number of copies to the specs. The set must have no change under way. */
 export function followSpecs(pass: Pass, set: CopySet): Write[] {
   const { world, nowMs } = pass;
   const { failure } = set;

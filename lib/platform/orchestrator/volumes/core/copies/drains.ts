@@ -1,4 +1,4 @@
-// Takes sets off an agent that is drained, or whose host shuts down.
+// Moves copy sets off an agent that is being drained, or whose host shuts down.
 import type { Write } from '../../../engine/core.js';
 import { isHeard, isLost, type World } from '../../../engine/world.js';
 import type { Pass } from '../../../services/pass.js';
@@ -40,7 +40,7 @@ function leaveStoppingHost(pass: Pass, set: CopySet): Write[] {
   const targets = shutdownTargets(world, set);
   if (targets.length === 0) return [];
   const space = capacitiesAmong(world, set, targets).find(({ leaving }) => leaving.length === 0);
-  // Otherwise try an agent whose free resources a new leader does not know yet. The move then finds out whether the users fit.
+  // If none is known to have space, try an agent whose free resources this leader does not know yet. The move checks the fit.
   const to = space?.agentId ?? targets.find((id) => !world.capacities?.of(id));
   if (to !== undefined) return beginMove(world, set, { id: `shutdown-${set.id}-${nowMs}`, to, nowMs });
   const message = 'its users do not fit beside a current copy';
@@ -48,7 +48,7 @@ function leaveStoppingHost(pass: Pass, set: CopySet): Write[] {
 }
 
 /**
- * Returns the agents to which a set may move in a shutdown. It gets one attempt, and another
+ * Returns the agents to which a set with automatic failover may move when its host shuts down. The set gets one attempt, and another
  * if its target has begun to shut down too.
  */
 function shutdownTargets(world: World, set: CopySet): string[] {

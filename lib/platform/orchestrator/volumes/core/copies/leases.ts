@@ -33,7 +33,7 @@ const REBOOT_MS = 300_000;
 
 export interface ReportTime {
   readonly revision: number;
-  /** When the reports were asked for. */
+  /** When the leader asked the agents for their reports, on its monotonic clock. */
   readonly monotonicMs: number;
   readonly wallMs: number;
 }
@@ -92,13 +92,16 @@ export function describeMixedModes(world: World, set: CopySet): string {
     : '';
 }
 
-/** Whether `failoverWrites` may have something to decide, so that reports are worth asking for. */
+/** Whether an automatic failover may be due, is waiting or was declined, so that the agents' reports are worth asking for. */
 export function isLeaseInDoubt(world: World, set: CopySet, lease: LeaderLease, nowMs: number): boolean {
   if (set.declined !== undefined || switchOf(set)?.awaitsLease === true) return true;
   return !lease.isOutstanding(nowMs) && maxLossMs(world, set) !== null;
 }
 
-/** Begins an automatic failover, or lets one go on to its promotion. The reports must be newer than the set's record. */
+/**
+ * Returns the writes that begin an automatic failover, let one go on or give it up, or record why none begins. The reports must be
+ * newer than the set's record.
+ */
 export function failoverWrites(
   world: World,
   set: CopySet,

@@ -81,7 +81,7 @@ export function stepMemberMove(
   return isUsed ? move : stopSharedUsers(pass, move);
 }
 
-/** Obtains the users' other resources on the target before they stop, so that none stops in vain. A copy reserves only disk. */
+/** Reserves or checks the users' CPUs and memory on the target before they stop, so that none stops in vain. */
 function makeSpace(pass: Pass, mover: Mover | null, move: VolumeMove, target: Slot): VolumeMove {
   const { world, records } = pass;
   const first = leadingMove(pass, move);

@@ -1,4 +1,4 @@
-// Which volumes belong in a set, and what a set changes for the launches of their users.
+// Decides which volumes belong in a copy set, and how a set affects the launches of the tasks that use them.
 import { volumeId } from '../../../../../base/resources/index.js';
 import type { Spec } from '../../../../../workloads/spec/index.js';
 import type { api } from '../../../../../protocol/wire/index.js';
@@ -19,13 +19,13 @@ import {
 } from './records.js';
 import { copiesIn } from '../../../launch/index.js';
 
-/** Returns how many copies the holder's spec asks for, or null if no spec has its volumes, so that they are only kept. */
+/** Returns the number of copies that the service or shared volume `name` asks for, or null if it has no stateful spec in the role. */
 export function askedCopies(world: World, name: string, role: string): number | null {
   const spec = liveSpec(world, volumeOwner(name));
   return spec?.kind === 'service' && spec.stateful && spec.role === role ? copiesIn(spec) : null;
 }
 
-/** Returns the holders that are mounted together with this one, itself included, and all specs that constrain their agent. */
+/** Returns the stateful instances and shared volumes that must be on one agent with `holder`, itself first, and all their specs. */
 export function mountGroup(
   world: World,
   holder: HolderRef,
@@ -121,7 +121,7 @@ export function sharedSlots(world: World, uses: readonly { readonly from: string
   return uses.map(({ from }) => slotOf(world, { name: from, ordinal: 0 }));
 }
 
-/** Whether a failover has left the instance behind on the former primary. */
+/** Whether the instance is on another agent than its volumes' primary, as after a failover. */
 export function isLeftBehind(
   world: World,
   name: string,
@@ -134,7 +134,7 @@ export function isLeftBehind(
   });
 }
 
-/** The name of a volume that the spec uses on the agent, and that has a copy. */
+/** Returns the name of a volume that the spec uses on this agent and that has a copy elsewhere, or null. */
 export function copiedVolumeOf(world: World, { name, sharedVolumes }: Spec, agentId: string): string | null {
   const found = volumesUnder(world, sharedVolumes[0]?.from ?? name).find(({ holder }) => {
     const set = copySetOf(world, slotOf(world, holder));

@@ -53,7 +53,7 @@ function specTest(world: World, spec: Spec): (agent: EngineAgent) => string | nu
   };
 }
 
-/** The agents that have no part in the set. */
+/** Returns the agents that are neither the set's primary nor have a copy of it. */
 export function otherAgents(world: World, { primary, copies }: CopySet): EngineAgent[] {
   return world.agents().filter(({ id }) => id !== primary && !copies.some(({ agentId }) => agentId === id));
 }
@@ -65,7 +65,7 @@ export function toPlace(
   return { name, ordinal, reservation, role, agentId, host, ip, ports };
 }
 
-/** Whether the copy's agent has a volume for each of the set's. */
+/** Whether the copy has reserved a volume on its agent for every volume of the set's present members. */
 export function hasPlaces(world: World, set: CopySet, copy: CopyRecord | undefined): boolean {
   return presentMembers(world, set.members).every((member) => {
     const place = placeOf(copy, member);
@@ -74,7 +74,7 @@ export function hasPlaces(world: World, set: CopySet, copy: CopyRecord | undefin
   });
 }
 
-/** The copies that a switch could go to, if their data allows. */
+/** Returns the copies that could become the primary, without checking how current their data is. */
 export function promotableCopies(world: World, set: CopySet): CopyRecord[] {
   const suits = agentTest(world, set);
   return liveCopies(set).filter(
@@ -82,13 +82,13 @@ export function promotableCopies(world: World, set: CopySet): CopyRecord[] {
   );
 }
 
-/** The agents that could take a further copy, if they have the disk. */
+/** Returns the agents that could take a further copy of the set. Their free disk is not checked. */
 export function candidatesFor(world: World, set: CopySet): EngineAgent[] {
   const suits = agentTest(world, set);
   return otherAgents(world, set).filter((one) => takesTasks(one) && suits(one.id) === null);
 }
 
-/** The size of the holder's volumes once they have grown as the spec asks. */
+/** Returns the total size of an instance's volumes, or a shared volume's, once they have grown as the spec asks. */
 export function diskMbOf(world: World, holder: HolderRef, spec: ReservedSizes | undefined): number {
   const sizes = new Map(volumesOf(world, holder).map(({ path, sizeMb }) => [path, sizeMb]));
   for (const { path, size } of spec?.volumes ?? []) sizes.set(path, Math.max(size, sizes.get(path) ?? 0));

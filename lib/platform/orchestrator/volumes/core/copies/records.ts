@@ -6,7 +6,7 @@ import type { World } from '../../../engine/world.js';
 import type { Slot } from '../../../services/records.js';
 import type { HolderRef } from '../../volume.js';
 
-/** `service/HOME#copies/ID`. Needs command level 14. */
+/** The record `service/HOME#copies/ID`, where HOME is `home`. It is written only once all masters have command level 14. */
 export interface CopySet {
   readonly id: string;
   /** The service or shared volume whose steps include this set. It may have left the set, or have been deleted. */
@@ -17,15 +17,15 @@ export interface CopySet {
   readonly epoch: number;
   /** The id of the agent that has the writable volumes. */
   readonly primary: string;
-  /** The holders whose volumes the primary has in the set's subvolume. */
+  /** The stateful instances and shared volumes whose files the primary keeps in the set's subvolume. */
   readonly members: readonly SetMember[];
   readonly copies: readonly CopyRecord[];
   readonly change?: CopySetConversion | Switch | undefined;
-  /** The last change, if it was given up. */
+  /** Why and when the last conversion or switch was given up. Absent if it succeeded. */
   readonly failure?: CopySetFailure | undefined;
-  /** The agents that the last failovers have left. Their trash may have newer writes. */
+  /** The ids of the primaries that the last failovers replaced. Their trash may have writes that the copy lacked. */
   readonly failedPrimaries?: readonly string[];
-  /** The `World.historyStart` in which the agents have confirmed `primary` and `epoch`. */
+  /** The `World.historyStart` when `primary` and `epoch` were last known to be right. A restore of the masters' state outdates it. */
   readonly history: number;
   readonly lease?: LeaseRecord | undefined;
   /** Why there is no automatic failover, although the primary is silent. */
@@ -54,19 +54,19 @@ export interface SetMember extends HolderRef {
 
 export interface CopyRecord {
   readonly agentId: string;
-  /** The disk that is reserved for each member. A switch exchanges these with the members' slots. */
+  /** The disk reservation for each member on the copy's agent. When the copy becomes the primary, these become the members' slots. */
   readonly places: readonly CopyPlace[];
   /** Whether the agent's last report showed a recent snapshot of this epoch, with every member. */
   readonly isCurrent?: boolean;
   /** Whether the copy is not current, and its agent reports a fault of its own, such as a full disk. */
   readonly isFaulty?: boolean;
-  /** Since when the copy's agent has been silent, draining or faulty, or has lacked the space. */
+  /** Since when the copy's agent has been silent, draining, faulty, unsuitable for the users, or short of disk for the copy. */
   readonly awayMs?: number | undefined;
   /** Whether the copy is a failed primary that has been away since the failover. It is replaced without waiting for a reboot. */
   readonly hasFailed?: true | undefined;
-  /** Since when the set's users would not fit on the copy's agent. */
+  /** Since when the copy's agent has lacked the resources to run the services that use the set. */
   readonly crampedMs?: number | undefined;
-  /** How far the copy's removal is. `retired`: its agent is to delete it. `dropped`: the agent has, so the places can be released. */
+  /** The stage of the copy's removal. `retired`: its agent must delete it. `dropped`: it is deleted, and `places` can be released. */
   readonly end?: 'retired' | 'dropped';
   /**
    * Set if the original may be lost, so that the copy is unpacked into its places when it is
@@ -80,7 +80,7 @@ export interface CopyPlace extends Slot {
   readonly name: string;
 }
 
-/** A change in which the primary moves volumes into the set's subvolume, or out of it. Their holders each have a move with this id. */
+/** A change in which the primary moves volumes into or out of the set's subvolume. Each affected member has a move with this id. */
 export interface CopySetConversion {
   readonly kind: 'conversion';
   readonly id: string;
@@ -95,7 +95,7 @@ export interface Switch {
   /** The kind of switch. Only a failover goes on without the primary, and so may lose writes. */
   readonly kind: 'move' | 'failover';
   readonly id: string;
-  /** The commit from `fenced` to `promoting` changes `primary`, `epoch` and the slots. */
+  /** The switch's progress. The commit that goes from `fenced` to `promoting` changes `primary`, `epoch` and the slots. */
   readonly phase: 'filling' | 'stopping' | 'flushing' | 'fencing' | 'fenced' | 'promoting' | 'done';
   readonly sinceMs: number;
   /** The id of the agent that becomes the primary. Absent until a move has chosen its copy. */
@@ -106,7 +106,7 @@ export interface Switch {
   readonly snapshot?: SnapshotId | undefined;
   /** Keeps an automatic failover in the phase `fenced` until the leader has seen the old primary's lease run out. */
   readonly awaitsLease?: boolean | undefined;
-  /** The copy's age when it was fenced, which bounds the loss. 0 after a flush or a seal. */
+  /** The copy's age when it was fenced, which bounds the lost writes. It is 0 if the primary had sent its last writes. */
   readonly lossMs?: number;
   /** Whether the move follows a failover to an agent without capacity for the users. */
   readonly seeksRoom?: true | undefined;
@@ -124,7 +124,7 @@ export interface SnapshotId {
 export interface CopySetFailure {
   readonly message: string;
   readonly atMs: number;
-  /** The members that the failed conversion was to reach. */
+  /** The members that the set would have had if the conversion had succeeded. Absent for a failed switch. */
   readonly members?: readonly SetMember[];
   /** Whether the primary was being drained. */
   readonly inDrain?: boolean;
@@ -146,7 +146,7 @@ export function setsUnder(world: World, owner: Owner): CopySet[] {
   return world.parts<CopySet>(owner, 'copies/').map(({ value }) => value);
 }
 
-/** The members, and those that are joining or have failed to. */
+/** Returns the set's members, and those that are joining it or have failed to join it. */
 export function claimedMembers({ members, change, failure }: CopySet): SetMember[] {
   const all = [
     ...members,
@@ -156,7 +156,7 @@ export function claimedMembers({ members, change, failure }: CopySet): SetMember
   return all.filter((one, i) => all.findIndex(({ reservation }) => reservation === one.reservation) === i);
 }
 
-/** The set that has the slot among its `claimedMembers`. */
+/** Returns the copy set that the slot is a member of, is joining, or has failed to join. Null if there is none. */
 export function claimingSet(world: World, slot: Slot | null): CopySet | null {
   const set = slot?.copySet === undefined ? undefined : world.record<CopySet>(slot.copySet)?.value;
   return set && claimedMembers(set).some((one) => one.reservation === slot?.reservation) ? set : null;
@@ -192,7 +192,7 @@ export function switchOf({ change }: CopySet): Switch | undefined {
   return change?.kind === 'conversion' ? undefined : change;
 }
 
-/** False after a restore or recovery of the masters' state, which may have erased a switch. */
+/** Whether the set's recorded primary can be trusted. After a restore of the masters' state it cannot, until the agents confirm it. */
 export function isConfirmed(world: World, { history }: CopySet): boolean {
   return history === world.historyStart;
 }

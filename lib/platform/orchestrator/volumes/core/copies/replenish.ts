@@ -21,7 +21,7 @@ import { capacitiesAmong } from './capacity.js';
 
 /** How long a copy may be away before it is replaced. It allows for a reboot, since a new copy needs all the data again. */
 const REPLACE_AFTER_MS = 300_000;
-/** A set is stepped at least this often, since a new user of its volumes causes no step. */
+/** The longest time between two steps of a copy set. It needs a timer, since a new user of its volumes causes no step. */
 export const REVIEW_MS = 5_000;
 
 /** Takes the next step towards the wanted number of copies. It adds at most one want, since each want writes the set's record. */

@@ -1,4 +1,4 @@
-// What the agents' reports say about a set: which copies are current, and after a restore of the state, who is the primary.
+// Reads from the agents' reports which copies of a set are current, and after a restore of the masters' state, which is primary.
 import { isSealed, type ShutdownNotice } from '../../../../../workloads/leases/index.js';
 import type { api } from '../../../../../protocol/wire/index.js';
 import type { Write } from '../../../engine/core.js';
@@ -55,7 +55,7 @@ export function usableSnapshot(
     : status.snapshot;
 }
 
-/** Returns the newest copy on which the users can start. With `to`, only the copy on that agent is considered. */
+/** Returns the newest copy that has every member and could become the primary. With `to`, only that agent's copy is considered. */
 export function bestCopy(
   world: World,
   set: CopySet,
@@ -70,13 +70,16 @@ export function bestCopy(
     .sort((a, b) => compareSnapshots(b.snapshot, a.snapshot))[0];
 }
 
-/** Returns the agents to ask about a set. After a restore of the state that is every agent, since any may be the primary. */
+/**
+ * Returns the agents to ask about a set: its primary and those with a copy. While the set is unconfirmed after a restore of the
+ * masters' state, the primary is in doubt, so it returns every agent that has reported a `copyHost`.
+ */
 export function reportingAgents(world: World, set: CopySet): string[] {
   if (isConfirmed(world, set)) return [set.primary, ...liveCopies(set).map(({ agentId }) => agentId)];
   return world.agents().flatMap(({ id, copyHost }) => (copyHost === undefined ? [] : id));
 }
 
-/** Returns the writes that follow from the agents' reports. The set's record must not have changed since they were asked for. */
+/** Returns the writes that mark copies as current or faulty, or confirm the primary. The set must not have changed since asking. */
 export function afterReports(world: World, set: CopySet, reports: Reports, nowMs: number): Write[] {
   if (!isConfirmed(world, set)) return confirm(world, set, reports, nowMs);
   const copies = set.copies.map((copy) => {

@@ -1,4 +1,4 @@
-// The core of copy sets. It runs after the step of a set's home, and may write the slots and moves of every member.
+// The core of copy sets. It runs after the step of the service that stores a set, and may write every member's slot and move.
 import type { EngineStep, Write } from '../../../engine/core.js';
 import { ownerOf } from '../../../engine/records.js';
 import type { World } from '../../../engine/world.js';
@@ -15,8 +15,8 @@ import { findCapacityForUsers } from './capacity.js';
 import { stepSwitch } from './switches.js';
 
 /**
- * Adds the work on the owner's copy sets to its own step. Both write slots and moves, so the
- * sets wait for a step without writes, which every write causes.
+ * Adds the work on the owner's copy sets to the step `own`. Both write slots and moves, so the sets are skipped if `own` has writes.
+ * Those writes cause another step.
  */
 export function withCopySets(name: string, world: World, nowMs: number, own: EngineStep): EngineStep {
   if (own.writes?.length) return own;

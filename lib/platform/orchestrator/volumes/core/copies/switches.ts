@@ -28,7 +28,7 @@ const PLACING_MS = 60_000;
 const SHUTDOWN_PLACING_MS = 5_000;
 const FLUSH_MS = 120_000;
 export const MOVE_RETRY_MS = 120_000;
-/** What a failover adds to an unconfirmed epoch, to get beyond every epoch that a restore of the masters' state may have erased. */
+/** What a failover adds to the epoch after a restore of the masters' state, to exceed every epoch that the restore has erased. */
 const EPOCH_LEAP = 1_000_000;
 
 /** The parameters of a new switch. For a failover, `snapshot` is the snapshot whose loss of later writes was accepted. */
@@ -170,8 +170,8 @@ function callOff({ world, nowMs }: Pass, set: CopySet, change: Switch, message: 
 }
 
 /**
- * Returns the agents with a current copy that a planned move could go to. One that has just
- * failed, or lacks capacity for the users, comes last.
+ * Returns the agents with a current copy that a planned move could go to. The target of the last failed switch, and agents without
+ * capacity for the users, come last.
  */
 export function readyCopies(world: World, set: CopySet): string[] {
   const rank = (one: CopyRecord): number =>
@@ -199,7 +199,7 @@ function noteInMoves(world: World, set: CopySet, message: string): Write[] {
   );
 }
 
-/** Returns the writes that make the copy the primary. Its reservations and the slots' are exchanged, so no disk is reserved twice. */
+/** Returns the writes that make the copy the primary. The copy and the old primary swap roles, and each keeps its reservations. */
 export function commitSwitch(world: World, set: CopySet, change: Switch): Write[] {
   const copy = copyOn(set, change.to)!;
   const exchanges = presentMembers(world, set.members).map((member) => {
