@@ -39,7 +39,10 @@ function isEmpty(value: unknown): boolean {
   return typeof value === 'object' && value !== null && Object.keys(value).length === 0;
 }
 
-/** Removes the defaults from a value. `filled` is `GUESS`, or this part of the parsed first guess; differing keys stay. */
+/**
+ * Removes the keys that have their defaults from a value. With `GUESS` as `filled`, it removes all that may be
+ * defaults. Otherwise `filled` is this part of the parsed guess, and a key that the schema filled in differently stays.
+ */
 function strip(value: unknown, shape: Shape | undefined, filled: unknown, section = ''): unknown {
   const filledAt = (step: string | number): unknown =>
     filled === GUESS ? GUESS : (filled as Record<string, unknown> | undefined)?.[step];

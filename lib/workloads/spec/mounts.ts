@@ -20,8 +20,8 @@ const OPTIONS_AT_END = /(?:^|:)(?:ro|rw)(?:,\w+)*$|:(?:z|cached|delegated|consis
 const MARK = { CONTAINERS: 0xffff, WRITTEN: 1 << 16, VOLUME: 1 << 17, FETCHED: 1 << 18 };
 
 /**
- * What a mount finds at its source. `provided` is a volume or a fetched file, and `empty` a new directory. `unknown`
- * may be filled by an archive or another container. `part` is only part of a pod's volume, which cannot be mounted.
+ * What a mount finds at its source. `provided` is a volume, host path or fetched file, and `empty` a new directory.
+ * `unknown` may be empty, on purpose or not. `part` is only part of a pod's volume, which cannot be mounted.
  */
 type Content = 'provided' | 'unknown' | 'empty' | 'part';
 

@@ -28,7 +28,7 @@ function fieldUses(spec: Spec): FieldUse[] {
   ];
 }
 
-/** Warns of placement fields that no agent can have, such as `@rack`. The schema does not check all keys for them. */
+/** Warns of placement fields that no agent can have and that the schema lets pass, such as `@rack` in `spread`. */
 export function fieldWarnings(spec: Spec): Problem[] {
   return fieldUses(spec).flatMap(({ path, field }) => {
     const text = fieldFault(field);

@@ -30,7 +30,7 @@ interface Work {
   timer?: TimerHandle;
 }
 
-/** Serves the leader's calls for backups: see `BackupCall` in backups.proto. */
+/** Runs the backups of volumes that the leader asks for, and reports their progress. A backup outlasts a single call. */
 export class AgentBackups {
   readonly archivers: Archivers;
   private readonly parts: BackupsParts & { readonly writers: Writers; readonly keptCopies: KeptCopies };
@@ -110,7 +110,7 @@ export class AgentBackups {
       progress: (part, done, total) => void bytes.set(part, { done, total }),
     };
     const directories = sources.map(({ volume }) => store.pathOf(volume!));
-    // Wait for earlier backups of the same volumes, since a volume has only one workspace.
+    // Wait for earlier backups of the same volumes, since a volume has only one directory for its staging copy.
     const earlier = [...this.running].filter((one) => one.directories.some((it) => directories.includes(it)));
     const perform = async (): Promise<Progress> => {
       if (isProbe)

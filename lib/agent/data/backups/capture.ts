@@ -11,7 +11,7 @@ import { removeWorkspace, workspaceOf } from './staging/workspace.js';
 
 /** If the first copy pass takes longer than this, a second pass catches up before the tasks are paused. */
 const QUICK_PASS_MS = 2000;
-/** How many pauses are tried. A restarting task or a command of `tepui exec` can spoil one by writing. */
+/** How often the tasks are paused at most. A restarting task or a `tepui exec` command can spoil a pause by writing. */
 const MOST_PAUSES = 3;
 
 const NOT_LINUX = 'only an agent on Linux can pause the tasks that write to a volume. Set `backup.dump`';
@@ -40,9 +40,9 @@ export class VolumeCapture {
   private readonly tag: string;
   private readonly copier: Copier;
   private readonly results: Map<string, CapturedVolume> = new Map();
-  /** The volumes that have a staging copy, with the duration of the last pass. */
+  /** The duration of the last copy pass of each volume that has a staging copy, by the volume's directory. */
   private readonly passMs: Map<string, number> = new Map();
-  /** The volumes on btrfs, by their subvolume. A subvolume's snapshot is in the workspace of its first volume. */
+  /** The directories of the volumes on btrfs, by their subvolume. Its snapshot is kept beside the first of them. */
   private readonly subvolumes: Map<string, string[]> = new Map();
 
   /** An export passes a `tag`, which gives it workspaces apart from those of backups. */
@@ -106,7 +106,7 @@ export class VolumeCapture {
     if (this.passMs.has(directory)) await this.ask({ verb: 'pass', directory });
   }
 
-  /** Deletes kept copies if the disk is short of space. Returns why a full copy still does not fit, or null. */
+  /** Deletes earlier backups' staging copies if space is short. Returns why a full copy still does not fit, or null. */
   private async makeSpace(directory: string, reserve: Reserve): Promise<string | null> {
     const bytes = (await measureTrees([directory], this.signal)).get(directory);
     if (spaceShortage(directory, reserve, bytes) !== null) await this.parts.keptCopies.discardAll();
@@ -166,10 +166,7 @@ export class VolumeCapture {
     this.results.set(directory, { ...this.results.get(directory)!, inconsistency });
   }
 
-  /**
-   * Sends a request to the copier, and returns a path that the pass saw change, or null. A failure deletes the staging
-   * copy.
-   */
+  /** Sends a request to the copier, and returns a path that it saw change, or null. A failure deletes the staging copy. */
   private async ask(request: CopyRequest): Promise<string | null> {
     const { clock } = this.parts;
     const startMs = clock.monotonicMs();

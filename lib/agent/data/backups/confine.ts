@@ -5,10 +5,7 @@ import { runTool } from '../../../base/tools/index.js';
 
 const MAIN = fileURLToPath(new URL('./confine-main.js', import.meta.url));
 
-/**
- * Returns the wrapper for a command that reads a live volume. An agent without root needs none: it can read no more
- * than its tasks.
- */
+/** Returns a command prefix under which no symlink in `directory` is followed. It is empty for an agent without root. */
 export function noSymlinksWrapper(directory: string, mountPoint: string): string[] {
   return process.getuid?.() === 0 ? [process.execPath, MAIN, directory, mountPoint] : [];
 }

@@ -5,7 +5,7 @@ import type { NestedProcess } from '../../tasks/nested/process.js';
 const SILENT_MINUTES = 30;
 const QUOTED_CHARS = 300;
 
-/** The standard output of a dump command. The stream fails unless the command prints something and exits with 0. */
+/** Returns the standard output of a dump command. The stream fails unless the command prints something and exits with 0. */
 export function dumpOutput(command: NestedProcess, timers: Timers): Readable {
   return Readable.from(readOutput(command, timers), { objectMode: false });
 }

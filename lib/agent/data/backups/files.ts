@@ -51,7 +51,7 @@ interface Subject {
   plan: 'in-place' | 'capture' | { readonly obstacle: string };
 }
 
-/** Saves the files of a call's volumes. It starts over, with another plan, if a writer arrives or the disk runs short. */
+/** Saves the files of one backup's volumes. It starts over in another way if a writer arrives or space runs short. */
 export class FilesBackup {
   private readonly parts: FilesParts;
   private readonly run: BackupRun;
@@ -132,7 +132,7 @@ export class FilesBackup {
         );
         signal.throwIfAborted();
         this.outcomes.set(one.source, outcome);
-        // Release only a staging copy here. A btrfs snapshot may still be needed for other volumes.
+        // Give up only a staging copy here. A btrfs snapshot may still be needed for other volumes.
         if (view.copy === workspaceOf(one.directory).files)
           await this.parts.keptCopies.offer(one.directory, outcome.bytes ?? 0);
         watches.get(one)?.();
@@ -168,7 +168,7 @@ export class FilesBackup {
 
   private isIdle({ source, directory }: Subject): boolean {
     const { users, guard } = this.parts;
-    // Always capture a member of a copy set: its snapshot costs nothing, and lets a writer start meanwhile.
+    // A volume with copies never counts as idle: a btrfs snapshot of it is free, and lets a writer start meanwhile.
     if (findMemberPlaces(directory) !== undefined) return false;
     return !users.isWritten(directory) && !guard.mayBeUsed(source.volume!);
   }
@@ -185,7 +185,7 @@ export class FilesBackup {
   }
 
   private watchSpace(subject: Subject, interruption: AbortController): () => void {
-    // For a member of a copy set, watch the host's disk, from which the set's file system grows.
+    // For a volume with copies, watch the host's disk, since the btrfs image that holds the volume grows there.
     const disk = findMemberPlaces(subject.directory)?.host ?? subject.directory;
     const reserve = diskReserve(disk, this.parts.settings);
     const timer = repeat(this.parts.timers, SPACE_LOOK_MS, () => {

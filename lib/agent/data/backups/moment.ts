@@ -14,7 +14,7 @@ const SPACE_LOOK_MS = 250;
 export interface VolumeMoment {
   /** The directory to read. */
   readonly files: Promise<string>;
-  /** Throws VOLUME_IN_USE if what `reader` has read may be of different moments. */
+  /** Throws VOLUME_IN_USE if the files that `reader` has read may not all be from one point in time. */
   check(reader: TreeReader): void;
   close(): void;
 }
@@ -26,7 +26,7 @@ export function openMoment(parts: FilesParts, volume: VolumeDirectory): VolumeMo
   return isIdle ? inPlace(parts, directory) : captured(parts, directory);
 }
 
-/** Reads an idle volume directly. A task that starts meanwhile does not wait for the export, which fails instead. */
+/** Returns a view that reads an idle volume directly. If a writer starts meanwhile, it runs and the export fails. */
 function inPlace({ users }: FilesParts, directory: string): VolumeMoment {
   let hasWriter = false;
   const release = users.holdAgainstWriters(directory, () => {

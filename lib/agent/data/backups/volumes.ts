@@ -58,7 +58,7 @@ async function saveDump(
     launch_revision: 0,
     terminal: false,
   });
-  // Refuse an executor: the locator returns it for a pod's task that has exited, and it runs as the agent's user.
+  // Refuse an executor's container, which the locator returns if a pod's task has exited. It runs as the agent's user.
   if (container === undefined || container.pid === null || container.executor !== undefined)
     return {
       failure:

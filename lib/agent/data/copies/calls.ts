@@ -7,7 +7,7 @@ import type { CopySets } from './copy-sets.js';
 
 const RESULT_MS = 30_000;
 const LOOK_MS = 50;
-/** The most unfinished steps per set and verb. Counting by verb keeps hanging flushes from blocking a fence. */
+/** The most unfinished steps for one copy set and verb. Counting by verb keeps hanging flushes from blocking a fence. */
 const UNFINISHED_STEPS = 16;
 
 interface Step {
@@ -17,11 +17,11 @@ interface Step {
   endedMs: number;
 }
 
-/** Serves the leader's calls: see `CopyCall` in copies.proto. A step outlasts its call, and a repeat gets its result. */
+/** Runs the steps that the leader orders for copy sets, such as a promotion. A repeated call gets the step's result. */
 export class CopyCalls {
   private readonly sets: CopySets;
   private readonly clock: Clock;
-  /** The latest step of each set, by set id. */
+  /** The latest step of each copy set, by the set's id. */
   private readonly steps: Map<string, Step> = new Map();
   private readonly unfinished: Set<Step> = new Set();
 
@@ -75,10 +75,7 @@ export class CopyCalls {
     }
   }
 
-  /**
-   * Returns the key by which a repeated call finds its step. A flush's key changes when a writer starts, which voids
-   * that flush.
-   */
+  /** Returns the key by which a repeated call finds its step. A flush gets a new key, and so reruns, when a writer starts. */
   private stepKey({ verb, to_agent_id }: api.CopyCall, plan: api.CopySetPlan): string {
     return JSON.stringify([verb, to_agent_id, plan, verb === 'FLUSH' && this.sets.get(plan.id)?.writers]);
   }

@@ -30,20 +30,20 @@ const DEFAULT_INTERVAL_MS = 3000;
 const UNPLANNED_COPY_MS = 3_600_000;
 
 /**
- * One copy set on this agent, which is its primary or holds a copy. A step that returns false is waiting for tasks, and
- * must be repeated.
+ * A copy set on this agent: volumes that are replicated together, of which the agent is the primary or holds a copy. A
+ * method that resolves with false is waiting for tasks, and must be called again.
  */
 export class LocalCopySet {
   readonly members: Members;
   readonly receiver: CopyReceiver;
   readonly shutdown: SetShutdown;
-  /** A counter that rises whenever something may begin to write to a member. */
+  /** A counter that rises whenever a task or an import may begin to write to one of the set's volumes. */
   writers: number = 0;
   isDeleted: boolean = false;
   private readonly parts: SetParts;
   private readonly closed: AbortController = new AbortController();
   private readonly chores: Readonly<Record<'role' | 'space' | 'trash' | 'content', Chore>>;
-  /** The members whose volumes the masters have destroyed. */
+  /** The set's volumes that the masters have destroyed. Their files go to the trash instead of being moved out. */
   private readonly destroyed: WeakSet<LocalSetMember> = new WeakSet();
   private readonly grants: CopyGrants;
   private sender: CopySender | undefined;
@@ -108,12 +108,12 @@ export class LocalCopySet {
     return !mayStartUser(this.terms, this.shutdown);
   }
 
-  /** Mounts the file system that an earlier agent process left. If that fails, `tick` retries and reports the failure. */
+  /** Mounts the set's file system after a restart of the agent. If that fails, `tick` retries and reports the failure. */
   async recover(): Promise<void> {
     await this.parts.serial.run(() => this.open()).catch(() => {});
   }
 
-  /** Takes in the masters' plan for this set. Undefined means that the agent's plan no longer has the set. */
+  /** Records the masters' plan for this copy set. Undefined means that they no longer want the set on this agent. */
   learn(plan: api.CopySetPlan | undefined): void {
     const { state, agentId } = this.parts;
     const peers = [plan?.primary, ...(plan?.copies ?? [])];
@@ -187,7 +187,7 @@ export class LocalCopySet {
     });
   }
 
-  /** Moves a member out of this set, so that its volume can join another. */
+  /** Moves a volume out of this copy set, so that it can join another. Resolves with false while it is in use. */
   release(member: LocalSetMember): Promise<boolean> {
     return this.change(this.state.epoch, async () => {
       this.checkPrimary();
@@ -195,10 +195,7 @@ export class LocalCopySet {
     });
   }
 
-  /**
-   * Removes a member whose volume was destroyed. Returns false while the plan still has it, or this agent is not the
-   * primary.
-   */
+  /** Removes a destroyed volume from the set. Returns false while the plan still has it, or this agent is not the primary. */
   remove(member: LocalSetMember): Promise<boolean> {
     const { members } = this;
     return this.change(this.state.epoch, () => {
@@ -212,7 +209,7 @@ export class LocalCopySet {
     });
   }
 
-  /** Gives a member's files to another volume. */
+  /** Gives the files of one of the set's volumes to another volume, which takes its place in the set. */
   reassign(member: LocalSetMember, to: LocalSetMember): void {
     this.checkPrimary();
     this.parts.state.save({ members: this.members.all.map((one) => (one === member ? to : one)) });
@@ -255,8 +252,8 @@ export class LocalCopySet {
   }
 
   /**
-   * Deletes the set from this agent. If the call names this agent as the primary, the copy's files are first unpacked
-   * into plain volume directories.
+   * Deletes the copy set from this agent. If the plan names this agent as the primary, the last snapshot is first
+   * unpacked into ordinary volume directories.
    */
   drop({ epoch, primary, members }: api.CopySetPlan): Promise<boolean> {
     return this.parts.serial.run(async () => {
@@ -409,8 +406,8 @@ export class LocalCopySet {
   }
 
   /**
-   * Returns how much disk space the set needs. A copy must fit its last snapshot, those that other copies have, and a
-   * whole new one.
+   * Returns how much disk space the set needs. On a copy, the cap `mostBytes` leaves space for its last snapshot, those
+   * that other copies have, and a whole new one.
    */
   private spaceNeed(): SpaceNeed {
     const { plan, live, outgoing } = this.state;

@@ -31,7 +31,7 @@ export interface CopySetsOptions extends CopyPorts {
   readonly onTick?: () => void;
 }
 
-/** Manages an agent's copy sets by the masters' plan. It has a timer and a listener only while there is a set. */
+/** Manages an agent's copy sets (replicated volumes) by the masters' plan. It has a timer and a listener only with a set. */
 export class CopySets {
   private readonly options: CopySetsOptions;
   private readonly directory: string;
@@ -113,10 +113,7 @@ export class CopySets {
     this.stream?.abort();
   }
 
-  /**
-   * Tells the copies that this host is shutting down. This, `seal` and `stayForOthers` never reject, and end when
-   * `signal` aborts.
-   */
+  /** Tells the copies that this host shuts down. Like `seal` and `stayForOthers`, it never rejects, and ends on `signal`. */
   announceShutdown(signal: AbortSignal): Promise<void> {
     const { clock } = this.options;
     const untilMs = clock.monotonicMs() + ANNOUNCE_MS;
@@ -124,12 +121,12 @@ export class CopySets {
     return this.untilAll(({ shutdown }) => shutdown.announce() || clock.monotonicMs() >= untilMs, signal);
   }
 
-  /** Seals each set as soon as its writers have stopped, and sends its last snapshot. */
+  /** Seals each copy set against new writers once its writers have stopped, and sends its last snapshot to the copies. */
   seal(signal: AbortSignal): Promise<void> {
     return this.untilAll(({ shutdown }) => shutdown.seal(), signal);
   }
 
-  /** Waits for the last snapshots of the primaries that shut down too. */
+  /** Waits until this agent's copies have the last snapshots of the primaries that are shutting down too. */
   stayForOthers(signal: AbortSignal): Promise<void> {
     return this.untilAll(({ shutdown }) => !shutdown.isNeeded(), signal);
   }
@@ -159,8 +156,8 @@ export class CopySets {
   }
 
   /**
-   * Adopts a call's plan only if its epoch is newer. Within an epoch the agent's own plan wins, since the masters would
-   * not resend it after a late call.
+   * Adopts the plan in a leader's call only if its epoch is newer than that of the agent's own plan. A late call must
+   * not overwrite a plan of the same epoch, since the masters would not send that plan again.
    */
   learnFromCall(set: LocalCopySet, plan: api.CopySetPlan): void {
     this.checkIsForPrimary(plan);
@@ -174,7 +171,7 @@ export class CopySets {
       throw new Error(`the agent cannot hold copies: ${fault}`);
     const set = this.get(plan.id) ?? this.add(plan);
     this.learnFromCall(set, plan);
-    // Drop an empty set directly: one that never had space for its file system must not need any to be deleted.
+    // Drop an empty set directly. `convert` would first create its file system, for which there may be no space.
     if (plan.members.length === 0 && set.state.liveEpoch === 0 && set.receiver.last === undefined)
       return set.drop(plan);
     for (const wanted of plan.members) {
@@ -184,7 +181,7 @@ export class CopySets {
     return set.convert(plan);
   }
 
-  /** Creates a set that a fence names before the plan does, so that the fence holds when the plan arrives. */
+  /** Creates an empty copy set for a fence that arrives before the set's plan, so that the fence's epoch is kept. */
   addUnplanned({ id }: api.CopySetPlan): LocalCopySet {
     const set = this.add({ id, epoch: 0, copies: [], members: [], interval_ms: 0 });
     set.learn(this.findPlan(id));

@@ -29,7 +29,7 @@ import { LIVE, memberDirectory, memberFileName, uniqueName } from './store/layou
 import type { LocalSetMember, OutgoingFiles } from './store/state.js';
 import type { SetParts } from './types.js';
 
-/** Moves the files of volumes into a set and out of it. They are copied and synced before the state changes, and deleted after. */
+/** Moves volumes into a copy set and out of it. Files are copied and synced before the state changes, and deleted after. */
 export class Members {
   private readonly parts: SetParts;
 
@@ -62,7 +62,7 @@ export class Members {
       );
   }
 
-  /** Copies a volume's files into the set, and makes it a member. Returns false while the volume is in use. */
+  /** Copies a volume's files into the copy set, and makes it a member. Returns false while the volume is in use. */
   join(member: LocalSetMember, wasUsed: boolean): Promise<boolean> {
     const { store, state, disk, need } = this.parts;
     return this.whileUnused(member, member.plain, async () => {
@@ -75,10 +75,7 @@ export class Members {
     });
   }
 
-  /**
-   * Copies a member's files back to its plain directory, and takes it out of the set. Returns false while the volume is
-   * in use.
-   */
+  /** Copies a volume's files from the copy set back to its ordinary directory. Returns false while it is in use. */
   leave(member: LocalSetMember): Promise<boolean> {
     const directory = this.directoryOf(member);
     return this.whileUnused(member, directory, async () => {
@@ -90,7 +87,7 @@ export class Members {
     });
   }
 
-  /** Copies `files` into a volume outside the set, if the volume is empty. It gets all of them or none. */
+  /** Copies `files` into a volume outside the copy set, if the volume is empty. It gets all of them or none. */
   async fillIfEmpty({ volume, plain }: LocalSetMember, files: string): Promise<void> {
     if (this.parts.store.open(volume) !== plain || hasEntries(plain)) return;
     const shortage = await this.findShortage(files, plain);
@@ -106,7 +103,7 @@ export class Members {
     }
   }
 
-  /** Deletes a member from the set. Its files reach the trash later. */
+  /** Removes a volume from the copy set, and sets its files aside for the trash. */
   remove(member: LocalSetMember): void {
     const directory = this.directoryOf(member);
     if (fs.existsSync(directory)) this.discard(member, directory, 'removal');
@@ -127,10 +124,7 @@ export class Members {
     fs.renameSync(files, kept);
   }
 
-  /**
-   * Copies outgoing files to the trash. If the disk is full, a former primary's files wait for space, and all others
-   * are dropped.
-   */
+  /** Copies set-aside files to the trash. On a full disk, a former primary's files wait for space, and others are dropped. */
   async moveToTrash(entry: OutgoingFiles): Promise<void> {
     const { disk, store, state, logger } = this.parts;
     const { plain, resource, cause } = entry;
@@ -157,7 +151,7 @@ export class Members {
     state.save({ outgoing: state.value.outgoing.filter((one) => one !== entry) });
   }
 
-  /** Deletes the files that the state does not name. Returns false if an export or a backup still reads some of them. */
+  /** Deletes the set's files that its state does not name. Returns false if an export or a backup still reads some. */
   async sweep(): Promise<boolean> {
     const { disk, state, users } = this.parts;
     const isOutgoing = (directory: string): boolean =>

@@ -11,7 +11,7 @@ const CAP_SYS_ADMIN = 1n << 21n;
 /** The ctime of the kernel's module index when btrfs was last found missing from it. */
 let lackingIndexMs: number | undefined;
 
-/** Why this agent cannot hold copy sets, with the remedy. Empty if it can. */
+/** Returns why this agent cannot hold copies of volumes, with the remedy, or an empty string if it can. */
 export async function findCopiesObstacle(dataDir: string): Promise<string> {
   if (process.platform !== 'linux') return 'copies need an agent on Linux';
   if (process.getuid?.() !== 0) return 'it does not run as root. Run the agent as root';

@@ -70,8 +70,8 @@ export async function promote(
 }
 
 /**
- * Returns the trash entry for a volume that was removed or replaced since the snapshot, whose original may be lost. The
- * agent knows only its name.
+ * Returns the trash entry for a volume that a promoted snapshot has but the plan no longer does. Its files are kept
+ * because the original may be lost.
  */
 function leftFiles({ disk, store }: SetParts, live: string, name: string): OutgoingFiles {
   const top = path.join(live, memberFileName(name));
@@ -80,7 +80,7 @@ function leftFiles({ disk, store }: SetParts, live: string, name: string): Outgo
   return { files, plain, cause: 'removal', resource: undefined };
 }
 
-/** Copies the last snapshot into those of the volumes that are empty. Throws while the disk lacks the space. */
+/** Copies each volume's files from the last snapshot into its ordinary directory, if that is empty. Throws on a full disk. */
 export async function unpackLastSnapshot(
   { snapshots }: SetParts,
   members: Members,
@@ -104,10 +104,7 @@ export function stopTasks({ users, kill, mayBeUsed }: SetParts, members: Members
   return containers.length === 0 && !members.all.some(({ volume }) => mayBeUsed(volume));
 }
 
-/**
- * Turns the primary into a copy. Files that the next primary may lack go to the trash. Its tasks and its sender must
- * have stopped.
- */
+/** Turns the primary into a copy. Files that the new primary may lack go to the trash. Stop its tasks and sender first. */
 export async function demote(parts: SetParts, members: Members, receiver: CopyReceiver): Promise<void> {
   const { state, logger } = parts;
   const { plan } = state.value;
@@ -132,7 +129,7 @@ export async function demote(parts: SetParts, members: Members, receiver: CopyRe
   logger.info({ set: plan.id, keptVolumes: kept.length }, 'another agent has become the primary');
 }
 
-/** Whether the next primary has acknowledged every write. */
+/** Returns whether the new primary has acknowledged a snapshot with every write that was made here. */
 async function isHandedOver({ state, directory, snapshots }: SetParts, live: string): Promise<boolean> {
   const { plan, liveEpoch } = state.value;
   const name = readAcknowledged(directory).get(plan.primary?.agent_id ?? '');

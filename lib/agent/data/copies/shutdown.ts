@@ -15,10 +15,7 @@ import type { SetParts } from './types.js';
 const NOTICE_MS = 1000;
 /** A peer that is silent for this long counts as down or partitioned, and the shutdown stops waiting for it. */
 const TIMEOUT_MS = 5000;
-/**
- * How long a stopping copy waits for a first notice, since hosts that are shut down together do not begin at the same
- * moment.
- */
+/** How long a stopping copy waits for its primary's shutdown notice. Hosts that stop together do not begin at once. */
 const SKEW_MS = 2000;
 const FLUSH_ATTEMPTS = 3;
 const RETRY_MS = 300;
@@ -29,7 +26,7 @@ interface Primary {
   flush(agentIds: readonly string[]): Promise<boolean>;
 }
 
-/** What a primary that shuts down knows of one copy. */
+/** The primary's connection to one copy during a shutdown, and how far the handover of the last snapshot has got. */
 interface Link {
   readonly connection: CopyConnection;
   phase: 'announcing' | 'flushing' | 'flushed' | 'done';
@@ -39,15 +36,15 @@ interface Link {
   wasTried: boolean;
 }
 
-/** Handles one set during a shutdown of this host, or of its primary's host. See lib/workloads/leases/DESIGN.md. */
+/** Hands a copy set's last writes to its copies when the primary's host shuts down, and awaits them on a copy. */
 export class SetShutdown implements WriterShutdown {
   private readonly parts: SetParts;
   private readonly set: Primary;
   private readonly links: Map<string, Link> = new Map();
   private startedMs: number | undefined;
-  /** Whether this process has saved the seal. Undefined until it has tried. */
+  /** Whether this process has saved the stage `sealed`, which forbids new writers. Undefined until it has tried. */
   private hasSealed: boolean | undefined;
-  /** On a copy: the last notice of a primary that has yet to send its last snapshot. */
+  /** On a copy: the epoch and arrival time of the last shutdown notice, while the primary's last snapshot is awaited. */
   private awaited: { readonly epoch: number; readonly atMs: number } | undefined;
 
   constructor(parts: SetParts, set: Primary) {
@@ -100,7 +97,7 @@ export class SetShutdown implements WriterShutdown {
     state.save();
   }
 
-  /** Whether the primary may be shutting down too, and still need this copy for its lease and its last snapshot. */
+  /** Returns whether this copy should stay up, because its primary may be shutting down too and need it. */
   isNeeded(): boolean {
     const { awaited, nowMs, startedMs = -Infinity } = this;
     const { epoch, live } = this.parts.state.value;
@@ -152,8 +149,7 @@ export class SetShutdown implements WriterShutdown {
   private async tell(link: Link): Promise<void> {
     const { plan, epoch, lease } = this.parts.state.value;
     const isSealed = link.phase === 'flushed';
-    // A notice that was not saved gets a version that never counts, since the next agent process would not know to void
-    // it.
+    // A stage that was not saved is sent with version 0, which never counts: the next agent process could not void it.
     const isSaved = isSealed ? this.hasSealed : this.stage !== undefined;
     const { version } = isSaved && lease ? lease : NO_TERMS;
     link.isTelling = true;
@@ -170,7 +166,7 @@ export class SetShutdown implements WriterShutdown {
     if (isAnswered && isSealed) link.phase = 'done';
   }
 
-  /** Flushes the set to one copy, in at most `FLUSH_ATTEMPTS` attempts. Never rejects. */
+  /** Sends the set's last snapshot to one copy, in at most `FLUSH_ATTEMPTS` attempts. Never rejects. */
   private async sendLastSnapshot(peer: api.CopyPeer): Promise<void> {
     const link = this.linkTo(peer);
     const fields = { set: this.parts.state.value.plan.id, to: peer.agent_id };

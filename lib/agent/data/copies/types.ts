@@ -11,13 +11,13 @@ import type { CopySetSnapshots } from './store/snapshots.js';
 import type { StateFile } from './store/state.js';
 import type { CopyIdentity } from './stream/identity.js';
 
-/** What copy sets need of their agent. */
+/** The agent's services and settings that copy sets use. */
 export interface CopyPorts {
   readonly agentId: () => string | null;
   readonly bootId: string;
   readonly store: VolumeStore;
   readonly users: VolumeDirectoryUsers;
-  /** Returns whether the volume may have a user that the agent does not know of. See `VolumeGuard`. */
+  /** Returns whether a task that the agent has lost track of may still be using the volume. */
   readonly mayBeUsed: (volume: VolumeDirectory) => boolean;
   readonly kill: (container: Container, limitation: Limitation) => void;
   readonly settings: SpaceSettings;
@@ -27,14 +27,14 @@ export interface CopyPorts {
   readonly logger: Logger;
 }
 
-/** What the parts of one set share. */
+/** The state, disk and snapshots of one copy set, which all of its components share. */
 export interface SetParts extends CopyPorts {
   readonly directory: string;
   readonly identity: CopyIdentity;
   readonly state: StateFile;
   readonly disk: SetDisk;
   readonly snapshots: CopySetSnapshots;
-  /** Orders the changes of the role, of the members, and of a copy's last snapshot. */
+  /** Serializes promotions, demotions, changes of the set's volumes, and the arrival of snapshots. */
   readonly serial: Serial;
   readonly need: () => SpaceNeed;
   /** Aborts when the agent exits, or the set is deleted. */

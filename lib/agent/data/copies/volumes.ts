@@ -6,10 +6,7 @@ import type { SetMemberFiles, SetMembers } from '../volumes/set-members.js';
 import type { LocalCopySet } from './copy-set.js';
 import type { CopySets } from './copy-sets.js';
 
-/**
- * Tells `VolumeStore` where the members of copy sets are. As an isolator, it lets their tasks start only on the
- * primary.
- */
+/** Tells `VolumeStore` where the volumes in copy sets are. As an isolator, it lets their tasks start only on the primary. */
 export class CopiedVolumes implements SetMembers, Isolator {
   private readonly sets: CopySets;
   private readonly plainPathsOf: (container: Container) => readonly string[];
@@ -45,10 +42,7 @@ export class CopiedVolumes implements SetMembers, Isolator {
     };
   }
 
-  /**
-   * Throws unless this agent is the primary of the launch's sets. It first waits for running steps, since a promotion
-   * may be under way.
-   */
+  /** Throws unless this agent is the primary of the task's copy sets. It first waits for a promotion that is under way. */
   prepare(container: Container, order: SpawnOrder): SpawnOrder | Promise<SpawnOrder> {
     const { copy_sets: named } = container.launch;
     if (named.length === 0) return this.restart(container, order);

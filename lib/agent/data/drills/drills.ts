@@ -37,10 +37,7 @@ interface Drill {
   idleTimer?: TimerHandle;
 }
 
-/**
- * Runs restore drills: restores a backup before the drill's task starts, and deletes it afterwards. See `DrillCall` in
- * volumes.proto.
- */
+/** Runs restore drills, which test a backup: it is restored before the drill's task starts, and deleted afterwards. */
 export class AgentDrills implements Isolator {
   private readonly parts: DrillParts;
   private readonly directory: string;
@@ -76,7 +73,7 @@ export class AgentDrills implements Isolator {
     return launch.drill === true && this.drills.get(executorId)?.report.active === true;
   }
 
-  /** Ends a drill that an earlier agent process began, or that no leader asks about. */
+  /** Returns a reason to kill a drill's task if an earlier agent process began it, or no leader asks about it. */
   check(container: Container): Limitation | undefined {
     return container.launch.drill === true && !this.isProgressing(container) ? GAVE_WAY : undefined;
   }

@@ -9,10 +9,7 @@ import { SANDBOX } from '../../common/names.js';
 
 const NAMESPACES = ['--pid', '--fork', '--kill-child', '--mount', '--net', '--ipc', '--uts'];
 
-/**
- * Adds the restored volumes, their variables and the time limit to the order. `directories` has one for each of the
- * call's sources.
- */
+/** Adds the restored volumes, their variables and the time limit to the spawn order. `directories` parallels `sources`. */
 export function withScratchVolumes(
   order: SpawnOrder,
   { sources, path_variables: variables, timeout_ms: maxRunMs }: api.DrillCall,
@@ -34,10 +31,7 @@ export function canIsolateDrill(): boolean {
   return process.platform === 'linux' && process.getuid?.() === 0 && findTool('unshare') !== undefined;
 }
 
-/**
- * Runs a command without an image in its own namespaces. A shell is process 1, which reaps orphans and kills them when
- * it exits.
- */
+/** Returns a spawn order that runs a drill without an image in its own namespaces, with a shell as process 1. */
 export function isolatedDrillOrder(order: SpawnOrder, enclosure: Enclosure): SpawnOrder {
   const argv = ['sh', '-c', '"$@"; exit', 'sh', order.file, ...order.argv.slice(1)];
   const helped = withOwnHelper({ ...order, file: '/bin/sh', argv, noNewPrivs: true }, enclosure);

@@ -1,4 +1,4 @@
-// The directory of one drill, which only the agent can enter.
+// Fills and deletes the scratch directory of a restore drill, which only the agent can enter.
 import fs from 'node:fs';
 import path from 'node:path';
 import type { api } from '../../../protocol/wire/index.js';
@@ -10,7 +10,7 @@ import { unlessAborted } from '../../common/abort.js';
 const SANDBOX_LINK = 'sandbox';
 const OUTPUT_BYTES = 2_000;
 
-/** Restores each source's backup into the scratch directory, and resolves with their directories. */
+/** Restores each volume's backup into the scratch directory, and resolves with the restored directories. */
 export async function fillScratch(
   scratch: string,
   sources: readonly api.DrillCallSource[],

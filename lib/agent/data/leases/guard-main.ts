@@ -1,4 +1,4 @@
-// The lease guard's process: `guard-main.js DATA_DIR RELEASE`.
+// This program renews and enforces the host's volume leases, even while the agent is down. Arguments: DATA_DIR RELEASE.
 import fs from 'node:fs';
 import path from 'node:path';
 import { SYSTEM } from '../../../base/tools/system/index.js';

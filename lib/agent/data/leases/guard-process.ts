@@ -14,7 +14,7 @@ import { hostClockMs, type LeaseFiles } from '../../tasks/supervisor/lease-files
 const MAIN = fileURLToPath(new URL('./guard-main.js', import.meta.url));
 /** Node's flags that keep the guard's memory small. */
 const NODE_FLAGS = ['--max-semi-space-size=1', '--v8-pool-size=1'];
-/** A guard that is silent for this long is replaced. That leaves its successor time to renew the leases. */
+/** A lease guard that is silent for this long is replaced. That leaves its successor time to renew the leases. */
 const HUNG_MS = 3 * RENEW_MS;
 const START_MS = 60_000;
 

@@ -21,7 +21,7 @@ interface Link {
   sentMs?: number | undefined;
 }
 
-/** Renews the leases of this host with their copies. It needs neither the agent nor a master. */
+/** Renews this host's leases on its volumes by asking their copies. It needs neither the agent nor a master. */
 export class LeaseGuard {
   private readonly files: LeaseFiles;
   private readonly release: string;
@@ -66,7 +66,7 @@ export class LeaseGuard {
         [id]: { ...this.copiesUntilMs[id], [agentId]: grantEndMs(sentMs) },
       });
     } catch {
-      // The error is not logged: snapshot transfers take the same network path, and report its faults.
+      // The error is not logged, because snapshot transfers take the same network path and report its faults.
     }
     link.sentMs = undefined;
   }

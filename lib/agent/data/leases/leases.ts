@@ -29,16 +29,13 @@ export interface LeasesOptions extends GuardHost {
 
 type Renewed = Pick<HeldLease, 'leaderUntilMs' | 'copiedMs'>;
 
-/**
- * Renews with the leader the leases of the sets whose primary this agent is. A task that uses such a set waits for its
- * lease.
- */
+/** Asks the leader to renew the write leases of this agent's replicated volumes, and makes their tasks wait for a lease. */
 export class AgentLeases implements Isolator {
   private readonly options: LeasesOptions;
   private readonly files: LeaseFiles;
   private readonly enforcer: LeaseEnforcer;
   private readonly guard: GuardProcess;
-  /** The leader's latest grant and the copies' progress, by set id. */
+  /** By copy set id, when the leader's last grant runs out, and up to what time each copy has the writes. */
   private renewed: Map<string, Renewed>;
   private published: string;
   private readonly waiting: Set<Container> = new Set();
@@ -81,8 +78,8 @@ export class AgentLeases implements Isolator {
     try {
       const leases = this.held();
       this.enforcer.enforce(leases);
-      // Publish before renewing: a request claims that its terms are in force, so the other processes must have them
-      // first.
+      // Write the leases to their file before renewing. A request claims that its terms are in force, so the lease
+      // guard must have them first.
       this.publish(leases);
       if (!this.isAsking && hostClockMs() - this.askedMs >= RENEW_MS) void this.renew();
       if (leases.length > 0) this.guard.ensure();
@@ -209,8 +206,8 @@ export class AgentLeases implements Isolator {
   }
 
   /**
-   * Returns the set's renewal state with each copy's latest progress. What an earlier agent process knew stays until
-   * that copy acknowledges a snapshot.
+   * Returns a copy set's leader grant, and up to what time each copy has its writes. A time from an earlier agent
+   * process stays until that copy acknowledges a snapshot.
    */
   private withProgress(set: LocalCopySet, nowMs: number): Renewed {
     const { leaderUntilMs, copiedMs } = this.leaseOf(set);

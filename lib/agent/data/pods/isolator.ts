@@ -10,9 +10,9 @@ import { findGate } from '../volumes/gates.js';
 
 export interface PodIsolatorOptions {
   readonly podOf: (container: Container) => AgentPod | undefined;
-  /** The container of the pod's executor, once its process runs. */
+  /** Returns the container of the pod's executor, once its process runs. */
   readonly executorOf: (pod: AgentPod) => Container | undefined;
-  /** The directory of the persistent volume that an executor has at this path. */
+  /** Returns the directory of the persistent volume that an executor has at this path, if there is one. */
   readonly volumeAt: (executor: Container, containerPath: string) => string | undefined;
   /** Resolves when the executor's process runs or is gone, or the signal is aborted. */
   readonly settled: (pod: AgentPod, signal: AbortSignal) => Promise<void>;
@@ -35,7 +35,7 @@ export class PodIsolator implements Isolator {
     this.awaitingExecutor.delete(container);
     signal.throwIfAborted();
     const executor = this.executorOf(pod);
-    // Create the sandbox first, since its owner also gets the parent directories of a nested volume.
+    // Create the sandbox first, so that the parent directories of a nested volume get the sandbox's owner.
     makeRoot(container.sandbox, order);
     const mounts = pod.volumes.flatMap((volume) =>
       share(container, this.sourceOf(executor, volume, order), volume),
@@ -59,10 +59,7 @@ export class PodIsolator implements Isolator {
     return pod === undefined ? order : withNetworkOf(this.executorOf(pod), order);
   }
 
-  /**
-   * Returns the directories that a pod's task must be allowed to enter for its shared volumes. A mount's source needs
-   * no such access.
-   */
+  /** Returns the directories that a pod's task must be allowed to enter to use its shared volumes. */
   directoriesOf(container: Container): string[] {
     const pod = this.options.podOf(container);
     const executor = pod && this.options.executorOf(pod);
@@ -75,7 +72,7 @@ export class PodIsolator implements Isolator {
     });
   }
 
-  /** The persistent volumes that a task of a pod gets from its executor. */
+  /** Returns the persistent volumes that a task of a pod gets from its executor. */
   volumesOf(container: Container): { directory: string; readOnly: boolean }[] {
     const pod = this.options.podOf(container);
     const executor = pod && this.options.executorOf(pod);
@@ -120,13 +117,13 @@ export class PodIsolator implements Isolator {
 }
 
 /**
- * Returns whether the task becomes the directory's owner, as its first user does. A volume that other services share
+ * Returns whether the task becomes the owner of a directory that root still owns. A volume that other services share
  * goes only to a writer, and only while it is empty.
  */
 function takesOwnership(directory: string, { readOnly }: SharedVolume): boolean {
   if (fs.statSync(directory).uid !== 0) return false;
   if (findGate(directory) === undefined) return true;
-  // A fresh volume was empty when the executor started, so what a quick sidecar has written does not count.
+  // A volume that is marked as fresh was empty when the executor started, so a quick sidecar's files do not count.
   return !readOnly && (isFresh(directory) || !hasEntries(directory));
 }
 

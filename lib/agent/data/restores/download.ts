@@ -27,10 +27,7 @@ export interface RestoreDownloadOptions {
 
 /** Downloads one backup's files into a staging directory beside their volume. */
 export class RestoreDownload {
-  /**
-   * The staging directory. It gets the backup's owner and mode, so it lies inside a directory that only the agent can
-   * enter.
-   */
+  /** The directory with the downloaded files. It gets the backup's mode, so it lies in one that only the agent can enter. */
   readonly staging: string;
   state: 'receiving' | 'staged' | 'committed' = 'receiving';
   offset = 0;
@@ -66,7 +63,7 @@ export class RestoreDownload {
     return { offset, total_bytes: totalBytes, done: this.state !== 'receiving', warnings };
   }
 
-  /** Deletes the files, unless they were committed. */
+  /** Stops the download and deletes its files, unless they have been moved into the volume. */
   async close(): Promise<void> {
     this.stopped.abort();
     await this.work;
@@ -141,7 +138,7 @@ export class RestoreDownload {
     const { maxBytes } = this.options;
     const bytes = await this.measure(signal);
     this.offset = Math.min(bytes, this.totalBytes);
-    // Estimate the final size, assuming that the replay adds as much data as the log has.
+    // Estimate the final size, assuming that replaying the database's log adds as much data as the log has.
     const neededBytes = 2 * bytes - (this.baseBytes ?? bytes);
     if ((withHeadroom ? neededBytes : bytes) <= maxBytes) return;
     const size = `the volume's size of ${maxBytes / MEGABYTE} MB`;

@@ -15,10 +15,10 @@ interface Entry {
   readonly size?: number;
 }
 
-/** Resolves with the size of all files. Rejects unless the entries form a tree that a file system could have had. */
+/** Reads `restic ls --json`, and resolves with the files' total size. Rejects a tree that no file system could have. */
 export async function checkListing(input: Readable): Promise<number> {
   const parents = [{ path: '', names: new Set<string>() }];
-  /** Whether each path with a replacement character is a plain file or directory. */
+  /** For each path with a replacement character, whether it is a regular file or a directory. */
   const ambiguous = new Map<string, boolean>();
   let bytes = 0;
   for await (const line of createInterface({ input })) {

@@ -1,4 +1,4 @@
-// Adds the archived log files that a recovery replays to a downloaded backup. No task can enter the tree yet.
+// Adds a database's archived log files to a downloaded backup, for a point-in-time recovery. No task can enter yet.
 import fs from 'node:fs';
 import path from 'node:path';
 import { Chains, fileKey, type ArchiveBatch, type Repository } from '../../../workloads/restic/index.js';

@@ -9,8 +9,8 @@ const SET_ID = 0o6000;
 const MOUNT = 'mount --bind "$0" "$0" && mount -o remount,bind,nodev,nosuid,nosymfollow "$0" && exec "$@"';
 
 /**
- * Returns a command wrapper under which the kernel follows no symlink and opens no device below `directory`. It is
- * empty for an agent that cannot mount. `nosymfollow` needs Linux 5.10.
+ * Returns a command prefix under which the kernel follows no symlink and opens no device below `directory`. It is empty
+ * for an agent that cannot mount. `nosymfollow` needs Linux 5.10.
  */
 export async function restoreWrapper(directory: string): Promise<string[]> {
   const args = ['--mount', 'sh', '-c', MOUNT, directory];

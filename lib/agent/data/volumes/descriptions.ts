@@ -38,7 +38,7 @@ export class VolumeDescriptions {
     if (fs.existsSync(this.fileOf(volume))) fs.unlinkSync(this.fileOf(volume));
   }
 
-  /** The ids under which this agent has had volumes, as file names. */
+  /** Returns the agent ids under which this host has had volumes, spelled as file names. */
   agentIds(): string[] {
     return directoriesIn(this.root).map((one) => path.basename(one));
   }

@@ -9,7 +9,7 @@ import { unlessAborted } from '../../common/abort.js';
 
 type TarFormat = Pick<api.VolumeCall, 'sparse' | 'large_parts'>;
 
-/** Streams a volume as a tar file. It buffers the last chunk, which the client may ask for again, and the next. */
+/** Streams a volume as a tar file. It keeps the last chunk, which the client may ask for again, and reads one ahead. */
 export class VolumeExport {
   readonly moment: VolumeMoment | undefined;
   /** The reader of the volume's files. It is set before the first chunk. */

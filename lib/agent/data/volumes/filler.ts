@@ -8,12 +8,12 @@ import { endFreshness, fillVolume, finishFill, hasEntries, isFresh } from './fir
 import { findGate } from './gates.js';
 
 export interface FillerOptions {
-  /** The persistent volumes that a container may write. */
+  /** Returns the persistent volumes that a container can write to. */
   readonly volumesOf: (
     container: Container,
   ) => readonly (Omit<VolumeLimit, 'limitMb' | 'volume'> & Partial<VolumeLimit>)[];
   readonly podExecutorOf: (container: Container) => Container | undefined;
-  /** The host's path of a directory of the container's image, if the image has it. */
+  /** Returns the host's path of a directory in the container's image, or undefined if the image lacks it. */
   readonly imageDirectory: (container: Container, inside: string) => string | undefined;
   readonly isPrivate: boolean;
 }
@@ -21,7 +21,7 @@ export interface FillerOptions {
 /** Fills a fresh volume from the directory of the image that it is mounted over, as Docker does. */
 export class VolumeFiller implements Isolator {
   private readonly options: FillerOptions;
-  /** The latest queued work on each volume. Work is serialized, since the tasks of a pod start together. */
+  /** The last queued work on each volume, by its directory. Work is serialized, since a pod's tasks start together. */
   private readonly turns: Map<string, Promise<void>> = new Map();
   private readonly filling: WeakSet<Container> = new WeakSet();
 

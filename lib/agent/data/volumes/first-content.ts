@@ -79,7 +79,7 @@ export async function finishFill(volume: string): Promise<void> {
   if (isFresh(volume) && fs.existsSync(top) && fs.existsSync(volume)) {
     moveEntries(top, volume);
     syncDirectorySync(volume);
-    // As in Docker, the volume stays fresh after an empty directory, so that the next image with files there fills it.
+    // As in Docker, the volume stays fresh if the image's directory was empty, so a later image can still fill it.
     if (hasEntries(volume)) endFreshness(volume);
   }
   const rest = newStagingPath(volume);

@@ -5,7 +5,7 @@ import path from 'node:path';
 const GATE = '.gate';
 const CONTENT = 'data';
 
-/** The volume's directory, given the path that it would have without a gate. */
+/** Returns a shared volume's directory inside its gate (a closed parent directory), given its path without one. */
 export function behindGate(plain: string): string {
   return path.join(plain + GATE, CONTENT);
 }
@@ -14,13 +14,13 @@ export function isGate(directory: string): boolean {
   return /@\d+$/.test(directory.slice(0, -GATE.length)) && directory.endsWith(GATE);
 }
 
-/** Returns the volume's gate, or undefined if it has none. */
+/** Returns the closed directory around a shared volume, or undefined for a volume that has none. */
 export function findGate(volume: string): string | undefined {
   const parent = path.dirname(volume);
   return isGate(parent) && path.basename(volume) === CONTENT ? parent : undefined;
 }
 
-/** The reverse of `behindGate`. */
+/** Returns the path that a volume would have without its gate, the closed directory around a shared volume. */
 export function withoutGate(volume: string): string {
   return findGate(volume)?.slice(0, -GATE.length) ?? volume;
 }

@@ -15,7 +15,7 @@ export interface VolumeImportOptions extends Pick<api.VolumeCall, 'exact' | 'pri
   readonly maxBytes: number;
 }
 
-/** One unpacking of a tar file into a staging directory beside its volume. */
+/** Unpacks one tar file into a staging directory beside its volume. */
 export class VolumeImport {
   readonly staging: string;
   state: 'receiving' | 'ended' | 'staged' | 'committed' = 'receiving';
@@ -67,7 +67,7 @@ export class VolumeImport {
     return { offset: this.offset, done, warnings: done ? this.writer.notes.lines() : [] };
   }
 
-  /** Deletes the copy, unless it was committed. */
+  /** Stops the import and deletes its files, unless they have been moved into the volume. */
   async close(): Promise<void> {
     this.closed.abort();
     this.input.destroy();

@@ -80,7 +80,7 @@ export class VolumeIsolator implements Isolator {
     }
   }
 
-  /** The directories of the volumes that a sandbox has now. */
+  /** Returns the directories of the volumes that are attached to a sandbox. */
   directoriesIn(sandbox: string): string[] {
     return [...this.attached].flatMap(([container, one]) =>
       container.sandbox === sandbox ? [...one.values()] : [],
@@ -88,8 +88,8 @@ export class VolumeIsolator implements Isolator {
   }
 
   /**
-   * Returns the directories that the container's user must be allowed to enter. An image mounts a shared volume, and so
-   * needs no access to its gate.
+   * Returns the directories that the container's user must be allowed to enter for its volumes. For a shared volume
+   * that is the closed directory around it, unless an image mounts the volume.
    */
   directoriesOf(container: Container): string[] {
     const inImage = hasImage((container.task ?? container.executor)?.container);
@@ -99,9 +99,7 @@ export class VolumeIsolator implements Isolator {
     });
   }
 
-  /**
-   * Returns the directory of the executor's volume at this path, if its pod may use it: it must be writable or shared.
-   */
+  /** Returns the directory of the executor's volume at this path, provided that the volume is writable or shared. */
   podVolumeAt(container: Container, containerPath: string): string | undefined {
     const use = this.usesOf(container).find(
       (one) => (!one.readOnly || one.keepsOwner === true) && isSamePath(one.containerPath, containerPath),
@@ -126,7 +124,7 @@ export class VolumeIsolator implements Isolator {
         `volume ${containerPath} has held data, but ${this.store.pathOf(volume)} is missing; if \`tepui volumes orphans\` lists it, run \`tepui volumes adopt\`; otherwise put it back with \`tepui backups restore\` or \`tepui volumes import\`, or start empty with \`tepui services replace\``,
       );
     const mounts = container.launch.filled_mounts;
-    // A new shared volume is always marked as fresh, since its first user may be one that fills nothing.
+    // Mark a new shared volume as fillable from an image even if this task fills nothing, since a later one may.
     const isShared = use.keepsOwner === true;
     const directory = this.store.open(volume, isShared || mounts.length > 0);
     checkNotOfOtherTeam(container, directory, (owner ?? fs.statSync(container.sandbox)).uid);
@@ -135,7 +133,7 @@ export class VolumeIsolator implements Isolator {
     const isFree = isShared
       ? fs.statSync(directory).uid === 0 && this.store.isEmpty(volume)
       : !this.inUse(directory);
-    // A pod's executor does not take over a team's volume, so that each of its tasks can be checked against that owner.
+    // A pod's executor leaves a team's volume with its owner, so that each of the pod's tasks is checked against that.
     const isKept = container.executor?.type === 'DEFAULT' && isOfTeam(container, directory);
     if (!use.readOnly && isFree && !isKept) giveRoot(directory, owner ?? fs.statSync(container.sandbox));
     // Remove a stale symlink, whose task may have finished while the agent was down.

@@ -14,11 +14,11 @@ import { findGate } from './gates.js';
 
 export interface OwnershipOptions {
   readonly platform: Pick<Platform, 'switchesUsers' | 'userIds'>;
-  /** The directories of the volumes to which the container writes, itself or through its pod. */
+  /** Returns the directories of the volumes to which the container writes, itself or through its pod. */
   readonly writtenBy: (container: Container) => readonly string[];
-  /** The directories of all persistent volumes that the container gets from its pod. */
+  /** Returns the directories of all persistent volumes that the container gets from its pod. */
   readonly sharedInPod: (container: Container) => readonly string[];
-  /** The containers that run or are starting. */
+  /** Returns the containers that run or are starting. */
   readonly containers: () => readonly Container[];
 }
 
@@ -26,7 +26,7 @@ export interface OwnershipOptions {
 const SAMPLED_ENTRIES = 100;
 
 /**
- * Gives the files of a volume's former user to the task's user, if that is a team's or installation's user, or
+ * Gives a volume's files to the task's user, if an earlier user owns them and the new one is a team's, a package's or
  * `nobody`.
  */
 export class VolumeOwnership implements Isolator {
@@ -68,8 +68,8 @@ export class VolumeOwnership implements Isolator {
     const isShared = findGate(directory) !== undefined;
     // A shared volume that all may write is meant for several users.
     if ((!isOwner && uid !== nobody) || (isShared && (top.mode & 0o002) !== 0)) return [];
-    // Only a spec's task takes over another team's files: the right to apply a spec covers its volumes. A framework is
-    // also offered the volumes of other teams in its role.
+    // Only the task of a service or job takes over another team's files, since the right to apply a spec covers its
+    // volumes. A framework is also offered the volumes of other teams in its role.
     const isOfSpec = container.frameworkId === ORCHESTRATOR_ID;
     const ofEntries = ownersOfEntries(directory);
     return [...new Set([...ofEntries, top.uid])].filter((former) => {
@@ -98,10 +98,7 @@ export class VolumeOwnership implements Isolator {
   }
 }
 
-/**
- * Returns whether the container is a framework's and the volume is a team's, so that the container must not take it
- * over.
- */
+/** Returns whether a framework's container has a volume that a team's user owns, and which it must not take over. */
 export function isOfTeam({ frameworkId }: Container, directory: string): boolean {
   return frameworkId !== ORCHESTRATOR_ID && isOwnerUid(fs.statSync(directory).uid);
 }

@@ -15,9 +15,9 @@ export interface SetMemberFiles {
   /** Throws unless the set is mounted, and this agent is its primary. */
   check(): void;
   beforeWrite(): void;
-  /** Sets aside files that lie beside the member, to be moved to the trash later. */
+  /** Sets aside files that lie beside the volume in its copy set, to be moved to the trash later. */
   discard(files: string, cause: TrashCause | undefined): void;
-  /** Deletes the member, whose files reach the trash later. Returns false while the masters' plan still has it. */
+  /** Removes the volume from its copy set, for the trash. Resolves with false while the masters' plan still has it. */
   remove(): Promise<boolean>;
   reassign(volume: VolumeDirectory, plain: string): void;
 }

@@ -68,7 +68,7 @@ export class VolumeStore {
     return this.members?.find(plain)?.directory ?? plain;
   }
 
-  /** Returns the volume's files in its copy set, or undefined if it is in none. */
+  /** Returns access to the volume's files in its copy set, or undefined if the volume has no copies. */
   findMember(volume: VolumeDirectory): SetMemberFiles | undefined {
     return this.members?.find(this.plainPathOf(volume));
   }
@@ -88,10 +88,7 @@ export class VolumeStore {
     return isSharedVolumeId(id) ? behindGate(plain) : plain;
   }
 
-  /**
-   * Returns the volume directories to keep private: all in the data directory, but only this agent's on `disks`, which
-   * agents may share.
-   */
+  /** Returns the volume directories to close to other users: all in the data directory, but only this agent's on `disks`. */
   privateDirectories(disks: readonly string[]): string[] {
     return this.settings.private ? this.tops(disks) : [];
   }
@@ -105,7 +102,7 @@ export class VolumeStore {
     return this.parents(disks).flatMap(directoriesIn);
   }
 
-  /** The directories that have the volumes of this agent, under its present and former ids. They need not exist. */
+  /** Returns the parent directories of this agent's volumes, under its present and former ids. They need not exist. */
   allParents(disks: readonly string[]): string[] {
     return this.parents(disks, this.descriptions.agentIds());
   }
@@ -117,7 +114,7 @@ export class VolumeStore {
     return [...new Set([...directoriesIn(path.join(this.dataDir, 'volumes')), ...onDisks])];
   }
 
-  /** Undoes the imports that the previous agent process did not finish, and completes its fills. */
+  /** Cleans up after the previous agent process: undoes unfinished imports, and finishes filling volumes from images. */
   recover(disks: readonly string[]): void {
     this.trash.load(this.allParents(disks));
     for (const parent of this.parents(disks)) this.recoverIn(parent);
@@ -155,7 +152,7 @@ export class VolumeStore {
     return staging;
   }
 
-  /** Like `stage`, but a volume whose directory is missing does not get an empty one, with which its users would start. */
+  /** Creates a staging directory beside the volume, but not a missing volume itself, on which tasks would start. */
   stageBeside(volume: VolumeDirectory): string {
     this.checkRoot(volume);
     const directory = this.pathOf(volume);
@@ -246,7 +243,7 @@ export class VolumeStore {
       .map((one) => (one.former_agent_id === own ? one : { ...one, instance: 0 }));
   }
 
-  /** Gives an orphan's files to the volume. Repeating it changes nothing. */
+  /** Makes an orphaned directory the volume's content, if the volume is empty. Repeating it changes nothing. */
   adopt(volume: VolumeDirectory, directory: string): void {
     if (this.exists(volume) && !this.isEmpty(volume)) return;
     const orphan = this.possibleOrphans().find((one) => one.directory === directory);

@@ -1,4 +1,4 @@
-// The maps of sparse files: GNU's version 1.0 in POSIX archives, and the type S in GNU archives.
+// Reads and writes the hole maps of sparse files in tar: GNU's version 1.0 in POSIX archives, and type S in GNU's.
 import type { Extent } from '../../common/confined/index.js';
 import { BLOCK, padding, type TarInput } from './tar-input.js';
 

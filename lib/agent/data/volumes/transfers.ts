@@ -36,7 +36,7 @@ export interface TransferParts {
   readonly logger: Logger;
 }
 
-/** Serves the masters' calls about the data of volumes. */
+/** Serves the masters' calls that export, import, restore, measure or adopt volumes, and those about the trash. */
 export class VolumeTransfers {
   private readonly parts: TransferParts;
   private readonly open: Map<string, Transfer> = new Map();
@@ -72,7 +72,7 @@ export class VolumeTransfers {
       if (verb === 'INSPECT')
         return { empty: store.isEmpty(volume) && (call.exact || !users.isUsed(store.pathOf(volume))) };
       if (verb !== 'ADOPT') return { transfer: await this.transfer(call, volume, signal) };
-      // A task may still use the directory, although a restore of the masters' state made them forget it.
+      // Refuse a directory that a task still uses. Masters restored from a backup may have forgotten the task.
       if (users.isUsed(call.directory)) throw inUse(volume);
       store.adopt(volume, call.directory);
       return {};

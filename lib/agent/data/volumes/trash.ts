@@ -160,7 +160,7 @@ export class AgentTrash {
     await this.delete(entry, 'it was purged');
   }
 
-  /** Deletes the oldest entry on the file system of `directory`, or waits for a deletion under way. False if there is neither. */
+  /** Deletes the oldest entry on the disk of `directory`, or awaits a running deletion. False if there is neither. */
   async reclaim(directory: string): Promise<boolean> {
     if (this.deletions.size > 0) {
       await Promise.allSettled(this.deletions);

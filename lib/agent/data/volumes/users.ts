@@ -6,18 +6,15 @@ import type { Container, Isolator } from '../../tasks/isolation/types.js';
 
 interface Use {
   readonly directory: string;
-  /**
-   * What the user does. A hold with `replace` keeps out all containers, and one with `write` keeps out those that
-   * write.
-   */
+  /** How the directory is used. A hold with `replace` keeps out all containers, and one with `write` keeps out writers. */
   readonly mode: 'read' | 'write' | 'replace';
-  /** If set, containers that write wait for this reader, and call this function before they wait. */
+  /** If set, this reader keeps out containers that write. Each calls this function before it waits. */
   readonly onWriter?: () => void;
 }
 
 /**
- * Tracks who uses each volume's directory: containers, backups, exports and imports. A container waits for the holds
- * that exclude it.
+ * Tracks who uses each volume's directory: containers, backups, exports and imports. A container's start waits while a
+ * backup, export or import excludes it.
  */
 export class VolumeDirectoryUsers implements Isolator {
   private readonly usesOf: (container: Container) => Use[];

@@ -33,8 +33,8 @@ export function prepareStart(bundle: string, record: BundleRecord): ProcessComma
 }
 
 /**
- * Returns the shell redirection of the runtime's input. Only the runtime holds it open, so it survives agent and
- * supervisor restarts.
+ * Returns the shell redirection that gives the runtime its standard input. Only the runtime holds that input open, so
+ * it survives restarts of the agent and the supervisor.
  */
 function prepareInput(bundle: string, { input }: BundleRecord): string {
   if (input === undefined) return '';

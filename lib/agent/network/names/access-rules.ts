@@ -15,7 +15,7 @@ export const ALREADY_CHECKED = [
   'ct direction reply accept',
 ];
 
-/** Returns an nftables match for the addresses .1 and .2 of each agent's subnet, which are its router and its host. */
+/** Returns an nftables match for the first two addresses of each agent's subnet, which are its router's and its host's. */
 export function isRouterOrHost(subnetPrefix: number): string {
   return `& ${numberToIpv4(2 ** (32 - subnetPrefix) - 1)} { 0.0.0.1, 0.0.0.2 }`;
 }

@@ -114,8 +114,8 @@ export function composeSpecs(source: LoadedProject, answers: ComposeAnswers = {}
         originOf,
         warnings: [],
         isExempt: (key) =>
-          // Do not warn that a volume outside the project changes its manager. Projects that share it take turns, and
-          // none prunes it.
+          // Suppress the warning that another project manages a volume outside this one. Projects may share such a
+          // volume, and none prunes it.
           key.join('') === ''
             ? !spec.name.startsWith(`${group}/`)
             : (AS_IN_COMPOSE.has(key[0]) && !originOf(key).includes('x-tepui')) ||

@@ -28,7 +28,7 @@ export function unsupportedField(remedy: string, ...harmless: unknown[]) {
 /** The schema of a field that Marathon only reports. It is accepted so that a client can send back what it has read. */
 export const reportedField = z.unknown().optional();
 
-/** The schema of a section that has no effect, and is kept only to be read back. */
+/** The schema of a section that has no effect. It is stored only so that Marathon's API can return it. */
 export const ignoredSection = z.record(z.string(), z.unknown()).optional();
 
 export const executorResources = z

@@ -14,8 +14,8 @@ import { SpoolBatch } from './batch.js';
 import { Spool, type SpooledFile } from './spool.js';
 
 /**
- * The archiver's timeouts. A waiting file is reported as a failure after `failingMs` if there was an error, else after
- * `slowMs`.
+ * The archiver's time limits. An unsent log file is reported as a failure after `failingMs` if an upload has failed,
+ * and otherwise after `slowMs`.
  */
 const LIMITS = {
   lockedRetryMs: 2_000,
@@ -53,7 +53,7 @@ export class Archiver {
     this.source = source;
   }
 
-  /** The volume's spool. Its path is looked up each time, since a volume moves when it joins a copy set. */
+  /** The directory with the volume's log files. It is looked up each time, since a volume moves when it gets copies. */
   get spool(): Spool {
     return new Spool(this.parts.store.pathOf(this.source.volume!), this.source.directory);
   }
@@ -129,7 +129,7 @@ export class Archiver {
     for (const file of taken) spool.remove(file);
   }
 
-  /** Records until when a replaced database had been idle, since no later log file will cover that time. */
+  /** Records in the archive until when a database that has been replaced was idle. No log file will cover that time. */
   private async saveIdleMark(mark: IdleMark): Promise<void> {
     await this.repository().save({
       name: archiveName(this.source.name),
@@ -159,7 +159,7 @@ export class Archiver {
     }
     this.waitingSinceMs ??= this.parts.clock.wallMs();
     this.pause(isLocked ? LIMITS.lockedRetryMs : LIMITS.retryMs);
-    // An error without a code is a fault of this host, so discard the batch, whose copies may be damaged.
+    // An error that is not restic's is a fault of this host, so discard the batch, whose files may be damaged.
     if (!(error instanceof TepuiError)) await this.endBatch();
   }
 

@@ -8,10 +8,7 @@ import { Archiver, type ArchiverParts } from './archiver.js';
 /** How often spools are polled, and how many uploads run at once. Each restic process needs about 100 MB. */
 const LIMITS = { lookMs: 1_000, uploads: 4 } as const;
 
-/**
- * Runs an `Archiver` for each volume of an `ArchiveCall` (backups.proto). They continue without the masters, until the
- * agent restarts.
- */
+/** Runs an `Archiver` for each volume whose database log the leader wants archived. They need no master to go on. */
 export class Archivers {
   private readonly parts: ArchiverParts & { readonly timers: Timers };
   private readonly archivers: Map<string, Archiver> = new Map();
@@ -22,7 +19,7 @@ export class Archivers {
     this.parts = parts;
   }
 
-  /** Deletes the batches of the previous agent process. Their files are in the repository, or still in a spool. */
+  /** Deletes the previous agent process's copies of log files. Each is in the repository, or still in its volume. */
   recover(): void {
     const { batchesDir, logger } = this.parts;
     for (const name of fs.existsSync(batchesDir) ? fs.readdirSync(batchesDir) : [])

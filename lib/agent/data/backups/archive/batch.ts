@@ -26,14 +26,14 @@ export class SpoolBatch {
   }
 
   /**
-   * Returns whether the batch is too old, or full and saved. A full batch stays until it is saved, so that an outage
-   * does not make the agent copy its files repeatedly.
+   * Returns whether a new batch should begin: this one is too old, or is full and saved. A full batch stays until it is
+   * saved, so that an outage does not make the agent copy its files repeatedly.
    */
   isOver(nowMs: number): boolean {
     return (this.isFull() && this.lastSnapshot !== undefined) || nowMs - this.begunMs > BATCH_LIMITS.ageMs;
   }
 
-  /** Copies a spooled file into the batch unless that is full. Resolves with whether the batch now has the file. */
+  /** Copies a spooled file into the batch, unless the batch is full. Resolves with whether the batch now has the file. */
   async add(spool: Spool, file: SpooledFile, nowMs: number): Promise<boolean> {
     const key = fileKey(file);
     if (this.files.has(key)) return true;

@@ -77,8 +77,8 @@ export class Spool {
   }
 
   /**
-   * Notes the log's position before the volume is captured. Call the result after the capture: it returns that
-   * position, or undefined if the task has replaced its database meanwhile.
+   * Notes the position in the database's log before a backup copies the volume. Call the result after the copy: it
+   * returns that position, or undefined if the log is not archived or the database was replaced meanwhile.
    */
   watchPosition(nowMs: number): () => BasePosition | undefined {
     const before = this.isOn() ? this.readState(nowMs) : undefined;

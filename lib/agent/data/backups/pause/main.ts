@@ -29,7 +29,7 @@ async function freezeAll(targets: readonly Freezable[]): Promise<void> {
 
 protectFromOomKiller();
 raisePriority();
-// The agent relies on the pause until the reported time, so these signals must neither end it early nor skip the thaw.
+// Ignore these signals. The agent relies on the pause until the reported time, and the thaw must not be skipped.
 for (const signal of ['SIGTERM', 'SIGINT', 'SIGHUP']) process.on(signal, () => {});
 process.stdin.on('close', () => process.exit()).resume();
 await freezeAll(process.argv.slice(2).map((one) => JSON.parse(one) as Freezable)).catch((error: Error) =>

@@ -27,7 +27,7 @@ export function hostMonotonicMs(): number {
   return Number(process.hrtime.bigint()) / 1e6;
 }
 
-/** Freezes containers through a process of its own, which thaws them in time even if this one hangs or dies. */
+/** Freezes containers from a separate process, which thaws them in time even if the agent hangs or dies. */
 export async function pauseContainers(targets: readonly Freezable[]): Promise<BackupPause> {
   const child = spawn(process.execPath, [MAIN, ...targets.map((one) => JSON.stringify(one))], {
     env: {},

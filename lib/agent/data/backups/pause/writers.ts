@@ -70,7 +70,7 @@ export class Writers {
     });
   }
 
-  /** Returns the running containers that write to the volumes, including the tasks of a pod whose executor has one. */
+  /** Returns the running containers that write to the volumes, including all tasks of a pod whose executor does. */
   private of(directories: readonly string[]): Container[] {
     const { containers, users, podExecutorOf } = this.parts;
     const direct = new Set(directories.flatMap((directory) => users.writersOf(directory)));

@@ -7,10 +7,7 @@ const SETTLED_MS = 5000;
 /** The inode numbers of a subvolume's root, and of the empty directory that replaces a nested subvolume in a snapshot. */
 const INODE = { subvolume: 256, placeholder: 2 } as const;
 
-/**
- * Returns the subvolume that contains the directory, or is it. Undefined outside btrfs, or if the subvolume's root is
- * not mounted.
- */
+/** Returns the root of the btrfs subvolume that has the directory. Undefined outside btrfs, or if it is not mounted. */
 export function subvolumeOf(directory: string): string | undefined {
   if (fs.statfsSync(directory).type !== BTRFS) return undefined;
   const { dev } = fs.statSync(directory);
@@ -35,8 +32,8 @@ export async function findInSnapshot(
   const found = path.join(snapshot, path.relative(subvolume, fs.realpathSync(directory)));
   if (fs.statSync(found).ino !== fs.statSync(directory).ino)
     throw new Error('the volume is behind a bind mount');
-  // Look for placeholders with -size, which reads the inode. -inum may use the number in the parent's listing, which
-  // differs.
+  // A nested subvolume appears as an empty directory with inode 2. Find it with -size, since -inum may read another
+  // number.
   const inodes = await run('find', found, '-type', 'd', '-size', '0', '-printf', '%i %s\\n');
   if (inodes.split('\n').includes(`${INODE.placeholder} 0`))
     throw new Error('the volume has a nested subvolume');

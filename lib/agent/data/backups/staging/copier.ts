@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { demoteIfLong, hasRaisedSession } from '../../../../base/tools/index.js';
 import type { Reserve } from './space.js';
 
-/** A request to the copier process. The verbs correspond to the constructor and methods of `TreeMirror`. */
+/** A request to the copier process: `open` begins a volume's copy, `pass` copies its changes, `build` finishes the tree. */
 export type CopyRequest = { readonly directory: string } & (
   | { readonly verb: 'open'; readonly pool: string; readonly reserve: Reserve }
   | { readonly verb: 'pass'; readonly quietSinceMs?: number }

@@ -31,7 +31,7 @@ interface Kept {
 /** Keeps staging copies between backups while their disks have space to spare, so that a backup copies only the changes. */
 export class KeptCopies {
   private readonly parts: KeptCopiesParts;
-  /** The kept copies, by the volume's directory. */
+  /** The kept staging copies, by the volume's directory. */
   private readonly kept: Map<string, Kept> = new Map();
   private removals: Promise<void> = Promise.resolve();
   private timer: TimerHandle | undefined;
@@ -47,8 +47,7 @@ export class KeptCopies {
       inode: fs.statSync(volume, { throwIfNoEntry: false })?.ino,
       untilMs: clock.monotonicMs() + UNUSED_MS,
     };
-    // Only root can update a copy regardless of its files' modes. In a copy set, a copy would take the volume's own
-    // space.
+    // Only root can update a copy whatever its files' modes. For a replicated volume, it would use the volume's space.
     const isUseful =
       bytes >= SMALLEST_BYTES && process.getuid?.() === 0 && findMemberPlaces(volume) === undefined;
     if (!isUseful || !this.mayStay(volume, copy)) return removeWorkspace(volume);
@@ -56,7 +55,7 @@ export class KeptCopies {
     this.timer ??= repeat(timers, LOOK_MS, () => this.sweep());
   }
 
-  /** Hands the volume's workspace to a backup. Afterwards it either has a complete staging copy, or does not exist. */
+  /** Prepares a volume's workspace for a backup. A kept staging copy stays there, and anything else is deleted. */
   async take(volume: string): Promise<void> {
     if (!this.kept.delete(volume)) await this.discardUnlessKept(volume);
   }

@@ -9,7 +9,7 @@ import type { DiskPressureSettings } from '../../../common/host-settings.js';
 import { TRASH_MIN_FREE, type VolumeSettings } from '../../volumes/settings.js';
 
 const MEGABYTE = 2 ** 20;
-/** Extra free space and inodes, for what tasks write between two checks of the disk. */
+/** Extra free space and inodes, for what tasks write between two checks. Each is capped at `largestShare` of the disk. */
 const MARGIN = { mb: 512, inodes: 5000, largestShare: 0.05 } as const;
 
 export interface SpaceSettings {
@@ -56,7 +56,7 @@ export function spaceShortage(directory: string, reserve: Reserve, bytes: number
   return `the agent's disk has no space for a staging copy${bytes > 0 ? ` of ${inMb(bytes)}` : ''}: ${inMb(bavail * bsize)} are free, and ${inMb(reserve.bytes)} must stay free. Free some space, or set \`backup.dump\``;
 }
 
-/** Whether a third of the disk and of its inodes is free, and twice the reserve. */
+/** Returns whether at least a third of the disk's space and inodes is free, and at least twice the reserve. */
 export function hasSpareSpace(directory: string, settings: SpaceSettings): boolean {
   const { blocks, bfree, bavail, bsize, files, ffree } = fs.statfsSync(directory);
   const reserve = diskReserve(directory, settings);

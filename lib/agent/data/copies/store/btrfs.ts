@@ -28,7 +28,7 @@ export async function btrfs(...args: string[]): Promise<void> {
   await runTool('btrfs', args, DISK_WORK);
 }
 
-/** Whether the subvolume has changed since this snapshot of it. It writes nothing to an idle disk. */
+/** Returns whether the subvolume has changed since this snapshot of it. The check writes nothing to an idle disk. */
 export async function hasChanged(subvolume: string, snapshot: string): Promise<boolean> {
   const taken = readInfo(snapshot)[INFO.otransid]!;
   const isNewer = (): boolean => {

@@ -18,14 +18,14 @@ export const MEGABYTE: number = 2 ** 20;
 const LOOP_OPTIONS = 'loop,nodev,noatime,nodiscard,commit=5';
 
 export interface SpaceNeed {
-  /** The space that the volumes' files may take at any moment, also while the agent is down. */
+  /** The volumes' total size. It must be available at all times, since the image cannot grow while the agent is down. */
   readonly reservedBytes: number;
   /** The least free space on top of `reservedBytes`. */
   readonly headroomBytes: number;
   readonly mostBytes: number;
 }
 
-/** The btrfs file system of one set: a subvolume of the host's, or else a preallocated image. It stays mounted when the agent exits. */
+/** The btrfs file system of one copy set: a subvolume on a btrfs host, or else an image file. It outlives the agent. */
 export class SetDisk {
   readonly mount: string;
   private readonly directory: string;
@@ -85,10 +85,7 @@ export class SetDisk {
     if (isImage) await runTool('losetup', ['--direct-io=on', await this.loopDevice()]).catch(() => {});
   }
 
-  /**
-   * Grows the file system ahead of use, as far as the host allows. Rejects if little would be left after `comingBytes`
-   * more.
-   */
+  /** Grows the file system ahead of use, as far as the host allows. Rejects if `comingBytes` more would nearly fill it. */
   makeSpace(need: SpaceNeed, comingBytes: number = 0): Promise<void> {
     return this.serial.run(async () => {
       if (!this.isMounted) return;
@@ -144,7 +141,7 @@ export class SetDisk {
     ).trim();
   }
 
-  /** Returns how much space the host can give before it would evict tasks. */
+  /** Returns how much more of the host's disk can be used before the agent would get close to evicting tasks. */
   private spareBytes(): number {
     const { bavail, bsize } = fs.statfsSync(this.directory);
     return bavail * bsize - diskReserve(this.directory, this.settings).bytes;
@@ -155,13 +152,13 @@ export class SetDisk {
   }
 }
 
-/** Unmounts the sets in the data directory of an agent that is not running. */
+/** Unmounts the copy sets in the data directory of an agent that is not running. */
 export async function unmountCopySetsOf(dataDir: string): Promise<void> {
   for (const directory of directoriesIn(path.join(dataDir, COPIES)))
     await new SetDisk(directory, {}).unmount();
 }
 
-/** Unmounts and deletes the sets in the data directory of an agent that is not running. */
+/** Unmounts and deletes the copy sets in the data directory of an agent that is not running. */
 export async function removeCopySetsOf(dataDir: string): Promise<void> {
   for (const directory of directoriesIn(path.join(dataDir, COPIES)))
     await new SetDisk(directory, {}).destroy();

@@ -8,10 +8,7 @@ const TIMEOUT_MS = 1000;
 const thread = new Serial();
 let overdue = 0;
 
-/**
- * Syncs a file system in a thread. Only if that is slow does it use `syncFileSystem`, which starts a process with time
- * limits.
- */
+/** Syncs a file system in a thread. If that takes over a second, it uses `syncFileSystem`, which starts a process. */
 export async function flushIdleFileSystem(directory: string): Promise<void> {
   if (overdue > 0 || !(await flushesInTime(directory))) await syncFileSystem(directory);
 }

@@ -1,4 +1,4 @@
-// The names in a set's directory: see DESIGN.md.
+// The names of the directories in which a copy set keeps its volumes.
 import { createHash, randomBytes } from 'node:crypto';
 import path from 'node:path';
 import { behindGate, findGate, withoutGate } from '../../volumes/gates.js';
@@ -12,26 +12,20 @@ export function uniqueName(prefix: string): string {
   return `${prefix}-${randomBytes(6).toString('hex')}`;
 }
 
-/**
- * Returns a member's directory name, which has the form of a volume's. The names of the files beside the member begin
- * with it.
- */
+/** Returns the name of a volume's directory in its copy set. The names of the files beside it begin with this name. */
 export function memberFileName(member: string): string {
   return `${createHash('sha256').update(member).digest('hex').slice(0, 16)}@0`;
 }
 
-/**
- * Returns a member's directory in the subvolume `live`. `plain` is the directory that the volume would have outside a
- * set.
- */
+/** Returns a volume's directory in a copy set's subvolume `live`. `plain` is the one that it would have outside a set. */
 export function memberDirectory(live: string, member: string, plain: string): string {
   const top = path.join(live, memberFileName(member));
   return findGate(plain) === undefined ? top : behindGate(top);
 }
 
 /**
- * Returns a member's `work` path, whose files are not replicated, and a directory on the host's own disk. Undefined for
- * a non-member.
+ * For a volume in a copy set, returns a scratch path that is not replicated (`work`) and a directory on the host's own
+ * disk (`host`). Returns undefined for any other volume.
  */
 export function findMemberPlaces(
   directory: string,

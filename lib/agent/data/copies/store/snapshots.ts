@@ -5,7 +5,7 @@ import { directoriesIn } from '../../../common/names.js';
 import { btrfs, removeSubvolume } from './btrfs.js';
 import { uniqueName } from './layout.js';
 
-/** EPOCH-SEQUENCE-RANDOM. A snapshot has the same name on every agent. */
+/** Matches a snapshot's name, EPOCH-SEQUENCE-RANDOM, which is the same on every agent. */
 export const SNAPSHOT_NAME = /^\d{1,15}-\d{1,15}-[0-9a-f]{12}$/;
 export const SUBVOLUME = 'data';
 
@@ -23,7 +23,7 @@ export function comparePositions(a: SnapshotPosition, b: SnapshotPosition): numb
   return a.epoch - b.epoch || a.sequence - b.sequence;
 }
 
-/** The read-only snapshots of a set. Each lies in a directory of its own, which unlike the snapshot can be renamed. */
+/** The read-only snapshots of a copy set. Each lies in its own directory, which, unlike the snapshot, can be renamed. */
 export class CopySetSnapshots {
   private readonly root: string;
 
@@ -60,7 +60,7 @@ export class CopySetSnapshots {
     return name;
   }
 
-  /** Deletes all snapshots but these, including incomplete ones. */
+  /** Deletes every snapshot that `names` does not list, whether or not it is complete. */
   async keepOnly(names: readonly (string | undefined)[]): Promise<void> {
     for (const directory of directoriesIn(this.root))
       if (!names.includes(path.basename(directory))) await removeWithSubvolumes(directory);

@@ -14,11 +14,11 @@ const DELETED = '.deleted';
 export interface LocalSetMember {
   readonly name: string;
   readonly volume: VolumeDirectory;
-  /** The directory that the volume would have outside a set. Whatever is there now is garbage. */
+  /** The directory that the volume would have outside a copy set. Any files there are left over, and are deleted. */
   readonly plain: string;
 }
 
-/** Files on their way to the trash. */
+/** A volume's files that have been set aside in a copy set, and have yet to be copied to the trash. */
 export interface OutgoingFiles {
   /** The files' path, relative to the set's mount point. */
   readonly files: string;
@@ -28,7 +28,7 @@ export interface OutgoingFiles {
 }
 
 export interface SetState {
-  /** The highest epoch that the agent knows. After a fence it is above the plan's. */
+  /** The highest epoch that the agent knows. It is above the plan's once a failover has fenced the old primary here. */
   readonly epoch: number;
   readonly plan: api.CopySetPlan;
   /** Whether the masters want the set on this agent. */
@@ -39,15 +39,15 @@ export interface SetState {
   readonly liveEpoch: number;
   readonly members: readonly LocalSetMember[];
   readonly outgoing: readonly OutgoingFiles[];
-  /** The lease's terms. Present while the primary needs a lease. */
+  /** The terms of the lease under which the primary may write. Absent if it needs no lease. */
   readonly lease?: api.LeaseGrant | undefined;
-  /** The stage of the primary's shutdown. Set from its host's shutdown until the masters have unsealed the set. */
+  /** How far the primary's shutdown has got. It stays set after a restart, until the leader has voided the notices. */
   readonly shutdown?: ShutdownStage | undefined;
   /** On a copy: the primary's latest shutdown notice. */
   readonly notice?: ShutdownNotice | undefined;
 }
 
-/** A set's `state.json`. Each change of a role or of a member takes effect by one write of this file. */
+/** A copy set's `state.json`. One write of this file commits a promotion, a demotion or a change of the set's volumes. */
 export class StateFile {
   value: SetState;
   private saved: string = '';
@@ -80,10 +80,7 @@ export class StateFile {
     this.saved = JSON.stringify(found);
   }
 
-  /**
-   * Moves a deleted set's state file beside its directory, so that masters restored from a backup cannot revive an old
-   * epoch.
-   */
+  /** Moves a deleted set's state file beside its directory. That keeps the epoch, which restored masters must not lower. */
   retire(): void {
     this.save();
     fs.renameSync(path.join(this.directory, STATE_FILE), this.directory + DELETED);

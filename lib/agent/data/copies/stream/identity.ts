@@ -4,7 +4,7 @@ import path from 'node:path';
 import { newKeyPair, replaceFile, selfSignedPeer } from '../../../../cluster/pki/index.js';
 import { hashKey } from './fingerprint.js';
 
-/** The key by which other agents know this one. The masters vouch for it, so its certificate needs no CA and no renewal. */
+/** The TLS key by which other agents know this one. The masters vouch for it, so its certificate needs no CA or renewal. */
 export class CopyIdentity {
   private readonly file: string;
 

@@ -30,7 +30,7 @@ export interface CopyListenerOptions {
   readonly listen: string | undefined;
   readonly directory: string;
   readonly identity: CopyIdentity;
-  /** Returns the set's receiver, but only if the set's plan names this key as its primary's. */
+  /** Returns the receiver of the copy set `id`, or undefined unless `key` is the fingerprint of that set's primary. */
   readonly findReceiver: (id: string, key: string) => CopyReceiver | undefined;
   readonly renewLease: (id: string, key: string, request: CopyRenewal) => 'granted' | 'refused';
   readonly onShutdown: (id: string, epoch: number, notice: ShutdownNotice) => void;

@@ -5,7 +5,7 @@ import type { ShutdownNotice } from '../../../../workloads/leases/index.js';
 import { SNAPSHOT_NAME } from '../store/snapshots.js';
 
 export const OFFER_HEADER = 'tepui-offer';
-/** See `CopyRenewal.lagMs`. */
+/** The header of a lease renewal that says how far the copy is behind, in milliseconds by the primary's clock. */
 export const LAG_HEADER = 'tepui-lag-ms';
 /** A busy receiver sends `102 Processing` this often, so that silence means a broken connection. */
 export const HEARTBEAT_MS = 2000;
@@ -16,7 +16,7 @@ const PATH = /^\/sets\/([\w-]+)\/(\d+)(?:\/(announced|sealed)\/(\d{1,16}))?$/;
 export interface SnapshotInventory {
   /** The snapshots that the copy has. Each is a possible parent of an incremental stream. */
   readonly snapshots: readonly string[];
-  /** With `uptimeMs`, a reading of the copy's clock. */
+  /** The boot id of the copy's host. With `uptimeMs`, it gives the time of the answer on that host's clock. */
   readonly bootId: string;
   readonly uptimeMs: number;
 }
@@ -26,7 +26,7 @@ export interface SnapshotOffer {
   readonly members: readonly string[];
   /** The snapshots that the other copies have. Keeping them lets the first transfers after a failover be incremental. */
   readonly keep: readonly string[];
-  /** With `uptimeMs`, the snapshot's time on the copy's clock. The snapshot has all that was written until then. */
+  /** The boot id of the copy's host. With `uptimeMs`, it gives the time until which the snapshot has all writes. */
   readonly bootId: string;
   readonly uptimeMs: number;
 }

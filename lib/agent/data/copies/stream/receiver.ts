@@ -28,7 +28,7 @@ interface Receipt extends SnapshotOffer {
 
 /** Receives and stores the primary's snapshots on a copy. */
 export class CopyReceiver {
-  /** The receipt of the last snapshot that is complete and synced. */
+  /** The name, volumes and time of the last snapshot that is complete and synced. */
   last: Receipt | undefined;
   private readonly parts: SetParts;
   private readonly open: () => Promise<void>;
@@ -46,7 +46,7 @@ export class CopyReceiver {
     return this.current !== undefined;
   }
 
-  /** Sets `last` from the snapshots on disk. Those that this agent received before its last promotion do not count. */
+  /** Sets `last` from the snapshots on disk. Those from before this agent was last the primary do not count. */
   load(): void {
     const { snapshots, state } = this.parts;
     const { live, liveEpoch } = state.value;
@@ -69,7 +69,7 @@ export class CopyReceiver {
     const [newest] = snapshots.list();
     // The snapshot exists already if a crash interrupted the demotion after this step.
     if (newest !== undefined && parsePosition(newest).epoch === epoch && this.receiptOf(newest)) return;
-    // Date the snapshot as the previous one: the next primary began to write at some unknown time after that.
+    // Give the snapshot the previous one's time, since the new primary began to write at some unknown time after that.
     const wallMs = Math.min(
       clock.wallMs(),
       fs.statSync(newest === undefined ? live : snapshots.directoryOf(newest)).mtimeMs,
@@ -104,7 +104,7 @@ export class CopyReceiver {
     };
   }
 
-  /** Returns the copy's snapshots and clock. Aborts any earlier transfer, which the primary has evidently given up. */
+  /** Returns the copy's snapshots and the time on its clock. Aborts any earlier transfer, which the primary has given up. */
   inventory(epoch: number): Promise<SnapshotInventory> {
     this.check(epoch);
     this.abort();
@@ -197,8 +197,8 @@ export class CopyReceiver {
   }
 
   /**
-   * Pipes the stream into `btrfs receive`. That accepts a stream truncated between two commands, so the request must be
-   * complete too.
+   * Pipes the stream into `btrfs receive`. That tool accepts some truncated streams, so the request must also end
+   * properly.
    */
   private async unpack(stream: Readable, directory: string, transfer: AbortController): Promise<void> {
     const { disk, need } = this.parts;
@@ -248,7 +248,7 @@ export class CopyReceiver {
     const { serial, snapshots, state, closed, disk, need } = this.parts;
     return serial.run(async () => {
       if (state.value.live !== null || closed.aborted) return;
-      // A former primary needs its own snapshots as parents.
+      // A former primary keeps all snapshots until it receives one, since any may be the parent of the first stream.
       if (this.last === undefined || parsePosition(this.last.snapshot).epoch === state.value.liveEpoch)
         return snapshots.keepOnly(snapshots.list());
       const { snapshot, keep } = this.last;

@@ -27,7 +27,7 @@ const BULK_BYTES = 16 * MEGABYTE;
 interface Moment {
   readonly snapshot: string;
   readonly members: readonly string[];
-  /** The monotonic time until which the snapshot has all writes. */
+  /** The monotonic time up to which the snapshot has all writes. */
   readonly atMs: number;
 }
 
@@ -108,7 +108,7 @@ export class CopySender {
       if (target.pending === 0 && nowMs >= target.retryAtMs) this.update(target, nowMs).catch(() => {});
   }
 
-  /** Sends all that was written before this call. False if the plan does not have one of these copies yet. */
+  /** Sends these agents all that was written before this call. Returns false if one is not yet a planned copy. */
   async flush(agentIds: readonly string[]): Promise<boolean> {
     const targets = agentIds.flatMap((id) => this.targets.get(id) ?? []);
     if (targets.length < agentIds.length) return false;
@@ -258,7 +258,7 @@ export class CopySender {
     }
     this.sequence = Math.max(this.sequence, highest) + 1;
     const snapshot = await snapshots.take(live, { epoch, sequence: this.sequence });
-    // List only the members that neither joined nor left meanwhile. The snapshot may have only part of the others.
+    // List only the volumes that neither joined nor left meanwhile. The snapshot may have only part of the others.
     const members = before.filter((member) => state.value.members.includes(member)).map(({ name }) => name);
     return (this.newest = { snapshot, members, atMs });
   }
