@@ -1,4 +1,4 @@
-// The worker thread that makes one request to the CA for `client.ts`.
+// The worker thread that registers an ACME account or orders one certificate, for `client.ts`.
 import { X509Certificate, createHash, createPrivateKey } from 'node:crypto';
 import { once } from 'node:events';
 import { Agent } from 'node:https';

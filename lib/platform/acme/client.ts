@@ -1,4 +1,4 @@
-// Requests to the CA. Each runs in a thread of its own, so the library never loads on the consensus thread.
+// Talks to the ACME CA. Each registration or order gets its own thread, so the ACME library never loads on Raft's thread.
 import { once } from 'node:events';
 import { Worker } from 'node:worker_threads';
 import type { AcmeSettings } from '../orchestrator/acme/index.js';

@@ -46,7 +46,7 @@ export class Issuer {
   private readonly busyZones: Set<string> = new Set();
   private readonly publisher: TxtPublisher;
   private readonly timer: LeaderTimer;
-  /** When the next step is due, on the monotonic clock. */
+  /** When the certificates are next checked for due orders, on the monotonic clock. */
   private nextStepMs = 0;
   private hasChanged = false;
 

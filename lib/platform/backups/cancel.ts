@@ -9,7 +9,7 @@ import type { BackupParts } from './parts.js';
 import { findSubjects } from './status.js';
 import { activeSettings, dueMs, listSubjects, type BackupItem } from '../orchestrator/volumes/index.js';
 
-/** Cancels the named volumes' running and due backups, and those of all volumes that are in the same runs. */
+/** Cancels the named volumes' running and due backups, and those of the volumes that are being saved together with them. */
 export async function cancelBackups(
   parts: BackupParts,
   access: Access,

@@ -78,7 +78,7 @@ export function withRunCancelled(history: BackupHistory, nowMs: number): BackupH
   };
 }
 
-/** Computes a subject's new record. It returns undefined to delete the record, or its argument to leave it unchanged. */
+/** Computes the new backup record of one item. It returns undefined to delete the record, or `history` to leave it unchanged. */
 export type HistoryChange = (
   history: BackupHistory | undefined,
   subject: BackupItem,

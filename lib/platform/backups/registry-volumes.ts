@@ -7,7 +7,7 @@ import { isWanted, volumeOwner, type BackupItem } from '../orchestrator/volumes/
 
 type Registry = Pick<api.RegistryInfo, 'address' | 'manager'>;
 
-/** Returns the registry whose images the subject's volume holds, if any. */
+/** Returns the installed image registry that keeps its images in this volume, if any. */
 export function registryOf(
   world: World,
   { volume }: BackupItem,

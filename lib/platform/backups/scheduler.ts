@@ -70,7 +70,7 @@ export class BackupScheduler {
   private readonly pause: ShutdownPause;
   private readonly running: Map<BackupBatch, Attempt> = new Map();
   private readonly changes: UnsavedChanges = new UnsavedChanges();
-  /** Since when the backup of the state has been due and not running, by the monotonic clock. */
+  /** When the state's backup became due, on the monotonic clock. Null unless it is due and has not begun. */
   private stateDueMs: number | null = null;
   private leaderTerm: LeaderTermState | null = null;
   private wake: { readonly atMs: number; readonly timer: TimerHandle } | null = null;
@@ -147,8 +147,7 @@ export class BackupScheduler {
     // Call the agents even while backups are off, so that their tasks learn that logs are not archived.
     if (settings === undefined || leaderTerm === null)
       return archives?.follow(await listSubjects(this.parts));
-    // List the runs now. One that ends during this review must still count, since its subjects may have been read
-    // before it ended.
+    // List the running batches first. One that ends during this check must still count, since its records may have been read before it ended.
     const running = [...this.running.keys()];
     for (const [batch, { id, cancelled }] of this.running)
       if (
@@ -207,7 +206,7 @@ export class BackupScheduler {
     if (isNeeded && this.archives?.term === term) return this.archives;
     this.archives?.stop();
     this.archives = isNeeded ? new ArchiveDirector(this.parts, term) : undefined;
-    // A rehearsal must not remove locks, since it shares the repositories with the cluster that it was rebuilt from.
+    // A rehearsal (a trial rebuild) must not remove locks, since it shares the repositories with the original cluster.
     if (activeSettings(replica.stateMachine) !== undefined) this.archives?.start();
     return this.archives;
   }
@@ -238,8 +237,7 @@ export class BackupScheduler {
       return Infinity;
     if (kind === 'prune' && this.drills.role === role) return Infinity;
     if (kind === 'prune' && isRebuilding(this.parts.replica.stateMachine)) return Infinity;
-    // Skip a volume that awaits the rebuild. A requested backup is not skipped but fails, so that its caller does not
-    // wait forever.
+    // Skip a volume that a rebuild has yet to restore. A requested backup fails instead, so that its caller does not wait forever.
     if (volume && !history?.requested && awaitsRebuild(this.parts.replica.stateMachine, volume.holder))
       return Infinity;
     // Skip a scheduled prune after a failed check, since an older backup may be the only intact one.

@@ -67,7 +67,7 @@ async function unsavedVolumes({ replica }: Parts, access: Access): Promise<strin
   return names.flat();
 }
 
-/** When the last backup of the cluster's state began. */
+/** Returns when the last successful backup of the cluster's state began, or undefined if there is none. */
 export function stateSavedMs({ stateMachine }: Parts['replica']): number | undefined {
   return readHistory(stateMachine, CLUSTER_KEY)?.last?.startedMs;
 }

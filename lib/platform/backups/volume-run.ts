@@ -28,7 +28,7 @@ export interface VolumeBackupRun {
 
 interface Planned {
   readonly source: api.BackupCallSource;
-  /** Why the dump that the spec names cannot be made. */
+  /** Why the spec's `backup.dump` cannot be run, or undefined if it can or there is none. */
   readonly dumpFault: string | undefined;
   readonly withoutDump?: true;
 }

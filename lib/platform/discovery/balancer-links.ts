@@ -7,7 +7,7 @@ type Access = Caller['access'];
 
 /** One client's watch of the whole service catalogue, through which this master can send the client questions. */
 export interface BalancerLink {
-  /** Absent if the watcher is not a load balancer, or is a load balancer that does not report its traffic. */
+  /** The load balancer's id, host and release. Absent for another kind of watcher, or a load balancer that does not report traffic. */
   readonly identity: api.BalancerIdentity | undefined;
   readonly access: Access;
   readonly send: (question: api.BalancerQuestion) => void;
@@ -22,8 +22,8 @@ export const ANSWER_MS = 2000;
 const MOST_OPEN_QUESTIONS = 10_000;
 
 /**
- * The load balancers that watch this master. A question is sent through a watch, and its answer arrives as a separate
- * call.
+ * Sends questions to the load balancers that watch this master. A question goes through the watch's stream, and its answer arrives
+ * as a separate call.
  */
 export class BalancerLinks {
   private readonly master: string;
@@ -70,7 +70,7 @@ export class BalancerLinks {
           'a client of the service catalogue does not report. If it is a load balancer, it may keep no log and ignore maintenance',
         );
       const subject = `the load balancer on ${identity.host.slice(0, 255)}`;
-      // Without this check, any client that may read a service could forge the service's access log.
+      // Require `certificate.serve`, or any client that may read a service could forge the service's access log.
       if (!access.allows('certificate.serve'))
         return gaps.push(`${subject} may not report; give its token the action certificate.serve`);
       const answer = await this.call(send, questionFor(identity.id));

@@ -18,7 +18,7 @@ export interface DirectoryChange {
   readonly removed: readonly Service[];
 }
 
-/** Changes are gathered for this long before watchers are called. */
+/** -KEEP */
 const GATHER_MS = 20;
 /** How many services are read in one slice of the event loop. */
 const SERVICES_PER_STEP = 50;
@@ -46,7 +46,7 @@ export class ServiceDirectory {
     this.acmeThumbprint = acmeThumbprint;
   }
 
-  /** Resolves when `services` has the changes that the orchestrator's view had reported at the call. */
+  /** Resolves when `services` reflects the changes that had been reported to this directory. Unlike `refreshFully`, it may lag the log. */
   async refresh(): Promise<void> {
     if (!this.following) this.follow();
     await this.refreshing;
@@ -117,7 +117,7 @@ export class ServiceDirectory {
     for (const [name, service] of read) {
       const before = this.services.get(name) ?? null;
       if (isDeepStrictEqual(before, service)) continue;
-      // A blocking query must see a higher index, even if this change was applied before the last one was read.
+      // Always raise the index, since a blocking query must wake even if this change has an older revision than the last one read.
       index = Math.max(index, this.index + 1, this.view.changedAt(ownerOf('service', name)));
       if (service === null) this.services.delete(name);
       else this.services.set(name, service);

@@ -18,13 +18,13 @@ const HOST_EVENTS: ReadonlySet<StateEvent['kind']> = new Set([
   'member-changed',
 ]);
 
-/** Sends each agent its plan of the cluster network. An agent whose plan is current costs one comparison. */
+/** Sends each agent its configuration (plan) for the cluster network, whenever the agent's copy is out of date. */
 export class NetworkFeed {
   private readonly replica: Replica;
   private readonly waiting: Map<AgentId, (isChanged: boolean) => void> = new Map();
   /** The part of the plan that all agents share. Null after a change, until it is read again. */
   private common: api.NetworkPlan | null = null;
-  /** The agents that `common` leaves out until they register with a new certificate. */
+  /** The ids of the agents with a revoked certificate. The plan leaves them out until they register with a new one. */
   private revoked: ReadonlySet<string> = new Set();
 
   constructor(replica: Replica) {

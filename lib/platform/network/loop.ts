@@ -14,7 +14,7 @@ import { mustSettingsWait, networkChanges, type SubnetContext } from './subnets.
 export interface NetworkOptions {
   /** The configured settings. Null turns the network off, and undefined leaves it as it is recorded. */
   readonly configured: api.NetworkSettings | null | undefined;
-  /** Turns encryption on, unless the cluster has a record of that choice. */
+  /** Whether to turn encryption on in a cluster that has not yet recorded whether it is on or off. */
   readonly startsEncrypted: boolean;
   /** The namespace in which services and jobs are recorded, and a test of whether such a record needs the network. */
   readonly users: { readonly namespace: string; readonly uses: (record: RecordView) => boolean };

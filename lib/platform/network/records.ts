@@ -23,7 +23,7 @@ const TEXT_LENGTH = 500;
 export interface NetworkState {
   readonly settings: api.NetworkSettings | null;
   readonly wanted: boolean;
-  /** The subnets and the reports, by agent id. */
+  /** Maps each agent's id to its subnet. `reports` maps it to the agent's last report on the network. */
   readonly subnets: ReadonlyMap<string, api.SubnetRecord>;
   readonly reports: ReadonlyMap<string, api.NetworkReport>;
 }
@@ -66,7 +66,7 @@ export function membershipOf(
   const report = reported && reportRecord.decode(reported.value);
   const subnet = assigned && subnetRecord.decode(assigned.value).subnet;
   const joined = report?.joined === true && report.subnet === subnet;
-  // The router stays while its agent restarts, even before the agent has joined again.
+  // The host's router in the network stays up while its agent restarts, so do not require that the agent has joined again.
   const hasRouter = typeof subnet === 'string' && report?.subnet === subnet;
   return {
     joined,

@@ -12,7 +12,7 @@ import {
   type NetworkState,
 } from './records.js';
 
-/** A removed agent keeps its subnet for at least this long, unless it confirms that it has released the subnet. */
+/** A removed agent's subnet is not reassigned for at least this long, unless its host confirms that it has released the subnet. */
 export const RETIREMENT_MS = 3_600_000;
 
 export interface SubnetContext extends NetworkState {
@@ -100,7 +100,7 @@ function assignments(situation: SubnetContext): SubnetChange[] {
     subnetRecord.encode({ subnet, retired_ms: 0, address: reports.get(agentId)!.address }),
   ];
   const recorded = [...subnets.values()].map(({ subnet }) => subnet);
-  // After a restore, an agent may use a subnet that the records lack.
+  // Let an agent keep the subnet that it already uses, if that is free. After a restore, the records may lack it.
   const unrecorded = new Set(freeSubnets(settings, recorded));
   const kept = waiting.filter(([, { subnet }]) => unrecorded.delete(subnet));
   if (kept.length > 0) return kept.map(([agentId, { subnet }]) => assign(agentId, subnet));

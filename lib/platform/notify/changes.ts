@@ -22,7 +22,7 @@ export interface ProblemChange extends api.DoctorFinding {
 
 export interface NotifyStep {
   readonly progress: ReceiverProgress;
-  /** What the next message reports. Empty if no message is to be sent now. */
+  /** The new, worsened and resolved problems that the next message reports. Empty if no message is to be sent now. */
   readonly changes: readonly ProblemChange[];
 }
 

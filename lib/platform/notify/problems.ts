@@ -11,9 +11,9 @@ export interface FindingNotice extends api.DoctorFinding {
 export interface Observation {
   readonly findings: readonly (api.DoctorFinding & { readonly identity?: string })[];
   readonly notices?: readonly FindingNotice[];
-  /** Whether the problem may still exist although the doctor does not list it. */
+  /** Returns whether a problem may still exist although the doctor no longer lists it, for example because its host is down. */
   readonly isHidden: (problem: Headline) => boolean;
-  /** An agent is silent, and is not marked as unreachable yet. */
+  /** Whether some agent is silent, but is not reported as unreachable yet. */
   readonly isAgentInDoubt: boolean;
 }
 
@@ -36,7 +36,7 @@ export interface TrackedProblem {
   readonly relapses: number;
 }
 
-/** The present findings by the ids of their problems. */
+/** The doctor's present findings, keyed by problem id. */
 export type FindingsById = ReadonlyMap<string, api.DoctorFinding>;
 
 const MOST_OF_A_CODE = 50;

@@ -33,7 +33,7 @@ export class NotificationSender {
   private readonly receiver: NotificationReceiver;
   private readonly term: number;
   private readonly version: number;
-  /** The progress in memory. It is ahead of the stored record while the cluster refuses writes. */
+  /** What the receiver has been sent, and the problems being tracked. It is ahead of the stored record while the cluster refuses writes. */
   private progress: ReceiverProgress;
   private lastRound: number | null = null;
   private isBusy = false;

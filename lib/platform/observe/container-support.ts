@@ -35,7 +35,7 @@ export async function containerSupport(
     known.every(({ protocol }) => protocol >= PROTOCOL_OF.restartOptions);
   return {
     cluster_network: networkSettings(stateMachine) !== null,
-    // The CLI of release 0.5.0 leaves out many of Compose's keys unless these two fields are true.
+    // The CLI of release 0.5.0 leaves out many of Compose's keys unless `knows_level_14` and `knows_level_15` are true.
     knows_level_14: true,
     knows_level_15: true,
     knows_level_17: knowsRestartOptions,

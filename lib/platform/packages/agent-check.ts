@@ -65,7 +65,7 @@ export function agentCheckName(installation: string): string {
 
 export interface AgentCheck {
   readonly spec: ServiceInput;
-  /** What is wrong with an agent, by the exit status of the task there. */
+  /** Maps the exit status of a check's task to what is wrong with the agent that ran it. */
   readonly faults: ReadonlyMap<number, string>;
 }
 

@@ -64,7 +64,7 @@ export async function givenArchive(software: PackageSoftware, given: string): Pr
   return { id, uri: `${path.resolve(given)}#sha256=${await checksumOf(given).catch(asUsage('--archive'))}` };
 }
 
-/** Finds a file on this host with the archive's checksum, at the archive's own path or in `directory`. */
+/** Looks on this host for a file with the archive's checksum, at its own path or in `directory`. Returns the archive with that URI. */
 export async function findLocalCopy(
   archive: SoftwareArchive,
   directory: string | undefined,

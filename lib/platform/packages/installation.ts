@@ -38,7 +38,7 @@ export interface PackageInstallation {
   readonly zookeeper?:
     | { readonly servers: string; readonly path: string; readonly secure: boolean; readonly tls: boolean }
     | undefined;
-  /** How the installation's tasks reach the masters. With `token`, the installation has an API token of its own. */
+  /** How the installation's tasks reach the masters' API. `token` says whether the installation has an API token of its own. */
   readonly api?:
     | {
         readonly masters: string;

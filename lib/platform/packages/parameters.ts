@@ -14,7 +14,7 @@ export type PackageSettings = Readonly<Record<string, string>>;
  * in a configuration file.
  */
 const PLAIN = '[\\w.,:/@+=-]*';
-/** The number of hosts that is assumed if the cluster's hosts cannot be counted. */
+/** The number of hosts that parameters' defaults assume if the cluster's hosts cannot be counted. */
 const ASSUMED_HOSTS = 3;
 
 const common = (description: string, more: Partial<ParameterSpec> = {}): ParameterSpec => ({

@@ -22,7 +22,7 @@ export class MasterShutdown {
     this.context = context;
   }
 
-  /** Starts to keep this master's record current, and returns a function that stops it. */
+  /** Starts to keep the record of this host's shutdown current, and returns a function that stops it. */
   start(): () => void {
     const { replica, timers } = this.context;
     const timer = repeat(timers, CHECK_MS, () => {

@@ -16,7 +16,7 @@ export interface RebootAgent {
   readonly bootId: string;
   readonly isHeard: boolean;
   readonly isShuttingDown: boolean;
-  /** Why the agent cannot start tasks. */
+  /** Why the agent cannot start tasks, or undefined if it can. */
   readonly fault: string | undefined;
 }
 

@@ -63,7 +63,7 @@ export class RebootTurns {
     this.survey = survey;
   }
 
-  /** Starts the leader's check for a recovered host, and returns a function that stops it. */
+  /** Starts the leader's loop that releases the lock once the rebooted host has recovered. Returns a function that stops it. */
   start(): () => void {
     const timer = new LeaderTimer(this.source, () => this.endRecoveredTurn());
     return timer.start(() => timer.every(CHECK_MS));
@@ -194,7 +194,7 @@ export class RebootTurns {
     );
   }
 
-  /** Returns the host's name in the lock. Throws unless the cluster has the host's master or agent. */
+  /** Returns the name under which the host holds the lock. Throws unless the cluster has the host's master or agent. */
   private holderName(host: api.RebootingHost): string {
     if (this.source.replica.status().members.some(({ id }) => id === host.master))
       return `${REBOOT_LOCK_HOLDER_PREFIX}master:${host.master}`;
@@ -217,8 +217,7 @@ export class RebootTurns {
       const lock = readLock(replica.stateMachine);
       const earlierZxid = this.recoveredZxid;
       this.recoveredZxid = lock !== null && (await this.hasRecovered(lock)) ? lock.zxid : null;
-      // Require two good checks in a row, because an agent registers a moment before its tasks' states and its
-      // services' counts follow.
+      // Require two good checks in a row, because an agent registers a moment before its tasks' states and its services' counts follow.
       if (lock === null || this.recoveredZxid === null || this.recoveredZxid !== earlierZxid) return;
       await releaseLock(replica, lock);
       logger.info({ holder: lock.holder }, 'a host has finished its reboot');

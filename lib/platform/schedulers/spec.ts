@@ -195,7 +195,7 @@ export function checkAgainstSettings(spec: api.ScheduledTask, { roles, gpus }: a
     invalid('it needs gpus, which only a scheduler with the option gpus is offered');
 }
 
-/** Returns the settings as they are stored. Throws INVALID_ARGUMENT. */
+/** Validates a scheduler's settings, and returns them with the roles sorted and defaulted. Throws INVALID_ARGUMENT. */
 export function checkedSettings(given: api.SchedulerSettings): api.SchedulerSettings {
   if (JSON.stringify(given).length > SETTINGS_BYTES)
     invalid(`a scheduler's roles, labels and other settings may have ${SETTINGS_BYTES} bytes`);

@@ -35,7 +35,7 @@ const NO_TASK: Omit<api.ScheduledTaskInfo, 'id'> = {
 export interface InfoOptions {
   /** Whether the caller may see commands, values, errors and files. */
   readonly seesContent: boolean;
-  /** What the task has produced, with the value and the standard error inline. Absent in a listing. */
+  /** The task's value, standard error and outputs, with the first two inline. Absent in a listing. */
   readonly products?: api.TaskProducts | undefined;
   /** Whether the task had ended before the caller asked for it. */
   readonly isStored?: boolean;

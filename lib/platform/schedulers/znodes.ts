@@ -25,7 +25,7 @@ export function fencePath(path: string): string {
   return `${path}/active`;
 }
 
-/** Returns whether the contender has won the election of the scheduler at `path`. */
+/** Returns whether a replica's election znode (`contender`, with the czxid `token`) holds the lock of the scheduler at `path`. */
 export function holdsLock(
   tree: TreeView,
   path: string,

@@ -17,8 +17,8 @@ const RETRY_MS = { least: 60_000, most: 6 * HOUR_MS } as const;
 const LONGEST_CACHE_WAIT_MS = 60_000;
 
 /**
- * Returns when to remove a TXT record that none of this leader's orders uses. A former leader's command may run until
- * its timeout.
+ * Returns when to remove a TXT record that no running order uses. The first try waits out the command's timeout, since a former
+ * leader's command may still run. Retries back off, unless the zone has changed since.
  */
 export function removalTime({ createdMs, failure }: TxtRecord, zone: Zone): number {
   if (failure === undefined) return createdMs + zone.commandTimeoutMs;
@@ -30,7 +30,7 @@ export function removalTime({ createdMs, failure }: TxtRecord, zone: Zone): numb
 export class TxtPublisher {
   private readonly parts: AcmeParts;
   private readonly stopping: AbortController = new AbortController();
-  /** When a value was last removed from each TXT name, on the monotonic clock. */
+  /** Maps each TXT name to when a value was last removed from it, on the monotonic clock. */
   private readonly removedMs: Map<string, number> = new Map();
 
   constructor(parts: AcmeParts) {

@@ -156,7 +156,7 @@ export class ArchiveDirector {
   }
 
   /**
-   * Returns the access to a role's archive repository. It is cached until the settings change, since deriving the
+   * Returns the location and password of a role's archive repository. They are cached until the settings change, since deriving the
    * password is slow.
    */
   private async accessOf(role: string): Promise<api.RepositoryAccess> {

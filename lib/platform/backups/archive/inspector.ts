@@ -4,12 +4,12 @@ import type { BackupItem } from '../../orchestrator/volumes/index.js';
 import type { ArchiveMaintenance } from './maintenance.js';
 
 /**
- * The delays until the next inspection. A file may be in transit, so a new gap counts only if it is still there after
- * `confirmMs`.
+ * The delays until the next inspection: while files arrive, after a new gap, and after an error. A new gap counts only if it is
+ * still there after `confirmMs`, since a file may be in transit.
  */
 const DELAYS = { activeMs: 3_600_000, confirmMs: 15_000, errorMs: 300_000 } as const;
 
-/** Looks for gaps in one role's archives: after each backup, and hourly while new files arrive. */
+/** Looks for gaps in one role's archives of database logs: after each backup, and hourly while new files arrive. */
 export class ArchiveInspector {
   private readonly parts: BackupParts;
   private readonly maintenance: ArchiveMaintenance;

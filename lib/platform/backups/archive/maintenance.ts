@@ -17,8 +17,8 @@ import type { BackupParts } from '../parts.js';
 
 const DEFAULT_KEEP_SECONDS = 7 * 86_400;
 /**
- * The prune command. It merges the index files, which every upload reads. Files expire in the order of their packs, so
- * no pack is rewritten.
+ * The arguments of `restic prune`, which merges the index files that every upload reads. They rewrite no pack, since files expire in
+ * the order of their packs.
  */
 const PRUNE = ['prune', '--max-unused=unlimited'];
 /** The key prefix of a record per role, which says that a leader may have locked the role's archive repository. */
@@ -41,7 +41,7 @@ const TAKEOVER = { waitMs: 20_000, settleMs: 900_000 } as const;
  * Compacts, expires and unlocks the archive repositories for one leader. The work on each repository runs in sequence.
  */
 export class ArchiveMaintenance {
-  /** The roles whose agents must pause, since their uploads keep the repository locked. */
+  /** The roles whose agents must pause their uploads, so that maintenance can lock the repository. */
   readonly contended: Set<string> = new Set();
   private readonly parts: BackupParts;
   private readonly term: number;
@@ -75,10 +75,7 @@ export class ArchiveMaintenance {
     if (ids.length >= LIMITS.fewestToCompact) await this.remove(role, ids);
   }
 
-  /**
-   * Removes the archived files that are too old. Resolves with the ids of the base backups that the remaining files
-   * need.
-   */
+  /** Removes a role's archived logs that are past their retention. Resolves with the ids of the base backups that the rest need. */
   async expire(role: string, subjects: readonly BackupItem[]): Promise<Set<string>> {
     const { repositories, clock } = this.parts;
     const [backups, batches] = await Promise.all([repositories.list(role), repositories.listBatches(role)]);

@@ -65,7 +65,7 @@ export function verifyingService(world: World, volume: WorkloadVolume): ServiceS
   );
 }
 
-/** Returns the drill's job. Throws BACKUP_FAILED if the author of `backup.verify` may not run it as the service. */
+/** Returns the drill's job. Throws BACKUP_FAILED if the author of `backup.verify` lacks the rights to run it as the service. */
 export function drillJob(
   world: World,
   volume: WorkloadVolume,

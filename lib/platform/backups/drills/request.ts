@@ -6,7 +6,7 @@ import { findSubjects } from '../status.js';
 import { canBeDrilled } from '../../orchestrator/volumes/index.js';
 import { updateDrills } from './updates.js';
 
-/** Requests drills of the named volumes, to begin after this call. Backups must be on. */
+/** Requests drills (test restores) of the named volumes, or of all that the caller may export. Backups must be on. */
 export async function requestDrills(
   parts: BackupParts,
   access: Access,

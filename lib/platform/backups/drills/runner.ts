@@ -35,9 +35,7 @@ interface LeaderTermState {
   readonly over: AbortController;
 }
 
-/**
- * Runs the due drills on the leader, one at a time. A new leader removes its predecessor's drill, and begins it again.
- */
+/** Runs the due drills (test restores) on the leader, one at a time. A new leader removes its predecessor's drill, and begins it again. */
 export class DrillRunner {
   /** The role of the running drill. The role's repository must not be pruned, since a drill takes no lock on what it reads. */
   role: string | undefined;

@@ -1,4 +1,4 @@
-// Chooses which snapshots a drill restores, and where its command finds them.
+// Chooses which backups a drill (a test restore) restores, and where its `backup.verify` command finds them.
 import { TepuiError } from '../../../base/primitives/index.js';
 import type { StoredBackup } from '../../../workloads/restic/index.js';
 import type { ServiceSpec } from '../../../workloads/spec/index.js';

@@ -1,4 +1,4 @@
-// Commits changes to the records of drills.
+// Commits changes to the records that hold the state of each volume's drills (test restores).
 import { updateRecords, type Replica } from '../../../consensus/replica/index.js';
 import { WRITES_PER_COMMIT } from '../history.js';
 import type { BackupParts } from '../parts.js';
@@ -11,10 +11,7 @@ import {
   type BackupItem,
 } from '../../orchestrator/volumes/index.js';
 
-/**
- * Applies `change` to the subjects' drill records, creating any that are missing. With a `term`, only that term's
- * leader can commit.
- */
+/** Applies `change` to these volumes' drill records, creating any that are missing. With a `term`, only that term's leader can commit. */
 export async function updateDrills(
   { replica, clock }: BackupParts,
   subjects: readonly BackupItem[],

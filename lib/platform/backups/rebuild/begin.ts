@@ -18,7 +18,7 @@ import {
 
 export interface RebuildStart extends Pick<Rebuild, 'backupMs' | 'registries'> {
   readonly lost: readonly LostHolder[];
-  /** The masters' addresses that packages have written into each service's spec. */
+  /** Maps each service to the masters' addresses that its package has written into its spec. */
   readonly masters: ReadonlyMap<Owner, MasterAddresses>;
   /** A rebuild that was under way when the state was saved. */
   readonly earlier: RebuildState | null;

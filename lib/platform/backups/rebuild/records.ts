@@ -31,7 +31,7 @@ export interface PackagedRegistry {
   readonly secrets: Readonly<Record<'cert' | 'key' | 'users', string>>;
 }
 
-/** The masters' addresses for each listener, comma-separated, as a package writes them into its specs. */
+/** The masters' gRPC and ZooKeeper addresses, each list comma-separated, as a package writes them into its specs. */
 export type MasterAddresses = Readonly<Partial<Record<'grpc' | 'zk', string | undefined>>>;
 
 /**
@@ -65,7 +65,7 @@ export interface LostHolder {
   readonly volumes: readonly LostVolume[];
   readonly role: string;
   readonly isShared: boolean;
-  /** Whether a spec asks for the volumes. If not, they are restored only to keep their data. */
+  /** Whether a spec still declares the volumes. If not, they are restored only to keep their data. */
   readonly isDeclared: boolean;
   readonly oldAgentId: string;
 }

@@ -30,7 +30,7 @@ export interface RebuildOptions
     Pick<RebuildStart, 'backupMs' | 'registries' | 'masters' | 'nowMs'>,
     Pick<SavedBackups, 'backups' | 'recoveries'> {
   readonly keys: KeySet;
-  /** The present access to the storage, whose address or credentials may have changed since the backup. */
+  /** The backup storage's present location and credentials, which may have changed since the backup. */
   readonly access: api.RepositoryAccess;
   readonly takeOver: boolean;
 }

@@ -15,7 +15,7 @@ import type { LostHolder, LostVolume } from './records.js';
 export interface SavedBackups {
   /** When the state was saved. */
   readonly backupMs: number;
-  /** The backups by role, newest first. They may be newer than the saved state. */
+  /** Maps each role to its backups, newest first. They may be newer than the saved state. */
   readonly backups: ReadonlyMap<string, readonly StoredBackup[]>;
   /** Maps each role to the base backups of its log archives. Each backup's `replay` says which logs to replay on top. */
   readonly recoveries?: ReadonlyMap<string, readonly StoredBackup[]>;
@@ -60,7 +60,7 @@ function add(
   const name = isShared ? volume.name : instanceVolumeName(holder);
   const before = byName.get(name);
   const source = backup === undefined ? sourceWithoutBackup(volume, saved) : 'backup';
-  // The volume may have been enlarged after the state was saved.
+  // Use the backup's size if it is larger, since the volume may have been enlarged after the state was saved.
   const sizeMb = Math.max(volume.sizeMb, backup?.sizeMb ?? 0);
   byName.set(name, {
     holder,
@@ -96,7 +96,7 @@ function sourceWithoutBackup(volume: WorkloadVolume, saved: SavedBackups): LostV
   return volume.backup?.files === false ? 'dump-only' : 'missing';
 }
 
-/** Returns when the volume was last known to be empty, or null if it may have had files at the backup. */
+/** Returns when the volume was last known to be empty, or null if it may have had files when the state was saved. */
 function lastEmptyMs(volume: WorkloadVolume, { historyOf, backupMs }: SavedBackups): number | null {
   const last = historyOf(volume)?.last;
   if (last === undefined) return volume.wasUsed || volume.lastMove !== undefined ? null : backupMs;

@@ -8,7 +8,7 @@ import { JOIN_TIMEOUT_MS } from './agents.js';
 import { isRestorable, readRebuild, type LostHolder, type RebuildState } from './records.js';
 import { fitsNoAgent } from './volumes.js';
 
-/** Describes what the rebuild waits for. The text has no names, since every caller may read it. */
+/** Describes what the rebuild waits for. The text names no service or volume, since every caller may read it. */
 export function describeProgress(state: RebuildState, world: World): string {
   const { oldAgents, successors, lost, held } = state;
   if (successors === undefined) {

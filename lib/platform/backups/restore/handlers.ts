@@ -68,8 +68,7 @@ async function begin(
   const demand = resources && { cpus: resources.cpus, mem: resources.mem_mb };
   if (demand && !Object.values(demand).every((one) => one >= 0 && one <= LARGEST_DEMAND))
     throwInvalidArgument(`the CPUs and the memory of copy_resources must be between 0 and ${LARGEST_DEMAND}`);
-  // A recovery selects backups of all times, since the error for a time that an archive lacks names the later times
-  // too.
+  // A point-in-time recovery selects the backups of all times, so that an error can list every span that the archive covers.
   const named = await selectBackups(
     parts,
     caller.access,

@@ -16,12 +16,12 @@ import type { BackupParts } from '../parts.js';
 
 /** The volumes and backups that a user's `BackupChoice` selects in one role. */
 export interface BackupSelection {
-  /** Whether the user has named a backup, so that `backups` has only those of its run. */
+  /** Whether the user has given a backup's id, so that `backups` has only those that were made together with it. */
   readonly isOneRun?: boolean;
   readonly role: string;
   /** The names of the selected volumes, which exist or have backups. */
   readonly names: readonly string[];
-  /** The backups of all the role's volumes, newest first, without those that the choice's time or id rules out. */
+  /** The backups of all the role's volumes, newest first, without those that the user's time or backup id rules out. */
   readonly backups: readonly StoredBackup[];
 }
 

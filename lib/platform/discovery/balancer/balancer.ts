@@ -47,7 +47,7 @@ export interface BalancerOptions extends Forwarding {
 export class Balancer {
   private readonly options: BalancerOptions;
   private applied: BalancerPlan | null = null;
-  /** The certificates that HAProxy has loaded, by host. */
+  /** Maps each host name to the PEM of the certificate that HAProxy has loaded for it. */
   private pems: ReadonlyMap<string, string> = new Map();
   /** The removed servers, as `backend/server`. They get no new requests, and are deleted after their last connection. */
   private readonly leaving: Set<string> = new Set();
@@ -168,7 +168,10 @@ export class Balancer {
     return obstacles;
   }
 
-  /** Returns why a port cannot be opened, or null. A port of SSH or Tepui stays reserved, so that its owner can restart. */
+  /**
+   * Returns why a port cannot be opened, or null. A default port of SSH or Tepui that was once busy stays reserved, so that its
+   * owner can restart.
+   */
   private async portFault(host: string, port: number): Promise<string | null> {
     if (port === this.options.readyPort) return 'it is the port of its readiness check';
     const fault = this.yielded.has(port) ? IN_USE : await listenFault(host, port);

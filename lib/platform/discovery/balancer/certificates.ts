@@ -11,7 +11,7 @@ const RETRY_MS = { denied: 60_000, failed: 2_000 } as const;
 export interface CertificatesOptions {
   /** The file that keeps the last good certificates with their keys, or null to keep none. */
   readonly file: string | null;
-  /** Resolves with the secret's PEM, as `normalizedPem` gives it. */
+  /** Resolves with the secret's private key and certificate chain, as PEM. */
   readonly fetch: (secret: string) => Promise<string>;
   /** Resolves with why HAProxy would refuse a certificate, or null. One refused certificate would fail every reload. */
   readonly check: (pem: string) => Promise<string | null>;
@@ -42,7 +42,7 @@ interface Failed {
  */
 export class Certificates {
   private readonly options: CertificatesOptions;
-  /** The result of the last fetch, by secret. */
+  /** Maps each secret's name to its certificate, or to why the last fetch failed. */
   private readonly fetched: Map<string, Loaded | Failed> = new Map();
   /** The certificates in use. The key is the service's owner id and the host name, joined by a space. */
   private served: Map<string, Loaded> = new Map();

@@ -16,7 +16,7 @@ export interface Challenges {
   /** The thumbprint of the ACME account's key. Empty while the cluster has no account. */
   readonly thumbprint: string;
   readonly hosts: readonly string[];
-  /** The hosts that this load balancer is ready to serve, and that have no certificate yet. */
+  /** The hosts that have no certificate yet, and that this load balancer is ready to serve. */
   readonly waiting: readonly string[];
 }
 

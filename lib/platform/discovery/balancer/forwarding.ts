@@ -5,7 +5,7 @@ export interface Forwarding {
   readonly proxies?: readonly string[] | undefined;
   /** The addresses and subnets whose X-Forwarded-For and X-Forwarded-Proto are believed. */
   readonly trustedProxies?: readonly string[] | undefined;
-  /** Removes `PROXY_HEADERS`, unless a trusted proxy sent them. Default: true. */
+  /** Whether to remove headers such as X-Real-IP from requests that do not come from a trusted proxy. Default: true. */
   readonly dropClientHeaders?: boolean | undefined;
 }
 

@@ -1,5 +1,4 @@
-// Decides which service gets each port and route of this load balancer: the service whose claim the masters granted
-// first.
+// Decides which service gets each port and route of this load balancer. In a conflict, the service to which the masters granted it first wins.
 import { index } from '../../../base/primitives/index.js';
 import { CLAIM_IDS, type api } from '../../../protocol/wire/index.js';
 import { backendName, matchKey, routesOf, type BalancerRoute } from './routes.js';
@@ -15,7 +14,7 @@ export interface PlanOptions {
    * `lb.port`.
    */
   readonly onDemand?: boolean | undefined;
-  /** The listeners that cannot be opened, by `listenerKey`, each with the reason. */
+  /** Maps the address and port of each listener that cannot be opened, as `listenerKey` writes them, to the reason. */
   readonly obstacles?: ReadonlyMap<string, string>;
   readonly passwords?: PolicyOptions['passwords'];
 }
@@ -70,7 +69,7 @@ export function inClaimOrder(
 
 export function decideOwnership(services: Iterable<api.DiscoveredService>, options: PlanOptions): Ownership {
   const { sharedPort, httpsPort, onDemand = false } = options;
-  // Sort by age, which settles only the conflicts that release 0.2.0 stored, since those claims have no order.
+  // Sort by age. That decides only the conflicts that release 0.2.0 stored, since later claims to routes have their own order.
   const oldestFirst = [...services].sort((a, b) => a.created_ms - b.created_ms || (a.name < b.name ? -1 : 1));
   const all = oldestFirst.flatMap((service) => routesOf(service, sharedPort));
   const faults = new Map(all.map((route) => [route, ownFault(route, options)]));
@@ -94,7 +93,7 @@ export function decideOwnership(services: Iterable<api.DiscoveredService>, optio
     const { port, mode, address } = route;
     if (ports.get(port)?.routes.push(route) === undefined)
       ports.set(port, { mode, address, routes: [route] });
-    // The route stays in the plan, so that HTTPS is served while another program has the port for plain HTTP.
+    // A route whose plain HTTP port is busy gets a fault, but stays in the plan, so that its HTTPS is still served.
     faults.set(route, options.obstacles?.get(listenerKey(route)) ?? null);
   }
   const servesHttps = !onDemand || served.some(({ tls }) => tls !== undefined);
@@ -170,8 +169,8 @@ function placeOf({ service }: BalancerRoute, id: string): number {
 }
 
 /**
- * Returns the id of a route's claim to its port. A route with an address has a TCP claim, even an HTTP route of an
- * earlier version that inherits the address.
+ * Returns the id under which the masters granted the route its port. A route with its own address always has a TCP claim, even an
+ * earlier version's HTTP route that has inherited the address.
  */
 function portClaimOf({ port, isShared, mode, address }: BalancerRoute): string {
   return address === undefined ? CLAIM_IDS.port(isShared ? 0 : port, mode) : CLAIM_IDS.port(port, 'tcp');

@@ -25,16 +25,16 @@ export interface Backend {
   readonly service: string;
   /** The key of the service's request counts and access log. A later service of the same name gets another key. */
   readonly owner: string;
-  /** The backend answers with the maintenance page. */
+  /** Set if the backend answers every request with the maintenance page. */
   readonly maintenance?: true | undefined;
   readonly mode: 'http' | 'tcp';
   /** The servers, each as `address:port`. */
   readonly servers: readonly string[];
   /** The servers that speak HTTP/2. During a rollout, other servers may not. */
   readonly http2Servers?: readonly string[];
-  /** The backend's route has `lb.clientAddress`. */
+  /** Set if the route has `lb.clientAddress`, so that instances should see the clients' own addresses. */
   readonly keepsClient?: true;
-  /** The servers in these subnets get their connections from the clients' own addresses. */
+  /** This host's subnets whose replies return to HAProxy. Servers in them get connections from the clients' own addresses. */
   readonly returnPaths?: readonly ReturnPath[];
   /** The route's rules, such as access limits and headers. Their hash is part of `name`, so changing them causes a reload. */
   readonly policy?: BackendPolicy;
@@ -100,11 +100,11 @@ export interface BalancerPlan {
   readonly https?: Https;
   readonly ipv6?: Ipv6Listeners;
   readonly challenges?: Challenges;
-  /** For each port, the first field of its lines in the access log. Without these tags, nothing is logged. */
+  /** Maps each port to the tag that begins its lines in the access log. Without these tags, nothing is logged. */
   readonly logTags?: ReadonlyMap<number, string>;
   readonly frontends: readonly Frontend[];
   readonly backends: readonly Backend[];
-  /** Routes that were left out, and why. */
+  /** Warnings about routes, certificates and listeners that are not served, each with the reason. */
   readonly conflicts: readonly string[];
   readonly outcomes: readonly RouteOutcome[];
 }
@@ -286,10 +286,7 @@ function closedRule(
   return { host, path, backend: name, ...(path !== '' && { anySpelling }) };
 }
 
-/**
- * Returns the addresses of the instances that get traffic. `routes` has the current version's route, then each earlier
- * one's.
- */
+/** Returns the `address:port` of each instance that gets traffic. `routes` has the current version's route, then each earlier one's. */
 function serversOf(service: api.DiscoveredService, routes: readonly (BalancerRoute | undefined)[]): string[] {
   const isEarly = service.network?.early_traffic === true && readyInstances(service).length === 0;
   return service.instances

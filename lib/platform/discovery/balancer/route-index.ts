@@ -10,7 +10,7 @@ const SPARE_SPLITS = 1000;
 
 /** Indexes one service's routes on one port, to find where the routes of its versions overlap. */
 export class RouteIndex {
-  /** The routes, by `matchKey`. */
+  /** Maps a host and path, joined by a space, to the routes that the service's versions have for them. */
   private readonly routes: Map<string, Set<BalancerRoute>> = new Map();
   /**
    * Map each of the routes' hosts, and each of their paths, to the hosts or paths that match all its requests: itself first, and

@@ -17,7 +17,7 @@ export interface BalancerRoute extends RouteMatch {
   readonly portName: string;
   /** The load balancer's port. */
   readonly port: number;
-  /** The route names no port, and gets the load balancer's shared port. */
+  /** Whether the route names no port, and so gets the load balancer's shared HTTP port. */
   readonly isShared: boolean;
   /** The only address on which the port is open, if the route names an address. */
   readonly address: string | undefined;
@@ -42,7 +42,7 @@ export interface BalancerRoute extends RouteMatch {
  */
 export const SAFE = { name: /^[a-z\d./-]+$/, host: /^(?:\*\.)?[a-z\d.-]+$/, path: /^[\w.~%/@:+=-]*$/ };
 
-/** Returns a port's routes, from whichever field of the catalogue has them. */
+/** Returns a port's routes. The catalogue has them in `ruled`, `address_lb` or `lb`, depending on the features that they use. */
 export function portRoutes({
   lb,
   address_lb,

@@ -4,7 +4,7 @@ import { HostProbes, isLoopbackAddress, parseAddress, type ProbedHost } from '..
 import type { api } from '../../../protocol/wire/index.js';
 import type { BalancerPlan } from './plan.js';
 
-/** Probes the hosts of the load balancer's servers. */
+/** Probes the hosts that the instances run on, so that the load balancer avoids the hosts that do not answer. */
 export class ServerHosts {
   private readonly probes: HostProbes;
   /**

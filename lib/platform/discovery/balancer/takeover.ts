@@ -13,7 +13,7 @@ interface Found {
   readonly haproxy: Haproxy;
   readonly master: BalancerProcessId;
   readonly config: string;
-  /** The `tepui lb` that owns the HAProxy, or null if an older release started it. */
+  /** The `tepui lb` process that owns the HAProxy, or null if an older release started it. */
   readonly owner: BalancerProcessId | null;
 }
 

@@ -19,9 +19,8 @@ const CATALOGUE_LIMIT_BYTES = 15 << 20;
 const DIGEST_BITS = 256;
 
 /**
- * Sends the service catalogue to the agents that serve DNS or are in the cluster network. A copy is identified by a
- * digest of its content, which is the same on every master, so an agent that reconnects with a current copy costs one
- * comparison.
+ * Sends the service catalogue to the agents that serve DNS or are in the cluster network. An agent's copy is identified by a digest
+ * of its content, which is the same on every master, so an agent that reconnects with a current copy costs one comparison.
  */
 export class AgentFeed {
   private readonly directory: Pick<ServiceDirectory, 'services' | 'watch'>;

@@ -26,7 +26,7 @@ export class ClusterNames {
   private spellings: ServiceNames | null = null;
   private frameworks: Map<string, FrameworkId[]> | null = null;
   private agents: DnsEndpoint[] | null = null;
-  /** The state machine from which the caches above were read. It is replaced at the start, and by a snapshot. */
+  /** The state machine from which the caches above were read. A snapshot replaces it, and the caches are then cleared. */
   private stateMachine: StateMachine | null = null;
 
   constructor(replica: Replica, directory: ServiceDirectory) {

@@ -86,7 +86,7 @@ export class NetworkTasks {
         for (const task of stateMachine.tasks.listing(frameworkId, false)) {
           if (task !== null) gone.delete(this.put(task, task));
           if (++count % TASKS_PER_STEP === 0) await nextSlice();
-          // A snapshot has replaced the state, and its reset starts another fill.
+          // Stop if a snapshot has replaced the state. That has already started another refill.
           if (stateMachine !== this.replica.stateMachine) return;
         }
       for (const key of gone.keys()) this.set(key, undefined);

@@ -17,7 +17,7 @@ interface NamedPort {
 export interface NamedTask {
   readonly label: string;
   readonly agentAddress: string;
-  /** The task's address in a container network. */
+  /** The task's IP address in a container network, or null if it has none. */
   readonly containerAddress: string | null;
   readonly hostPorts: readonly NamedPort[];
   /** The ports of the task's DiscoveryInfo, or null without one. */

@@ -117,7 +117,7 @@ export class ReachLoop {
     if (recorded.length === 0 && !isNeeded()) return leading.inquiries.clear();
     const limits = { ...AGENT_SERVICE_LIMITS, agentTimeoutMs: contact.limits.agentTimeoutMs };
     const limitMs = MISSED_HEARTBEATS * heartbeatIntervalMs(stateMachine.agents.size, limits);
-    // This set includes the agents that a new leader has not heard yet, whose records must stay.
+    // Count the agents that a new leader has not heard from yet as unheard too, so that their recorded verdicts stay.
     const unheard = new Set([...contact.silentAgents(limitMs), ...this.agents.unreachable]);
     for (const id of leading.inquiries.keys()) if (!unheard.has(id)) leading.inquiries.delete(id);
     const writes = [
@@ -192,8 +192,7 @@ export class ReachLoop {
       const last = baselines.get(agent.agentId);
       const isRepeat = last?.asked === asked;
       if (isRepeat && nowMs - last.atMs < last.pauseMs) continue;
-      // Repeat soon at first, since the first probes may come before the routes of a host that has just joined the
-      // network.
+      // Probe again soon at first, since the first probes may come before the routes to a host that has just joined the network.
       const pauseMs = nextBackoffMs(BASELINE_PAUSE, isRepeat ? last.pauseMs : undefined);
       baselines.set(agent.agentId, { asked, atMs: nowMs, pauseMs });
       for (const observer of observers) this.ask(observer, () => {});

@@ -8,7 +8,7 @@ import { agentAddressOf } from '../../../cluster/master/agents/index.js';
 import { membershipOf } from '../index.js';
 
 const OBSERVERS = 4;
-/** How many of the next agents in the ring are considered as observers. */
+/** How many of the agents that follow the target in id order are considered for probing it. */
 const CANDIDATES = 16;
 
 export interface ReachObserver {
@@ -52,8 +52,9 @@ function connectedFrom({ spec }: AgentView): string {
 }
 
 /**
- * Decides whether other hosts reach a host. `replies` has null for an observer that did not reply. An unanswered probe
- * counts only if the host has answered that observer within `validMs`, since a firewall may drop probes.
+ * Decides from other agents' probes whether they reach a host. `replies` has null for an agent that did not reply, which keeps the
+ * verdict `before` unless another reached the host. An unanswered probe counts only if the host has answered that agent within
+ * `validMs`, since a firewall may drop probes.
  */
 export function verdictFrom(
   replies: readonly (api.ProbeReply | null)[],

@@ -5,7 +5,7 @@ import { lastShellArgument } from '../words.js';
 import { remedyFields, type Finding } from './finding.js';
 
 export function archiveFindings(subjects: readonly api.BackupSubject[]): Finding[] {
-  // The instances of a service share their archive, and so its gaps.
+  // Report each service once, since its instances share one archive.
   const gaps = new Map(
     subjects
       .filter(({ archive }) => archive?.gap_from_ms)

@@ -1,4 +1,4 @@
-// Findings about how the cluster is set up, and about its state as a whole.
+// Findings about the cluster's snapshots, key exports, authentication, memory budget and diverged state.
 import { memberOf, formatDuration, formatSize } from '../../../base/primitives/index.js';
 import { hasLowDisk, type StateMachine } from '../../../consensus/state/index.js';
 import { formatNames } from '../../../workloads/display/index.js';
@@ -93,8 +93,8 @@ export function authFindings(masters: readonly SurveyedMaster[]): Finding[] {
 }
 
 /**
- * Returns the size at which the state may no longer grow, the share of that size in use, and the master whose budget
- * sets it. A master with a full disk announces no budget and is left out; `low-disk` reports that master.
+ * Returns the size at which the state may no longer grow, the share of that size in use, and the master whose budget sets it. A
+ * master with a full disk announces no budget and is left out; `low-disk` reports that master.
  */
 export function memoryBudgetUse(stateMachine: StateMachine): {
   readonly share: number;

@@ -11,7 +11,7 @@ import { lastShellArgument } from '../words.js';
 import { remedyFields, type Finding } from './finding.js';
 import { recoveryOptions, agentRepairOptions, cancelBlockingRestore } from './recovery.js';
 
-/** Finds volumes that lack working copies or need a failover. Volumes that are copied together share one finding. */
+/** Finds replicated volumes that lack working copies or need a failover. Volumes that are copied together share one finding. */
 export function copyFindings(volumes: readonly CopiedVolume[], facts: readonly VolumeFacts[]): Finding[] {
   const factsByName = new Map(facts.flatMap((one) => one.volumes.map((name) => [name, one])));
   const firstOfEach = new Map(volumes.toReversed().map((one) => [one.set_id || one.name, one]));

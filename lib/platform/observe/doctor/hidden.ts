@@ -15,7 +15,7 @@ export interface DoctorObservation extends DoctorWorkloads {
   readonly masters: readonly SurveyedMaster[];
   /** The ids of the agents that are disconnected or unreachable, or that have stopped sending heartbeats. */
   readonly away: ReadonlySet<string>;
-  /** The ids of the connected agents without a conclusive probe of the cluster network. */
+  /** The ids of the connected agents that did not probe the cluster network, or whose probe was inconclusive. */
   readonly unprobed: ReadonlySet<string>;
   readonly lastRuns: readonly LastRun[];
   readonly acmeHosts: readonly api.AcmeHost[];
@@ -27,7 +27,7 @@ export interface DoctorObservation extends DoctorWorkloads {
 
 type Rule = (sight: DoctorObservation, problem: Headline) => boolean;
 
-/** The rule for findings that cannot be hidden: they come straight from the state, and no finding replaces them. */
+/** The rule for findings that vanish only when their problem ends: they come straight from the state, and no finding replaces them. */
 const never: Rule = () => false;
 
 const anyMaster: Rule = ({ masters }) => masters.some(({ report }) => report === null);
@@ -186,7 +186,7 @@ const RULES: Readonly<Record<Finding['code'], Rule>> = {
   'reboot-due': hostReport,
   'host-lock-held': never,
   'network-not-joined': ownHost,
-  // An agent probes only connected peers, so a peer that is away can hide this finding.
+  // An agent probes only connected peers, so any agent that is down can hide this finding.
   'network-blocked': either(probe, anyAgent, reporter),
   'firewall-rules': hostReport,
   'network-mtu': either(probe, anyAgent, replacedBy('network-blocked')),

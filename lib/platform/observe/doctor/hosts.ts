@@ -18,10 +18,7 @@ function about({ kind, id }: DoctorHost): Pick<Finding, 'subject_kind' | 'subjec
   return { subject_kind: kind, subject: id };
 }
 
-/**
- * Reports a nearly full disk. `dataDir` is null for agents. `full` means that a master has told the cluster of its low
- * disk.
- */
+/** Reports a nearly full disk. `dataDir` is null for agents. `full` means that a master has told the cluster of its low disk. */
 export function diskFindings(
   host: DoctorHost,
   facts: HostMetrics,

@@ -66,8 +66,8 @@ export function recoveryOptions(facts: VolumeFacts): Remedy {
 }
 
 /**
- * Advises cancelling a restore if the volume's agent is away and a copy is newer than the backup. No failover to that
- * copy can begin while the restore lasts.
+ * Advises cancelling a restore if the volume's agent is down and a copy is newer than the backup, since the restore blocks a
+ * failover to that copy. Empty otherwise.
  */
 export function cancelBlockingRestore({ name: volume, agent, set, backup }: VolumeFacts): Remedy {
   const isNewer = (set?.blockedCopyAgeMs ?? Infinity) < (backup?.ageMs ?? Infinity);

@@ -12,7 +12,7 @@ import { lastShellArgument } from '../words.js';
 import { remedyFields, type Finding } from './finding.js';
 import { recoveryOptions, cancelBlockingRestore } from './recovery.js';
 
-/** A deployment is stuck after this long without progress. The limit is shorter if an obstacle is known. */
+/** A deployment counts as stuck after this long without progress: sooner if an obstacle is known, such as a lack of resources. */
 const STUCK_MS = { obstructed: 60_000, otherwise: 10 * 60_000 } as const;
 const ROLLBACK_SHOWN_MS = 86_400_000;
 /** The kinds of problem that a healthy deployment has too, and that therefore are no obstacle. */
@@ -75,7 +75,7 @@ function serviceOptions({ spec, status, advice }: ServiceView, volumes: readonly
     return name === spec.name || (holder.ordinal < desired && !isUp(holder.ordinal));
   });
   const recovery = awaited.map(recoveryOptions).find((options) => options.length > 0);
-  // Only a wait for resources has `since_ms` set.
+  // `since_ms` is set only if instances wait for resources, and not for anything else.
   const lacksCapacity = waiting.some(({ since_ms: sinceMs }) => sinceMs > 0);
   if (lacksCapacity && awaited.some(({ operation }) => operation === 'restore'))
     return [...awaited.flatMap(cancelBlockingRestore).slice(0, 1), option({ kind: 'add-agent' })];

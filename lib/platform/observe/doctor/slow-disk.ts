@@ -69,7 +69,7 @@ export async function slowDiskFindings(source: ObservedMaster, syncs: readonly n
 /** The running probe. Concurrent runs of the doctor share it, since a probe takes a thread that the Raft log needs too. */
 let probing: Promise<boolean> | null = null;
 
-/** Probes the disk with a few synced writes. A probe that fails or does not end in time counts as slow. */
+/** Resolves with whether each of a few synced test writes is slow. A probe that fails or does not end in time counts as slow. */
 function isSlowNow(source: ObservedMaster): Promise<boolean> {
   probing ??= probe(source)
     .catch(() => true)

@@ -35,7 +35,7 @@ export function insertLimits(
   usedBytes: number,
   agents: number,
 ): Pick<StoreState, 'isFull' | 'bytesPerSecond'> {
-  // Slow a flood before rationing begins, so that the flood cannot fill the rationed part between two probes.
+  // Until rationing begins, aim at a lower ceiling, so that a flood of lines cannot fill the rationed part between two probes.
   const ceiling = isRationed(capacity, usedBytes) ? FULL_FROM : THROTTLE_FROM + RATIONED / 3;
   const leftBytes = Math.max(0, capacity.bytes * ceiling - usedBytes);
   return {
@@ -45,7 +45,7 @@ export function insertLimits(
 }
 
 export interface DailyUse {
-  /** The bytes on disk that the owner's lines of the last 24 hours take. */
+  /** The bytes on disk that one log source's lines of the last 24 hours take. */
   readonly bytes: number;
   readonly agents: number;
 }

@@ -13,7 +13,7 @@ export interface LocatedStore {
 }
 
 /**
- * Whether the service runs history stores. Any user can choose a name, so this checks the role, grant and secret
+ * Whether the service runs history stores. Any user can choose a name, so this checks the role, the author's rights and a secret
  * instead, which only an admin can combine.
  */
 export function isStoreService(records: ServiceRecords): boolean {

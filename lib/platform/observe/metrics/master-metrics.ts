@@ -194,7 +194,7 @@ function byStatus(
   return states.map((state) => [{ state }, all.filter(({ status }) => status.kind === state).length]);
 }
 
-/** Adds the resources to `sums`, in thousandths by name. Revocable resources are left out. */
+/** Adds the resources to `sums`, which maps each name to its amount in thousandths. Revocable resources are left out. */
 function sumInto(sums: Map<string, number>, resources: Resources): Map<string, number> {
   for (const resource of resources) {
     const { name, amount } = resource;

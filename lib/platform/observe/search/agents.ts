@@ -16,8 +16,8 @@ import type { Search } from './request.js';
 const MOST_AGENTS = 500;
 const CALLS_AT_ONCE = 50;
 /**
- * The timeout of a search's first step. It is short, so that a hanging agent leaves the others time to send their
- * lines.
+ * The timeout of a search's first step, which asks each agent whose logs it has. It is short, so that a hanging agent leaves the
+ * others time to send their lines.
  */
 const TARGETS_MS = 2500;
 /** The wait before an overloaded call is repeated. The relay to the agents renews its budget every 100 ms. */

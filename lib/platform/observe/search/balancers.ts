@@ -20,7 +20,7 @@ import { rangeSpan } from './store-lines.js';
 
 const MOST_SERVICES = 30;
 /**
- * The bytes that a page reads from each load balancer. The services divide `shared`, and each gets at least `least`,
+ * The bytes that one page of results reads from each load balancer. The searched services split `shared`, but each gets `least`,
  * which must hold the requests of one millisecond.
  */
 const READ_BYTES = { shared: 1 << 20, least: 128 << 10 };
@@ -124,7 +124,7 @@ async function serviceLines(name: string, read: Read, search: Search, maxBytes: 
         if (log.at >= log.to) return;
         const [timeMs, offset] = [lineTimeMs(text), log.at];
         log.at += text.length + 1;
-        // A backward page starts in the middle of a line.
+        // Skip a line without a time, and the first line of a backward page, which starts in the middle of a line.
         if (!(timeMs > 0) || (range.backward && offset === log.from && offset > 0)) return;
         [log.firstMs, log.lastMs] = [log.firstMs || timeMs, timeMs];
         if (showsText('access', text, range.text))

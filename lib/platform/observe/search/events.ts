@@ -17,7 +17,7 @@ import {
 } from './logsql.js';
 import { LAST_MS } from './request.js';
 
-/** A store has several rows for one event, since every master sends each event. */
+/** How many rows are read for each wanted event. A store has several, since every master sends each event. */
 const ROWS_PER_EVENT = 5;
 const LEAST_ROWS = 1000;
 const MOST_PAGES = 10;

@@ -40,7 +40,7 @@ export interface StoreWait {
 }
 
 /**
- * Whether to wait fully for stores that failed their probe, since they may only be slow. A search does so if the caller
+ * Whether to give stores that failed their last probe the search's full time, since they may only be slow. That is so if the caller
  * has set a timeout and no store is healthy.
  */
 export function awaitsDoubtful(stores: readonly HistoryStore[], timeoutMs: number = 0): boolean {

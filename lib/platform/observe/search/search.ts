@@ -53,7 +53,7 @@ export async function searchLogs(
     });
   const agents = new AgentSearch(source, search);
   const gaps = (isStored: boolean): api.LogGap[] => {
-    // If a store has answered, drop the gaps from log rotation: the stores have those lines, or report their own gap.
+    // If a store has answered, drop the warnings about log rotation: the stores have those lines, or report their own gap.
     const isKept = isStored && stores.some(({ address }) => (address.installedMs ?? 0) <= search.concernsMs);
     const all = [...search.gaps, ...agents.gaps(isStored)].filter(
       ({ cause }) => !isStored || cause !== 'rotation',

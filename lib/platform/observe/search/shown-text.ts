@@ -14,7 +14,7 @@ const LEVELS: Readonly<Record<string, string>> = {
 };
 const MOST_WORDS = 5;
 
-/** Returns a LogsQL filter for the stored lines that may show the text. `showsText` makes the exact check. */
+/** Returns a LogsQL filter for the stored lines that may contain the text once formatted. `showsText` makes the exact check. */
 export function textFilter(kind: Search['kind'], text: string): string {
   if (text === '') return '';
   const has = (part: string): string => `_msg:*${quote(part)}*`;

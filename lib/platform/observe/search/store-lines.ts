@@ -16,10 +16,7 @@ import type { Search } from './request.js';
 import { shownSystemLine, showsText, textFilter } from './shown-text.js';
 
 const FIELDS = '_time, _msg, base64, source, name, host, task, taskName, stream, origin, file, "offset"';
-/**
- * A failed query is repeated with this limit. A store sorts in a fifth of its memory, which may hold only a few long
- * lines.
- */
+/** The row limit with which a failed query is repeated. A store sorts in a fifth of its memory, which may hold only a few long lines. */
 const FEW_ROWS = 50;
 /** Rows read beyond the page's limit, to allow for duplicates and for the millisecond in which the page begins. */
 const SPARE_ROWS = 200;
@@ -82,7 +79,7 @@ export class StoreLines {
   private async readMillisecond(timeMs: number, hasRequests: boolean): Promise<string | undefined> {
     const { above, below, backward } = this.range;
     const when = during(timeMs, timeMs + 1);
-    // The store cannot sort requests by their keys, but a millisecond has few requests, so fetch them all.
+    // The store cannot sort access log lines by their keys, but a millisecond has few of them, so fetch them all.
     if (hasRequests) {
       this.keep((await this.fetch(when)).found);
       return undefined;

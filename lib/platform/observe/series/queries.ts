@@ -51,7 +51,7 @@ export function rangeQuery(
       `label_set(${across}(${over}(s[${stepMs}ms])) by (${group.join()}), "rollup", "${over}")`;
     return `WITH (s = ${select(name)}) union(${rollup('sum', 'sum_over_time')}, ${rollup('sum', 'count_over_time')}, ${rollup('max', 'max_over_time')})`;
   }
-  // The window holds one sample, so that nothing is carried over a gap, and a repeated sample counts once.
+  // The window holds one sample, so that no value is carried over a gap, and a repeated sample counts once.
   const total = (metric: string): string =>
     `sum(last_over_time(${select(metric)}[${SAMPLE_MS}ms])) by (${group.join()})`;
   const samples =

@@ -26,7 +26,7 @@ export interface SeriesWait {
 interface Subject {
   readonly name: string;
   readonly route: string;
-  /** The labels of the subject's stored series, keyed by their JSON. */
+  /** The label sets of the stored series that make up this subject, each keyed by its JSON. */
   readonly members: Map<string, SampleLabels>;
 }
 
@@ -226,7 +226,7 @@ export class SeriesReader {
   }
 }
 
-/** Groups the subjects into batches so small that one step of a batch fits into one query. */
+/** Splits the hosts, workloads or volumes into batches so small that one time step of a batch fits into one query. */
 function batches(subjects: readonly Subject[], { stepMs }: Steps, mostSubjects: number): Subject[][] {
   const all: Subject[][] = [];
   let samples = Infinity;

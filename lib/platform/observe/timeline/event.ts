@@ -1,7 +1,7 @@
 export type TimelineKind = 'task' | 'service' | 'job' | 'agent' | 'framework' | 'cluster';
 export type Severity = 'info' | 'warning' | 'error';
 
-/** One event of the timeline. `TimelineEvent` in diagnostics.proto describes the fields. */
+/** One event of the timeline, which is the history of a task, service, job, agent, framework or the cluster. */
 export interface TimelineEntry {
   readonly timeMs: number;
   readonly revision: number;
@@ -24,7 +24,7 @@ export interface TimelineEntry {
   readonly boot?: number;
 }
 
-/** What happened, without its subject and its time. */
+/** What happened: the event's name, its text and its severity, without its subject and its time. */
 export type EventDescription = readonly [event: string, detail: string, severity?: Severity];
 
 export type TimelineSubject = Pick<TimelineEntry, 'kind' | 'id' | 'name' | 'role'>;

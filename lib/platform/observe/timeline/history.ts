@@ -34,7 +34,7 @@ class Ring {
 
 /** The recent events, in this master's memory. */
 export class TimelineHistory {
-  /** The history has every event from this time on, unless a ring has overflowed. */
+  /** When this history began. It has every event from then on, unless one of its buffers has overflowed. */
   readonly beganMs: number;
   private readonly routine = new Ring(KEPT.routine);
   private readonly failures = new Ring(KEPT.failures);

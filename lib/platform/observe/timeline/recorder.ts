@@ -41,7 +41,7 @@ export class Recorder {
       loaded: (stateMachine) => this.prime(stateMachine),
       changed: (event) => this.changed(event),
       leadership: (view) => this.leadership(view),
-      // The entries that a snapshot skipped leave a gap in the history, which the other masters can fill.
+      // Start a new history after a snapshot, since it skips entries. The other masters can supply the earlier events.
       reset: (stateMachine) => {
         this.history = new TimelineHistory(clock.wallMs());
         [this.cluster, this.workloads] = [new ClusterEvents(this.agentTimeoutMs), new WorkloadEvents()];
@@ -63,7 +63,7 @@ export class Recorder {
     try {
       this.record(event);
     } catch (err) {
-      // A newer release's record can throw here. An uncaught exception would crash every master at the same entry.
+      // Only log the error. A newer release's record can throw here, and would otherwise crash every master at the same entry.
       this.context.logger.warn({ err, kind: event.kind }, 'an event is missing from the timeline');
     }
   }

@@ -25,7 +25,7 @@ export type SubjectKind = (typeof SUBJECT_KINDS)[number];
 
 export interface TimelineLookup {
   readonly query: TimelineQuery;
-  /** The events reconstructed from the replicated state, for the time before the history began. */
+  /** The events reconstructed from the state's timestamps, for the time before this master's in-memory history began. */
   readonly stored: readonly TimelineEntry[];
 }
 

@@ -97,10 +97,7 @@ export function updateEvent(task: TaskView): TimelineEntry {
   return taskEvent(task, happeningOf(task), task.stateMs, task.stateRevision);
 }
 
-/**
- * Returns the agent's report on a running task's restarts in place, or null. The first update is the start, and has
- * none.
- */
+/** Returns the agent's report on restarts of a running task's command, or null. The task's first status update never has one. */
 export function restartReport({ frameworkId, state, sequence, status }: TaskView): RestartReport | null {
   if (frameworkId !== ORCHESTRATOR || state !== RUNNING || sequence < 2) return null;
   return restartReportOf(readStatusDetails(mesosCodecs.taskStatus.decode(status)));

@@ -48,7 +48,7 @@ export interface ForecastRequest extends api.WhatIfRequest {
 
 type LongList = 'agents' | 'workloads' | 'volumes' | 'failovers';
 
-/** A snapshot as it is sent to the worker thread, with each item of a long list as JSON text. */
+/** A `Snapshot` as it is sent to the worker thread, with each item of a long list as JSON text. */
 export type PackedSnapshot = Omit<Snapshot, LongList> & Readonly<Record<LongList, readonly string[]>>;
 
 interface HostForecast {
@@ -98,10 +98,7 @@ export function forecastHosts({ host, offset, isShutdown }: ForecastRequest, pre
   return { hosts: chosen.map((one) => forecastHost(snapshot, one)), total: all.length };
 }
 
-/**
- * Adapts a snapshot to an announced shutdown: instances move whatever `replaceAfter` says, and volumes move only to a
- * copy.
- */
+/** Adapts a snapshot to an announced shutdown: instances move whatever `replaceAfter` says, and volumes move only to a copy. */
 function atShutdown(snapshot: Snapshot): Snapshot {
   return {
     ...snapshot,

@@ -44,8 +44,7 @@ export async function sendCall(
   { address, ca, username, password }: api.RegistryLogin,
   { repository, method, path, media_type: mediaType = '', body }: RepositoryCall,
 ): Promise<api.CallRepositoryReply> {
-  // The registry also reads parameters from a form's body, so only a manifest gets the content type that the caller
-  // gave.
+  // The registry also reads parameters from a form's body, so only a manifest gets the content type that the caller gave.
   const type = path.startsWith('manifests/') ? mediaType : 'application/octet-stream';
   try {
     const sent = request(`https://${address}/v2/${repository}/${path}`, {

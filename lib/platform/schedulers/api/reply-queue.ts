@@ -14,8 +14,8 @@ const REASONS_REMEMBERED = 100;
 type ReplyContent = Pick<api.AttachReply, 'tasks' | 'answers' | 'notices'>;
 
 /**
- * What one stream has yet to send: the watched tasks that have changed, and the answers to its steps. It keeps only ids, and
- * reads each task when it is sent, so a slow program costs little memory.
+ * What one client's stream has yet to send: the watched tasks that have changed, and the answers to its steps. It keeps only the
+ * tasks' ids, and reads each task when it is sent, so a slow client costs little memory.
  */
 export class ReplyQueue {
   /** Whether any of the scheduler's tasks has changed since the last reply, so that the client's counts are out of date. */

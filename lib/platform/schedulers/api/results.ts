@@ -8,7 +8,7 @@ import type { ApiContext } from './ports.js';
 /** The largest value that an agent stores. */
 const VALUE_BYTES = 64 * 1024;
 
-/** Returns about how many bytes the task's description has. */
+/** Estimates the bytes that the task takes in a reply, with its value and standard error. */
 export function infoBytes(task: StoredTask | null): number {
   const { value_file: value, stderr_file: stderr } = task?.record.produced ?? {};
   return Math.min(task?.bytes ?? 0, 32 * 1024) + (value?.size ?? 0) + 2 * (stderr?.size ?? 0);

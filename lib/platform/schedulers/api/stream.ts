@@ -25,7 +25,7 @@ import type { ApiContext } from './ports.js';
 import { ReplyQueue } from './reply-queue.js';
 
 const HEARTBEAT_MS = 1_000;
-/** Changes that the program does not wait for, such as the counts, are gathered for this long. */
+/** Changes that the client does not wait for, such as new task counts, are batched for this long. */
 const COUNTS_MS = 100;
 /**
  * How long a master may be silent or leaderless before it gives up on a stream. A client leaves after 5 s of silence, so a later

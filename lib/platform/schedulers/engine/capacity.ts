@@ -1,4 +1,4 @@
-// Says whether a task could ever run, on agents that are otherwise empty.
+// Says whether a task could run on any agent if that agent were empty.
 import { quantityOf, volumeId } from '../../../base/resources/index.js';
 import { agentFacts } from '../../../client/index.js';
 import { describeConstraint, fieldOf, valueTest } from '../../../client/placement/index.js';

@@ -39,8 +39,8 @@ export interface PlannedCommand {
 }
 
 /**
- * Plans one commit of a scheduler, from the state as it is. The commit is a list of commands, each of which may be refused
- * by itself. So a task changes at most once in a draft, and each write compares the version that it was planned from.
+ * Plans one commit of a scheduler from the present state. The commit is a list of commands, each of which may be refused by itself.
+ * So a task changes at most once in a draft, and each write expects the version that it was planned from.
  */
 export class CommitDraft {
   readonly state: StateMachine;

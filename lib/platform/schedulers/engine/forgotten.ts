@@ -14,7 +14,7 @@ export class StaleRequest extends TepuiError {}
 export class ForgottenIds {
   /** Maps the most recently forgotten task ids, oldest first, to a revision at or after the commit that forgot each. */
   private readonly revisions: Map<string, number> = new Map();
-  /** No id outside `revisions` was forgotten after this revision. It is read from the state at first use. */
+  /** Every forgotten id that `revisions` lacks was forgotten at or before this revision. Null until it is read from the state. */
   private floor: number | null = null;
 
   /**
@@ -36,10 +36,7 @@ export class ForgottenIds {
     });
   }
 
-  /**
-   * Throws StaleRequest if the id may have been forgotten after the client saw `seenIndex`. Calls without a stream pass
-   * 0.
-   */
+  /** Throws StaleRequest if the task may have been forgotten after the revision `seenIndex`, the last that the client saw. 0 skips the check. */
   checkNotSince(draft: CommitDraft, id: string, seenIndex: number): void {
     this.floor ??= lastForgotten(draft);
     if (seenIndex !== 0 && seenIndex < Math.max(this.floor, this.revisions.get(id) ?? 0))

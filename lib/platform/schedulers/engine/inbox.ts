@@ -26,7 +26,7 @@ export function failedCall({ code, message, certainty }: TepuiError): CallReply 
   return { ok: false, code, message, unknown: certainty === 'unknown' };
 }
 
-/** Returns the error of a command that has not taken effect, or may not have. Returns null after a success. */
+/** Returns the error of a command that failed or whose outcome is unknown, or null after a success. */
 export function errorOfOutcome(outcome: ProposalOutcome): TepuiError | null {
   if (outcome.kind === 'unknown') return new TepuiError('OUTCOME_UNKNOWN', outcome.message);
   const result = outcome.kind === 'applied' ? outcome.result : { ...outcome, ok: false as const };

@@ -112,10 +112,7 @@ export class Launcher implements HostedDemand {
     this.delayed.delete(id);
   }
 
-  /**
-   * Notes that the running tasks have changed, so a constraint that counts tasks may now allow an offer that was
-   * declined.
-   */
+  /** Notes that the running tasks have changed. A constraint such as UNIQUE may now allow an offer that was declined. */
   runningChanged(): void {
     this.needsRevive ||= this.waiting.hasCountingConstraints;
   }
@@ -176,7 +173,7 @@ export class Launcher implements HostedDemand {
     });
     for (const assignment of round.assignments) this.launch(draft, held, assignment);
     this.park(draft, round);
-    // Resources that are too small for every task need no decline filter, since `wants` keeps them from being offered.
+    // Decline the rest only if tasks have refused it. Offers too small for every task need no filter, since `wants` prevents them.
     const declines =
       !round.isIncomplete &&
       waiting.hasCandidates &&

@@ -27,7 +27,7 @@ const FAILURES_PER_ROUND = 200;
 export type TaskRequest = ExtendedPlacementRequest & {
   readonly task: StoredTask;
   readonly durationMs: number;
-  /** Whether the task stays off the agents on which it has failed. */
+  /** Whether the task must stay off the agents on which it has failed, because another agent could take it. */
   readonly avoidsFailures: boolean;
 };
 
@@ -46,7 +46,7 @@ export interface RoundResult {
   readonly assignments: readonly Assignment<TaskRequest>[];
   /** The groups of similar tasks in which a task was small enough for an offer, but was refused for another reason. */
   readonly failed: readonly TaskKind[];
-  /** Whether the round has ended while more tasks may fit. */
+  /** Whether the round stopped at one of its limits, so that more tasks may still fit. */
   readonly isIncomplete: boolean;
 }
 

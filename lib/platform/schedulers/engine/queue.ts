@@ -180,7 +180,7 @@ export class SchedulerQueue {
     const mayLaunch = !isLoading && head.finished_ms === 0 && !isPaused(state, head);
     if (mayLaunch) launcher.plan(draft, launchCapacity(draft));
     if (!draft.isFull) this.planPeriodic(draft);
-    // Offers that arrive during a commit wait for the next step, which may have capacity again.
+    // Ask for offers only if `max_running` leaves room. Those that arrive during a commit wait for the next step.
     const hasSpace = launchCapacity(draft) > 0;
     launcher.request(mayLaunch && hasSpace ? (head.framework_id as FrameworkId) : null);
     this.setTimer(draft);

@@ -34,7 +34,7 @@ export interface PlanningContext {
   readonly call: api.SchedulerCall;
   readonly quota: QueueQuota;
   readonly forgotten: ForgottenIds;
-  /** Returns the listener for the command that has the step's writes. A step calls it at most once. */
+  /** Returns a listener that turns the outcome of the step's command into the step's answer. A step calls it at most once. */
   readonly listener: () => Decided;
 }
 

@@ -90,7 +90,7 @@ function interrupted(): TepuiError {
 export class Arrivals {
   private readonly disk: StoreDisk;
   private readonly clock: Clock;
-  /** The transfers, by the name of their partial file. */
+  /** -KEEP */
   private readonly open: Map<string, Arrival> = new Map();
 
   constructor(disk: StoreDisk, clock: Clock) {
@@ -106,7 +106,7 @@ export class Arrivals {
     return [...this.open.values()];
   }
 
-  /** Whether a transfer uses the complete or partial file of this name. */
+  /** Whether a transfer is writing the partial file of this name, or is for the file with this checksum. */
   uses(name: string): boolean {
     return this.open.has(name) || this.list().some(({ sha256 }) => sha256 === name);
   }

@@ -121,7 +121,7 @@ export class StoreDisk {
   }
 
   /**
-   * Sets a file's time to now, which protects it from `removeIfOlder` even across a restart. Resolves with false if it
+   * Sets a file's modification time to now, which protects it from `removeIfOlder` even across a restart. Resolves with false if it
    * is missing.
    */
   touch(sha256: string): Promise<boolean> {

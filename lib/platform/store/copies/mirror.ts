@@ -69,7 +69,7 @@ export class StoreMirror {
     this.arrivals = new Arrivals(this.disk, context.clock);
   }
 
-  /** Starts to follow the records, and returns a function that stops it. */
+  /** Starts to keep the directory in step with the files' records, and returns a function that stops it. */
   start(): () => void {
     this.isRunning = true;
     const compare = (): void => this.compareIn(CHANGE_MS);
@@ -279,7 +279,7 @@ export class StoreMirror {
     while (stored < size && this.isRunning) {
       const part = await this.readFromPeers(sha256, stored);
       if (part.length === 0) {
-        // Reading the start makes the other master verify its file.
+        // The other master's copy is too short. Read its start, which makes that master verify the file and delete it if damaged.
         await this.readFromPeers(sha256, 0);
         throw new Error(`another master has only ${stored} of the ${size} bytes of ${sha256}`);
       }

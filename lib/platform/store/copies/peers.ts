@@ -20,7 +20,6 @@ interface PeerRequest {
 export class StorePeers {
   private readonly replica: Replica;
   private readonly dialing: PeerDialing;
-  /** The open channels, by master id. */
   private readonly channels: Map<string, GrpcChannel> = new Map();
   private idle: NodeJS.Timeout | undefined;
 

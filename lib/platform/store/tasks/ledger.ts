@@ -29,7 +29,7 @@ const WRITES_PER_COMMIT = 500;
 
 interface LedgerEntry {
   readonly sha256: string;
-  /** What the file counts against the quotas: nothing while it is marked for deletion. */
+  /** The bytes that the file counts against the quotas: 0 while it is marked for deletion. */
   readonly chargedBytes: number;
   readonly teams: readonly string[];
   /** When this master last saw the record or a reference change. A start or a restore counts as a change. */

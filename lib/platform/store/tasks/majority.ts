@@ -44,7 +44,7 @@ export class MajorityCopier {
       };
       const copies = this.peers.connected().map(async (id) => {
         try {
-          // Ask the master again after an early copy, since that copy may have ended long ago.
+          // Wait for a copy that began during the upload, and then send again, since that copy may have failed or ended long ago.
           await this.early.get(content)?.get(id);
           await this.copyTo(id, delivery, content);
           if (voters.includes(id)) having.push(id);

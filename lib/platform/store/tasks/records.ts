@@ -1,4 +1,4 @@
-// The replicated records of tasks' files: one record for each file, and one marker for each reference to a file.
+// The replicated records of tasks' files: one record for each file, and one empty record (marker) for each reference to it.
 import { TepuiError } from '../../../base/primitives/index.js';
 import { FILES_NAMESPACE, findFile, isHeldBy, unknownFile } from '../../../cluster/master/index.js';
 import { ANY_VERSION, type RecordWrite, type StateMachine } from '../../../consensus/state/index.js';
@@ -64,7 +64,7 @@ export function fileFault(state: FileState, access: Access, reference: NamedFile
   return faultUnless(state, reference, (file) => isHeldBy(access, file));
 }
 
-/** Returns why a task of this team cannot have produced the file that its agent reports, or null. */
+/** Returns an error unless the file that an agent reports as a task's output is stored for the task's team, with that size. */
 export function teamFileFault(state: FileState, team: string, reference: NamedFile): TepuiError | null {
   return faultUnless(state, reference, ({ teams }) => teams.includes(team));
 }

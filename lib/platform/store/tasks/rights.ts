@@ -1,4 +1,4 @@
-// Who may read and write tasks' files.
+// Decides who may read and write the input and output files of tasks.
 import { TepuiError, type AgentId, type FrameworkId, type TaskId } from '../../../base/primitives/index.js';
 import { findFile, isHeldBy, teamOf, unknownFile } from '../../../cluster/master/index.js';
 import { agentName, isTerminal, type StateMachine } from '../../../consensus/state/index.js';

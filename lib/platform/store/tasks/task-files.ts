@@ -192,7 +192,7 @@ export class TaskFileStore {
     return { offset: delivery.size, complete: true };
   }
 
-  /** Checks the limits of a new transfer, and resolves with whether the team holds the file already. */
+  /** Checks the limits for a new upload, and resolves with whether the sender's team has already uploaded the file. */
   private async admit(delivery: TeamFile): Promise<boolean> {
     const { replica } = this.context;
     const { arrivals } = this.mirror;

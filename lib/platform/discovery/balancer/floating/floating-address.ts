@@ -182,7 +182,7 @@ export class FloatingAddress {
 
   private status(obstacle: string | null): FloatingStatus {
     const { state, failure } = this.keepalived;
-    // At the first tick, the first probes have not been answered yet.
+    // Report no failure at the first tick, since the first probes have not been answered yet.
     if (this.ticks === 1) return { state: 'starting' };
     const reason =
       obstacle ?? failure ?? this.moveFailure ?? (state === 'fault' ? 'its interface is down' : null);

@@ -7,7 +7,7 @@ import { runTool, startTool, type RunningTool } from '../../../../base/tools/ind
 
 /** The kernel removes the address this long after its last renewal, so a killed load balancer leaves none behind. */
 export const LIFETIME_SECONDS = 10;
-/** One `ip -batch` process gets this many renewals, about a minute's worth, which bounds the harm if it hangs. */
+/** One `ip -batch` process gets this many renewals of the address, about a minute's worth, which bounds the harm if it hangs. */
 const RENEWALS_PER_BATCH = 30;
 
 export interface AddressPlacement {

@@ -1,4 +1,4 @@
-// Decides which rules apply to a request, given the route that each running version has for the request.
+// Decides which rules, such as `allow` and `headers`, apply to a request while several versions of a service run.
 import { createHash } from 'node:crypto';
 import { isIP } from 'node:net';
 import { remembered } from '../../../../base/primitives/index.js';
@@ -10,7 +10,7 @@ type Rules = api.DiscoveredServiceRules;
 
 /** The rules that a backend applies to requests, such as access limits, headers and redirects. */
 export interface BackendPolicy extends Partial<Omit<Rules, 'basic_auth' | 'rate_limit' | 'sticky'>> {
-  /** Why the backend serves no request. */
+  /** If set, the backend refuses every request, for this reason. */
   readonly closed?: string;
   readonly passwords?: PasswordList;
   /** The Basic credentials that are stripped from requests before they reach an instance: those in these lists, or all. */
@@ -20,9 +20,9 @@ export interface BackendPolicy extends Partial<Omit<Rules, 'basic_auth' | 'rate_
   readonly cookie?: { readonly name: string; readonly key: string; readonly isSecure: boolean };
   /** The HTTPS port to which `redirect_to` sends plain HTTP requests, which saves a second redirect. */
   readonly httpsPort?: number;
-  /** The backend refuses requests that an application might read as requests for another route. */
+  /** Set if the backend refuses ambiguous requests, such as for `/a/../b`, which an application might serve from another route. */
   readonly isStrict?: true;
-  /** The backend refuses other spellings of this path. */
+  /** If set, the backend refuses requests whose path does not begin with exactly this spelling. */
   readonly exactPath?: string;
 }
 

@@ -13,7 +13,7 @@ const TIDY = String.raw`regsub("[;?#][^/]*",,g),regsub("[.[:space:]]{0,4}[/\\\\]
 /** The rule that sets `txn.path` to the path, decoded, in lower case, and without parameters or repeated slashes. The request is not changed. */
 export const SET_PLAIN_PATH = `http-request set-var(txn.path) 'path,regsub(";[^/]*",,g),${DECODE},${TIDY}'`;
 
-/** Which other spellings of its path a guarded route matches. */
+/** Which other spellings of its path a route with an access or rate limit matches. */
 export interface Spellings {
   /** The route also matches suffixes, such as `/admin.json`, which Rails serves as `/admin`. */
   readonly suffixes?: true;
@@ -74,7 +74,7 @@ export function spellingLines({ isStrict, exactPath }: BackendPolicy): string[] 
 
 const allowHash = remembered((allow: readonly string[]) => shortHash(allow));
 
-/** Returns a function that says which spellings a route must refuse, because of the other routes of this frontend. */
+/** Returns a function that says whether a route must refuse ambiguous paths, which could bypass another route's access or rate limit. */
 export function spellingPolicies(
   routes: readonly BalancerRoute[],
 ): (route: BalancerRoute) => BackendPolicy | undefined {

@@ -11,10 +11,7 @@ import { LONGEST_LINE } from './log-format.js';
  */
 const LOG_PIPE = 'access';
 const READ_BYTES = 65_536;
-/**
- * A Perl script that enlarges the pipe, since Node has no fcntl. 1031 is F_SETPIPE_SZ, and 1 MiB is an ordinary user's
- * limit.
- */
+/** A Perl script that enlarges the pipe, since Node has no fcntl. 1031 is F_SETPIPE_SZ, and 1 MiB is an ordinary user's limit. */
 const ENLARGE = 'open(my $pipe, "+<", $ARGV[0]) or exit 1; fcntl($pipe, 1031, 1048576) or exit 1';
 const PAUSE_MS = { large: 20, small: 2 };
 

@@ -46,7 +46,7 @@ export class BalancerTraffic {
     this.sharedPort = sharedPort;
   }
 
-  /** Adds `logTags` to the plan, and passes it to `load`, which has HAProxy run it. */
+  /** Gives each frontend of the plan a tag for its log lines, and calls `load` to make HAProxy run the tagged plan. */
   async load(plan: BalancerPlan, load: (tagged: BalancerPlan) => Promise<void>): Promise<void> {
     const next: Configuration = { listeners: new Map(), routes: new Map(), httpsPort: plan.https?.port ?? 0 };
     const backends = new Map(plan.backends.map((one) => [one.name, one]));
@@ -87,7 +87,7 @@ export class BalancerTraffic {
     this.closePipe ??= await readLogPipe(this.haproxy.directory, (text) => this.take(text));
     await this.countDropped();
     await load({ ...plan, logTags: tags });
-    // A worker with a long connection may outlive the kept configurations. Its last lines then count as dropped.
+    // Keep as many earlier configurations as there may be old workers. The lines of a still older worker count as dropped.
     this.loaded = [next, ...this.loaded.slice(0, MOST_OLD_WORKERS)];
   }
 
