@@ -109,8 +109,8 @@ export class Agent {
     if (state.kind !== 'running' && state.kind !== 'starting') return;
     this.state = { kind: 'stopping' };
     const { parts, session } = state;
-    // After a hand-over, also stop the supervisor, the resolver and the lease guard, or the data directory's disk could
-    // not be unmounted.
+    // After a hand-over that ended all tasks, also stop the supervisor, the resolver and the lease guard. Otherwise the data
+    // directory's disk could not be unmounted.
     const isHostDone = this.handedOver !== undefined && parts.table.haveAllEnded;
     if (mode === 'end-tasks' || isHostDone) await this.endTasks(parts, session);
     await this.awaitRemovals(parts);
@@ -183,7 +183,7 @@ export class Agent {
     const { bridgeSubnet } = { ...CONTAINER_SETTINGS, ...containers };
     if (parts.network.isEncrypted) await parts.network.restoreEncryption();
     if (parts.copySets.all().length > 0) await parts.copySets.mount();
-    // A resolver outlives its agent, so one may still run from an earlier configuration.
+    // A DNS resolver process outlives its agent, so one may still run although `dns` is no longer configured.
     if (dns === undefined) void parts.dns.stop();
     else await parts.dns.serve({ ...dns, kind: 'host', bridgeSubnet });
     if (http === undefined || this.state.kind !== 'starting') return;
@@ -338,8 +338,8 @@ export class Agent {
   }
 
   /**
-   * Kills all tasks of an agent that the masters have removed. It registers as a new agent only after they have ended,
-   * because it will offer their resources again.
+   * Kills all tasks after the masters have removed this agent, and then rejoins as a new agent if that is allowed.
+   * Rejoining waits until the tasks have ended, because the new agent offers their resources again.
    */
   private removed(
     { checkpoint, table, network, directory }: AgentParts,
@@ -350,8 +350,8 @@ export class Agent {
       { code, message, tasks: table.size },
       'removed from the cluster: killing all tasks',
     );
-    // An agent's id is its first incarnation, so draw a new one. With the removed id, every registration whose reply is
-    // lost would create another agent.
+    // A new agent's id is the `incarnation` that it registers with, so draw a new one. With the removed id, every
+    // registration whose reply is lost would create another agent.
     this.incarnation = randomHex(this.options.random, 8);
     void network.withdraw();
     table.abandonAll(() => {

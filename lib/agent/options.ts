@@ -43,7 +43,7 @@ export interface AgentTiming {
   readonly updateRetry: BackoffOptions;
   /** How long a new agent process waits for the masters before it restarts a service's process without them. */
   readonly confirmationMs: number;
-  /** How much longer than its grace period a launch waits for the earlier user of a volume. */
+  /** How long a launch waits for the task that still uses its volume, on top of that task's grace period. */
   readonly volumeWaitMs: number;
   /** The longest time from SIGTERM to SIGKILL in `stop('end-tasks')`. */
   readonly endGraceMs: number;
@@ -72,7 +72,7 @@ export interface AgentOptions {
   readonly directory: string;
   readonly hostname: string;
   readonly resources: Resources;
-  /** True if the plain `disk` in `resources` was measured from the free space instead of configured. */
+  /** True if the `disk` resource of the data directory was measured from its free space instead of configured. */
   readonly diskIsMeasured?: boolean | undefined;
   readonly attributes: readonly MesosAttribute[];
   readonly domain?: mesos.DomainInfo | undefined;
@@ -80,7 +80,7 @@ export interface AgentOptions {
   readonly masters: readonly string[];
   /** The addresses in `masters` to try first. */
   readonly presentMasters?: readonly string[];
-  /** Called when a master lists all masters' addresses. `reachesThem` is true if the agent connected by such an address. */
+  /** Called when a master sends all masters' addresses. `reachesThem` is true if the current stream uses one of them. */
   readonly onMasters?: (addresses: readonly string[], reachesThem: boolean) => void;
   readonly connector: MasterConnector;
   readonly logger: Logger;
@@ -92,9 +92,9 @@ export interface AgentOptions {
    * DAMAGED and NEWER_FORMAT concern its disk. FOREIGN_CLUSTER means that the masters belong to another cluster.
    */
   readonly onFatal: (error: Error) => void;
-  /** The lifeline's descriptor, which the task supervisor inherits. `run-process.ts` watches it for the agent itself. */
+  /** The descriptor of the lifeline, a pipe that closes when the parent process exits. The task supervisor inherits it. */
   readonly lifelineFd?: number;
-  /** What tasks get as PATH, HOME and LANG. Default: that of this process. */
+  /** The values that tasks get as PATH, HOME, LANG and USER. Default: those of this process. */
   readonly host?: HostEnvironment;
   readonly limits?: Partial<AgentLimits>;
   readonly monitor?: HostMonitor;
@@ -121,13 +121,13 @@ export interface AgentOptions {
   readonly volumes?: Partial<VolumeSettings>;
   /** The settings of the cluster network's name server. */
   readonly resolver?: ResolverSettings;
-  /** The host:port that receives snapshots from other agents. Default: port 5056 on every address. */
+  /** The host:port on which the agent receives volume snapshots from other agents. Default: port 5056 on every address. */
   readonly copiesListen?: string | undefined;
   /** The settings of the DNS listener. If absent, the agent has none. */
   readonly dns?: AgentDnsOptions | undefined;
   /** The settings of the HTTP listener. Without a listener, the agent cannot run executors. */
   readonly http?: {
-    /** host:port. Port 0 picks a free port, and reuses it after a restart. Default: 127.0.0.1:5051, or else a free port. */
+    /** The host:port. Port 0 picks a free port, and reuses it after a restart. Default: 127.0.0.1:5051, or else a free port. */
     readonly listen: string | undefined;
     /** If set, the listener also accepts TLS, and requires it for credentials from other hosts. */
     readonly tls?: TlsFiles | undefined;
@@ -135,7 +135,7 @@ export interface AgentOptions {
     readonly access?: AgentAccess;
   };
   readonly timing?: Partial<AgentTiming>;
-  /** The task supervisor's program; default: `supervisor/main.js`. */
+  /** The path of the task supervisor's program. Default: `SUPERVISOR_MAIN`. */
   readonly supervisorMain?: string;
   /** Dependencies that tests replace. By default they are built from the data directory and the system. */
   readonly supervisor?: Supervisor;

@@ -23,7 +23,7 @@ import { SecretDirectories } from './tasks/secrets/directories.js';
 const POLL_MS = 50;
 const EXIT_LIMIT_MS = 60_000;
 
-/** Ends the agent's processes and tasks, and removes its devices, rules, mounts and identity. Volumes and sandboxes stay. */
+/** Ends the agent's processes and tasks, and removes its network devices, rules, mounts and id. Volumes and sandboxes stay. */
 export async function removeAgentFromHost(dataDir: string): Promise<void> {
   const { meta, agentLock } = agentDirectory(dataDir);
   if (!fs.existsSync(meta)) return;
@@ -34,7 +34,8 @@ export async function removeAgentFromHost(dataDir: string): Promise<void> {
   for (const lock of [agentLock, ...supervisorLocks(dataDir)]) await stop(lock, 'SIGTERM');
   await stop(new LeaseFiles(dataDir, platform.bootId).guardLock, 'SIGKILL');
   for (const kind of ['host', 'cluster'] as const) await stop(resolverFile(meta, kind, 'lock'), 'SIGKILL');
-  // The agent may have died between the end of a task and the removal of its container. A plug-in that fails must not keep the host in the cluster.
+  // The agent may have died between the end of a task and the removal of its container. Errors are ignored, so that a
+  // failing CNI plug-in cannot keep the host in the cluster.
   for (const bundle of directoriesIn(path.join(meta, 'containers')))
     await removeBundle(bundle).catch(() => {});
   await removeNetworkOf(dataDir);

@@ -5,10 +5,7 @@ import { Agent, type StopMode } from './agent.js';
 import { watchLifeline } from './common/lifeline.js';
 import { withConnector, type AgentSetup } from './setup.js';
 
-/**
- * A stop that takes longer is abandoned. The task supervisor watches the lifeline itself, so it still ends its tasks if
- * that closes.
- */
+/** The process exits with 1 if a stop takes longer. If the lifeline has closed, the task supervisor still ends the tasks. */
 const STOP_LIMIT_MS = 4500;
 
 const EXIT_CODES: Partial<Record<ErrorCode, number>> = {

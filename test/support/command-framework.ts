@@ -82,7 +82,7 @@ export class CommandFramework {
     return this.held.length;
   }
 
-  /** Two held-back updates, or null if either kind is missing: a task's start, which delays that task's end, and an end. */
+  /** The first TASK_RUNNING update and the first terminal update that are held back, or null unless both exist. */
   get startAndEndHeldBack(): readonly [start: TaskStatus, end: TaskStatus] | null {
     const start = this.held.find(({ state }) => state === 'TASK_RUNNING');
     const end = this.held.find(({ state }) => hasEnded(state));

@@ -9,8 +9,8 @@ export function withLostAndFound<T>(directory: string, work: () => T | Promise<T
 }
 
 /**
- * Runs `work` in `directory` while that holds an unreadable subdirectory `name`. Root may read everything, so root
- * switches to another account meanwhile.
+ * Creates an unreadable subdirectory `name` in `directory`, runs `work`, and makes the subdirectory readable again.
+ * Root may read everything, so a test that runs as root gives `directory` to `nobody`, and runs `work` as that user.
  */
 export async function withUnreadableDirectory<T>(
   directory: string,

@@ -8,7 +8,7 @@ interface Total {
   requested: number;
   /** The sum of the finite limits. A consumer without a limit counts with its request. */
   limited: number;
-  /** This field and the next two are numbers of consumers, not amounts. */
+  /** The number of consumers whose limit is infinite. The next two fields count consumers too. */
   unlimited: number;
   withLimit: number;
   revocable: number;
@@ -16,7 +16,7 @@ interface Total {
 
 const NOTHING: Readonly<Total> = { requested: 0, limited: 0, unlimited: 0, withLimit: 0, revocable: 0 };
 
-/** The scalar resources of several consumers together. Adding or subtracting one takes the same time for any number of them. */
+/** Sums the scalar resources of tasks and executors. Adding or subtracting one takes constant time. */
 export class DemandSum {
   private readonly totals: Map<string, Total> = new Map();
 

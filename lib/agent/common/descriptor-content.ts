@@ -4,7 +4,7 @@ import type { FileContent } from '../../protocol/files/index.js';
 
 const read = promisify(fs.read);
 
-/** The first `size` bytes of an open file. */
+/** Returns a `FileContent` that reads the first `size` bytes of an open file. */
 export function descriptorContent(fd: number, size: number): FileContent {
   let buffer = Buffer.alloc(0);
   return {

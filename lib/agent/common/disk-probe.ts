@@ -4,7 +4,7 @@ import { formatSize } from '../../base/primitives/index.js';
 import { DISK_PRESSURE, type DiskPressureSettings } from './host-settings.js';
 
 export interface DiskFault {
-  /** Must not contain a number that keeps changing, since the masters record each new text. */
+  /** Describes the fault. It must not contain a number that keeps changing, since the masters record each new text. */
   readonly message: string;
   /** True if deleting files would help. */
   readonly isShortage: boolean;
@@ -14,7 +14,7 @@ const MEGABYTE = 2 ** 20;
 /** Linux's O_TMPFILE: a file without a name, so that no probe leaves anything behind. */
 const UNNAMED_FILE = 0o20000000 | constants.O_DIRECTORY | constants.O_WRONLY;
 
-/** What keeps tasks from starting in `directory`; null if nothing does. `margin` multiplies the thresholds. */
+/** Returns the disk fault that keeps tasks from starting in `directory`, or null. `margin` multiplies the thresholds. */
 export async function probeDisk(
   directory: string,
   settings: DiskPressureSettings,

@@ -4,7 +4,7 @@ import { orElse, type AgentId } from '../../base/primitives/index.js';
 import { NO_HOME, RESULT_FILE, SANDBOX } from './names.js';
 import type { ExecutorToRun, TaskToRun } from './types.js';
 
-/** The task supervisor sets this to a random value for each start, which identifies the processes of that run. */
+/** The variable that the task supervisor sets to a new random value at each start, to recognise the task's processes. */
 export const RUN_VARIABLE = 'TEPUI_RUN_ID';
 
 export function runVariable(run: string): string {
@@ -22,7 +22,7 @@ export interface HostEnvironment {
   readonly lang: string;
   /** The agent's user name. Absent for an account without a name, as in containers. */
   readonly user?: string;
-  /** The agent's own `tepui`, which need not be on the PATH. */
+  /** The path of the agent's own `tepui` program, which need not be on the PATH. */
   readonly program?: string;
 }
 
@@ -45,14 +45,14 @@ function homeDirectory(): string {
   return orElse('/', homedir);
 }
 
-/** Where and how one process runs. */
+/** The inputs from which the environment of a task or an executor is built. */
 export interface ProcessSetting {
   readonly host: HostEnvironment;
   readonly agentId: AgentId;
   /** host:port of the agent's HTTP listener; null if it has none. */
   readonly endpoint: string | null;
   readonly sandbox: string;
-  /** The variables of its CommandInfo. */
+  /** The variables that the process's CommandInfo declares. */
   readonly declared: Readonly<Record<string, string>>;
   /** The agent's default grace period for an executor's shutdown. */
   readonly shutdownGraceMs: number;

@@ -1,7 +1,4 @@
-/**
- * Below either threshold, the agent takes no tasks. The defaults are in `DISK_PRESSURE`, and are lower on a small file
- * system.
- */
+/** The free space and inodes below which the agent takes no tasks. A small file system gets lower defaults. */
 export interface DiskPressureSettings {
   readonly minFreeMb?: number | undefined;
   readonly minFreeInodes?: number | undefined;

@@ -45,7 +45,7 @@ export interface LaunchOrder {
 
 export interface KillOrder extends TaskRef {
   readonly kind: 'kill';
-  /** Absent: the task's kill policy applies. */
+  /** The time from SIGTERM to SIGKILL. If absent, the task's kill policy applies. */
   readonly graceMs?: number;
   readonly revision: number;
 }
@@ -54,7 +54,7 @@ export interface UpdateCommitted extends TaskRef {
   readonly kind: 'update-committed';
   readonly sequence: number;
   readonly revision: number;
-  /** Identifies the task's launch. Absent: the message applies to whichever launch the agent has. */
+  /** The revision at which the task was launched. If absent, the message applies to any launch with this task id. */
   readonly launchRevision?: number;
 }
 
@@ -78,7 +78,7 @@ export type MasterOrder =
 
 export interface RegistrationRefused {
   readonly kind: 'refused';
-  /** A name of the error catalogue, or one that a newer master knows. */
+  /** An error code. A newer master may send one that this release does not know. */
   readonly code: string;
   readonly message: string;
 }
@@ -105,7 +105,7 @@ export type AgentMessage =
   | { readonly kind: 'heartbeat'; readonly sentAtMs: number; readonly report?: Uint8Array };
 
 export interface LinkEvents {
-  /** The master's host has taken the TCP connection. The master itself may not have accepted it yet. */
+  /** Called when the TCP connection is established. The master's process may not have accepted it yet. */
   onConnected?(): void;
   onMessage(message: MasterMessage): void;
   /** Called at most once, when the stream ends other than by `close()`. No message follows. */

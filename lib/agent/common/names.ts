@@ -4,7 +4,7 @@ import path from 'node:path';
 import type { RunRef, TaskRef } from './types.js';
 
 const PLAIN = /^[A-Za-z0-9_-]$/;
-/** File systems allow 255 bytes in a name. The rest is reserved for suffixes. */
+/** The most bytes in a name from `fileName`. File systems allow 255, and the rest is reserved for suffixes. */
 const LONGEST = 180;
 
 /**
@@ -102,7 +102,7 @@ export function realPaths(directories: readonly string[]): string[] {
   return directories.filter((one) => fs.existsSync(one)).map((one) => fs.realpathSync(one));
 }
 
-/** Compares two paths in a sandbox, however they are spelt. */
+/** Returns whether two paths in a sandbox are the same after normalisation. Links are not followed. */
 export function isSamePath(one: string, other: string): boolean {
   return path.relative(`/${one}`, `/${other}`) === '';
 }

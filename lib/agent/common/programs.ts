@@ -2,7 +2,7 @@
 // therefore the same in every release: the build writes a forwarding file at each (bin/forwarding-files.js).
 import { fileURLToPath } from 'node:url';
 
-/** The task supervisor. Its standby shell runs this file again if the supervisor dies. */
+/** The task supervisor's program. The standby shell that watches a supervisor runs this file again if the supervisor dies. */
 export const SUPERVISOR_MAIN: string = fileURLToPath(new URL('../holder/main.js', import.meta.url));
 
 /** The helper that enters a task's cgroups and namespaces, and then executes its command. */

@@ -12,7 +12,7 @@ interface Pending {
   readonly settle: (answer: AgentAnswer) => void;
 }
 
-/** Sends the agent's questions to its master. A question is safe to repeat, so each new stream resends the unanswered. */
+/** Sends the agent's requests ("questions") to its master. All are safe to repeat, so a new stream resends unanswered ones. */
 export class Questions {
   private readonly pending: Map<number, Pending> = new Map();
   private send: Send | null = null;

@@ -75,7 +75,7 @@ export interface ResourceAmounts {
   readonly diskMb: number;
 }
 
-/** A directory that tasks of a pod share through their executor's sandbox. */
+/** A directory that tasks of a pod share. `path` is in their executor's sandbox, and a task sees it at `containerPath`. */
 export interface SharedVolume {
   readonly path: string;
   readonly containerPath: string;
@@ -86,7 +86,7 @@ export interface SharedVolume {
 export interface AttachedVolume extends VolumeUse {
   /** Set if several tasks may use the volume at the same time. */
   readonly shared?: true;
-  /** Tasks that name the same lock take turns, although the volume is shared. */
+  /** The name of a lock. Tasks with the same lock use the shared volume one at a time. */
   readonly lock?: string;
   /** Set if the volume's users have equal rights, so a launch does not make its task's user the owner. */
   readonly keepsOwner?: true;
@@ -112,19 +112,19 @@ export interface TaskToRun extends TaskRef {
   readonly volumes?: readonly AttachedVolume[];
   /** `FrameworkInfo.user`. It applies only if the agent can switch users. */
   readonly frameworkUser?: string;
-  /** What the masters authorized for this launch. Absent if the launching master did not send it. */
+  /** The rights that the masters granted to this launch, such as its user. Absent if the master did not send them. */
   readonly authorized?: AuthorizedLaunch;
   /** The role that the task's resources are allocated to. Absent if the masters did not send it. */
   readonly role?: string;
   /** The name and the principal of its framework at the launch. Absent in records of release 0.3.0. */
   readonly launchedBy?: { readonly framework: string; readonly owner: string };
-  /** `FrameworkInfo.checkpoint`. */
+  /** Whether the task's framework has set `FrameworkInfo.checkpoint`. */
   readonly checkpoint?: boolean;
-  /** Distinguishes tasks with the same id. Absent in records of release 0.1.0, and if a kill arrived before the launch. */
+  /** The revision of the launch, which tells apart tasks with one id. Absent in 0.1.0's records, and if a kill came first. */
   readonly launchRevision?: number;
-  /** Revision of a kill that came before any launch. */
+  /** The revision of the kill order, if that arrived before the task's launch. */
   readonly killRevision?: number;
-  /** Whether a command task reports TASK_STARTING, and TASK_KILLING. */
+  /** Whether a command task reports TASK_STARTING. `reportsKilling` says the same of TASK_KILLING. */
   readonly reportsStarting?: boolean;
   readonly reportsKilling?: boolean;
   /** The TaskInfo of a command task, without `data`: protobuf as base64. Absent in records of release 0.1.0. */
@@ -133,13 +133,13 @@ export interface TaskToRun extends TaskRef {
   readonly checked?: true;
   /** Only a service's task has a restart policy. Without one, the command runs at most once. */
   readonly restartPolicy?: RestartPolicy;
-  /** Set for a scheduler's task, whose `info` has a `TaskLaunch.Work`. */
+  /** The inputs and outputs of a task that a scheduler submitted with a `TaskLaunch.Work`. Absent for other tasks. */
   readonly work?: {
     readonly hasInputs: boolean;
     readonly outputs: readonly string[];
     readonly largeInputs: readonly string[];
   };
-  /** See `SpawnOrder`. */
+  /** The directory in which the command starts, if it is not the sandbox. */
   readonly workingDir?: string;
   /** Set for a gang's task, which waits at the start barrier. See `gangs/barrier.ts`. */
   readonly held?: true;
@@ -172,9 +172,9 @@ export interface ExecutorToRun
   readonly frameworkInfo: string;
 }
 
-/** How a process ended. Exit code 137 differs from SIGKILL: a program chooses its code, but not the signal that kills it. */
+/** How a process ended: with an exit code, or by a signal. Exit code 137 is not treated as SIGKILL. */
 export type Exit = ({ readonly exitCode: number } | { readonly signal: string }) & {
-  /** Unix time in milliseconds. */
+  /** The Unix time of the exit, in milliseconds. */
   readonly atMs: number;
 };
 
@@ -220,15 +220,15 @@ export interface AgentTaskStatus {
   readonly reason?: Reason;
   readonly exit?: Exit;
   readonly results?: Pick<mesos.TaskStatus, 'healthy' | 'check_status'>;
-  /** The names of the ports that its port check has found open. */
+  /** The names of the task's ports that the port check has found open. */
   readonly openPorts?: readonly string[];
-  /** See `StatusDetails.loopback_ports` in launch.proto. */
+  /** The names of the task's ports on which it listens only on loopback. */
   readonly loopbackPorts?: readonly string[];
   /** Set while a gang's task waits at the start barrier. */
   readonly prepared?: { readonly launcherKey?: string | undefined };
-  /** Set while the task waits for its image. See `PullReport.steps`. */
+  /** A counter of the image pull's progress. Set only while the task waits for its image. */
   readonly pullSteps?: number;
-  /** The TaskProducts of a scheduler's task: protobuf as base64. */
+  /** What a scheduler's task has left, such as its result and output files: its TaskProducts, as base64 of protobuf. */
   readonly produced?: string;
   /** The update's uuid, if an executor chose it. Otherwise the agent generates one. */
   readonly uuid?: string;
@@ -236,18 +236,18 @@ export interface AgentTaskStatus {
   readonly encoded?: string;
 }
 
-/** One status update of a task, written ahead before it is sent. */
+/** One status update of a task. It is written to the agent's log before it is sent. */
 export interface StatusUpdate extends TaskRef, AgentTaskStatus {
   /** The update's number within its task: 1, 2, 3, … without a gap. */
   readonly sequence: number;
-  /** 16 bytes as hexadecimal. */
+  /** The update's uuid: 16 bytes as hexadecimal. */
   readonly uuid: string;
   /** Unix time in milliseconds. */
   readonly timestampMs: number;
   readonly launchRevision?: number;
   /** The id of the task's container, or else of its executor's. Absent while there is none. */
   readonly containerId?: string;
-  /** Absent if the task uses the host's network. */
+  /** The networks and addresses of the task's container. Absent if the task uses the host's network. */
   readonly networks?: readonly mesos.NetworkInfo[];
   readonly imageDigest?: string;
   readonly architectureWarning?: string;
@@ -267,7 +267,7 @@ export interface TaskReport extends TaskRef {
   /** The sequence number of the task's latest update; 0 if it has none yet. */
   readonly lastSequence: number;
   readonly terminal: boolean;
-  /** 0 if the revision was not recorded. */
+  /** The revision at which the task was launched; 0 if it was not recorded. */
   readonly launchRevision: number;
   /** True if all of the task's updates are known to be committed. */
   readonly settled?: boolean;
@@ -293,14 +293,11 @@ export interface AgentRegistration {
   readonly bootId: string;
   /** A random id, drawn at each start of the agent process and again when the masters remove the agent. */
   readonly incarnation: string;
-  /**
-   * The highest revision that the agent has seen from any master. A master that has applied less would not know its
-   * newest tasks.
-   */
+  /** The highest revision that the agent has seen. A master that has applied less may not know the agent's newest tasks. */
   readonly knownRevision: number;
   readonly tasks: readonly TaskReport[];
   readonly executors: readonly RunRef[];
-  /** See `Isolator.enforces`. */
+  /** The names of the resources whose limits this agent enforces, such as `mem`. */
   readonly enforced?: readonly string[];
   readonly hostAccess?: HostAccess;
   readonly dnsPort?: number;

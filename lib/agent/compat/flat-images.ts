@@ -3,7 +3,7 @@
 import fs from 'node:fs';
 import path from 'node:path';
 
-/** The directories of such images and of their names, in the root of the image cache. */
+/** The subdirectories of the image cache that hold the images of release 0.2.0, and the links from their names. */
 export const FLAT = { images: 'images', names: 'names' } as const;
 
 export function findFlatImage(root: string, id: string): string | undefined {

@@ -35,8 +35,8 @@ export function refuseOldSupervisor(dataDir: string): void {
 }
 
 /**
- * Ends an idle task supervisor of 0.1.0, and leaves its journal to the next one. Throws like `refuseOldSupervisor`.
- * The caller holds the agent's lock, so no task can start meanwhile.
+ * Kills an idle task supervisor of 0.1.0, and passes its journal on to the next supervisor. Throws HOST_NOT_READY if the
+ * old supervisor has tasks. The caller holds the agent's lock, so no task can start meanwhile.
  */
 export function replaceOldSupervisor({ root, supervisorJournal }: AgentDirectory): void {
   refuseOldSupervisor(root);
@@ -67,7 +67,7 @@ function oldSupervisorPids(dataDir: string): number[] {
   return [isCurrentOld ? current : undefined, former].filter((pid) => pid !== undefined);
 }
 
-/** Returns undefined if the process has exited. */
+/** Returns a process's command-line arguments, or undefined if it has exited. */
 function argumentsOf(pid: number): string[] | undefined {
   try {
     const line =

@@ -10,10 +10,7 @@ import type { MpiLaunchers } from './mpi.js';
 type Variables = Readonly<Record<string, string>>;
 
 export interface BarrierOptions {
-  /**
-   * Stores the variables that each task got when it was released, which checks and `exec` need too. Nothing is synced,
-   * since a reboot ends the task.
-   */
+  /** The directory that stores each released task's variables, for checks and `exec`. It is not synced: a reboot ends tasks. */
   readonly directory: string;
   /** Returns the container's IP address, or undefined if it uses the host's network. */
   readonly addressOf: (container: Container) => string | undefined;
@@ -23,7 +20,7 @@ export interface BarrierOptions {
 
 /**
  * Holds a task of a gang between its preparation and its start, until the orchestrator releases it. The wait leaves no
- * record: the next agent process prepares the task again, and reports that again.
+ * record, so after a restart the agent prepares the task and reports it as prepared again.
  */
 export class GangBarrier implements Isolator {
   private readonly options: BarrierOptions;

@@ -9,7 +9,7 @@ import {
 import fs from 'node:fs';
 
 const SEED_BYTES = 32;
-/** The PKCS #8 form of an X25519 key, up to its 32 bytes (RFC 8410). */
+/** The bytes that precede the 32 bytes of an X25519 private key in its PKCS #8 form (RFC 8410). */
 const PKCS8_PREFIX = Buffer.from('302e020100300506032b656e04220420', 'hex');
 
 /**

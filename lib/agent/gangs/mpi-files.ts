@@ -7,15 +7,15 @@ import type { api } from '../../protocol/wire/index.js';
 import { isLoopback } from '../network/layout.js';
 import { EXEC_SCRIPT, HIDDEN_PREFIX, HIDDEN_VARIABLES } from './launcher/workplace.js';
 
-/** Relative to the sandbox. */
+/** The directory of the launcher and the host files, relative to the sandbox. */
 const DIRECTORY = '.tepui-mpi';
 const PROGRAM = fileURLToPath(new URL('./launcher/', import.meta.url));
-/** Limited, because each launch runs a Node process in rank 0 until Open MPI's daemon has detached. */
+/** How many ranks `mpirun` launches at once. Each launch runs a Node process in rank 0 until Open MPI's daemon detaches. */
 const LAUNCHES_AT_ONCE = '4';
 
 /**
- * For ranks that all have loopback addresses. Open MPI skips loopback by default, so it would fail on a host without a
- * network, or listen on other addresses than the agents.
+ * The variables for a job whose ranks all have loopback addresses. Open MPI skips loopback by default, so it would fail
+ * on a host without a network, or listen on other addresses than the agents.
  */
 const ON_LOOPBACK = {
   OMPI_MCA_btl_tcp_if_include: 'lo',

@@ -12,7 +12,7 @@ import { mpiFiles, mpiVariables, rankName } from './mpi-files.js';
 import { portableNode } from './portable-node.js';
 
 const CREDENTIAL = 'credential.json';
-/** Where a container with an image has its credential and Node. */
+/** The directory inside a container with an image where the launcher's credential and Node are mounted. */
 const IN_IMAGE = '/.tepui-mpi';
 
 export interface MpiInstallation {
@@ -22,7 +22,7 @@ export interface MpiInstallation {
   readonly files: readonly api.RewriteCallFile[];
 }
 
-/** Gives the ranks of an MPI job the launcher and its credential. The agent takes no part in a launch. */
+/** Installs the MPI launcher and its credential in each rank's task. The ranks then connect directly, without the agent. */
 export class MpiLaunchers implements Isolator {
   readonly keys: LauncherKeys;
   private readonly directories: SecretDirectories;

@@ -32,7 +32,7 @@ export interface CommandOptions extends RestartOptions {
  */
 const SHORT_TASK_MS = 250;
 
-/** Runs tasks that have a command: one process each at a time, whose start and exit are the task's updates. */
+/** Runs command tasks. Each has one process at a time, whose start and exit become the task's status updates. */
 export class CommandTasks implements TaskRunner {
   private readonly options: CommandOptions;
   private readonly ledger: TaskLedger;
@@ -41,10 +41,10 @@ export class CommandTasks implements TaskRunner {
   private readonly restarts: TaskRestarter;
   /** The tasks whose process must not be restarted. */
   private readonly stopping: WeakSet<AgentTask> = new WeakSet();
-  /** The schedulers' tasks that run and have yet to report that, with the timers of those reports. */
+  /** Maps each scheduler's task that runs but has not yet reported TASK_RUNNING to the timer that will report it. */
   private readonly unreported: Map<AgentTask, TimerHandle> = new Map();
   private closed = false;
-  /** How the executor of the task's pod failed, if it did. */
+  /** Returns the failure status of the executor of the task's pod, or null if it has not failed. */
   private readonly podFailure: (task: AgentTask) => AgentTaskStatus | null;
 
   constructor(
@@ -85,7 +85,7 @@ export class CommandTasks implements TaskRunner {
     else this.processes.kill(taskProcess(task.record.task), graceMs);
   }
 
-  /** Kills the process of a task with a restart policy that has failed its health check. */
+  /** Kills the process of a task whose health check has failed. The task's restart policy then starts it again. */
   interrupt(task: AgentTask, message: string): void {
     const { task: launched } = task.record;
     const cause = { reason: 'TASK_HEALTH_CHECK_STATUS_UPDATED', message } as const;
@@ -144,7 +144,7 @@ export class CommandTasks implements TaskRunner {
   }
 
   private ended(task: AgentTask, ending: Ending): void {
-    // A framework learns that the task ran, even if nobody saw it running.
+    // Report TASK_RUNNING first if the process exited before its start was reported, so the framework learns that it ran.
     if (ending.kind === 'exited' && task.record.task.work === undefined) this.reportRunning(task);
     if (task.record.task.restartPolicy === undefined)
       return this.endWithProducts(

@@ -58,7 +58,7 @@ export function launchOf(given: WireLaunch): LaunchOrder {
   return { kind: 'launch', task: { ...task, executor: { run, taskInfo } }, executor, revision };
 }
 
-/** Moves the masters' trailer out of the TaskInfo, since executors must get the TaskInfo as its framework sent it. */
+/** Moves the authorization that the masters appended to the TaskInfo into `authorized`, so executors get the original. */
 function withoutTrailer(message: WireLaunch, spec: Uint8Array): WireLaunch {
   const authorized = findAuthorizedLaunch(spec);
   return authorized === null ? message : { ...message, task: decodeTaskSpec(spec)!, authorized };

@@ -17,9 +17,9 @@ import { agentFaultStatus, withShutdownCause } from './statuses.js';
 export type Phase =
   /** The launch is being written to the log. */
   | 'recording'
-  /** One of the task's volumes has another user: see `tasks/volume-guard.ts`. */
+  /** The task waits because another task still uses one of its volumes. */
   | 'waiting'
-  /** The task's runner has taken it over. */
+  /** The task has been handed to its `TaskRunner`, which starts its process or sends it to its executor. */
   | 'active'
   /** The task has ended. Its terminal update is made, unless the task is `unwanted`. */
   | 'ended';
@@ -32,7 +32,7 @@ export interface AgentTask {
   unwanted: boolean;
   /** Set if the agent stops the task because the host shuts down. */
   endsWithHost?: true;
-  /** Cached for the task's last update, which is made after its container is gone. */
+  /** The digest of the task's image. It is cached, like the next two fields, since the last update outlives the container. */
   imageDigest?: string | undefined;
   replacedVariables?: readonly string[] | undefined;
   architectureWarning?: string | undefined;
@@ -64,9 +64,9 @@ interface Watcher {
   readonly callback: () => void;
 }
 
-/** The tasks of the agent, in memory and on disk, and the updates made about them. */
+/** Keeps the agent's tasks, and writes their launches, status updates and removals to the agent's log. */
 export class TaskLedger {
-  /** Tasks that have ended in this agent process, by their state and by their reason. */
+  /** Counts the tasks that have ended in this agent process. Each counts under its final state, and again under its reason. */
   readonly endings: Map<string, number> = new Map();
   private readonly options: LedgerOptions;
   private readonly hooks: LedgerHooks;
@@ -86,7 +86,7 @@ export class TaskLedger {
     return this.tasks.get(taskKey(ref));
   }
 
-  /** Tasks may be removed during the iteration. */
+  /** Iterates over all tasks. The caller may remove tasks during the iteration. */
   all(): IterableIterator<AgentTask> {
     return this.tasks.values();
   }
@@ -130,7 +130,7 @@ export class TaskLedger {
     return task;
   }
 
-  /** Makes the next status update of the task; it is sent once it is durable, or the disk has refused it. */
+  /** Writes the task's next status update to the log, and sends it once it is durable or the disk has refused the write. */
   update(task: AgentTask, status: AgentTaskStatus, onDurable?: () => void): void {
     if (task.unwanted) return onDurable?.();
     const { checkpoint, outbox, clock, random } = this.options;
@@ -169,7 +169,7 @@ export class TaskLedger {
     });
   }
 
-  /** Makes the task's terminal update. An `unwanted` task is removed instead. */
+  /** Ends the task with a terminal update. A task that the masters do not know is removed without an update. */
   end(task: AgentTask, status: AgentTaskStatus, onDurable?: () => void): void {
     assert(task.phase !== 'ended', () => `task ${task.ref.taskId} terminates twice`);
     task.phase = 'ended';
@@ -189,7 +189,7 @@ export class TaskLedger {
     this.changed();
   }
 
-  /** Calls back as soon as no task has, or may get, a process. */
+  /** Calls back as soon as all tasks have ended. */
   allEnded(callback: () => void): void {
     this.watch({ holds: () => [...this.tasks.values()].every(({ phase }) => phase === 'ended'), callback });
   }

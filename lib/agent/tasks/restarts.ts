@@ -23,13 +23,13 @@ const SETTLED_MS = 60_000;
 const SHORTEST_WAIT_MS = 100;
 const LONGEST_TIMER_MS = 2 ** 31 - 1;
 /**
- * If a stateful instance's restart is this overdue when the agent starts, an operator may have replaced it. It then
- * restarts only once the masters confirm it.
+ * If a stateful instance's restart is overdue by more than this when the agent starts, an operator may have replaced the
+ * instance. It then restarts only once the masters confirm it.
  */
 const ABANDONED_MS = 60_000;
-/** Restarts are not reported while a task has this many uncommitted updates. A later update carries the state at its time. */
+/** Restarts are not reported while a task has this many uncommitted updates. A later update reports the state of its time. */
 const BACKLOG = 4;
-/** Start errors from a shortage on the host, which may be over at the next attempt. */
+/** The start errors that mean a shortage on the host, which may be over by the next attempt. */
 const SHORTAGES = new Set(['STORAGE', 'ENOSPC', 'EDQUOT', 'EAGAIN', 'ENOMEM', 'EMFILE', 'ENFILE']);
 
 /**
@@ -43,7 +43,7 @@ export class TaskRestarter {
   private readonly processes: Processes;
   private readonly checks: Checks;
   private readonly backingOff: Map<AgentTask, TimerHandle> = new Map();
-  /** The tasks whose backoff is over. They wait for the masters, either for `confirmationMs` or until the masters answer. */
+  /** Maps each task whose backoff is over to how long it waits for the masters: up to `confirmationMs`, or indefinitely. */
   private readonly due: Map<AgentTask, 'briefly' | 'until-confirmed'> = new Map();
   /** The tasks that this agent process has seen running. */
   private readonly seen: WeakSet<AgentTask> = new WeakSet();
@@ -175,7 +175,7 @@ function isRepeat(ending: Ending, down: RestartState): boolean {
   return ending.kind === 'unrecorded' || (ending.kind === 'lost' && ending.reason !== 'rebooted');
 }
 
-/** Whether a restart in the same container and sandbox may succeed. */
+/** Whether this ending calls for a restart: the task is not done or killed, and its container may work at the next attempt. */
 function isCurable(ending: Ending, { mayFinish }: RestartPolicy, hasRestarted: boolean): boolean {
   switch (ending.kind) {
     case 'exited':

@@ -13,19 +13,19 @@ const SECRETS_LIMIT_MS = 5_000;
 export interface RewritesOptions {
   readonly platform: Platform;
   readonly secrets: SecretIsolator;
-  /** Returns the container's order, whose user fetched its files and so owns them. */
+  /** Returns the container's spawn order, whose user owns the rewritten files. */
   readonly orderOf: (container: Container) => SpawnOrder | undefined;
 }
 
 interface Running {
-  /** Identifies the process by more than its pid, which may have been reused if the supervisor could not report an exit. */
+  /** The running process, with its start time, since a bare pid may have been reused after an unreported exit. */
   process: ProcessIdentity | undefined;
   revision: number;
   /** True if a file has changed and the signal is not yet sent. */
   isOwed: boolean;
 }
 
-/** Rewrites the files of a service's running instance, and signals it if any changed. A repeated call therefore does nothing. */
+/** Rewrites the files of a service's running instance, and signals the instance if any has changed. Calls may be repeated. */
 export class Rewrites implements Isolator {
   private readonly options: RewritesOptions;
   private readonly running: WeakMap<Container, Running> = new WeakMap();

@@ -121,7 +121,7 @@ export function withPodFailure(own: AgentTaskStatus, failure: AgentTaskStatus | 
   return { ...own, message: `${failure.message}. ${own.message}` };
 }
 
-/** The task supervisor should know the task but does not, because its journal was tampered with. */
+/** The status of a task that ran, but of which the task supervisor has no record, as after its journal was deleted. */
 function unheldStatus(): AgentTaskStatus {
   return {
     state: 'FAILED',
@@ -155,10 +155,7 @@ export function endingStatus(outcome: Ending): AgentTaskStatus {
   }
 }
 
-/**
- * Returns the status of a task killed at a limit. As in Mesos, the completion time is the executor's, and all other
- * limits the agent's.
- */
+/** Returns the status of a task killed at a limit. As in Mesos, its source is EXECUTOR for the completion time, else AGENT. */
 function limitedStatus(exit: Exit, limitation: Limitation): AgentTaskStatus {
   const source = limitation.reason === 'MAX_COMPLETION_TIME_REACHED' ? 'EXECUTOR' : 'AGENT';
   return { state: limitedState(limitation), source, ...limitation, exit };
@@ -181,7 +178,7 @@ function exitedStatus(exit: Exit, killed: boolean, startFailure?: string): Agent
   return { state: 'FAILED', source: 'EXECUTOR', reason: 'COMMAND_EXECUTOR_FAILED', message, exit };
 }
 
-/** Refusals of execve(2) that come from the specification; others come from the state of the host. */
+/** The errors of execve(2) for which the task's spec is to blame. They give TASK_ERROR, and all others TASK_FAILED. */
 const SPEC_ERRORS = new Set([
   'E2BIG',
   'EACCES',

@@ -56,10 +56,7 @@ export class AgentTaskTable {
   private readonly ledger: TaskLedger;
   private readonly commands: CommandTasks;
   readonly checks: Checks;
-  /**
-   * The waiting launches, by predecessor. They need no record, since the masters repeat a launch that the agent does
-   * not report.
-   */
+  /** Maps a task to the launch that waits to reuse its id. This is not logged, since the masters repeat unreported launches. */
   private readonly successors: Map<AgentTask, Successor> = new Map();
   private ending = false;
 
@@ -88,7 +85,7 @@ export class AgentTaskTable {
     });
   }
 
-  /** See `TaskLedger.endings`. */
+  /** Counts the tasks that have ended in this agent process, by final state and by reason. */
   get endings(): ReadonlyMap<string, number> {
     return this.ledger.endings;
   }
@@ -120,10 +117,7 @@ export class AgentTaskTable {
     this.commands.confirmed();
   }
 
-  /**
-   * Records that a master has applied this revision. From now on, a master that has applied less must not decide about
-   * the tasks.
-   */
+  /** Raises `knownRevision`. Registrations carry it, so that a master that has applied less does not judge the agent's tasks. */
   seen(revision: number): void {
     const { checkpoint } = this.options;
     if (checkpoint.model.knownRevision < revision) checkpoint.write({ op: 'known', revision });
@@ -155,10 +149,7 @@ export class AgentTaskTable {
     return live.map(({ record }) => record.task);
   }
 
-  /**
-   * Stops a task, and resolves when it has ended. A kill that is under way keeps its signal, and gets at most
-   * `graceMs`.
-   */
+  /** Stops a task, and resolves when it has ended. If it is being killed already, its grace period is cut to `graceMs`. */
   stopForShutdown(ref: TaskRef, graceMs: number): Promise<void> {
     const task = this.ledger.get(ref);
     if (task === undefined) return Promise.resolve();
@@ -207,10 +198,7 @@ export class AgentTaskTable {
     if (task?.phase === 'active') this.ledger.update(task, preparedStatus(launcherKey));
   }
 
-  /**
-   * Reports the progress of an image pull; null means done. As in Mesos, other frameworks' tasks report nothing during
-   * a pull.
-   */
+  /** Reports the progress of an image pull; null means done. Only the orchestrator's tasks get status updates for it. */
   pulling({ name, frameworkId, task: info }: Container, report: PullReport | null): void {
     this.processes.yieldStart(name);
     if (info) this.reportDownload({ frameworkId, taskId: info.task_id.value as TaskId }, pullStatus(report));
@@ -380,6 +368,6 @@ export class AgentTaskTable {
 function isSucceededBy(earlier: AgentTask, { launchRevision }: TaskToRun): boolean {
   if (launchRevision === undefined) return false;
   const known = earlier.record.task.launchRevision ?? earlier.record.task.killRevision;
-  // Release 0.1.0 recorded no revision. Its tasks were reported, so the masters do not repeat their launches.
+  // Release 0.1.0 recorded no revision. A launch then counts as new if the earlier task has ended or is unwanted.
   return known === undefined ? earlier.phase === 'ended' || earlier.unwanted : launchRevision > known;
 }

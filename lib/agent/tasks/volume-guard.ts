@@ -10,21 +10,21 @@ export interface GuardOptions {
   readonly checkpoint: AgentCheckpoint;
   readonly clock: Clock;
   readonly timers: Timers;
-  /** How much longer than its grace period a launch waits for the earlier user of a volume. */
+  /** How long a launch waits for the task that still uses its volume, on top of that task's grace period. */
   readonly volumeWaitMs: number;
 }
 
 export interface GuardHooks {
   /** Called when the task may start, once that decision is durable. */
   readonly onAdmitted: (task: AgentTask) => void;
-  /** Whether processes are being killed of which the agent has no record. They may use any volume. */
+  /** Whether the supervisor is still killing processes of which the agent has no record. Those could be using any volume. */
   readonly hasUnrecorded: () => boolean;
 }
 
 interface User {
-  /** The key of a task, or of an executor run. The tasks of a run share its volumes. */
+  /** The key of the task or executor run that uses the volume. The tasks of a run share the run's volumes. */
   readonly owner: string;
-  /** The user's name in status messages. */
+  /** The task or executor as status messages name it, such as `task web.1`. */
   readonly name: string;
   readonly graceMs: number;
 }
@@ -38,7 +38,7 @@ interface Claim {
 interface Wait {
   /** When the wait began, by the monotonic clock. */
   readonly sinceMs: number;
-  /** The longest grace period among the users that the task has waited for. */
+  /** The longest grace period among the tasks and executors that this task has waited for. */
   graceMs: number;
 }
 
@@ -46,8 +46,8 @@ const LOOK_MS = 50;
 const UNRECORDED: User = { owner: '', name: 'a process of which the agent has no record', graceMs: 0 };
 
 /**
- * Gives each unshared volume one user at a time, whatever the masters believe. The users are derived from the agent's
- * records. A task uses its volumes until the supervisor has seen all its processes exit.
+ * Lets only one task or executor use each unshared volume at a time, even if the masters launch a second one. A task
+ * counts as using its volumes until the supervisor has seen all its processes exit.
  */
 export class VolumeGuard {
   private readonly options: GuardOptions;
@@ -138,7 +138,7 @@ export class VolumeGuard {
     return undefined;
   }
 
-  /** Returns the current users, by volume. */
+  /** Returns the tasks and executors that use each volume now, keyed by volume and lock. */
   private claims(): Map<string, User[]> {
     const { model } = this.options.checkpoint;
     const claims = new Map<string, User[]>();
@@ -155,7 +155,7 @@ export class VolumeGuard {
   }
 
   /**
-   * Returns a task's claims, including its executor's volumes: a pod's tasks use those, and may outlive the executor's
+   * Returns the volumes that a task needs exclusively. They include its executor's, since a pod's task may outlive that
    * process.
    */
   private claimsOf(task: TaskToRun): Claim[] {

@@ -9,7 +9,7 @@ import type { Supervisor } from '../tasks/supervisor/port.js';
 import type { Containers } from '../tasks/isolation/containers.js';
 import type { AgentTaskTable } from '../tasks/table.js';
 
-/** What every step of the wiring gets. */
+/** The options and shared objects that the functions in this directory need to create the agent's parts. */
 export interface WiringContext {
   readonly options: AgentOptions;
   readonly directory: AgentDirectory;

@@ -1,4 +1,4 @@
-// Builds the parts of `control`.
+// Creates the agent's HTTP listener and its access control, its usage history, and its notices of a host shutdown.
 import { ShippingSwitch } from '../../workloads/history/index.js';
 import { Gate } from '../control/api/access.js';
 import { AdvertisedNames } from '../control/api/advertised.js';

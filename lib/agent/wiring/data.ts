@@ -1,4 +1,4 @@
-// Builds the parts of the group `data`.
+// Creates the parts that manage volumes: their store, copies, leases, backups, transfers and restore drills.
 import path from 'node:path';
 import type { AttachedVolume } from '../common/types.js';
 import { AgentBackups } from '../data/backups/backups.js';

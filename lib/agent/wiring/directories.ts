@@ -1,4 +1,4 @@
-// The sandboxes, volumes and disks that an agent finds when it starts.
+// Finds the agent's sandboxes, volumes and disks, and says which accounts of the host may enter their directories.
 import path from 'node:path';
 import { isPathWithin } from '../../base/primitives/index.js';
 import { COPIES } from '../data/copies/store/layout.js';

@@ -32,17 +32,17 @@ export interface ImageIsolatorParts {
 }
 
 export interface ImageIsolators {
-  /** Must come before the isolators that need to know the container's user. */
+  /** Pulls the image. It must come before the isolators that need to know the container's user. */
   readonly image: Isolator;
-  /** Must come after all isolators that add mounts or namespaces. */
+  /** Set up the container's files and network. They must come after all isolators that add mounts or namespaces. */
   readonly network: readonly Isolator[];
-  /** Must come after all isolators that change the command or its environment. */
+  /** Wraps the command in the OCI runtime. It must come after all isolators that change the command or its environment. */
   readonly runtime: Isolator;
   /** Returns the directory of a container's writable layer, or nothing if it has no image. */
   readonly layersOf: (container: Container) => string[];
   /** The uids of the service accounts of a container's image, if it has one. */
   readonly accountsOf: (container: Container) => number[];
-  /** The host's path of a directory in the image of a container that is being prepared. */
+  /** Returns the host's path of the directory `inside` in the container's image, or undefined if the image lacks it. */
   readonly directoryOf: (container: Container, inside: string) => string | undefined;
 }
 
@@ -58,7 +58,7 @@ export function imageIsolators(
   const { store, keptLayers } = parts.images;
   const settings = { ...CONTAINER_SETTINGS, ...containers };
   const obstacle = imageObstacle(settings) ?? bridgeObstacle(settings);
-  // An operator who has configured nothing for containers may not want any.
+  // Do not warn if the settings are the defaults, since the operator may not want containers at all.
   if (obstacle !== undefined)
     logger[isDeepStrictEqual(settings, CONTAINER_SETTINGS) ? 'info' : 'warn']({}, obstacle);
   const bundles = new Bundles(path.join(directory.meta, 'containers'), logger);

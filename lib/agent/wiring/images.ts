@@ -1,4 +1,4 @@
-// Builds the parts of the group `images`, except for its isolators.
+// Creates the image store, and the parts that pull, prefetch and inspect images. The isolators are in image-isolators.ts.
 import path from 'node:path';
 import { probeDisk } from '../common/disk-probe.js';
 import { DeclaredVolumes } from '../images/declared-volumes.js';

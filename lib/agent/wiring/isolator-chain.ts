@@ -38,7 +38,7 @@ export interface IsolatorParts extends ImageIsolatorParts {
   readonly drills: AgentDrills;
 }
 
-/** The isolators of an agent, in the order in which they prepare a container. */
+/** Creates the agent's isolators, in the order in which they prepare a container. */
 export function isolatorChain(context: WiringContext, parts: IsolatorParts): Isolator[] {
   const { options, directory, platform, later } = context;
   const { tasks, data, net, gangs } = parts;

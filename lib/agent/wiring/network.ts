@@ -1,4 +1,4 @@
-// Builds the parts of the group `network`.
+// Creates the agent's part of the cluster network, its DNS resolvers, and its tunnels for port forwarding.
 import { CONTAINER_SETTINGS } from '../common/container-settings.js';
 import { ClusterNetwork } from '../network/cluster-network.js';
 import { BridgeResolver } from '../network/dns/bridge-resolver.js';

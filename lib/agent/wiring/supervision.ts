@@ -1,4 +1,4 @@
-// Builds the agent's side of its task supervisor.
+// Creates the agent's client of the task supervisor, and puts a time limit on starts.
 import { SupervisorClient } from '../tasks/supervisor/client.js';
 import { supervisorLauncher } from '../tasks/supervisor/launcher.js';
 import type { Supervisor } from '../tasks/supervisor/port.js';

@@ -1,4 +1,4 @@
-// Builds the parts of the group `tasks` that the other groups build on.
+// Opens the agent's stored task state, which the parts for volumes, networks and images depend on.
 import path from 'node:path';
 import type { TepuiError } from '../../base/primitives/index.js';
 import { hostEnvironment } from '../common/environment.js';
@@ -20,14 +20,14 @@ import type { WiringContext } from './context.js';
 import { loadSandboxes } from './directories.js';
 import { makeSupervisor } from './supervision.js';
 
-/** What the agent has recorded of its tasks, and the parts that need nothing of the other groups. */
+/** The agent's records of its tasks, and the parts for tasks that do not depend on volumes, networks or images. */
 export interface TaskStateParts {
   readonly checkpoint: AgentCheckpoint;
   readonly sandboxRecords: SandboxRecords;
   readonly sandboxes: Sandboxes;
   readonly fetcher: Fetcher;
   readonly files: MasterFiles;
-  /** The task supervisor itself. `TaskRunners.supervisor` prepares each container before it calls this one. */
+  /** The plain client of the task supervisor. `TaskRunners.supervisor` wraps it, and first prepares each container. */
   readonly bareSupervisor: Supervisor;
   readonly orderContext: OrderContext;
   readonly records: ContainerRecords;

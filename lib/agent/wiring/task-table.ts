@@ -58,8 +58,8 @@ export function makeTable(options: AgentOptions, parts: TableParts): AgentTaskTa
     confirmationMs,
     volumeWaitMs,
     onAdmitted: ({ executor }) => executor && containers.update(executorProcess(executor.run)),
-    // A task with volumes only vacates its container, so that their next user need not wait for the removal of its
-    // network and files.
+    // For a task with volumes, wait only until its processes are gone. The volumes' next user then need not wait for the
+    // removal of the container's network and files.
     destroyContainer: (task) =>
       task.volumes === undefined
         ? containers.destroy(taskProcess(task))

@@ -1,4 +1,4 @@
-// Builds the parts of the group `tasks` that need the other groups.
+// Creates the parts that start, watch and evict tasks. They depend on the parts for volumes and containers.
 import { realPaths } from '../common/names.js';
 import type { Platform } from '../common/platform/index.js';
 import { isStoreSandbox } from '../control/history/store-sandboxes.js';
@@ -141,7 +141,7 @@ function makeOutbox(options: AgentOptions): Outbox {
   const { maxTasks, updateWindow } = { ...AGENT_LIMITS, ...options.limits };
   const { updateRetry } = { ...AGENT_TIMING, ...options.timing };
   const { clock, timers, random } = options;
-  // Doubled, because launches beyond `maxTasks` also get a status update. See `TableOptions.maxTasks`.
+  // `maxTasks` is doubled, because launches that are refused for exceeding it also get a status update.
   return new Outbox({
     window: updateWindow,
     maxTasks: 2 * maxTasks,

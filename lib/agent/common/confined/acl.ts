@@ -31,7 +31,7 @@ export function admit(root: string, uids: readonly number[]): boolean {
   ]);
 }
 
-/** Lets these users list and enter `root`, and nobody else but its owner. Returns false if that needs a list which `root` cannot have. */
+/** Lets only these users and the owner list and enter `root`. Returns false if that needs an ACL and `root` cannot have one. */
 export function admitOnly(root: string, uids: readonly number[]): boolean {
   if (HAS_XATTRS && writeAcl(root, entriesForOnly(uids))) return true;
   if (uids.length === 0) fs.chmodSync(root, 0o700);
@@ -55,7 +55,7 @@ function entriesForOnly(uids: readonly number[]): PosixAclEntry[] {
   ];
 }
 
-/** Undoes `admit` for this user. */
+/** Removes this user's entry from the access control list of `root`, which undoes `admit`. */
 export function dismiss(root: string, uid: number): void {
   const entries = readAcl(root, fs.statSync(root).mode) ?? [];
   const kept = entries.filter(({ tag, id }) => tag !== TAG.USER || id !== uid);
@@ -89,7 +89,7 @@ export function closeToOthers(root: string): void {
 /** Returns the entries for named users and groups that `admit` cannot have made. */
 export function entriesBeyondAdmission(acl: Buffer): PosixAclEntry[] {
   return decodeAcl(acl).filter(
-    // A subset of what `admit` grants is still its work, since a chmod between two calls narrows the earlier entries.
+    // An entry with fewer permissions than `admit` grants may still be from `admit`, since a later chmod can narrow it.
     ({ tag, permissions }) =>
       tag === TAG.GROUP || (tag === TAG.USER && (permissions & ~READ_AND_SEARCH) !== 0),
   );

@@ -1,4 +1,4 @@
-// Restricts the files that a drill without an image sees, since it usually has the Unix user of production's tasks.
+// Restricts the files that a restore drill without an image sees, since it usually runs as the user of production's tasks.
 import fs from 'node:fs';
 import { libc } from '../platform/libc.js';
 import { O_PATH, hasCode, pathOfDescriptor } from './directory.js';

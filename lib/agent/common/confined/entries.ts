@@ -8,7 +8,7 @@ export type ConfinedEntry = 'directory' | 'file' | { readonly linkTo: string };
 
 const { O_APPEND, O_CREAT, O_EXCL, O_NOFOLLOW, O_NONBLOCK, O_RDONLY, O_RDWR, O_WRONLY } = fs.constants;
 
-/** Creates an entry, and any missing parents for the owner of `root`. Returns false if the name is taken. */
+/** Creates an entry. Missing parents are created too, and belong to the owner of `root`. Returns false if the name is taken. */
 export function addEntry(root: string, relative: string, entry: ConfinedEntry): boolean {
   return atEntry(root, relative, fs.statSync(root), (file) =>
     succeeds(() => {
@@ -19,7 +19,7 @@ export function addEntry(root: string, relative: string, entry: ConfinedEntry): 
   );
 }
 
-/** Like `lstat`. Returns undefined if the entry is missing, or a parent is inaccessible or a link. */
+/** Returns the entry's `lstat`, or undefined if the entry is missing, or a parent is inaccessible or a link. */
 export function statEntry(root: string, relative: string): fs.Stats | undefined {
   return ifPresent(root, relative, (file) => fs.lstatSync(file));
 }
@@ -47,7 +47,7 @@ export function makeDirectories(root: string, relative: string, owner: FileOwner
   });
 }
 
-/** Opens a new file for appending. A file of that name is never reused: it could be a hard link to one of root's. */
+/** Creates a file and opens it for appending. An existing file is replaced, since it could be a hard link to a file of root. */
 export function createFile(root: string, name: string, owner?: FileOwner): number {
   const fd = atPath(root, name, (file) => {
     unlinkIfPresent(file);
@@ -62,12 +62,12 @@ export function createFile(root: string, name: string, owner?: FileOwner): numbe
   }
 }
 
-/** Appends to a regular file with one link that belongs to `owner` (default: this user). Otherwise calls `createFile`. */
+/** Opens the file for appending if it is regular, has one link and belongs to `owner` (default: this user). Else replaces it. */
 export function continueFile(root: string, name: string, owner?: FileOwner): number {
   const isOwn = (stats: fs.Stats | undefined): boolean =>
     stats?.isFile() === true && stats.nlink === 1 && stats.uid === (owner?.uid ?? process.getuid?.());
   if (isOwn(statEntry(root, name))) {
-    // Whoever can write the directory may have swapped the file since.
+    // The file is checked again after the open, since a task may have swapped it meanwhile.
     const fd = ifPresent(root, name, (file) => {
       try {
         return fs.openSync(file, O_WRONLY | O_APPEND | O_NOFOLLOW | O_NONBLOCK);
@@ -143,7 +143,7 @@ function openOwnFile(file: Buffer, owner: FileOwner, access: number): number | u
     if (hasCode(error, 'ENOENT', 'ELOOP', 'ENXIO', 'EACCES', 'ETXTBSY')) return undefined;
     throw error;
   }
-  // Whoever can write the directory may have swapped the file since.
+  // Check again, since a task may have swapped the file between the `lstat` and the open.
   if (isOwn(fs.fstatSync(fd))) return fd;
   fs.closeSync(fd);
   return undefined;

@@ -1,4 +1,4 @@
-// Gives the contents in a `TreeMirror`'s pool their names and attributes.
+// Builds the directory tree of a `TreeMirror`. Its files are hard links to the copies in the mirror's pool directory.
 import fs from 'node:fs';
 import { isRoot } from './directory.js';
 import { seconds } from './tree-writer.js';

@@ -3,7 +3,7 @@ import { libc } from '../platform/libc.js';
 import { Directory, O_PATH, pathOfDescriptor, pin, within } from './directory.js';
 import { protectsHardLinks } from './read.js';
 
-// Linux only. Each path is absolute and had no link when the agent checked it; one that has a link now is refused.
+// Bind mounts that a task cannot redirect with a link. A path that has gained a link since its check is refused. Linux only.
 
 const CLONE_NEWNS = 0x20000;
 export const MS = {
@@ -24,7 +24,7 @@ export function enterOwnMountNamespace(): void {
   libc('mount', null, '/', null, MS.REC | MS.SLAVE, null);
 }
 
-/** Mounts a `source` that no task can replace on a `target` that one can. A read-only mount is also nosuid and nodev. */
+/** Bind-mounts `source` on `target`. A task may change `target`, but not `source`. Read-only implies nosuid and nodev. */
 export function mountInto(source: string, target: string, readOnly: boolean): void {
   pinned(target, (onto) => (readOnly ? bindReadOnly(source, onto) : bind(source, onto)));
 }
@@ -39,7 +39,7 @@ export function mountOverName(source: string, target: string): void {
   }
 }
 
-/** Mounts a `source` that a task can replace on a new `mountPoint`, in a directory of the agent's own. */
+/** Creates `mountPoint` in a directory of the agent, and bind-mounts `source` there. Throws ELOOP if `source` has a link. */
 export function mountFrom(source: string, mountPoint: string): void {
   pinned(source, (from) => {
     if (fs.statSync(from).isDirectory()) fs.mkdirSync(mountPoint);

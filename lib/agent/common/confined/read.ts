@@ -3,7 +3,7 @@ import path from 'node:path';
 import { orElse } from '../../../base/primitives/index.js';
 import { hasCode, isRoot, pathOfDescriptor, pin } from './directory.js';
 
-/** A sandbox, and the directories outside it that its links may lead to. No path has a link in it. */
+/** A sandbox, and the volumes outside it that its links may lead to. These paths themselves contain no links. */
 export interface Sandbox {
   readonly directory: string;
   readonly volumes: readonly string[];

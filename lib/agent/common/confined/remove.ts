@@ -14,7 +14,7 @@ const CHANGED = ['ENOENT', 'ENOTDIR', 'ELOOP', 'ENOTEMPTY', 'EEXIST'];
 interface Pass {
   readonly top: Directory;
   readonly mountId: string;
-  /** Names in `top` that this pass has given to deep directories. */
+  /** The new names of the deep directories that this pass has moved into `top`, and has yet to delete. */
   readonly lifted: string[];
   readonly keep: (name: string) => boolean;
   failure?: unknown;
@@ -53,7 +53,7 @@ export async function removeEntries(root: string, keep: (name: string) => boolea
 
 async function empty(pass: Pass, directory: Directory, depth: number): Promise<void> {
   await makeWritable(directory);
-  // latin1 keeps the bytes of a name that is not UTF-8. Reading a directory in parts takes four trips to a thread.
+  // latin1 keeps the bytes of a name that is not UTF-8. Small directories skip `opendir`, which takes four thread calls.
   const entries =
     directory.stat().size <= SMALL_DIRECTORY_BYTES
       ? await fs.readdir(directory.path, { encoding: 'latin1', withFileTypes: true })
@@ -75,7 +75,7 @@ async function remove(pass: Pass, parent: Directory, name: Buffer, depth: number
 }
 
 async function removeDirectory(pass: Pass, parent: Directory, name: Buffer, depth: number): Promise<void> {
-  // Other platforms open a directory only if it is readable.
+  // Only Linux can open a directory that is not readable, so other platforms need the chmod first.
   if (process.platform !== 'linux' && !isRoot()) await fs.chmod(parent.entry(name), 0o700);
   const directory = parent.child(name);
   try {

@@ -86,7 +86,7 @@ export async function openToAllInThread(root: string): Promise<void> {
   if ((mode | OPEN_TO_ALL) !== mode) await fs.promises.chmod(root, mode | OPEN_TO_ALL);
 }
 
-/** Renames the directory. Unless the agent is root, a directory must be writable to move to another parent. */
+/** Renames the directory. An agent without root first makes it writable, or it could not move to another parent. */
 export function moveRoot(root: string, to: string): void {
   const { mode } = fs.statSync(root);
   if (!isRoot() && (mode & 0o200) === 0) fs.chmodSync(root, mode | 0o200);

@@ -31,7 +31,7 @@ interface Content {
   readonly ctimeNs: bigint | null;
 }
 
-/** The state that a mirror saves for the next. It is not synced, so a pool must not outlive the agent's process. */
+/** The state that a mirror saves in its pool for the next one. It is not synced, so a pool must not outlive the agent. */
 interface Index {
   readonly contents: Map<string, Content>;
   readonly built: readonly MirroredEntry[];
@@ -47,8 +47,8 @@ interface Pass {
 }
 
 /**
- * Copies a tree that is being written, in passes that each read only what may have changed. Contents are kept by inode, so
- * a rename costs nothing, and get their names in `build`. It reads as `TreeReader` does, but blocks. Linux only.
+ * Copies a tree that is being written, in passes that each read only what may have changed. Files are copied into a pool
+ * directory by inode, so a rename costs nothing, and `build` links them into a tree. All calls block. Linux only.
  */
 export class TreeMirror {
   private readonly root: string;
@@ -72,8 +72,8 @@ export class TreeMirror {
   }
 
   /**
-   * Copies what has changed. With `quietSinceMs` the pass is final, and returns the quoted path of an entry changed
-   * since then, or null.
+   * Copies what has changed. The final pass is given `quietSinceMs`, and returns the quoted path of an entry that changed
+   * after that time or during the pass, or null.
    */
   pass(quietSinceMs: number = Infinity): string | null {
     this.listing = [];
@@ -91,7 +91,7 @@ export class TreeMirror {
     });
   }
 
-  /** Builds the last pass's tree at `target`, beside the pool. A later mirror of that pool and target continues from it. */
+  /** Builds the tree of the last pass at `target`, on the pool's file system. A later mirror can update the same `target`. */
   build(target: string): void {
     const { built, listing, contents, copied } = this;
     updateTree(target, built, listing, copied, () => this.options.beforeWrite(ENTRY_BYTES));

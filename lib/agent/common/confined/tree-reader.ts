@@ -19,7 +19,7 @@ import {
 import { HAS_XATTRS, NOT_PORTABLE_NOTE, getXattr, isPortable, listXattrs, type Inode } from './xattrs.js';
 
 const READ_BYTES = 64 << 10;
-/** The most files remembered for hard links that are yet to come. Beyond it, a hard link is read as a separate file. */
+/** The most files with several hard links that are remembered at once. Beyond it, each link is read as a separate file. */
 const MAX_LINKED_FILES = 200_000;
 /** The most bytes in one entry's attribute values. With names and ACL text, they fit the header that an import accepts. */
 const MAX_XATTRS_BYTES = 512 << 10;
@@ -37,7 +37,7 @@ interface Linked {
 interface ReadOptions {
   /** Whether to read extended attributes. Default: true. */
   readonly xattrs?: boolean;
-  /** Gives files with holes their `extents`. */
+  /** Whether to report the `extents` of files with holes, and skip the holes in their `data`. */
   readonly sparse?: boolean;
   readonly signal?: AbortSignal;
 }
@@ -130,7 +130,7 @@ export class TreeReader {
       refuseForeignLink(fd, this.linker, path);
       const stats = fs.fstatSync(fd, { bigint: true });
       const own = attributes(path, stats);
-      // An inode number may be used again during the walk.
+      // The key includes the size and mtime, because an inode number may be reused during the walk.
       const key = `${stats.dev} ${stats.ino} ${stats.size} ${stats.mtimeNs}`;
       const first = this.linked.get(key);
       if (first !== undefined) {

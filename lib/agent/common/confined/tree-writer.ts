@@ -16,7 +16,7 @@ const { O_CREAT, O_EXCL, O_WRONLY } = fs.constants;
 const SET_ID = 0o6000;
 const BLOCK_BYTES = 4096;
 const ZEROS = Buffer.alloc(64 << 10);
-/** What an entry counts as against `maxBytes` besides its data, so that empty files have a limit too. */
+/** The bytes that each entry counts against `maxBytes` on top of its data, so that the number of empty files is limited too. */
 const ENTRY_BYTES = 256;
 
 const write = promisify(fs.write);
@@ -140,7 +140,7 @@ export class TreeWriter {
         parent = child;
       }
       const source = name && parent.entry(name);
-      // Other platforms follow a symbolic link here.
+      // On platforms other than Linux, link(2) would follow a symbolic link, so only a regular file is accepted.
       if (source === undefined || !(fs.lstatSync(source).isFile() || process.platform === 'linux'))
         throw new Error(`a hard link leads to ${shown(target)}, which is not a file`);
       fs.linkSync(source, file);

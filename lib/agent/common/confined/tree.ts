@@ -1,4 +1,4 @@
-// What `TreeReader` gives and `TreeWriter` takes. Paths and link targets are latin1, which keeps bytes that are not UTF-8.
+// The entries that `TreeReader` yields and `TreeWriter` takes. Paths are latin1, which keeps bytes that are not UTF-8.
 
 /** The deepest tree that can be walked. A walk holds two descriptors for each level. */
 export const MAX_TREE_DEPTH = 200;
@@ -37,10 +37,7 @@ export type TreeEntry = Attributes &
   );
 
 export interface WriteOptions {
-  /**
-   * Asked for each entry. If false, the entry loses its `security.*` and `trusted.*` attributes, and a file its set-id
-   * bits.
-   */
+  /** Called for each entry. If false, the entry loses its `security.*` and `trusted.*` attributes, and a file its set-id bits. */
   readonly keepsPrivileges: () => boolean;
   /** If true, an extended attribute that cannot be set is an error instead of a warning. */
   readonly exact?: boolean;

@@ -57,7 +57,7 @@ export class XattrWriter {
       const why = CAUSES[code];
       if (why === undefined)
         throw new Error(`cannot set ${shown(name)} on ${shown(path)}: ${code}`, { cause });
-      // Losing the root's ACL is harmless if the agent made it, since it admits the next task's users again.
+      // Losing the top directory's ACL is harmless if the agent made it, since the agent sets it again for the next task.
       const isAgentsOwn = path === '' && name === ACCESS_ACL && entriesBeyondAdmission(value).length === 0;
       if (this.options.exact === true && !isAgentsOwn)
         throw new Error(

@@ -8,7 +8,7 @@ export interface Cgroup {
   readonly path: string;
   /** The file, relative to `path`, to which a process writes 0 to enter. */
   readonly entry: string;
-  /** Files and their values, written in this order. */
+  /** The control files to write when the cgroup is created, in this order, each with its value. */
   readonly settings: readonly (readonly [file: string, value: string])[];
 }
 

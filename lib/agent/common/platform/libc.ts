@@ -2,7 +2,7 @@ import { createRequire } from 'node:module';
 import { getSystemErrorName, promisify } from 'node:util';
 import type * as Koffi from 'koffi';
 
-/** The system calls that Node lacks. Koffi is loaded at the first call, so the CLI never loads it. */
+/** The C prototypes of the functions that Node lacks. Koffi is loaded at the first call, so the CLI never loads it. */
 const PROTOTYPES = {
   bind: 'int bind(int fd, const void *address, unsigned int length)',
   execvp: 'int execvp(const char *file, const char **argv)',

@@ -74,7 +74,7 @@ function possibleMembers(tasks: readonly TaskMark[]): number[] {
   const pids = allPids();
   const leaders = tasks.map(({ leader, isRecent }) => (isRecent === true ? (leader?.pid ?? NaN) : NaN));
   const latest = Number(readProc('/proc/sys/kernel/ns_last_pid'));
-  // A leader above the latest pid shows that the circle has begun again.
+  // If a leader is not recent (NaN), or the pids have wrapped around since its start, any pid may be a member.
   if (!leaders.every((pid) => pid <= latest)) return pids;
   const first = leaders.reduce((a, b) => Math.min(a, b), latest);
   return pids.filter((pid) => pid >= first && pid <= latest);
@@ -117,7 +117,7 @@ function statsOf(pids: readonly number[]): ProcessStat[] {
   return pids.flatMap((pid) => readStat(pid) ?? []).filter(({ zombie }) => !zombie);
 }
 
-/** Returns a test for a task's processes. A daemon that left the session still has the mark, and usually the environment. */
+/** Returns a predicate for pids that carry a task's rlimit mark or variable. A daemon keeps these when it leaves the session. */
 function markedBy(tasks: readonly TaskMark[]): (pid: number) => boolean {
   const marks = new Set(tasks.map(({ variable }) => variable));
   const numbers = new Set(tasks.map(({ mark }) => mark));

@@ -1,4 +1,5 @@
-// The file systems that a host should have, and those that it has. systemd starts services without waiting for a mount with `nofail` or `_netdev`.
+// Lists the file systems that a host should have mounted, and those that it has. The two can differ, since systemd starts
+// services without waiting for a mount with `nofail` or `_netdev`.
 import fs from 'node:fs';
 import path from 'node:path';
 import { isPathWithin, orElse } from '../../../base/primitives/index.js';

@@ -10,7 +10,7 @@ export interface NetlinkMessage {
 }
 
 const AF_NETLINK = 16;
-/** SOCK_DGRAM, SOCK_NONBLOCK and SOCK_CLOEXEC */
+/** The socket type: SOCK_DGRAM, with the flags SOCK_NONBLOCK and SOCK_CLOEXEC. */
 const DATAGRAMS = 2 | 0o4000 | 0o2000000;
 const CLONE_NEWNET = 0x40000000;
 const SIOCGIFINDEX = 0x8933;
@@ -26,7 +26,7 @@ export function openDatagramSocket(family: number, protocol: number, netns?: str
   const fds: number[] = [];
   try {
     for (const file of ['/proc/thread-self/ns/net', netns]) fds.push(fs.openSync(file, 'r'));
-    // Only this thread moves. Entering its own namespace first proves that it may return.
+    // `setns` moves only this thread. It enters its own namespace first, which proves that it is allowed to return.
     for (const fd of fds) libc('setns', fd, CLONE_NEWNET);
     try {
       return openDatagramSocket(family, protocol);
@@ -64,7 +64,7 @@ export function* queuedMessages(fd: number): Generator<NetlinkMessage> {
   }
 }
 
-/** Calls `onMatch` after messages that match, or that the kernel has dropped. Node cannot poll such a socket, so this uses SIGIO. */
+/** Calls `onMatch` when a matching message arrives, or messages were dropped. It uses SIGIO, as Node cannot poll netlink. */
 export function watchMessages(
   fd: number,
   matches: (message: NetlinkMessage) => boolean,
@@ -101,7 +101,7 @@ export function dump<T>(protocol: number, request: NetlinkMessage, parse: (body:
   }
 }
 
-/** Returns the body of the kernel's one reply, which is valid until the next call, or undefined for an error. */
+/** Sends a request, and returns the body of the one reply, or undefined for an error. The next call overwrites the body. */
 export function ask(protocol: number, request: NetlinkMessage): Buffer | undefined {
   const fd = openDatagramSocket(AF_NETLINK, protocol);
   try {

@@ -2,15 +2,15 @@ import { subscribe } from 'node:diagnostics_channel';
 import fs from 'node:fs';
 import { orElse } from '../../../base/primitives/index.js';
 
-/** The OOM scores to try, in order. The first needs CAP_SYS_RESOURCE. Without it, a process can usually go back to 0. */
+/** The `oom_score_adj` values to try, in order. The first needs CAP_SYS_RESOURCE; without it, 0 is usually still allowed. */
 const WANTED = [-900, 0];
 
-/** Runs `spawn` with the score of `unprotectedOomScore`, so that the children do not inherit the protection. */
+/** A function that calls `spawn` with the OOM protection lifted, so that the new children do not inherit it. */
 export type Unprotected = (spawn: () => void) => void;
 
 let unprotected: number | undefined;
 
-/** The score for tasks, checks and tools: the one that this process was started with, but not below 0. */
+/** Returns the OOM score for tasks, checks and tools: the one that this process was started with, but at least 0. */
 export function unprotectedOomScore(): number {
   return (unprotected ??= Math.max(0, readScore('self') ?? 0));
 }
@@ -30,8 +30,8 @@ export function protectFromOomKiller(): Unprotected {
 }
 
 /**
- * Like `protectFromOomKiller`, for a process that starts children in many places. Only the children of `spawnSync` and
- * of worker threads inherit the protection.
+ * Protects this process from the OOM killer, and lifts the protection around each spawn. Only the children of `spawnSync`
+ * and of worker threads inherit the protection.
  */
 export function protectWithoutChildren(): void {
   const scores = protectSelf();
@@ -43,7 +43,7 @@ export function protectWithoutChildren(): void {
   });
 }
 
-/** Protects a process, and the children that it starts from now on. Returns whether its score changed. */
+/** Lowers a process's OOM score, which its later children inherit. Returns whether the score changed. */
 export function lowerOomScore(pid: number | 'self'): boolean {
   const present = readScore(pid) ?? -Infinity;
   return WANTED.some((score) => score < present && setScore(pid, score));

@@ -11,21 +11,21 @@ import { runAccountTool } from './unix-user.js';
 export const USER_RECORDS = '/run/userdb';
 const SHELL = '/usr/sbin/nologin';
 
-/** The owners of the uids that this process has found in the name service. */
+/** Maps each uid that `ownerUser` has returned to the team or installation that owns it. */
 const known = new Map<number, string>();
 
 export function isOwnerName(name: string): boolean {
   return /^tepui-\d+$/.test(name);
 }
 
-/** Returns whether the uid is that of a team or installation. After a reboot, only the default range tells. */
+/** Returns whether the uid belongs to a team or installation: it is in the default range, or its user is named `tepui-N`. */
 export function isOwnerUid(uid: number): boolean {
   const { first, count } = DEFAULT_UIDS;
   if (known.has(uid) || (uid >= first && uid < first + count)) return true;
   return uid !== 0 && isOwnerName(entryOf('passwd', uid)?.[0] ?? '');
 }
 
-/** Returns the owner's user, after adding it to the host if it is new there. Returns a text if the uid is unusable. */
+/** Returns the Unix user of a team or installation, and adds it to the host if needed. Returns an error message on failure. */
 export function ownerUser(uid: number, owner: string): UnixUser | string {
   const name = `tepui-${uid}`;
   if (known.get(uid) !== owner && process.platform === 'linux') {

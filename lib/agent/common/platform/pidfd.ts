@@ -1,7 +1,7 @@
 import { orElse } from '../../../base/primitives/index.js';
 import { libc } from './libc.js';
 
-// Since Linux 6.15, a pidfd tells how a process ended even to one that is not its parent: see linux/pidfd.h.
+// Since Linux 6.15, a pidfd gives a process's exit status even to a process that is not its parent (linux/pidfd.h).
 
 /** The system call's number, which is the same on every architecture that Node runs on. */
 const SYS_PIDFD_OPEN = 434;
@@ -18,7 +18,7 @@ export function openPidfd(pid: number): number | undefined {
   );
 }
 
-/** Returns the status as waitpid(2) reports it, or `pending` until the parent has reaped the process. */
+/** Returns the status as waitpid(2) does: `pending` until the process is reaped, `unknown` if the kernel cannot tell. */
 export function pidfdWaitStatus(pidfd: number): number | 'pending' | 'unknown' {
   const info = new BigUint64Array(INFO_BYTES / 8);
   info[0] = PIDFD_INFO_EXIT;

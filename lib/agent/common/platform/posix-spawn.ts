@@ -3,18 +3,18 @@ import fs from 'node:fs';
 import { libc } from './libc.js';
 
 export interface SpawnRequest {
-  /** An absolute path. */
+  /** The program's absolute path. */
   readonly file: string;
   readonly argv: readonly string[];
   readonly env: Readonly<Record<string, string>>;
   readonly cwd: string;
-  /** Maps each descriptor of the child to one of this process. Its stdin is /dev/null. */
+  /** Maps each descriptor number in the child to the descriptor of this process that it copies. Stdin is /dev/null. */
   readonly fds: ReadonlyMap<number, number>;
 }
 
 /** POSIX_SPAWN_SETSIGDEF, POSIX_SPAWN_SETSIGMASK and POSIX_SPAWN_SETSID, in glibc and musl. */
 const FLAGS = 0x04 | 0x08 | 0x80;
-/** More than either library needs for its attributes, its file actions or a set of signals. */
+/** A size that exceeds the spawn attributes, the file actions and a signal set, in both glibc and musl. */
 const STRUCT_BYTES = 512;
 
 const actions = Buffer.alloc(STRUCT_BYTES);
@@ -53,7 +53,7 @@ function makeAttributes(): Buffer {
 function addActions(cwd: string, fds: SpawnRequest['fds']): boolean {
   const copy = (from: number, to: number): number =>
     libc('posix_spawn_file_actions_adddup2', actions, from, to);
-  // A source that has the number of a target is first copied out of the way.
+  // A source descriptor whose number is also a target would be overwritten, so it is first copied to a free number.
   const firstFree = Math.max(...fds.keys(), ...fds.values()) + 1;
   const inTheWay = [...fds.values()].filter((source) => fds.has(source));
   const placeOf = (source: number): number =>

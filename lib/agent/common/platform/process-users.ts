@@ -1,7 +1,7 @@
 import fs from 'node:fs';
 import type { Kinship } from './types.js';
 
-/** The users as which a process and its descendants open files. Empty on a platform without /proc. */
+/** Returns the file system uids of a process and its descendants. The list is empty on a platform without /proc. */
 export function usersBelow(leader: number, processes: readonly Kinship[]): number[] {
   const family = new Set([leader]);
   for (const pid of family) for (const one of processes) if (one.parent === pid) family.add(one.pid);

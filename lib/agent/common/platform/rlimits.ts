@@ -21,7 +21,7 @@ export function hasRlimit(name: string): boolean {
   return NAMES.includes(name);
 }
 
-/** Whether only root could give a child of this process that limit. */
+/** Returns whether the hard limit is above this process's own, so that only root could set it. */
 export function exceedsOwnLimit({ name, hard }: Rlimit): boolean {
   return BigInt(hard ?? UNLIMITED) > ownLimits(name)[1]!;
 }
@@ -46,21 +46,21 @@ export function markProcess(mark: number | undefined): () => void {
   return () => void libc('setrlimit', NAMES.indexOf(marked.name), before);
 }
 
-/** The limit that `markProcess` sets; undefined if this host allows no mark. */
+/** Returns the rlimit that encodes `mark` on a task's processes, or undefined if this host allows no mark. */
 export function markAsRlimit(mark: number | undefined): Rlimit | undefined {
   if (mark === undefined || !LINUX || !process.arch.endsWith('64')) return undefined;
   const hard = ownLimits('LOCKS')[1]!;
   return hard < BigInt(mark) ? undefined : { name: 'LOCKS', soft: String(mark), hard: String(hard) };
 }
 
-/** The soft and the hard limit. */
+/** Returns this process's soft and hard limit. */
 function ownLimits(name: string): BigUint64Array {
   const own = new BigUint64Array(2);
   libc('getrlimit', NAMES.indexOf(name), own);
   return own;
 }
 
-/** The mark in the text of /proc/PID/limits; NaN if there is none. */
+/** Returns the soft limit on file locks, which is a task's mark, from the text of /proc/PID/limits; NaN if it has none. */
 export function markIn(limits: string | undefined): number {
   return Number(/^Max file locks +(\d+)/m.exec(limits ?? '')?.[1]);
 }

@@ -1,7 +1,7 @@
 import fs from 'node:fs';
 import path from 'node:path';
 
-/** Only root can write to these directories, whatever the agent's own PATH is. */
+/** The PATH for system tools. Only root can write to these directories, which may not hold for the agent's own PATH. */
 export const SYSTEM_PATH = '/usr/bin:/bin:/usr/sbin:/sbin';
 
 const TOOLS = ['env', 'mount', 'nsenter', 'prlimit', 'setpriv', 'unshare'];

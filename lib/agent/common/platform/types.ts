@@ -35,7 +35,7 @@ export interface TaskMark {
   readonly isRecent?: boolean;
   /** `NAME=value` of a variable that every process of the task was started with, and no other process. */
   readonly variable?: string;
-  /** See `markProcess`. */
+  /** The number that the task's processes inherit as their soft limit on file locks (see `markProcess`). */
   readonly mark?: number | undefined;
 }
 
@@ -56,7 +56,7 @@ export interface Platform {
   ownerOfOtherEnd(leaders: readonly number[], connection: AcceptedConnection): number | undefined;
   /** Whether this process may start others as another user. */
   readonly switchesUsers: boolean;
-  /** Ids of a user by name or number, undefined when there is no such user. */
+  /** Looks up a user by name or number. Returns undefined if there is no such user. */
   userIds(user: string): UnixUser | undefined;
 }
 

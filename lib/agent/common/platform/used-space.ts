@@ -2,7 +2,7 @@ import fs from 'node:fs/promises';
 import { libc } from './libc.js';
 
 const BTRFS = 0x9123683e;
-/** BTRFS_IOC_FS_INFO */
+/** The ioctl BTRFS_IOC_FS_INFO: its number, the size of its result, and the offset of the file system's UUID in it. */
 const INFO = { request: 0x8400941f, bytes: 1024, idAt: 16 } as const;
 
 /** The bytes in use on a directory's file system, with writes that are still in the page cache. NaN if that is not known. */

@@ -14,7 +14,7 @@ import type { AdvertisedNames } from './advertised.js';
 import { HttpRefusal } from './exchange.js';
 
 export interface AgentAccess extends Omit<HttpAccess, 'members'> {
-  /** Selects connections to a loopback listener that get the access which `open` gives to everyone. */
+  /** Checks the Unix user of a connection to a loopback listener. If it passes, it gets the same access as with `open`. */
   readonly check?: ConnectionCheck | undefined;
 }
 
@@ -28,10 +28,7 @@ const CLOSED =
   "`files`, `exec` and `top`, which go through the masters, or set `localUsers` or `http.open: true` in the agent's configuration.";
 
 const LIMITS = {
-  /**
-   * The most access questions in flight to the master. Further requests queue instead of failing, so a flood locks
-   * nobody out.
-   */
+  /** The most access checks that wait for a master. Further requests queue instead of failing, so a flood locks nobody out. */
   waiting: 256,
   answerMs: 5000,
   /** How often access is checked again while a response, such as that of an exec session, is open. */
@@ -40,7 +37,7 @@ const LIMITS = {
 
 const LISTINGS: ReadonlySet<Action> = new Set<Action>(['task.read', 'framework.read']);
 
-/** Decides who may use the agent's HTTP listener: by `http.open`, or through the masters once they have `auth`. */
+/** Authorizes requests to the agent's HTTP listener. It asks the masters if they have `auth`, and else applies local rules. */
 export class Gate {
   private readonly rules: (AgentAccess & HttpAccess) | undefined;
   private readonly questions: Questions;
@@ -141,7 +138,7 @@ export class Gate {
     return rules.check === undefined ? CLOSED : (refusal ?? rules.check(socket));
   }
 
-  /** Refuses requests that web pages make through a browser on this host, which could otherwise use whatever needs no token. */
+  /** Throws a 403 for a request that a web page makes through a browser, since the page could use calls that need no token. */
   refuseWebPages({ headers }: IncomingMessage, action: Action): void {
     if (this.rules === undefined || action === 'agent.call') return;
     const refusal = accessRefusal(headers, { ...this.rules, open: true });

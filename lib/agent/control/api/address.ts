@@ -24,8 +24,8 @@ export function rememberAddress({ httpAddress }: AgentDirectory, address: string
 }
 
 /**
- * Returns the host and the ports to try, in order; 0 means any free port. Running executors know only the remembered
- * port, so it comes first while there are any.
+ * Returns the host and the ports to try, in order; 0 means any free port. Unless a port is configured, the previous port
+ * comes first while executors run, since they know only that port.
  */
 export function candidates(
   configured: string | undefined,

@@ -1,7 +1,7 @@
 import { isIP } from 'node:net';
 import { formatAddress } from '../../../protocol/net/index.js';
 
-/** The two names under which `/state` shows this agent, on the masters and on the agent itself. */
+/** The two addresses under which `/state` shows this agent: its host name, and the address in its libprocess `pid`. */
 export class AdvertisedNames {
   /** The agent's IP address as the masters see it; empty until the agent has registered. */
   ip = '';
@@ -18,7 +18,7 @@ export class AdvertisedNames {
     return formatAddress(isIP(this.hostname) === 0 ? this.ip || this.hostname : this.hostname, this.port());
   }
 
-  /** Returns both names as `host:port`. */
+  /** Returns the host name and the `pid` address, each as `host:port`. */
   all(): string[] {
     return [formatAddress(this.hostname, this.port()), this.pidAddress];
   }

@@ -122,10 +122,7 @@ async function sendOutput(exchange: AgentExchange, output: Output, signal: Abort
   response.end();
 }
 
-/**
- * Yields a nested container's output. Only the client that `launched` the session acknowledges output, so only it can
- * slow the process.
- */
+/** Yields a nested container's output. Only the client that `launched` it acknowledges output, and so can slow the process. */
 async function* nestedOutput({ process }: NestedContainer, signal: AbortSignal, launched: boolean): Output {
   for (let position = 0; !signal.aborted;) {
     const output = await process.read(position, signal);

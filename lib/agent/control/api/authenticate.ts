@@ -5,7 +5,7 @@ import type { Executor } from '../../tasks/executors/executor.js';
 import type { Platform } from '../../common/platform/index.js';
 import { HttpRefusal } from './exchange.js';
 
-/** Caches whether a connection belongs to an executor, since asking the operating system takes milliseconds. */
+/** For each socket and executor, whether the executor holds the client's end. Cached, since finding out takes milliseconds. */
 const verdicts: WeakMap<Socket, WeakMap<Executor, boolean>> = new WeakMap();
 
 /**

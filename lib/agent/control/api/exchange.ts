@@ -7,10 +7,7 @@ export interface AgentExchange {
   readonly request: IncomingMessage;
   readonly body: Buffer;
   readonly response: ServerResponse;
-  /**
-   * Marks the client as authenticated, so that unauthenticated connections cannot evict it. `owner` defaults to its
-   * credentials.
-   */
+  /** Marks the connection as authenticated, so that new ones cannot evict it. `owner` defaults to its Authorization header. */
   keepConnection(owner?: string): void;
 }
 
@@ -54,7 +51,7 @@ export function respond(
   response.end(body);
 }
 
-/** Answers with the refusal that `serve` throws, if any. */
+/** Calls `serve`. If it throws an `HttpRefusal`, sends that as the response. */
 export function respondOnRefusal(response: ServerResponse, serve: () => void): void {
   try {
     serve();
@@ -79,7 +76,7 @@ const STATUS: Partial<Record<ErrorCode, number>> = {
   OVERLOADED: 503,
 };
 
-/** Answers with whatever an asynchronous route rejects with. */
+/** Sends an error as the response, with the matching HTTP status. If the response has begun, closes the connection. */
 export function respondWithError(response: ServerResponse, error: unknown): void {
   if (response.writableEnded) return;
   if (response.headersSent) return void response.destroy();

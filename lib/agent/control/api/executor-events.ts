@@ -12,9 +12,9 @@ import {
 import type { AgentEventStream, ExecutorEvent } from '../../tasks/executors/types.js';
 import { COMMON_HEADERS } from './exchange.js';
 
-/** Unread bytes beyond which framework messages are dropped. */
+/** Framework messages are dropped while the executor has more than this many bytes unread. */
 const MESSAGES_LIMIT_BYTES = 16 << 20;
-/** Unread bytes beyond which the stream is closed. */
+/** The event stream is closed when the executor has more than this many bytes unread. */
 const UNREAD_LIMIT_BYTES = 256 << 20;
 
 /** Begins the RecordIO response to a SUBSCRIBE. */

@@ -5,9 +5,8 @@ import { TASK_STATES, type AgentTaskState } from '../../common/types.js';
 import { HttpRefusal, codecRefusal } from './exchange.js';
 
 /**
- * The masters' limits (`specBytes` and `messageBytes` of the state machine). A master closes the stream on an update
- * that exceeds them, and the agent would resend that update for ever. So this file checks everything that the masters
- * check.
+ * The masters' size limits for a status and its message. A master closes the stream on an update that exceeds them, and
+ * the agent would resend that update for ever. So this file checks everything that the masters check.
  */
 const STATUS_LIMIT_BYTES = 256 << 10;
 const MESSAGE_LIMIT_BYTES = 4 << 10;
@@ -31,7 +30,6 @@ const STATES = new Map<string, AgentTaskState>(TASK_STATES.map((name) => [`TASK_
 export interface UpdateOrigin {
   readonly agentId: AgentId;
   readonly executorId: ExecutorId;
-  /** Unix time in milliseconds. */
   readonly nowMs: number;
 }
 

@@ -22,7 +22,7 @@ import { executorOnConnection } from './executor-state.js';
 import { routeOf, type AgentRoute, type RouteContext } from './routes.js';
 
 export interface AgentListenerOptions {
-  /** See `AgentOptions.http`. */
+  /** The host:port to listen on. Port 0 picks a free port. Default: 127.0.0.1:5051, or else a free port. */
   readonly listen: string | undefined;
   readonly tls: TlsFiles | undefined;
   readonly directory: AgentDirectory;
@@ -30,9 +30,9 @@ export interface AgentListenerOptions {
 }
 
 const LIMITS = {
-  /** At this limit, a new connection evicts the oldest unauthenticated one. */
+  /** The most open connections. At this limit, a new connection evicts the oldest unauthenticated one. */
   connections: 4096,
-  /** Large, because a SUBSCRIBE call repeats every unacknowledged task. */
+  /** The largest request body. It is generous, because a SUBSCRIBE call repeats every unacknowledged task. */
   bodyBytes: 16 << 20,
   /** The total for all bodies that are being read. Beyond it, the client with the most buffered bytes is refused. */
   bufferedBytes: 64 << 20,
@@ -43,7 +43,7 @@ const LIMITS = {
 const NEEDS_TLS =
   'This agent takes credentials from other hosts only over TLS. Use https:// with the same port.';
 
-/** The agent's HTTP listener. It serves `routes.ts`. */
+/** The agent's HTTP listener, which serves the executor API, the agent API, metrics and Mesos's unversioned endpoints. */
 export class AgentListener {
   /** The host:port at which processes on this host reach the listener; null until it listens. */
   address: string | null = null;
@@ -147,7 +147,7 @@ export class AgentListener {
           },
         )
         .catch((error: unknown) => {
-          // A challenge would make the client send its token in the clear.
+          // Answer 403 instead of 401, since a 401 would make the client send its token without TLS.
           const challenges = exposed && error instanceof TepuiError && error.code === 'UNAUTHENTICATED';
           respondWithError(response, challenges ? new HttpRefusal(403, NEEDS_TLS) : error);
         });

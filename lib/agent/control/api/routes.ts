@@ -15,20 +15,20 @@ import { browseJson, readJson, serveDownload } from './files.js';
 import { containersJson, stateJson } from './legacy.js';
 
 export interface RouteContext extends ExecutorApiContext, AgentApiContext {
-  /** The release of this package. */
+  /** The agent's release, which `/version` shows. */
   readonly release: string;
 }
 
 export interface AgentRoute extends RoutePattern {
   readonly path: string;
   /**
-   * The action that a client must be allowed. `executor.call` is open only to the executor that the call names. With
-   * `agent.call`, each call is authorized by its own action.
+   * The permission that a client needs for this route. `executor.call` is open only to the executor that the call names.
+   * With `agent.call`, each call is authorized by its own action.
    */
   readonly action: Action | 'executor.call';
   /** Whether the route reads this request's body itself, for as long as it takes. */
   readonly streams?: (request: IncomingMessage) => boolean;
-  /** Returns the JSON that an executor gets instead, without needing the right to `action`. */
+  /** Returns the JSON for a request from an executor, which then needs no permission for `action`. */
   readonly forExecutor?: (calls: CallContext, executor: Executor) => object;
   readonly serve: (exchange: AgentExchange, context: RouteContext) => void | Promise<void>;
 }

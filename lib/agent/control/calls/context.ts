@@ -21,7 +21,7 @@ import type { EarlyPulls } from '../../images/early-pulls.js';
 import type { CopyCalls } from '../../data/copies/calls.js';
 import type { VolumeTransfers } from '../../data/volumes/transfers.js';
 
-/** What the calls of the agent API work with. */
+/** The parts of the agent that the handlers of API calls use. */
 export interface CallContext {
   readonly directory: AgentDirectory;
   readonly model: AgentModel;
@@ -50,15 +50,15 @@ export interface CallContext {
   readonly agentInfo: () => mesos.AgentInfo;
   readonly isRegistered: () => boolean;
   readonly advertised: AdvertisedNames;
-  /** See `control/host/part-metrics.ts`. */
+  /** Returns the counters of the agent's parts, such as ended tasks and fetches, under Mesos's metric names. */
   readonly partMetrics: () => Record<string, number>;
   /** Whether a listing may show this task or executor to the caller. Absent: listings show everything. */
   readonly sees?: (subject: TaskOrExecutor) => boolean;
 }
 
-/** What is specific to one call. */
+/** The inputs of a handler that differ from call to call. */
 export interface CallScope {
-  /** See `AgentRequest.task` in relay.proto. */
+  /** The task that a call through a master is about; null if the call names no task, or came over HTTP. */
   readonly task: api.TaskTarget | null;
   /** Aborts when the caller no longer waits for the answer. */
   readonly signal: AbortSignal;

@@ -27,7 +27,7 @@ export function launch(
 
 /**
  * Finds the nested container that a call names. Its parent may have ended, so the parent is matched by task or executor
- * id. A task does not match its pod's executor, since the pod's other tasks may run as other users.
+ * id. A pod's task does not get the containers of the pod's executor, since the other tasks may run as other users.
  */
 export function find(
   { container_id: id }: Named,

@@ -36,10 +36,10 @@ const LIMITS = {
 
 const NO_BYTES = new Uint8Array(0);
 
-/** Resolves when the reply has been sent or dropped. */
+/** Sends the reply to a relayed call. Resolves when the reply has been sent or dropped. */
 export type SendReply = (reply: RelayedCall) => Promise<void>;
 
-/** Serves the calls that one stream to a master brings. Replies go one at a time, so a status update waits behind one at most. */
+/** Serves the calls that a master relays over one stream. Replies go one at a time, so an update waits behind at most one. */
 export class RelayedCalls {
   private readonly context: CallContext;
   private readonly send: SendReply;
@@ -203,7 +203,7 @@ async function awaitOutput(
     const isChange = output.data.length > 0 || output.more || output.cursor !== request.cursor;
     if (isChange || ended || !request.wait || signal.aborted) return { ...output, ended };
     await sleep(LIMITS.pollMs);
-    // The agent does not know the task: its launch is on the way, or the caller's master has yet to learn that it ended.
+    // The task is unknown here, so do not wait. Its launch is on the way, or the master has yet to learn that it ended.
     if (record === undefined) return { ...output, ended };
   }
 }

@@ -65,12 +65,12 @@ export function executorOf({ executor, task, executorId, frameworkId }: Containe
 
 export function executorsOf(context: CallContext): agent.ResponseGetExecutors {
   const infos = visibleContainers(context).map(executorOf);
-  // Hide the commands' values from clients of the agent's own listener: the masters decide only which executors they may see.
+  // Hide the commands' values from authenticated HTTP clients: the masters decided only which executors they may see.
   const shown = context.sees === undefined ? infos : infos.map(withHiddenCommandValues);
   return { executors: shown.map((executor_info) => ({ executor_info })) };
 }
 
-/** The agent keeps the FrameworkInfo only of frameworks with executors. Others have an id and a user, but no name. */
+/** Lists the frameworks that the caller may see. One without executors has no name, since the agent lacks its FrameworkInfo. */
 export function frameworksOf(context: CallContext): agent.ResponseGetFrameworks {
   const infos = new Map<string, mesos.FrameworkInfo>();
   for (const { task } of visibleTasks(context))

@@ -6,7 +6,7 @@ import type { Container } from '../../tasks/isolation/types.js';
 import type { ExecutorRef, TaskRef } from '../../common/types.js';
 import type { CallContext } from './context.js';
 
-/** The subject of a call whose target does not exist. Only an unrestricted caller is authorized for it, and so learns that. */
+/** The subject of a call whose target does not exist. Only a caller with access to all tasks learns that it is missing. */
 const UNKNOWN: TaskOrExecutor = { frameworkId: '', taskId: '', executorId: '' };
 
 export function taskSubject({ frameworkId, taskId }: TaskRef): TaskOrExecutor {

@@ -31,7 +31,7 @@ function attach(): never {
   );
 }
 
-/** Every call of the agent API that is served, over HTTP and through masters alike. */
+/** The handler of each call of the agent API, for calls over HTTP and calls that a master relays. */
 export const AGENT_CALLS: { readonly [T in agent.CallType]?: Row<T> } = {
   GET_HEALTH: { serve: ({ type }) => ({ type, get_health: { healthy: true } }) },
   GET_VERSION: {
@@ -69,7 +69,7 @@ export const AGENT_CALLS: { readonly [T in agent.CallType]?: Row<T> } = {
       get_containers: { containers: containersOf(context, get_containers?.show_nested === true) },
     }),
   },
-  // Masters apply operations, and agents have no resource providers.
+  // These two lists are always empty, since masters apply operations, and agents have no resource providers.
   GET_OPERATIONS: { serve: ({ type }) => ({ type, get_operations: {} }) },
   GET_RESOURCE_PROVIDERS: {
     serve: ({ type }) => ({ type, get_resource_providers: {} }),

@@ -16,7 +16,7 @@ import { agentMessage, masterMessage, refusalOfClosing, registerMessage } from '
 
 type Stream = ClientStream<wire.WireAgentMessage, wire.WireMasterMessage>;
 
-/** Framework messages are dropped while this many bytes of them are unsent, since heartbeats and updates wait behind them. */
+/** Further framework messages are dropped once this many bytes of them are unsent, so that heartbeats are not delayed. */
 const MESSAGES_LIMIT_BYTES = 8 << 20;
 const MESSAGE_OVERHEAD_BYTES = 512;
 
@@ -34,10 +34,7 @@ const HEALTH_CHECK: wire.Unary<string, null> = {
 /** The gRPC status for a service that the server does not have. */
 const NOT_FOUND = 5;
 
-/**
- * Opens streams to the masters' agent API. With `tls` the agent shows its own certificate. Throws TLS when the files
- * are unusable.
- */
+/** Opens streams to the masters. With `tls` the agent shows its certificate. Throws the error TLS if the files are unusable. */
 export function grpcConnector(tls: TlsFiles | null): MasterConnector {
   const credentials = tls === null ? null : renewing(tls);
   const open = new Set<GrpcLink>();
@@ -90,7 +87,7 @@ class GrpcLink implements MasterLink {
   /** A second connection for files, so that heartbeats and updates do not wait behind them. */
   private fileChannel: GrpcChannel | undefined;
   private open = true;
-  /** The size of the framework messages that wait to be sent. */
+  /** The bytes of framework messages that wait to be sent. */
   private messageBytes = 0;
 
   constructor(
@@ -125,7 +122,7 @@ class GrpcLink implements MasterLink {
     this.stream.writeThen(agentMessage(message), () => (this.messageBytes -= bytes));
   }
 
-  /** Detects a master of 0.4.0. Its stream looks like that of 0.5.0, but its health service does not know `Znodes`. */
+  /** Detects a master of 0.4.0, whose stream looks like that of 0.5.0. Its gRPC health check lacks the service `Znodes`. */
   isMasterOutdated(): Promise<boolean> {
     return this.channel.call(HEALTH_CHECK, 'tepui.v1.Znodes').then(
       () => false,

@@ -12,12 +12,10 @@ import { runOf, type Exit, type AgentRegistration, type StatusUpdate } from '../
 import { agentInfo } from './agent-info.js';
 import { clampGrace, launchOf } from '../../tasks/launch-of.js';
 
-/** In characters. Each takes up to four bytes, so a message stays below the masters' 4 KiB. */
+/** The most characters in a status message. Each takes up to four bytes, so a message stays below the masters' 4 KiB. */
 const LONGEST_MESSAGE = 1000;
-/** The longest executor's status to which fields are added, in base64 characters: three quarters of the masters' 256 KiB. */
+/** The longest executor's status, in base64, that still gets `container_status`: 192 KiB decoded, of the masters' 256 KiB. */
 const ROOMY_STATUS = 256 << 10;
-
-/** Converts a registration to its wire message. */
 
 export function registerMessage(registration: AgentRegistration): wire.WireAgentMessage {
   const { agentId, clusterId, description, bootId, incarnation, knownRevision, tasks } = registration;

@@ -12,10 +12,7 @@ import {
 import { openConfined, readAt } from '../../common/confined/index.js';
 import type { SandboxRecord } from '../../tasks/logs/records.js';
 
-/**
- * The directory in which the package `lb` keeps its access logs, named `OWNER.OFFSET`. Each task inherits it from its
- * predecessor.
- */
+/** The sandbox directory of a load balancer's access logs, named `OWNER.OFFSET`. It moves to the task that replaces this one. */
 const DIRECTORY = 'routes.access';
 
 /** The access logs of one load balancer service on this agent. Each log belongs to the service that received the requests. */
@@ -66,7 +63,7 @@ export class AccessLogs {
 
   private filesOf(owner: string, route: RouteOwners[string]): LogFiles {
     const offsets = (): number[] => [...(this.offsets.get(owner) ?? [])].sort((a, b) => a - b);
-    // Look the route up each time, because who may read the log changes with the service's tasks.
+    // Look the route up each time, because the log's readers depend on the tasks that the service has now.
     const fields = (): SourceFields => {
       route = this.routes[owner] ?? route;
       return { source: 'access', kind: 'service', ...route, ...this.agent };

@@ -5,7 +5,7 @@ import type { Questions } from '../../common/questions.js';
 
 const ASK_AGAIN_MS = 2000;
 
-/** The history stores, as the agent's master reports them. Without a master, the agent keeps using the last known stores. */
+/** Keeps the list of history stores up to date by asking the master. Without a master, the last known list stays in use. */
 export class HistoryLink extends StoreSet {
   routes: RouteOwners = {};
   private readonly questions: Questions;

@@ -2,8 +2,8 @@ import { HISTORY_ROLE } from '../../../protocol/auth/index.js';
 import type { Containers } from '../../tasks/isolation/containers.js';
 
 /**
- * Whether this is a history store's sandbox. A caller who may read all sandboxes names no task, and must not reach the
- * store's files through the sandbox's volume links.
+ * Returns whether the sandbox is that of a history store. Its volume links are not followed, or a caller who may read all
+ * sandboxes could read the store's files.
  */
 export function isStoreSandbox(containers: Containers, sandbox: string): boolean {
   return containers.all().some((one) => one.role === HISTORY_ROLE && one.sandbox === sandbox);

@@ -6,7 +6,7 @@ import { openNewestFirst } from '../../tasks/logs/output.js';
 import type { SandboxRecord } from '../../tasks/logs/records.js';
 import { OutputTimes } from '../../tasks/logs/times.js';
 
-/** Describes a task's stdout or stderr for shipping. */
+/** Returns the `LogFiles` through which the shipper reads a task's stdout or stderr, including the rotated files. */
 export function taskOutput(
   record: SandboxRecord,
   stream: 'stdout' | 'stderr',

@@ -17,10 +17,7 @@ interface Watched {
   readonly volumes: VolumeStore;
 }
 
-/**
- * Connects `AgentFitness` to the agent's directories and caches. To free space, it deletes no volumes except those in
- * the trash.
- */
+/** Creates the `AgentFitness` that probes the disk. On a shortage it deletes caches, old sandboxes and trashed volumes. */
 export function makeFitness(
   { diskPressure = {}, monitor, timers, logger }: AgentOptions,
   { directory, checkpoint, fetcher, containers, sandboxes, volumes }: Watched,

@@ -15,7 +15,7 @@ export interface FitnessOptions {
 }
 
 export const PROBE_MS = 2000;
-/** A faulty disk recovers after `probes` good probes in a row, with the thresholds multiplied by `margin`. */
+/** A disk counts as recovered after `probes` good probes in a row, with the free-space thresholds multiplied by `margin`. */
 export const RECOVERY = { probes: 3, margin: 1.5 } as const;
 
 /** Decides whether the agent can start tasks: its disk must take writes and have space, and its supervisor must answer. */

@@ -7,12 +7,12 @@ export interface HostCheckSettings {
   readonly command: string;
   readonly intervalMs: number;
   readonly timeoutMs: number;
-  /** How many `failures` in a row make a passing check fail. `successes` is the reverse. */
+  /** The failures in a row that make a passing check fail. `successes` in a row make a failing check pass. */
   readonly failures: number;
   readonly successes: number;
 }
 
-/** Resolves with why the check failed, or with null. */
+/** Runs a health check once. Resolves with the reason for its failure, or with null if it passed. */
 export type RunCheck = (check: HostCheckSettings) => Promise<string | null>;
 
 export interface HealthChecksOptions {
@@ -28,7 +28,7 @@ const MESSAGE_LENGTH = 200;
 /** Runs the host's health checks. A check's first result counts at once, so that an unhealthy host does not start as healthy. */
 export class HealthChecks {
   private readonly options: HealthChecksOptions;
-  /** For each check, the message of the result that made it fail, or null while it passes. */
+  /** Maps each check's name to its failure message, or to null while it passes. A check without a result has no entry. */
   readonly verdicts = new Map<string, string | null>();
 
   constructor(options: HealthChecksOptions) {

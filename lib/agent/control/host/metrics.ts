@@ -10,7 +10,7 @@ import type { mesos } from '../../../protocol/wire/index.js';
 import type { CallContext } from '../calls/context.js';
 import { containersOf, metricsOf } from '../calls/state.js';
 
-/** The most tasks and executors that get series of their own. */
+/** The most tasks and executors that get their own Prometheus series. */
 const MAX_MEASURED = 1000;
 const TASK = ['framework_id', 'task_id'];
 
@@ -56,7 +56,7 @@ export const AGENT_METRICS = {
   },
 } as const satisfies Record<string, MetricDefinition>;
 
-/** Renders the agent's Prometheus metrics. `seen` selects the tasks that get series; if it is null, none do. */
+/** Renders the agent's Prometheus metrics. Only the tasks that are visible in `seen` get series; none do if it is null. */
 export async function renderAgentMetrics(context: CallContext, seen: CallContext | null): Promise<string> {
   const { monitor } = context;
   const gauges = metricsOf(context);

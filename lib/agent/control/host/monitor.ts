@@ -23,7 +23,7 @@ export interface HostMonitorOptions extends HostSource {
 
 const MEASURE_MS = 15_000;
 
-/** Watches the agent's host for as long as the process lives. */
+/** Measures the host, runs its health checks, and collects the report that the agent sends with its heartbeats. */
 export class HostMonitor {
   /** The encoded HostReport. Each change replaces the object, so callers can compare by identity. */
   report: Uint8Array | undefined;
@@ -31,7 +31,7 @@ export class HostMonitor {
   readonly diagnose: HostMonitorOptions['diagnose'];
   /** The time from the order to start a process until it runs. */
   readonly starts = new Histogram(LONG_BUCKETS_MS);
-  /** Counts the lines for the history stores. Undefined while the cluster has no stores. */
+  /** The numbers of log lines that were sent to the history stores, and that were dropped. Undefined without stores. */
   shipped: { readonly sent: number; readonly dropped: number } | undefined;
   readonly volumes: VolumeMeasurements = new VolumeMeasurements();
   private readonly options: HostMonitorOptions;

@@ -2,11 +2,11 @@ import type { api } from '../../../protocol/wire/index.js';
 
 const MOST_VOLUMES = 500;
 
-/** The last measured size of each volume. It is kept after the task ends, since a full volume gets its task killed. */
+/** The last measured size of each volume. It outlasts the task, so that a volume whose task was killed still shows as full. */
 export class VolumeMeasurements {
   /** The last round of measurements, not rounded. */
   latest: readonly api.MeasuredVolume[] = [];
-  /** Ordered by the time of measurement, oldest first. */
+  /** The reported measurement of each volume, by instance and id. The volume that was measured longest ago comes first. */
   private readonly volumes: Map<string, api.MeasuredVolume> = new Map();
 
   /**

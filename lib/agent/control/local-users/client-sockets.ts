@@ -1,4 +1,3 @@
-// Asks Linux for the client's socket of a loopback connection, over netlink.
 import { isIPv4 } from 'node:net';
 import type { AcceptedConnection, LocalSocket } from '../../../base/tools/index.js';
 import { NETLINK, ask } from '../../common/platform/netlink.js';

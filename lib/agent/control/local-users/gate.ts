@@ -6,7 +6,7 @@ import { lookUpClientSocket } from './client-sockets.js';
 export interface LocalUserOptions {
   /** The users of the configuration key `localUsers`. */
   readonly uids: ReadonlySet<number>;
-  /** Returns the sockets that tasks of this cluster hold, which are admitted whatever their users. Absent: tasks get no such right. */
+  /** Returns those of `sockets` that this cluster's tasks hold, which are admitted whatever their user. Absent: none are. */
   readonly ofTasks?: (sockets: readonly LocalSocket[]) => Promise<Set<LocalSocket>>;
   readonly logger: Pick<Logger, 'warn'>;
 }
@@ -16,9 +16,9 @@ const REMEDY = 'add the user to `localUsers` (`tepui dev --local-users`), or tur
 const UNKNOWN_USER = `the user behind this connection cannot be determined, which a cluster without \`auth\` requires: set \`localUsers: ['*']\` (\`tepui dev --local-users '*'\`), or turn \`auth\` on`;
 
 /**
- * Admits a loopback connection if the client's socket belongs to root, to this process's user, to the user who started
- * this process with sudo, to one of `localUsers`, or to a task of this cluster. On Linux, admitting one of those users
- * takes one request to the kernel.
+ * Returns a check that admits a loopback connection if the client's socket belongs to root, to this process's user, to
+ * the user who ran it with sudo, to one of `localUsers`, or to a task of this cluster. On Linux, admitting one of those
+ * users takes one request to the kernel.
  */
 export function localUserCheck({ uids, ofTasks, logger }: LocalUserOptions): ConnectionCheck {
   let loggedAtMs = -Infinity;
@@ -33,7 +33,7 @@ export function localUserCheck({ uids, ofTasks, logger }: LocalUserOptions): Con
     alsoAdmitted: ofTasks,
     onSearchError: (error) => warn({ error: String(error) }, UNKNOWN_USER),
     refusal(uid, { localPort }) {
-      // Not logged, since a probe that has closed its socket gets this refusal too.
+      // This refusal is not logged, since a health probe that has already closed its socket gets it too.
       if (uid === undefined) return UNKNOWN_USER;
       const refusal = `this cluster has no \`auth\`, so it serves only root and the user who started it, not uid ${uid}: ${REMEDY}`;
       warn({ uid, port: localPort }, `refused a connection: ${refusal}`);

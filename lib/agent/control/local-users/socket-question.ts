@@ -4,7 +4,7 @@ import { socketsOfTasks } from './task-processes.js';
 
 const PREFIX = '{"kind":"sockets",';
 
-/** Builds the question. Its answer is a JSON array with the inodes of the tasks' sockets. */
+/** Builds the JSON that asks an agent which of these sockets its tasks hold. The answer is a JSON array of their inodes. */
 export function socketQuestion(sockets: readonly LocalSocket[]): string {
   return JSON.stringify({ kind: 'sockets', sockets });
 }

@@ -32,9 +32,9 @@ export interface SessionEvents {
   ): void;
   onDisconnected(): void;
   onOrder(order: MasterOrder): void;
-  /** The masters have removed this agent for good. The session has stopped, and `start()` starts it again. */
+  /** Called when the masters have removed this agent's id. The session has stopped, and `start()` starts it again. */
   onRemoved(code: string, message: string): void;
-  /** The masters belong to another cluster. The session has stopped. */
+  /** Called when the masters turn out to belong to another cluster. The session has stopped. */
   onForeign(message: string): void;
 }
 
@@ -74,18 +74,18 @@ interface RegisteredState {
   reported?: Uint8Array | undefined;
 }
 
-/** Limits `timeoutFactor`, so that waiting for one silent master takes less than the masters' agent timeout. */
+/** The largest `timeoutFactor`. With it, waiting for one silent master still takes less than the masters' agent timeout. */
 const MAX_TIMEOUT_FACTOR = 4;
-/** The longest wait in a master's accept backlog, unless half of the agent timeout is shorter. */
+/** The upper limit of `backlogWaitMs`. Half of the masters' agent timeout replaces it if that is shorter. */
 const LONGEST_BACKLOG_WAIT_MS = 48_000;
 /** While its registration is queued, an agent tries the next master after this many heartbeat intervals of silence. */
 const WAITING_HEARTBEATS = 3;
 /** The agents of a lost master spread their reconnections over at most this share of a heartbeat interval. */
 const RETURN_SHARE = 0.4;
-/** The pause after a refusal that only an upgrade ends. It is short enough for the attempts to count as heartbeats. */
+/** The pause after an UNSUPPORTED refusal, which lasts until an upgrade. It is short, so the attempts count as heartbeats. */
 const UNSUPPORTED_PAUSE_MS = 5_000;
 
-/** Keeps one registered stream to any of the masters, and finds the next when it ends or falls silent. */
+/** Keeps the agent registered over one stream to any master. When the stream ends or falls silent, it tries another master. */
 export class AgentSession {
   private readonly options: AgentSessionOptions;
   private readonly outage: OutageWarnings;
@@ -105,15 +105,14 @@ export class AgentSession {
    */
   private timeoutFactor = 1;
   /**
-   * The minimum registration timeout once the TCP connection is up. It doubles each time that it expires. The
-   * connection may be in a busy master's accept backlog, and a master that accepts only abandoned connections never
-   * recovers.
+   * The minimum registration timeout once the TCP connection is up. It doubles each time that it expires, because the
+   * connection may wait in a busy master's accept backlog. If all agents gave up early, that master would never catch up.
    */
   private backlogWaitMs = 0;
   private longestBacklogWaitMs = LONGEST_BACKLOG_WAIT_MS;
   /** Rises with each new or closed link, so that late events of an abandoned link are ignored. */
   private generation = 0;
-  /** The last heartbeat interval, which grows with the cluster. The registration timeout and the longest backoff grow with it. */
+  /** The last heartbeat interval, which grows with the cluster. The registration timeout and the backoff's cap grow with it. */
   private crowdMs = 0;
   private hasAskedRelease = false;
 
@@ -204,8 +203,8 @@ export class AgentSession {
   }
 
   /**
-   * Moves to the next address. Only one address outside `present` is tried after each round of the present masters,
-   * because an address of a removed host takes seconds to fail.
+   * Moves to the next address. It tries all addresses in `present`, then one other address, and repeats. The others are
+   * tried rarely because the address of a removed host takes seconds to fail.
    */
   private advance(): void {
     const { present, attempt } = this;

@@ -1,6 +1,6 @@
 import type { BackoffOptions } from '../../../base/primitives/index.js';
 
-/** How an agent deals with masters that do not answer. */
+/** The timeout for registering with a master, and the backoff between attempts. */
 export interface SessionTiming {
   /** The time allowed from dialling until the master answers the registration. */
   readonly registerTimeoutMs: number;
@@ -13,8 +13,8 @@ export const SESSION_TIMING: SessionTiming = {
 };
 
 /**
- * Returns the silence after which a stream counts as dead: three heartbeats, or less if the agent could otherwise not
- * reach another master within the agent timeout, `timeoutMs`.
+ * Returns the silence after which a stream counts as dead: three heartbeats. To leave time for reaching another master,
+ * it is cut to half of the agent timeout `timeoutMs`, but not below 1.5 heartbeats.
  */
 export function silenceLimitMs(heartbeatMs: number, timeoutMs: number): number {
   return Math.max(1.5 * heartbeatMs, Math.min(3 * heartbeatMs, timeoutMs / 2));

@@ -1,4 +1,4 @@
-/** The agent's defaults, its lifeline, the host's mounts and its OOM score, for programs that do not load the agent. */
+/** Exports the agent's defaults and a few host utilities, for programs that must not load the whole agent. */
 export { defaultMinFreeDiskMb, type EvictionSettings } from '../../tasks/eviction/settings.js';
 export { EXECUTOR_TIMING, type ExecutorTiming } from '../../tasks/executors/types.js';
 export { FETCHER_LIMITS, type FetcherLimits } from '../../tasks/fetcher/limits.js';

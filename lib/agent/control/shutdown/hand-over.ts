@@ -24,22 +24,22 @@ export interface HandOverPorts {
   };
   readonly copies: {
     announce(signal: AbortSignal): Promise<void>;
-    /** Sends and seals the last snapshots. */
+    /** Sends the volumes' last snapshots to the agents that keep their copies, once the volumes' writers have stopped. */
     seal(signal: AbortSignal): Promise<void>;
-    /** Resolves when no other stopping host needs this one. */
+    /** Resolves when no other host that is shutting down still needs to send snapshots to this one. */
     stay(signal: AbortSignal): Promise<void>;
   };
   /** Lets no further task start, and returns those that have not ended. */
   closeTasks(): readonly StoppableTask[];
 }
 
-/** How long to wait for the masters. It covers an election, so masters that take longer have no quorum. */
+/** How long to wait for the masters' answer. An election takes less, so masters that stay silent have no quorum. */
 const ANSWER_MS = 3_000;
 const POLL_MS = 200;
 const REPORT_MS = 1_000;
 /** The time allowed from SIGKILL until the task's container is gone. */
 const KILL_MS = 2_000;
-/** The minimum grace period of a task without data, depending on whether it stops before or after the tasks with data. */
+/** The minimum grace period of a task that writes no volume or host path: `before` or `after` the tasks that do have stopped. */
 const LEAST_GRACE_MS = { before: 10_000, after: 1_000 } as const;
 /** The deadlines for moving and for stopping tasks, as shares of the timeout. The rest is for the last snapshots. */
 const SHARES = { moves: 1 / 4, tasks: 5 / 6 } as const;
@@ -143,8 +143,8 @@ export class ShutdownHandOver {
 }
 
 /**
- * Returns how much of `totalMs` the first wave may take. The grace periods of tasks with data have priority. Later
- * waves also get the time that earlier ones leave unused.
+ * Returns how much of `totalMs` the first wave may take. A wave is the tasks of one rank, and the grace periods of tasks
+ * with data have priority. Later waves also get the time that earlier ones leave unused.
  */
 function firstWaveLimit(totalMs: number, waves: readonly (readonly StoppableTask[])[]): number {
   const needMs = (wave: readonly StoppableTask[], capMs: number): number =>
@@ -163,7 +163,7 @@ function firstWaveLimit(totalMs: number, waves: readonly (readonly StoppableTask
   );
 }
 
-/** Returns the first need's part of `totalMs`. Each later need is reserved in full, or gets an equal share if time is short. */
+/** Splits `totalMs` among waves that need `needsMs`, and returns the first one's part. A shortage is shared max-min fairly. */
 function firstShare(totalMs: number, needsMs: readonly number[]): number {
   const ascending = needsMs.toSorted((a, b) => a - b);
   let leftMs = totalMs;

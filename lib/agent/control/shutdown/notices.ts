@@ -2,7 +2,7 @@ import type { TimerHandle, Timers } from '../../../base/primitives/index.js';
 import { SHUTDOWN_PLAN, type api } from '../../../protocol/wire/index.js';
 import type { Questions } from '../../common/questions.js';
 
-/** Long enough to batch a burst of launches, and shorter than it takes to start a task. */
+/** The delay before the stop order is fetched again after a launch. It batches launches, and is shorter than a task's start. */
 const REFRESH_MS = 20;
 const REFRESH_RETRY_MS = 1_000;
 const RETRY_MS = 100;

@@ -22,7 +22,7 @@ interface Round {
   readonly volumes: Measurements['spaces'];
   readonly tasks: readonly MeasuredTask[];
   readonly containers: readonly Container[];
-  /** False on an agent that enforces no limit on memory, which then records none. */
+  /** Whether the agent enforces memory limits. If it does not, the history gets no `memory_limit_bytes`. */
   readonly limitsMemory: boolean;
 }
 
@@ -32,7 +32,7 @@ export interface RecordedParts {
   readonly podExecutorOf: (container: Container) => Container | undefined;
 }
 
-/** What a workload has done on this host since the last round. */
+/** The measured tasks and the OOM kills of one service or job on this host, since the last round of measurements. */
 interface Activity {
   readonly workload: LimitedWorkload;
   readonly tasks: MeasuredTask[];
@@ -174,10 +174,7 @@ function workloadValues(
   };
 }
 
-/**
- * Adds a task that was killed at its memory limit. No measurement sees that peak, so it replaces the memory of the
- * task's successor.
- */
+/** Adds a task that was killed at its memory limit, with that limit as its use. It replaces its successor in the list, if any. */
 function withPeak(running: readonly MeasuredTask[], killed: MeasuredTask): MeasuredTask[] {
   const successor = running.findLast(
     ({ container, isNew }) => isNew && container.task!.name === killed.container.task!.name,

@@ -5,13 +5,13 @@ import type { Container, ContainerLoad } from '../../tasks/isolation/types.js';
 
 export const MEGABYTE: number = 2 ** 20;
 const THROTTLED_SHARE = 0.5;
-/** Shares of the memory limit. Above `full`, an OOM kill is near. Above `tight`, thrashing is blamed on the limit. */
+/** Fractions of the memory limit. A task has reached its limit above `full`, or above `tight` if it is also thrashing. */
 const MEMORY_SHARE = { full: 0.9, tight: 0.75 } as const;
 const THRASHING = { stalledShare: 0.1, faultsPerSecond: 50 } as const;
 
 export type LimitedWorkload = Pick<ReachedLimit, 'kind' | 'name' | 'role'>;
 
-/** A task's use between two readings. A value that could not be measured is NaN. */
+/** A task's use of CPU and memory between two readings. A value that could not be measured is NaN. */
 export interface TaskUse {
   readonly cpus: number;
   readonly throttledShare: number;

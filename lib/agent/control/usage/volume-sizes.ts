@@ -5,7 +5,7 @@ const LEAST_PAUSE_MS = 10 * 60_000;
 /** Walking the volumes' directories takes at most this share of the time. */
 const DUTY = 0.005;
 
-/** The sizes of the volumes that have no limit, which nothing else measures. */
+/** Measures, in the background, the sizes of the volumes that have no limit. The disk isolator measures the others. */
 export class VolumeSizes {
   private readonly clock: Clock;
   private readonly closed: AbortController = new AbortController();

@@ -56,7 +56,7 @@ export class UsageWatch {
     this.log = new ShortageLog(directory.meta);
   }
 
-  /** Call this before the task supervisor reports its tasks, and so before the agent's first host report. */
+  /** Starts measuring. Call it before the task supervisor reports its tasks, so that the first host report has the shortages. */
   start(): void {
     if (this.options.monitor === undefined) return;
     this.log.load();

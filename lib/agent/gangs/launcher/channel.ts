@@ -11,7 +11,7 @@ export interface RankLink {
   readonly secret: string;
 }
 
-/** Rank 0 gets the links to all other ranks. Every other rank gets only the link that it serves. */
+/** What a rank knows of its peers. Rank 0 has the `RankLink` of every other rank, and each of those has only its own. */
 export type Credential = { readonly launches: readonly RankLink[] } | { readonly serves: RankLink };
 
 export interface RankRequest {
@@ -20,14 +20,14 @@ export interface RankRequest {
   /** The caller's working directory and sandbox, with symbolic links resolved. */
   readonly directory: string;
   readonly sandbox: string;
-  /** The caller's TEPUI_MPI_LAUNCHER. */
+  /** The path of the launcher's script in the caller's task, from TEPUI_MPI_LAUNCHER. */
   readonly launcher: string;
 }
 
 /** Only a pre-shared-key cipher is allowed, so a peer without the secret cannot authenticate with a certificate. */
 export const TLS_OPTIONS = { ciphers: 'ECDHE-PSK-CHACHA20-POLY1305', maxVersion: 'TLSv1.2' } as const;
 
-/** The caller sends `request` first, and gets `exit` last. An empty frame of a stream closes it. */
+/** The kinds of frames. The client sends `request` first, and gets `exit` last. An empty frame closes its standard stream. */
 const KINDS = ['request', 'stdin', 'stdout', 'stderr', 'exit'] as const;
 type Kind = (typeof KINDS)[number];
 

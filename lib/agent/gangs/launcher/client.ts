@@ -4,7 +4,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import tls from 'node:tls';
 import { TLS_OPTIONS, forward, frames, send, write, type RankLink, type RankRequest } from './channel.js';
 
-/** How long rank 0 tries to connect. It may start before the other ranks, and an agent that restarts prepares its rank again. */
+/** How long rank 0 tries to connect to a rank, which may start later or be delayed by a restart of its agent. */
 const TIMEOUT_MS = 300_000;
 const ATTEMPT_MS = 20_000;
 const RETRY_MS = 250;

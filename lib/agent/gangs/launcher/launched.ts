@@ -7,13 +7,13 @@ import { setTimeout as sleep } from 'node:timers/promises';
 const NAME = 'TEPUI_MPI_SERVER';
 const ID = randomBytes(8).toString('hex');
 const POLL_MS = 200;
-/** MPI's daemons get no SIGTERM, because they would react by killing their programs. */
+/** Matches the names of MPI's daemons. They get no SIGTERM, because they would react by killing their programs. */
 const DAEMON = /^(?:orted|prted|hydra_pmi_proxy)$/m;
 
 /** Added to the environment of each launched command. */
 export const LAUNCHED_MARK: Readonly<Record<string, string>> = { [NAME]: ID };
 
-/** Sends SIGTERM to the programs, and resolves when they have exited. */
+/** Sends SIGTERM to the processes that rank 0 launched here, except MPI's daemons, and resolves when they have exited. */
 export async function stopLaunched(): Promise<void> {
   for (const pid of programs()) {
     try {

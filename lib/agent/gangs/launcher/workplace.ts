@@ -8,10 +8,7 @@ import { LAUNCHED_MARK } from './launched.js';
 export const HIDDEN_VARIABLES = ['NODE_OPTIONS', 'LD_PRELOAD'] as const;
 export const HIDDEN_PREFIX = 'TEPUI_MPI_HIDDEN_';
 
-/**
- * Each rank gets its own directories here. Open MPI names its files by host, user and job, so two ranks on one host
- * would collide.
- */
+/** Where each rank makes private directories, and the variables that name them. Two ranks on one host would otherwise collide. */
 const PRIVATE_DIRECTORIES = [
   { parent: tmpdir(), variables: ['OMPI_MCA_orte_tmpdir_base', 'PRTE_MCA_prte_tmpdir_base'] },
   {
@@ -32,7 +29,7 @@ export const EXEC_SCRIPT = `#!/bin/sh
 HOME=$TEPUI_MPI_HOME exec "$@"
 `;
 
-/** Where, and with which variables, a rank runs the commands of rank 0. */
+/** Chooses the working directory and the environment in which this rank runs the commands that rank 0 sends. */
 export class Workplace {
   private readonly env: NodeJS.ProcessEnv = { ...process.env, ...LAUNCHED_MARK };
   private readonly directories: string[] = [];
@@ -48,7 +45,7 @@ export class Workplace {
         this.directories.push(directory);
         for (const name of variables) this.env[name] ??= directory;
       } catch {
-        // Open MPI cannot write there either, and looks elsewhere.
+        // Open MPI cannot write to `parent` either, and chooses another directory itself.
       }
     }
   }

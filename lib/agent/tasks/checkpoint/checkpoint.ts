@@ -12,8 +12,8 @@ export interface AgentCheckpointOptions {
   readonly timers: Timers;
   readonly logger: Logger;
   /**
-   * Called when a write fails although the disk is neither full nor read-only. The process must exit without acting on
-   * the change.
+   * Called when a write fails for another cause than a full or read-only disk. The process must exit, and not act on the
+   * change.
    */
   readonly onFatal: (error: TepuiError) => void;
   readonly io?: FileIo;
@@ -47,7 +47,7 @@ export class AgentCheckpoint {
   private readonly log: RecordLog;
   private readonly options: AgentCheckpointOptions;
   private outage: Outage | null = null;
-  /** The callbacks of `attempt` that are still to be called, in order. */
+  /** The callbacks that were passed to `attempt()` and have not been called yet, in order. */
   private readonly attempts: Set<{ readonly onOutcome: (durable: boolean) => void }> = new Set();
   private readonly workload: SteadyWork = new SteadyWork();
   private unanswered = 0;
@@ -101,7 +101,7 @@ export class AgentCheckpoint {
 
   /** Calls back when every change made so far is durable. */
   barrier(onDurable?: () => void): void {
-    // This change has no effect.
+    // Write a change that has no effect. Changes become durable in order, so its callback follows all earlier ones.
     this.write({ op: 'known', revision: 0 }, onDurable);
   }
 
@@ -180,8 +180,8 @@ export class AgentCheckpoint {
 }
 
 /**
- * Describes a disk problem that may pass, or returns null for a fatal one. EIO counts if the file system has become
- * read-only, which one I/O error often causes.
+ * Describes a write error that may be temporary, or returns null for a fatal one. EIO counts as temporary if the file
+ * system has become read-only, which one I/O error often causes.
  */
 function troubleOf({ cause }: TepuiError, file: string): string | null {
   const code = (cause as NodeJS.ErrnoException | undefined)?.code;

@@ -26,7 +26,7 @@ const DURABLE = { mode: 0o600, flush: true, flushDirectory: true };
 
 export const diskIo: FileIo = {
   open: (file) => fs.openSync(file, 'r+'),
-  // Closing a replaced file frees its blocks, which waits for the disk.
+  // Close asynchronously: closing a replaced file frees its blocks, which waits for the disk.
   close: (fd) => fs.close(fd, () => {}),
   readAll: (fd) => fs.readFileSync(fd),
   truncate: (fd, sizeBytes) => fs.ftruncateSync(fd, sizeBytes),

@@ -39,7 +39,7 @@ export interface AgentTaskRecord {
   waitsForVolumes?: boolean;
   /** The state of restarts in place. Absent until the process of a task with a restart policy first ends. */
   restarts?: RestartState;
-  /** True if a status update was made since `restarts` last changed. */
+  /** True if a status update has reported the current value of `restarts`. */
   restartsReported?: boolean;
 }
 
@@ -57,7 +57,7 @@ export interface ExecutorProgress {
   /** True if a task may have been sent to the executor. */
   used: boolean;
   shuttingDown: boolean;
-  /** The status for the tasks that are left when the executor exits. It is set earlier if the agent has a reason to kill it. */
+  /** The status for the executor's unfinished tasks when it exits. It is set before the exit if the agent kills it. */
   taskStatus: AgentTaskStatus | null;
   exit: { readonly waitStatus: number | null } | null;
 }
@@ -72,7 +72,7 @@ interface ExecutorIdentity {
 /** The durable record of an executor run. */
 export interface ExecutorRecord extends ExecutorIdentity, ExecutorProgress {}
 
-/** An executor resends only unacknowledged updates, so the latest few uuids are enough. */
+/** How many update uuids a task's record keeps. An executor resends only unacknowledged updates, so a few are enough. */
 const UUIDS_KEPT = 256;
 
 export interface AgentModel {
@@ -118,7 +118,7 @@ export type CheckpointChange =
   | ({ readonly op: 'executor'; readonly revision: number } & ExecutorIdentity)
   | { readonly op: 'executor-progress'; readonly run: RunRef; readonly progress: Partial<ExecutorProgress> }
   | { readonly op: 'executor-removed'; readonly run: RunRef; readonly revision: number }
-  /** The whole record of a task, in a rewritten file. */
+  /** Sets the whole record of a task. Compaction writes this change. */
   | { readonly op: 'task'; readonly record: AgentTaskRecord };
 
 export function emptyModel(): AgentModel {
@@ -133,7 +133,7 @@ export function emptyModel(): AgentModel {
   };
 }
 
-/** Applies one change to the model. A repeated change, or one for a task without a record, has no effect. */
+/** Applies one change to the model. A change for a task that has no record is ignored, unless it creates the record. */
 export function applyChange(model: AgentModel, change: CheckpointChange): void {
   if ('revision' in change) model.knownRevision = Math.max(model.knownRevision, change.revision);
   switch (change.op) {
@@ -283,7 +283,7 @@ export function awaitsVolumes(model: AgentModel, { executor, started }: Executor
   return live.size > 0;
 }
 
-/** The fewest changes that rebuild the model from nothing. */
+/** Returns the changes that rebuild the model from nothing, which compaction writes as the new log. */
 export function changesOf(model: AgentModel): CheckpointChange[] {
   const changes: CheckpointChange[] = [
     { op: 'identity', agentId: model.agentId, clusterId: model.clusterId },

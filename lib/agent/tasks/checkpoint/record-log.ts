@@ -4,7 +4,7 @@ import { encodeFrame, scanFrames } from './frames.js';
 
 export interface RecordLogOptions {
   readonly file: string;
-  /** What the file is for; a file of another kind is refused. */
+  /** The kind of log, such as `agent`, which the header records. A file of another kind is refused. */
   readonly kind: string;
   /** The format to write. A file of an older format is read, and rewritten before anything is appended. */
   readonly format: number;
@@ -13,7 +13,7 @@ export interface RecordLogOptions {
    * file. Called between batches.
    */
   readonly snapshot: () => readonly unknown[];
-  /** The file is rewritten when it passes this size and four times its size after the last rewrite. */
+  /** The file is compacted once it exceeds both this size and four times its size after the last compaction. */
   readonly compactBytes?: number;
   readonly io?: FileIo;
 }
@@ -72,7 +72,7 @@ export class RecordLog {
     }
   }
 
-  /** Appends a record. One appended `with-next` waits briefly to share a sync with one appended `now`. Order is kept. */
+  /** Appends a record, in order. `now` starts a sync at once; `with-next` waits up to 20 ms to share another record's sync. */
   append(record: unknown, done: Appended, when: 'now' | 'with-next' = 'now'): void {
     assert(this.state !== 'closed', () => `append to ${this.options.file} after it was closed`);
     this.pending.records.push(record);

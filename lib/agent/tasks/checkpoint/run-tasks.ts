@@ -5,7 +5,7 @@ import { runKey, runOfTask, type RunRef, type TaskToRun } from '../../common/typ
 /** The tasks of one executor run that are not terminal. */
 export interface LiveRunTasks<Task> {
   readonly live: Set<Task>;
-  /** This field and `demand` omit a pod's tasks, which have their own containers. */
+  /** The live tasks that have volumes. This field and `demand` omit a pod's tasks, which have their own containers. */
   readonly withVolumes: Set<Task>;
   readonly demand: DemandSum;
 }

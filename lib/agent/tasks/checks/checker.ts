@@ -19,7 +19,7 @@ export class Checker<Result> {
   private readonly probe: (signal: AbortSignal) => Promise<Result>;
   private readonly onResult: (result: Result) => void;
   private readonly isAwaited: (result: Result) => boolean;
-  /** The wait before the next probe while the first success is awaited. */
+  /** The wait before the next probe while the first success is awaited. It grows with each probe, up to the interval. */
   private hurryMs = SHORTEST_INTERVAL_MS;
   private timer: TimerHandle | null = null;
   private running: AbortController | null = null;

@@ -32,15 +32,15 @@ export interface ChecksOptions {
   readonly timers: Timers;
   /** Returns the target of a task's probes. Throws if the task's container is not running. */
   readonly probeTarget: (task: TaskToRun) => CheckTarget;
-  /** Returns a process in the task's network namespace. */
+  /** Returns the pid of a process in the task's network namespace. */
   readonly networkPidOf?: (task: TaskToRun) => number | undefined;
   readonly sandboxOf: (task: TaskToRun) => string;
   readonly imageHealthcheckOf?: (task: TaskToRun) => ImageHealthcheck | undefined;
 }
 
 /**
- * Check results are not reported while a task has this many uncommitted updates. A later update carries the state at
- * its time.
+ * Check results are not reported while a task has this many uncommitted updates. A later probe reports the result of its
+ * time.
  */
 const BACKLOG = 8;
 /**
@@ -48,7 +48,7 @@ const BACKLOG = 8;
  * on demand, so no deployment should wait for that port.
  */
 const LATE_PORT_MS = 60_000;
-/** A port without a listener after `endMs` is assumed to be unused. */
+/** How often to look for loopback-only listeners. A port without a listener after `endMs` is assumed to be unused. */
 const LISTENERS = { periods: { delay_seconds: 0.5, interval_seconds: 5 }, endMs: 600_000 } as const;
 
 interface Checked {

@@ -3,10 +3,10 @@ import fs from 'node:fs';
 import { endianness } from 'node:os';
 
 const LISTEN = '0A';
-/** 127.0.0.0/8, its IPv6 form, and ::1. */
+/** Matches, in hexadecimal, the addresses in 127.0.0.0/8, their IPv4-mapped IPv6 forms, and ::1. */
 const LOOPBACK = /^(?:(?:0{20}ffff)?7f.{6}|0{31}1)$/;
 
-/** For each TCP port that has a listener in the process's network, whether all its listeners are on loopback. */
+/** Maps each TCP port with a listener in the process's network namespace to whether all its listeners are on loopback. */
 export async function readListeners(pid: number): Promise<Map<number, boolean>> {
   const found = new Map<number, boolean>();
   for (const table of ['tcp', 'tcp6']) {

@@ -1,8 +1,8 @@
-// Checks also connect over loopback, but load balancers do not. See `TaskLaunch.routed_ports` in launch.proto.
+// Checks can reach a task over loopback, but load balancers cannot, so a task that listens only there must fail its check.
 import { probeTcp, type CheckTarget } from './probes.js';
 import type { CheckFailure } from './results.js';
 
-/** Finds a routed port on which a task in the host's network listens only on loopback. */
+/** Finds a port that load balancers route to, but on which a task in the host's network listens only on loopback. */
 export class LoopbackCheck {
   /** The ports that have not yet accepted a connection at the host's address. Only these are probed. */
   private readonly unreached: Set<number>;

@@ -9,13 +9,13 @@ const KEPT_BYTES = 4096;
 /** Reading pauses after this many bytes, so that a command that prints endlessly cannot keep the agent busy. */
 const BURST_BYTES = 2 ** 20;
 const PAUSE_MS = 20;
-/** How long to read a response's body. Its status has already decided the check. */
+/** How long to read the body of an HTTP check's response. The body is only for diagnosis, so the wait is short. */
 const BODY_MS = 500;
 
 export interface OutputCapture {
   /** The descriptor to pass as the command's stdout and stderr. */
   readonly fd: number;
-  /** Returns the end of the output. Call it once. */
+  /** Closes the pipe, and returns the last `KEPT_BYTES` of the output. Call it once. */
   close(): string;
 }
 

@@ -1,4 +1,4 @@
-// The readiness check of a service that has none of its own. See `TaskLaunch.PortCheck` in launch.proto.
+// The default readiness check of a service, which tests whether its routed ports accept connections.
 import type { api } from '../../../protocol/wire/index.js';
 import type { CheckTarget } from './probes.js';
 import { acceptsTcp } from './results.js';

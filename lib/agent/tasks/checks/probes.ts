@@ -13,14 +13,14 @@ import { captureOutput, readBody } from './output.js';
 /** The time from SIGTERM to SIGKILL for a check command that takes too long. */
 const KILL_AFTER_MS = 1000;
 const REDIRECTS = 10;
-/** Gets a new value in each run of a check command, so that the command's descendants can be found. */
+/** The environment variable that gets a new value in each run of a check command, to find the command's descendants. */
 const RUN_VARIABLE = 'TEPUI_CHECK_ID';
 
 /** The task that a probe checks. */
 export interface CheckTarget {
   /** The task's address if it has a network of its own; otherwise null. */
   readonly address: string | null;
-  /** The address of the agent's host that the task was given. */
+  /** Returns the task's TEPUI_HOST_IP, if that is an address of this host. */
   hostAddress(): string | undefined;
   /** Whether this port of the host is among the task's resources. */
   holdsPort(port: number): boolean;

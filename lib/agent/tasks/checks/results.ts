@@ -12,7 +12,7 @@ export function emptyStatus(type: mesos.CheckInfo['type']): mesos.CheckStatusInf
 }
 
 export interface CheckFailure {
-  /** Appears in status messages, so it must not contain the task's output. */
+  /** Why the check failed. It appears in status messages, so it must not contain the task's output. */
   readonly reason: string;
   readonly output: string;
 }
@@ -117,8 +117,7 @@ async function askHttp(
   check: HttpCheck,
   signal: AbortSignal,
 ): Promise<CheckProbeResult> {
-  // A check can name any port of the host. Read the body only from the task's own ports, or it would see other
-  // programs' responses.
+  // A check can name any port of the host. Read the body only from the task's own ports, to hide other programs' responses.
   const isOwn = (): boolean => target.address !== null || target.holdsPort(check.port);
   for (const host of hostsOf(target, check.protocol)) {
     const answer = await probeHttp(urlOf(host, check), signal, isOwn);
@@ -129,6 +128,6 @@ async function askHttp(
 
 function urlOf(host: string, { scheme, port, path = '' }: HttpCheck): URL {
   const origin = `${scheme === 'https' ? 'https' : 'http'}://${isIPv6(host) ? `[${host}]` : host}:${port}`;
-  // The slash ends the authority, whatever the path begins with.
+  // Always put a slash after the port, so that a path such as `@other` cannot change the URL's host.
   return new URL(`${origin}/${path.replace(/^\//, '')}`);
 }

@@ -8,7 +8,7 @@ import type { Gauge } from './watch.js';
 
 const MEGABYTE = 2 ** 20;
 const DIRECTORIES_PER_RUN = 200;
-/** A change in free space below this share of the threshold is noise. */
+/** A change in free space below this fraction of the threshold does not cause a new measurement of the directories. */
 const NOISE_SHARE = 1 / 256;
 
 type Unit = 'bytes' | 'inodes';
@@ -122,7 +122,7 @@ function sandboxTrees({ container, stateful, layers }: DiskUser): Trees {
   };
 }
 
-/** Omits volumes that several services or tasks write to, since their growth does not show which writer caused it. */
+/** Returns each volume with its writer. A volume with unrelated writers is omitted, since its growth blames none of them. */
 function volumeTrees(users: readonly DiskUser[]): Trees[] {
   const owner = ({ launch, id }: Container): string => launch.service ?? id;
   const trees = new Map<string, Trees>();

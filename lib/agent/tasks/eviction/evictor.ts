@@ -29,14 +29,14 @@ const ENDED = { keptMs: 60_000, most: 100 } as const;
 const OUTPUT_FILES: ReadonlySet<string> = new Set(['stdout', 'stderr', 'exit.json']);
 const OUTPUT_KEPT_BYTES = 64 * 2 ** 20;
 
-/** Stops the task that makes the host run out of memory or disk, and frees its sandbox. */
+/** Kills the task that makes the host run out of memory, disk space or inodes. For the last two, it also empties the sandbox. */
 export class Evictor implements Isolator {
   private readonly options: EvictorOptions;
   private readonly ports: WatchPorts;
   private readonly closed: AbortController = new AbortController();
   private watches: readonly PressureWatch<Container>[] = [];
   private readonly evictedForDisk: WeakMap<Container, Limitation> = new WeakMap();
-  /** The writers that were evicted for the growth of a volume, by `writerKey`. */
+  /** Maps the `writerKey` of each workload that was evicted for a volume's growth to the scarce resource and the message. */
   private readonly held: Map<string, { readonly gauge: Gauge<Container>; readonly message: string }> =
     new Map();
   /** The containers that ended recently. The inode tells a sandbox from that of a later task with the same id and path. */
@@ -76,7 +76,7 @@ export class Evictor implements Isolator {
     });
   }
 
-  /** Repeats the kill of an evicted container, since the first kill may have come while it was between two processes. */
+  /** Returns the limitation of a container that was evicted for disk, so that a kill between two processes is repeated. */
   check(container: Container): Limitation | undefined {
     return this.evictedForDisk.get(container);
   }
@@ -121,7 +121,7 @@ export class Evictor implements Isolator {
     }
   }
 
-  /** Identifies a workload together with its volumes, so that another job can still mount a volume to clean it up. */
+  /** Returns a key for a workload together with its volumes. Another job, such as a clean-up, gets a different key. */
   private writerKey(container: Container): string {
     const { launch, frameworkId } = container;
     const directories = this.options.writableVolumes(container).map(({ directory }) => directory);

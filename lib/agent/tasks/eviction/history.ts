@@ -1,4 +1,4 @@
-// Finds the task that took the last of a resource. It is pure, and the same for memory, disk space and inodes.
+// Finds the task whose growth caused a shortage of memory, disk space or inodes. The code does no I/O.
 
 /** What a task uses of a resource in one place: its memory, its sandbox, or one of its volumes. */
 export interface TaskConsumption<Task> {
@@ -6,7 +6,7 @@ export interface TaskConsumption<Task> {
   /** The amount in use, or NaN if it could not be measured. */
   readonly used: number;
   readonly reserved: number;
-  /** False for a volume, which may already be large when it is first sampled. */
+  /** Whether the use starts at 0. False for a volume, which may already be large when it is first sampled. */
   readonly startsEmpty: boolean;
   /** True if the task may have data to lose. */
   readonly stateful: boolean;
@@ -26,11 +26,11 @@ export interface Cause<Task> extends TaskConsumption<Task> {
 
 /** A stateful task whose growth took longer than this counts as steady, and is not evicted. */
 const STEADY_MS = 600_000;
-/** With `SAMPLES_PER_THRESHOLD` as their spacing, the kept samples span at least the threshold. */
+/** The most samples kept. With `SAMPLES_PER_THRESHOLD` samples for each threshold's amount, they span at least that amount. */
 const SAMPLES_KEPT = 128;
 const SAMPLES_PER_THRESHOLD = 64;
 
-/** Keeps samples by the amount that was free instead of by age, so a leak over a week is found as well as one over a second. */
+/** The past samples of one resource. They are spaced by free amount instead of time, so slow leaks show like fast ones. */
 export class UsageHistory<Task> {
   /** Oldest first. Each sample has more `free` than all later ones. */
   private samples: EvictionSample<Task>[] = [];
@@ -54,8 +54,8 @@ export class UsageHistory<Task> {
     const now = this.latest;
     if (now === undefined || now.free >= threshold) return undefined;
     const amount = Math.min(Math.max(now.free, threshold / 8), threshold / 2);
-    // Require growth in both periods. A task that grew and then settled shows only in the longer, and a merely busy one
-    // only in the shorter.
+    // Require growth over both the last `amount` and its last quarter. That spares a task that grew and then settled, and
+    // one that is only briefly busy.
     const stillGrowing = new Set(this.takersOfLast(amount / 4, now).map(({ key }) => key));
     const causes = this.takersOfLast(amount, now).filter(
       ({ key, used, reserved }) => stillGrowing.has(key) && used > reserved,
@@ -66,8 +66,8 @@ export class UsageHistory<Task> {
   }
 
   /**
-   * Returns what grew most while the last `amount` was used up, largest growth first. Empty unless tasks caused half of
-   * that loss.
+   * Returns the uses that grew most while the last `amount` was lost, largest first. Empty if tasks caused less than half
+   * of it.
    */
   private takersOfLast(amount: number, now: EvictionSample<Task>): Cause<Task>[] {
     const before = this.samples.findLast(({ free }) => free >= now.free + amount);

@@ -7,7 +7,7 @@ export interface Level {
   readonly threshold: number;
 }
 
-/** One resource of the host. */
+/** Measures one resource of the host: how much is free, and how much each task uses. */
 export interface Gauge<Task> {
   readonly resource: 'memory' | 'disk space' | 'inodes';
   /** The fastest rate at which a task can use the resource up. It sets the polling interval. */
@@ -16,7 +16,7 @@ export interface Gauge<Task> {
   level(): Promise<Level>;
   /** Measures what each task uses, which is expensive. */
   holdings(): Promise<EvictionSample<Task>['holdings']>;
-  /** Frees what no task needs while `isShort` returns true. */
+  /** Deletes what no task needs, such as caches, while `isShort` returns true. */
   readonly reclaim?: (isShort: () => Promise<boolean>) => Promise<void>;
 }
 
@@ -27,10 +27,10 @@ export interface WatchPorts {
 }
 
 const POLL_MS = { shortest: 200, longest: 2000 } as const;
-/** While the level does not move, tasks are measured at most this often, and for at most this share of the time. */
+/** While the free amount is steady, tasks are measured at most every `intervalMs`, and for at most `timeShare` of the time. */
 const IDLE = { intervalMs: 60_000, timeShare: 0.005 } as const;
 
-/** Polls a gauge, measures the tasks when its level moves, and evicts the cause of a shortage. */
+/** Polls the free amount of one resource, measures the tasks when it changes, and evicts the task that causes a shortage. */
 export class PressureWatch<Task> {
   private readonly gauge: Gauge<Task>;
   private readonly evict: (cause: Cause<Task>, level: Level) => void;
@@ -58,7 +58,7 @@ export class PressureWatch<Task> {
     this.timer?.cancel();
   }
 
-  /** Returns how long the next poll can wait. Never rejects. */
+  /** Polls once, and evicts a task if needed. Resolves with the milliseconds until the next poll. Never rejects. */
   async poll(): Promise<number> {
     const { gauge, ports } = this;
     try {

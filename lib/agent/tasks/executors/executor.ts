@@ -79,7 +79,7 @@ export class Executor implements ProcessOwner {
     return this.record.exit === null && !this.record.shuttingDown;
   }
 
-  /** Starts the process, once the run's record is durable. A run whose tasks have all ended by then gets no process. */
+  /** Starts the process, unless all tasks wait for volumes, or all have ended. Call it once the run's record is durable. */
   start(): void {
     this.deferred = this.awaitsVolumes;
     if (this.deferred) return;
@@ -101,7 +101,7 @@ export class Executor implements ProcessOwner {
     if (exit === null && shuttingDown && !this.isBuiltin) this.killAfter(started ? this.shutdownGraceMs : 0);
   }
 
-  /** Calls back once the process is known to run, or to be gone. Returns a function that cancels that. */
+  /** Calls back when the process next starts or exits. Returns a function that cancels the callback. */
   whenSettled(callback: () => void): () => void {
     this.waiting.add(callback);
     return () => void this.waiting.delete(callback);
@@ -144,7 +144,7 @@ export class Executor implements ProcessOwner {
     return true;
   }
 
-  /** Sends SHUTDOWN, and SIGKILL after the grace period. `taskStatus` is for the tasks that are left then. */
+  /** Sends SHUTDOWN, then SIGKILL after the grace period or `limitMs`, if shorter. Unfinished tasks then get `taskStatus`. */
   shutDown(taskStatus: AgentTaskStatus | null = null, limitMs: number = Infinity): void {
     if (this.record.exit !== null) return;
     if (this.isBuiltin) {

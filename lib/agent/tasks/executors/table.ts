@@ -41,7 +41,7 @@ export class AgentRunTable implements TaskRunner {
   private readonly context: ExecutorContext;
   private readonly runs: Map<string, Executor> = new Map();
   private readonly byExecutor: Map<string, Set<Executor>> = new Map();
-  /** Runs whose exit is durable. */
+  /** The runs whose process has exited, and whose exit has been written to the log or refused by the disk. */
   private readonly exited: Set<Executor> = new Set();
   private send: ((message: AgentMessage) => void) | null = null;
   private retry: TimerHandle | null = null;
@@ -73,10 +73,7 @@ export class AgentRunTable implements TaskRunner {
     return [...this.runs.values()].map(({ ref }) => ref);
   }
 
-  /**
-   * Returns a custom executor's runs that have not exited. There are two only while a run that the masters do not know
-   * is shutting down.
-   */
+  /** Returns a custom executor's live runs. There are two only while an old run that the masters do not know shuts down. */
   live(ref: ExecutorRef): Executor[] {
     return [...(this.byExecutor.get(executorKey(ref)) ?? [])].filter(isLiveCustom);
   }
@@ -107,7 +104,7 @@ export class AgentRunTable implements TaskRunner {
     if (executor !== undefined && !this.has(executor)) this.add(executor, revision);
   }
 
-  /** Gives a task that was just launched to its run, if it names one. */
+  /** Adds a newly launched task to its executor's run, or ends the task if that run cannot take it. Ignores other tasks. */
   assign(task: AgentTask): void {
     if (runOfTask(task.record.task) === undefined) return;
     const executor = this.executorOf(task);
@@ -135,8 +132,8 @@ export class AgentRunTable implements TaskRunner {
 
   recover(task: AgentTask): void {
     const executor = this.executorOf(task);
-    // After a torn write, assume that the task was sent: damage to the log's last record looks the same, and that
-    // record may have been the delivery.
+    // After a torn write, assume that the task was sent. The lost record may have been a synced delivery that was damaged
+    // later.
     executor?.tasks.add(task, task.record.delivered === true || this.options.checkpoint.tornBytes > 0);
     if (task.phase === 'ended') return;
     if (executor?.record.exit !== null) {
@@ -157,7 +154,7 @@ export class AgentRunTable implements TaskRunner {
     this.executorOf(task)?.alignPods();
   }
 
-  /** Returns how the executor of the task's pod ended, unless the agent ended it. */
+  /** Returns the status with which the executor of the task's pod ended. Null if it runs, or the agent shut it down. */
   podFailure(task: AgentTask): AgentTaskStatus | null {
     const record = this.executorOf(task)?.record;
     return record?.executor.builtin === true && !record.shuttingDown ? record.taskStatus : null;
@@ -304,7 +301,7 @@ export class AgentRunTable implements TaskRunner {
     });
   }
 
-  /** Removes a run. The same record raises the known revision, so that a lagging master cannot launch the run again. */
+  /** Removes a run. The log record also raises `knownRevision`, so that a lagging master cannot launch the run again. */
   private remove(executor: Executor, revision: number): void {
     this.exited.delete(executor);
     this.runs.delete(runKey(executor.ref));

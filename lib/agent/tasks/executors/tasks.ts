@@ -6,7 +6,7 @@ import { isTerminal, type RunRef, type AgentTaskStatus } from '../../common/type
 import { killedUndeliveredStatus, neverReceivedStatus } from './statuses.js';
 import type { AgentEventStream, ExecutorUpdate, Unacknowledged } from './types.js';
 
-/** Why an update is refused. */
+/** Why an executor's update is refused: the task is not this executor's, or has too many uncommitted updates. */
 export type UpdateRefusal = 'foreign-task' | 'too-many-updates';
 
 /** The limits on one task's updates that the masters have not yet committed. A terminal update is always accepted. */
@@ -30,9 +30,9 @@ export interface ExecutorTasksOptions {
 export class ExecutorTasks {
   private readonly run: RunRef;
   private readonly options: ExecutorTasksOptions;
-  /** A task stays here until its record is removed. */
+  /** The run's tasks by id. A task stays here after it has ended, until its record is removed. */
   private readonly tasks: Map<TaskId, AgentTask> = new Map();
-  /** The tasks that certainly were not sent. */
+  /** The tasks for which LAUNCH has certainly not been sent to the executor. */
   private readonly unsent: Set<AgentTask> = new Set();
   /** The unsent tasks whose delivery is not yet being written to the log. */
   private readonly queued: Set<AgentTask> = new Set();
@@ -55,7 +55,7 @@ export class ExecutorTasks {
     return !this.someLive(() => true);
   }
 
-  /** Whether a launch or a kill waits for the executor. */
+  /** Whether a LAUNCH or KILL event waits to be sent to the executor, or a killed task has yet to end. */
   get needsStream(): boolean {
     return this.someLive((task) => this.unsent.has(task) || isToDie(task));
   }
@@ -95,7 +95,10 @@ export class ExecutorTasks {
     this.options.stream()?.send({ kind: 'kill', taskId: task.ref.taskId, graceMs });
   }
 
-  /** Records an update, then acknowledges it and calls back. A repeated or late one is only acknowledged. */
+  /**
+   * Records an executor's update, or returns why it is refused. Unless it is refused, the update is acknowledged and
+   * `onDurable` is called once the log is synced. That includes a repeated or late update, which is not recorded.
+   */
   update(update: ExecutorUpdate, onDurable: () => void): UpdateRefusal | null {
     const { ledger, checkpoint, logger, stream } = this.options;
     const { taskId, uuid, state, encoded } = update;
@@ -118,7 +121,7 @@ export class ExecutorTasks {
     return null;
   }
 
-  /** Brings the tasks in line with what a subscribing executor says it has. */
+  /** Handles a SUBSCRIBE: records its updates, drops the sent tasks that the executor never got, and repeats pending kills. */
   reconcile({ tasks, updates }: Unacknowledged): void {
     // A refused update stays unacknowledged.
     for (const update of updates) this.update(update, () => {});

@@ -4,7 +4,7 @@ import type { ExecutorToRun, AgentTaskState } from '../../common/types.js';
 /** What the agent sends to an executor. `control/api/executor-events.ts` turns it into Mesos's messages. */
 export type ExecutorEvent =
   | { readonly kind: 'subscribed'; readonly executor: ExecutorToRun; readonly containerId: string }
-  /** `taskInfo`: protobuf as base64. */
+  /** `taskInfo` is the task's TaskInfo, as base64 of protobuf. */
   | { readonly kind: 'launch'; readonly taskInfo: string }
   /** `graceMs` is null if the task's own kill policy applies. */
   | { readonly kind: 'kill'; readonly taskId: TaskId; readonly graceMs: number | null }
@@ -12,7 +12,7 @@ export type ExecutorEvent =
   | { readonly kind: 'message'; readonly data: Uint8Array }
   | { readonly kind: 'shutdown' };
 
-/** The response to an executor's SUBSCRIBE. */
+/** The stream of events to one executor, which is the HTTP response to its SUBSCRIBE call. */
 export interface AgentEventStream {
   send(event: ExecutorEvent): void;
   close(): void;
@@ -22,7 +22,7 @@ export interface AgentEventStream {
 export interface ExecutorUpdate {
   readonly taskId: TaskId;
   readonly state: AgentTaskState;
-  /** 16 bytes as hexadecimal. */
+  /** The update's uuid: 16 bytes as hexadecimal. */
   readonly uuid: string;
   /** The whole TaskStatus: protobuf as base64. */
   readonly encoded: string;

@@ -6,9 +6,9 @@ import type { Logger } from '../../../base/primitives/index.js';
 import { announceBulkWork } from '../../../base/tools/index.js';
 import { removeTree } from '../../common/confined/index.js';
 
-/** Bounds the cache's memory and inodes when its files are tiny. */
+/** The most files in the cache, which bounds its memory and inodes when the files are tiny. */
 const MAX_FILES = 10_000;
-/** Matches a key that ends with the content's checksum. The prefix identifies the team that may read it. */
+/** Matches a cache key that ends with the content's SHA-256 checksum. An optional prefix names the team that may read it. */
 const CHECKSUM = /^([\da-f]{32}-)?[\da-f]{64}$/;
 /** The mode for copies of a file that is identified by its checksum. */
 export const PLAIN_MODE = 0o644;
@@ -40,15 +40,15 @@ interface Entry {
 }
 
 /**
- * Downloads that several tasks share. Only the agent's user can open the directory. A file whose key ends with the SHA-256
- * checksum of its content outlasts a restart, and a new cache deletes the others.
- * Files in use are never evicted and may exceed the size for a while.
+ * Caches the downloads that several tasks share. Only the agent's user can open the directory. A file whose key ends with
+ * the SHA-256 checksum of its content outlasts a restart, and the others are deleted at the start. Files in use are never
+ * evicted, so the cache may exceed its size for a while.
  */
 export class Cache {
   private readonly directory: string;
   private readonly maxBytes: number;
   private readonly logger: Logger;
-  /** Least recently used first. */
+  /** The cached files by key, with the least recently used first. */
   private readonly entries: Map<string, Entry> = new Map<string, Entry>();
   private readonly recovered: Promise<void>;
   /** The total size of the complete files. */
@@ -92,7 +92,7 @@ export class Cache {
     }
   }
 
-  /** Deletes the least recently used file. False if none is unused. */
+  /** Deletes the least recently used file that is not in use. Resolves with false if there is none. */
   async reclaim(): Promise<boolean> {
     const oldest = [...this.entries.values()].find(({ users }) => users === 0);
     if (oldest !== undefined) await this.evict(oldest);

@@ -17,11 +17,11 @@ const MAX_URIS = 256;
 const PROGRESS_MS = 5_000;
 
 export interface FetcherOptions {
-  /** The cache's directory, for the fetcher alone. At start it deletes all files there that are not named by a checksum. */
+  /** The cache's directory, which only the fetcher may use. At its start, it deletes the files not named by a checksum. */
   readonly cacheDir: string;
   readonly limits?: Partial<FetcherLimits> | undefined;
   readonly logger: Logger;
-  /** Asks the masters for the part of an upload, or of a package's archive, that begins at `offset`. It is empty at the end. */
+  /** Reads from the masters the chunk of an upload or a package's archive at `offset`. The chunk is empty at the end. */
   readonly readUpload?: (id: string, offset: number, signal: AbortSignal) => Promise<Uint8Array>;
 }
 
@@ -35,7 +35,7 @@ export interface FetchRequest {
   readonly signal: AbortSignal;
   /** Called at the timeout, since a worker that hangs in the kernel keeps the promise from settling. */
   readonly onTimeout?: () => void;
-  /** Called every few seconds with the bytes that have come from the masters, and then with null. A quick fetch reports nothing. */
+  /** Called every 5 s with the bytes received from the masters so far, and with null at the end. A quick fetch never calls it. */
   readonly onProgress?: (bytes: number | null) => void;
 }
 
@@ -45,7 +45,7 @@ export interface Fetcher {
    * reason of `signal`. Nothing writes to the sandbox once the promise has settled.
    */
   fetch(request: FetchRequest): Promise<void>;
-  /** Deletes the least recently used file of the cache. False if none is unused. */
+  /** Deletes the least recently used file of the cache that is not in use. Resolves with false if there is none. */
   reclaim?(): Promise<boolean>;
   statistics?(): FetcherStatistics;
 }
@@ -73,7 +73,7 @@ class ProcessFetcher implements Fetcher {
   private readonly cache: Cache;
   private readonly workers: Workers;
   private readonly copiers: Copiers = new Copiers();
-  /** The bytes of each running download from the masters, by its id. */
+  /** Maps the id of each upload or archive that is being downloaded from the masters to the bytes received so far. */
   private readonly received: Map<string, number> = new Map();
   private readonly fetches = { succeeded: 0, failed: 0 };
 

@@ -1,4 +1,4 @@
-// The inputs of a scheduler's task, or a stored upload, as items of the fetcher.
+// Turns the input files of a scheduler's task, or a stored upload, into items that the fetcher puts into the sandbox.
 import { createHash } from 'node:crypto';
 import fs from 'node:fs';
 import { promisify } from 'node:util';
@@ -15,7 +15,7 @@ export interface TaskInputs {
   readonly transfer: (signal: AbortSignal) => Transfer;
 }
 
-/** Matches stdout and stderr, which the task supervisor replaces when it starts the task. */
+/** Matches the paths `stdout` and `stderr`, which the task supervisor replaces when it starts the task. */
 const OUTPUT_FILES = /^(\.\/)*(stdout|stderr)(\/|$)/;
 
 /** Returns the inputs as items, sorted so that a directory comes before the inputs inside it. */
@@ -53,7 +53,7 @@ export async function openInput(
     try {
       return await cache.open(`${team}-${file.sha256}`, download, signal);
     } catch (error) {
-      // The task that began the download has ended, so the masters no longer serve it.
+      // If the download failed because the other task that began it has ended, try again on behalf of this task.
       const isOrphaned = !isOwnDownload && error instanceof TepuiError && error.code === 'UNKNOWN_TASK';
       if (!isOrphaned) throw error;
     }

@@ -11,7 +11,7 @@ type Location =
   | { readonly kind: 'input'; readonly file: api.FileReference }
   | { readonly kind: 'data'; readonly base64: string };
 
-/** `sha256` is what the content must hash to, in hexadecimal. */
+/** Where an item's content comes from. If `sha256` is set, in hexadecimal, the content must have that checksum. */
 export type FetchSource = Location & { readonly sha256?: string };
 
 /** A tar archive as the CLI packs it. `sha256` is its digest before compression. */
@@ -20,14 +20,14 @@ export interface PackedArchive {
   readonly sha256?: string | undefined;
 }
 
-/** `tar` may be compressed; a `gzip` file holds a single file. */
+/** How to unpack an item. A `tar` archive may be compressed, and a `gzip` file holds a single file. */
 export type ArchiveFormat =
   | PackedArchive
   | { readonly kind: 'tar' }
   | { readonly kind: 'zip' }
   | { readonly kind: 'gzip'; readonly output: string };
 
-/** A URI of a command, validated, or an input of a scheduler's task. */
+/** One thing to put into a sandbox: a validated URI of a command, or an input of a scheduler's task. */
 export interface Item {
   /** The URI as messages and logs show it. */
   readonly label: string;
@@ -36,7 +36,7 @@ export interface Item {
   readonly output: string;
   readonly executable: boolean;
   readonly cache: boolean;
-  /** How to unpack it; null if it stays as it is. */
+  /** How to unpack the item; null if it is not unpacked. */
   readonly archive: ArchiveFormat | null;
 }
 
@@ -66,7 +66,7 @@ export function itemOf(uri: Uri): Item {
     const output = uri.output_file === undefined ? defaultOutput(value, basename) : outputOf(uri.output_file);
     const executable = uri.executable === true;
     const cache = uri.cache === true;
-    // Mesos unpacks a cached file by the name in its URI.
+    // As in Mesos, a cached file also counts as an archive if the name in its URI has an archive's suffix.
     const archive = archiveOf(path.basename(output)) ?? (cache ? archiveOf(basename) : null);
     const extract = !executable && uri.extract !== false;
     const unpacked = extract && archive !== null ? (packedArchive(source, value, output) ?? archive) : null;

@@ -14,7 +14,7 @@ export const FIRST_CACHE_FD = 4;
 
 export interface FetchPlacement {
   readonly item: Item;
-  /** Where the content is, if it has been downloaded already. */
+  /** The worker's descriptor of the cached copy, and the mode to give the file. Null if the worker must download the item. */
   readonly cached: { readonly fd: number; readonly mode: number } | null;
 }
 
@@ -30,7 +30,7 @@ export interface Job {
   readonly limits: FetcherLimits;
 }
 
-/** A job for a worker that stays: it puts a few cached inputs into a sandbox, in order. */
+/** A job for a reusable worker, which copies a few cached inputs into a sandbox, in order. */
 export interface CopyJob {
   readonly sandbox: string;
   readonly inputs: readonly { readonly item: Item; readonly path: string; readonly mode: number }[];
@@ -39,6 +39,6 @@ export interface CopyJob {
 
 export type FetchReport =
   | { readonly kind: 'started'; readonly label: string }
-  /** `mode`: the permissions for a copy of what was written to the cache. */
+  /** The job succeeded. After a download to the cache, `mode` has the permissions for copies of the file. */
   | { readonly kind: 'done'; readonly mode?: number }
   | { readonly kind: 'failed'; readonly cause: string };

@@ -3,7 +3,7 @@ import { fileURLToPath } from 'node:url';
 import { Semaphore, demoteIfLong } from '../../../base/tools/index.js';
 import type { CopyJob, Job, FetchReport } from './job.js';
 
-/** The only variables that a worker inherits: it runs as the task's user. */
+/** The only environment variables that a worker inherits. It runs as the task's user, who must not see the others. */
 const INHERITED = ['NODE_EXTRA_CA_CERTS', 'NODE_USE_SYSTEM_CA', 'SSL_CERT_FILE', 'SSL_CERT_DIR'];
 const NODE_FLAGS = ['--max-old-space-size=256', '--v8-pool-size=0'];
 
@@ -39,7 +39,7 @@ export function startWorker(name: 'main' | 'copier', cwd: string, fds: readonly 
   return spawn(process.execPath, [...NODE_FLAGS, main], {
     cwd,
     env: Object.fromEntries(INHERITED.map((variable) => [variable, process.env[variable]])),
-    // Ctrl-C in the agent's terminal must not look like a failed download.
+    // Use a separate process group, or Ctrl-C in the agent's terminal would kill the worker and fail the download.
     detached: true,
     stdio: ['ignore', 'ignore', 'ignore', 'ipc', ...fds],
   });

@@ -16,16 +16,16 @@ import type { Container, Isolator } from './types.js';
 export interface AccessOptions {
   readonly settings: Pick<SandboxSettings, 'private' | 'readers'>;
   readonly platform: Pick<Platform, 'liveProcesses' | 'switchesUsers' | 'userIds'>;
-  /** The sandboxes and volumes on this host that must be private. */
+  /** Returns the agent's directories that must be private: `meta`, and the private sandboxes and volumes. */
   readonly existing: () => readonly string[];
-  /** What a container uses besides its sandbox: volumes, and the sandbox of its pod's executor. */
+  /** Returns the other directories that a container needs access to: its volumes, and the sandbox of its pod's executor. */
   readonly sharedWith: (container: Container) => readonly string[];
-  /** The users to which a container that starts as root may switch. */
+  /** Returns the uids in the container's image to which its process may switch, if it starts as root. */
   readonly accountsOf: (container: Container) => readonly number[];
   readonly logger: Logger;
 }
 
-/** Keeps each sandbox and volume closed to every Unix user but those of the containers that use it. */
+/** Closes each sandbox and volume to all Unix users except those of the containers that use it, and `sandboxes.readers`. */
 export class AccessIsolator implements Isolator {
   private readonly options: AccessOptions;
   /** The directories to which each container has been admitted. */

@@ -4,7 +4,7 @@ import type { Logger } from '../../../base/primitives/index.js';
 import { fileName } from '../../common/names.js';
 import type { Isolator } from './types.js';
 
-/** Gives a load balancer the sandbox of its service's previous task on this agent, from which the package `lb` takes the access log. */
+/** Sets LB_PREVIOUS_SANDBOX for a load balancer, so that it can take over the access log of its previous task on this agent. */
 export function balancerSandboxIsolator(directory: string, logger: Logger): Isolator {
   return {
     prepare({ isBalancer, sandbox }, order) {

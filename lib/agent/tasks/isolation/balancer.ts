@@ -6,7 +6,7 @@ import { lowerOomScore } from '../../common/platform/oom-score.js';
 import { markOf } from './containers.js';
 import type { Container, Isolator } from './types.js';
 
-/** Several passes are needed, because a process may fork between being listed and being changed. */
+/** The most passes over the load balancer's processes. One may fork between being listed and being changed. */
 const MOST_PASSES = 4;
 
 /** Protects the load balancer's processes from the OOM killer, and raises their priority. Its cgroup's weight is set with its limits. */
@@ -43,7 +43,7 @@ export class BalancerIsolator implements Isolator {
     const platform = thisPlatform();
     const identity = identityOf(platform, leader);
     if (identity === undefined) return [];
-    // Passing the leader excludes older processes, such as the supervisor, which has the mark while it starts the task.
+    // Passing the leader excludes older processes, such as the supervisor, which has the rlimit mark during the spawn.
     const marked = platform.membersOf([{ leader: identity, leaderIsOurs: false, mark: markOf(container) }]);
     return marked.filter((pid) => realUser(pid) === realUser(leader));
   }

@@ -9,8 +9,8 @@ import type { SpawnOrder } from '../supervisor/port.js';
 import type { Container, Isolator } from './types.js';
 
 /**
- * Lets a task use the full paths of its sandbox and volumes where its user may not enter a directory above the agent's,
- * such as /root. In the task's mount namespace, that directory contains only the agent's. The host's permissions stay.
+ * Lets a task use absolute paths to its sandbox and volumes, although its user may not enter an ancestor such as /root.
+ * In the task's mount namespace, that ancestor is covered by an open directory that leads only to the agent's data.
  */
 export class ClosedParentIsolator implements Isolator {
   private readonly directory: Pick<AgentDirectory, 'root' | 'meta'>;
@@ -30,8 +30,7 @@ export class ClosedParentIsolator implements Isolator {
     if (uid === 0 || hasImage((task ?? executor)?.container)) return order;
     const closed = parentsOf(this.directory.root).find((one) => !mayEnter(one, uid, groups));
     if (closed === undefined) return order;
-    // Root inside a container often may not mount. The task then starts without the cover, and works if it uses only
-    // relative paths.
+    // Root inside a container often may not mount. The task then starts without the mounts, and needs relative paths.
     this.mayMount ??= canUnshareMounts();
     return this.mayMount ? this.withCover(closed, order) : order;
   }

@@ -56,7 +56,7 @@ export class Containers {
     return [...this.live.values()].filter(({ pid }) => pid !== null);
   }
 
-  /** Finds a container by the name of its process: see `tasks/processes/names.ts`. */
+  /** Finds a container by its process name, which `taskProcess` or `executorProcess` returns. */
   get(name: TaskRef): Container | undefined {
     return this.live.get(taskKey(name));
   }
@@ -90,7 +90,7 @@ export class Containers {
     return this.options.isolators.flatMap((isolator) => isolator.imageObstacle?.() ?? [])[0];
   }
 
-  /** Returns a process inside the container. With an image, `container.pid` is not one: it is the OCI runtime. */
+  /** Returns the pid of the container's first process. With an image, `container.pid` is the OCI runtime's instead. */
   programPid(container: Container): number | undefined {
     const [inner] = this.options.isolators.flatMap((isolator) => isolator.programPid?.(container) ?? []);
     return inner ?? container.pid ?? undefined;
@@ -144,10 +144,7 @@ export class Containers {
     return process.getuid?.() === 0 && isRoot({ uid, gid, groups });
   }
 
-  /**
-   * Throws PERMISSION_DENIED if the container's user is root by another name. Used for callers who may not exec as
-   * root.
-   */
+  /** Throws PERMISSION_DENIED if the container runs with uid 0 or group 0. Used for callers who may not exec as root. */
   checkNotRoot(container: Container): void {
     if (this.runsAsRoot(container))
       throw new TepuiError(
@@ -176,7 +173,7 @@ export class Containers {
     return order;
   }
 
-  /** The order for the next process of a restartable container. */
+  /** Returns the spawn order for the next process of a restartable container. */
   async restart(given: SpawnOrder, signal: AbortSignal): Promise<SpawnOrder> {
     const container = must(this.get(given), 'a restartable container lasts as long as its task');
     let order = given;
@@ -205,10 +202,7 @@ export class Containers {
     return false;
   }
 
-  /**
-   * Reconciles the containers with a supervisor that has connected. `held` lists every process that it has or is about
-   * to get.
-   */
+  /** Reconciles the containers with a supervisor that has connected. `held` lists its processes, and those being prepared. */
   align(held: readonly HeldTask[]): void {
     for (const task of held) if (task.state.kind === 'ended') this.noteOutcome(task, task.state.outcome);
     const alive = held.filter(({ state }) => state.kind !== 'ended');
@@ -236,7 +230,7 @@ export class Containers {
     if (container) this.options.onMemoryKill?.(container, outcome.limitation.message, outcome.exit.atMs);
   }
 
-  /** Called when a container's process has ended, or was never started. */
+  /** Handles the end of a container's process, or its failure to start. The container is removed unless it is restartable. */
   exited(name: TaskRef): void {
     const container = this.get(name);
     if (container?.restartable === true) container.pid = null;
@@ -257,10 +251,7 @@ export class Containers {
     this.destructions.delete(destruction);
   }
 
-  /**
-   * Like `destroy`, but resolves as soon as all processes are certainly gone. Without cgroups, only the complete
-   * removal proves that.
-   */
+  /** Destroys a container, but resolves once its processes are gone: at once with cgroups, and else after the whole removal. */
   vacate(name: TaskRef): Promise<void> {
     const container = this.get(name);
     const hadCgroup = container !== undefined && this.cgroup(container) !== undefined;
@@ -294,7 +285,7 @@ export class Containers {
     }
   }
 
-  /** Caches the order, since building it runs the host's tools to look up the user. */
+  /** Returns the spawn order that checks build on. It is cached, since building it runs programs to look up the user. */
   private orderForChecks(container: Container): SpawnOrder | undefined {
     const order = this.checkOrders.get(container) ?? this.options.records.orderOf(container);
     this.checkOrders.set(container, order);
@@ -318,7 +309,7 @@ export class Containers {
     const { records, isolators } = this.options;
     for (const name of records.restartable()) if (this.get(name) === undefined) this.track(name);
     for (const isolator of isolators) isolator.recover?.([...this.live.values()]);
-    // An earlier release gave the load balancer no precedence.
+    // Raise the priority of running load balancers, since an earlier release may have started them without it.
     for (const { name, isBalancer } of this.live.values()) if (isBalancer) this.update(name);
     this.recovered = true;
   }

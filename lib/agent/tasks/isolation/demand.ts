@@ -1,7 +1,7 @@
 import { DemandSum } from '../../common/demand-sum.js';
 import type { Container } from './types.js';
 
-/** What a container has been given of a scalar resource: that of its executor and its tasks together. */
+/** Returns a container's request for a scalar resource: that of its executor and its tasks together. */
 export function requestOf(container: Container, name: string): number {
   return add(sumsOf(container).map((sum) => sum.request(name)));
 }

@@ -16,7 +16,7 @@ export interface GivenGpus {
   readonly own: readonly string[];
   /** The agent's other GPUs. */
   readonly others: readonly string[];
-  /** Whether the container has its device files even without a CDI spec. */
+  /** False if the container needs a CDI spec to get the GPUs' device files: it has its own /dev, and they are not declared. */
   readonly hasFiles: boolean;
 }
 
@@ -32,10 +32,10 @@ export class DevicesIsolator implements Isolator {
   private readonly hides: boolean;
   /** The file that keeps the assignments across agent restarts. It is not synced, since no container survives a reboot. */
   private readonly file: string;
-  /** Container ids by device file or GPU number. */
+  /** Maps each assigned device file or GPU number to the id of the container that has it. */
   private readonly owners: Map<string, string> = new Map();
 
-  /** `gpus`: how many the agent offers. */
+  /** `gpus` is the number of GPUs that the agent offers. */
   constructor({ devices, enforce }: IsolationSettings, gpus: number, file: string) {
     this.declared = devices;
     this.gpuNumbers = devices['gpus'] ? [] : Array.from({ length: gpus }, (_, i) => String(i));
@@ -85,7 +85,7 @@ export class DevicesIsolator implements Isolator {
     };
   }
 
-  /** The device files that a container needs in its image. */
+  /** Returns the device files to create in a container with an image: its own, and CUDA's control files if it has a GPU. */
   of({ id }: Container): string[] {
     const isOwn = (device: string): boolean => this.owners.get(device) === id;
     const gpu = this.declared['gpus']?.find(isOwn);

@@ -17,7 +17,7 @@ export interface VolumeLimit {
   readonly limitMb: number;
 }
 
-/** Measures sandboxes and volumes with `du`: those with a limit to enforce, and those whose usage somebody has asked for. */
+/** Enforces the disk limits of sandboxes and volumes with `du`. It also measures a sandbox whose usage was asked for. */
 export class DiskIsolator implements Isolator {
   readonly enforces: readonly string[];
   readonly writableLayers: (container: Container) => string[];
@@ -102,9 +102,9 @@ export class DiskIsolator implements Isolator {
   }
 
   private enforcedLimit(container: Container): number {
-    // A task that release 0.1.0 launched has neither field, and keeps running as it did.
+    // A task that release 0.1.0 launched has neither `task` nor `executor`, and gets no limit.
     const enforced = this.settings.enforce && (container.task ?? container.executor) !== undefined;
-    // A drill has no limit: its disk holds the restored files, and the drill ends if the host runs short.
+    // A restore drill has no limit, since it holds the restored files. It is stopped if the host runs short of disk.
     return enforced && container.launch.drill !== true ? this.limitOf(container) : 0;
   }
 

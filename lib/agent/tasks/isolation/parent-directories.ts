@@ -15,11 +15,11 @@ export interface ParentDirectoryOptions {
   readonly platform: Pick<Platform, 'liveProcesses' | 'userIds'>;
   /** The directory above all sandboxes. */
   readonly ofSandboxes: string;
-  /** The directories above the volumes that the agent has at its start. They need not exist. */
+  /** Returns the parent directories of the volumes that exist at the agent's start. A returned directory may be missing. */
   readonly ofVolumes: () => readonly string[];
   /** The directories above a container's sandbox and volumes. */
   readonly usedBy: (container: Container) => readonly string[];
-  /** The accounts that may always pass through a directory. `*` opens it to all. */
+  /** Returns the names of the accounts that may always pass through a directory. `*` opens it to all. */
   readonly accountsFor: (parent: string) => readonly string[];
   /** Whether the agent can run images. If not, it has no containers' data to protect, and leaves the directories open. */
   readonly runsImages: () => boolean;
@@ -32,13 +32,13 @@ interface Passage {
   readonly parents: readonly string[];
 }
 
-/** Closes the directories above sandboxes and volumes to all but root and the users of running tasks without an image. */
+/** Closes the parents of sandboxes and volumes to all but root, configured accounts and the users of tasks without an image. */
 export class ParentDirectories implements Isolator {
   private readonly options: ParentDirectoryOptions;
   private readonly passages: Map<Container, Passage> = new Map();
-  /** For each directory, the number of running containers for which each uid may enter it. */
+  /** Maps each parent directory, and then each uid, to the number of running containers that need that uid to enter it. */
   private readonly counts: Map<string, Map<number, number>> = new Map();
-  /** Lets one change at a time be written in a thread, each from the counts as they are by then. */
+  /** Serializes the ACL changes that run in a thread. Each change uses the `counts` at the time of its turn. */
   private readonly changes: Semaphore = new Semaphore(1);
   private runsImages = false;
   private hasWarned = false;
@@ -82,7 +82,7 @@ export class ParentDirectories implements Isolator {
     if (added.length === 0) return;
     this.replace(container, { uids: before.uids, parents: [...before.parents, ...added] });
     for (const parent of added) {
-      // The executor gets its task at once. A change that is under way may undo this one, so another follows it.
+      // Apply at once, since the executor gets its task now. Apply again, since a change in a thread may overwrite this one.
       this.tryApply(parent);
       this.applySoon(parent);
     }
@@ -97,7 +97,7 @@ export class ParentDirectories implements Isolator {
     return this.changes.run(() => Promise.resolve());
   }
 
-  /** Replaces a container's passage. Returns the directories that have lost a user. */
+  /** Sets the uids and directories that a container needs. Returns the directories that some uid no longer needs. */
   private replace(container: Container, passage: Passage | undefined): Set<string> {
     const before = this.passages.get(container);
     if (passage === undefined) this.passages.delete(container);
@@ -131,7 +131,7 @@ export class ParentDirectories implements Isolator {
     return [...ofTasks, ...accounts.flatMap((name) => platform.userIds(name)?.uid ?? [])];
   }
 
-  /** Works like `apply`. The change that a start or an exit causes does not block the event loop. */
+  /** Sets the directory's ACL in a thread, so that starts and exits do not block the event loop. Falls back to `apply`. */
   private applyInThread(parent: string): Promise<void> {
     return this.changes.run(async () => {
       const uids = this.usersOf(parent);

@@ -54,7 +54,7 @@ export class ContainerRecords {
     return [run, ...tasks.map(({ task }) => task)].flatMap(({ volumes = [] }) => volumes);
   }
 
-  /** The containers of tasks that may be between two processes. */
+  /** Returns the process names of the live tasks with a restart policy, whose containers exist even without a process. */
   restartable(): TaskRef[] {
     return [...this.model.tasks.values()]
       .filter(({ task, terminal, waitsForVolumes }) => task.restartPolicy && !terminal && !waitsForVolumes)

@@ -55,7 +55,7 @@ export class SandboxReaders implements Isolator {
   }
 }
 
-/** Always false on an agent that is not root, since it runs all tasks as one user. */
+/** Whether the container may read all sandboxes. Never on an agent that is not root, which runs all tasks as one user. */
 function isReader({ launch }: Container): boolean {
   return launch.reads_sandboxes === true && process.getuid?.() === 0;
 }

@@ -7,8 +7,8 @@ import type { Container, Isolator } from './types.js';
 const NAME_IN_MEMORY = 'order.json';
 
 /**
- * Keeps the finished order of a container that outlives its process, so that a restart needs no master, registry or
- * download. It must be the last of the chain. Nothing is synced, since a reboot ends the task.
+ * Saves the final spawn order of a restartable container, so that a restart needs no master, registry or download. It
+ * must follow all isolators that change the order. Nothing is synced, since a reboot ends the task.
  */
 export class SavedOrders implements Isolator {
   private readonly directory: string;

@@ -3,9 +3,9 @@ import type { Clock } from '../../../base/primitives/index.js';
 
 /** A file system's usage must change by this much before trees that are far from their limits are walked. */
 const NOISE_BYTES = 2 ** 20;
-/** The pause between two walks for the same reason, as a multiple of the time that a walk took. */
+/** For each reason to measure, the pause before the next such walk, as a multiple of the time that the last one took. */
 const PAUSE_FACTORS = { mayExceed: 10, mayDiffer: 200, isOld: 2000 } as const;
-/** Trees are walked again at this age, because a reflink, or a deletion of the same size elsewhere, can hide their growth. */
+/** A tree is measured again after this long, because a reflink or a deletion elsewhere can hide its growth. */
 const OLD_MS = 600_000;
 const TREES_PER_RUN = 200;
 
@@ -32,7 +32,7 @@ interface Tree {
   used: { readonly now: number; readonly least: number; readonly most: number };
 }
 
-/** Tracks the sizes of directory trees with few walks. A tree can grow only as its file system fills, which is cheap to read. */
+/** Tracks the sizes of directory trees. It avoids most `du` walks by watching the used space of their file systems. */
 export class TreeSizes {
   private readonly ports: TreeSizesPorts;
   private readonly trees: Map<string, Tree> = new Map();

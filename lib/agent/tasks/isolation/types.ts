@@ -5,7 +5,7 @@ import type { ProcessCommand, Limitation, SpawnOrder } from '../supervisor/port.
 import type { ResourceConsumer, DemandSum } from '../../common/demand-sum.js';
 import type { TaskRef } from '../../common/types.js';
 
-/** One supervised process with all its descendants: a command task or a custom executor. */
+/** One supervised process with all its descendants: a command task, a custom executor, or the executor of a pod. */
 export interface Container {
   /** The container's id, of 32 hexadecimal digits. It is unique on the host, and the same after an agent restart. */
   readonly id: string;
@@ -22,7 +22,7 @@ export interface Container {
   readonly executor?: mesos.ExecutorInfo;
   /** The orchestrator's launch options. Empty for every other framework. */
   readonly launch: api.TaskLaunch;
-  /** The inputs of a scheduler's task, or a stored upload. */
+  /** The files to fetch from the masters' store: the inputs of a scheduler's task, or a large upload of `tepui run`. */
   readonly stored?: StoredInputs;
   /** Set if the container outlives its process, which is restarted in it. The container then lasts until its task ends. */
   readonly restartable?: true;
@@ -32,7 +32,7 @@ export interface Container {
   readonly held?: true;
   /** The process that the supervisor started; null while there is none. */
   pid: number | null;
-  /** The command task, or the executor's tasks that are not terminal. */
+  /** Returns the requests and limits of the command task, or of the custom executor's tasks that are not terminal. */
   tasks(): readonly ResourceConsumer[];
   /** The resources of `executor` and `tasks`, already added up. An executor may have thousands of tasks. */
   sums?(): readonly DemandSum[];
@@ -56,12 +56,9 @@ export interface ContainerLoad {
 export interface Isolator {
   /** The resources whose limits this isolator enforces on this host. */
   readonly enforces?: readonly string[];
-  /**
-   * Called once, with the containers that outlived the previous agent process. The isolator should delete what belongs
-   * to others.
-   */
+  /** Called once, with the containers that outlived the previous agent process. It should clean up after all other containers. */
   recover?(containers: readonly Container[]): void;
-  /** Adds to the order, after the URIs are fetched. An error fails the launch with its message. */
+  /** Sets up the container and returns the changed spawn order, after the URIs are fetched. An error fails the launch. */
   prepare?(container: Container, order: SpawnOrder, signal: AbortSignal): SpawnOrder | Promise<SpawnOrder>;
   /** Makes the order for the next process of a restartable container. Called in reverse, and in place of `prepare`. */
   restart?(container: Container, order: SpawnOrder, signal: AbortSignal): SpawnOrder | Promise<SpawnOrder>;
@@ -79,13 +76,13 @@ export interface Isolator {
   enter?(container: Container, order: SpawnOrder): SpawnOrder;
   /** Called every second while the process of an extra command runs. */
   reviewCommand?(container: Container, pid: number): void;
-  /** If an extra command's process only relays signals, signals the process group of the command itself and returns true. */
+  /** Signals an extra command inside the container, if `pid` is only a runtime that relays to it. Returns whether it did. */
   signalCommand?(container: Container, pid: number, signal: number): boolean;
   /** Called when the process of an extra command has exited. */
   finishCommand?(container: Container, pid: number): void;
   /** Called for a running container whose resources may have changed. */
   update?(container: Container): void;
-  /** Called every second. A limitation kills the container and is the reason of its tasks' failure. */
+  /** Called every second. If it returns a limitation, the container is killed, and its tasks fail with that reason. */
   check?(container: Container): Limitation | undefined;
   /** Returns usage statistics. Later isolators overwrite the fields of earlier ones. */
   usage?(container: Container): ContainerUsage;
@@ -94,9 +91,8 @@ export interface Isolator {
   networks?(container: Container): mesos.NetworkInfo[];
   /** Returns further directories that count as part of the container's sandbox. */
   writableLayers?(container: Container): string[];
-  /** Returns a cgroup that contains all of the container's processes. */
+  /** Returns the path of a cgroup that contains all of the container's processes. */
   cgroup?(container: Container): string | undefined;
-  /** The digest of the container's image. */
   imageDigest?(container: Container): string | undefined;
   /** Returns the paths at which the image declares a volume but nothing is mounted. */
   unkeptVolumes?(container: Container): readonly string[] | undefined;
@@ -109,10 +105,7 @@ export interface Isolator {
   imageObstacle?(): string | undefined;
   /** Called as soon as the container's processes are gone, since the next task may launch before `destroy` has finished. */
   vacate?(container: Container): void;
-  /**
-   * Cleans up after a container that has ended or never started. Not called if the agent dies first: see `recover` and
-   * `afterExit`.
-   */
+  /** Cleans up after a container that has ended or never started. If the agent dies first, `recover` must clean up instead. */
   destroy?(container: Container): void | Promise<void>;
   /** Called when the agent process exits. */
   close?(): void;
@@ -122,6 +115,6 @@ export interface Isolator {
 export interface InnerCommand extends ProcessCommand {
   /** Call this with the spawned process. Returns a function to call when that process has exited. */
   follow(pid: number): () => void;
-  /** See `Isolator.signalCommand`. */
+  /** Signals the command inside the container, if the spawned process only relays to it. Returns whether it did. */
   signal(pid: number, signal: number): boolean;
 }

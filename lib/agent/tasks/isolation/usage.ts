@@ -7,7 +7,7 @@ const MEGABYTE = 2 ** 20;
 /** A scan of the host's processes is reused for this long, so that one scan serves all containers in a request. */
 const FRESH_MS = 200;
 
-/** Reports each container's requests and limits, and adds up the processes of those that have no cgroups. */
+/** Reports each container's requests and limits. For one without cgroups, it also sums the usage of its processes. */
 export class UsageIsolator implements Isolator {
   private readonly clock: Clock;
   private readonly hasCgroups: (container: Container) => boolean;
@@ -53,7 +53,7 @@ export class UsageIsolator implements Isolator {
       cpus_user_time_secs: sum('userSeconds'),
       cpus_system_time_secs: sum('systemSeconds'),
       mem_rss_bytes: String(sum('rssBytes')),
-      // Without a cgroup, the page cache cannot be attributed. Singularity reads only this field.
+      // Report the resident memory here too, as the Singularity framework reads only this field. The page cache is unknown.
       mem_total_bytes: String(sum('rssBytes')),
       processes: family.size,
       threads: sum('threads'),

@@ -7,7 +7,7 @@ import { keyWithoutRevision } from '../processes/names.js';
 import type { ExecutorToRun, TaskRef, TaskToRun } from '../../common/types.js';
 
 export interface SandboxDescription {
-  /** The fields that identify the task's output, as in `SourceFields`. */
+  /** The labels under which the output is stored and searched. `targets` is the JSON that access rules are matched against. */
   readonly fields: {
     readonly kind: 'service' | 'job' | 'task';
     readonly name: string;
@@ -18,7 +18,7 @@ export interface SandboxDescription {
   };
   /** Set if the sandbox has the access log of an admin's load balancer. */
   readonly isBalancer?: true;
-  /** Set for a drill. Its sandbox is removed as soon as it ends, and the drill's result has its last output. */
+  /** Set for a restore drill. Its output is not shipped: its sandbox is removed as it ends, and its result has the last lines. */
   readonly isDrill?: true;
 }
 

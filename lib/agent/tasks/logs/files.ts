@@ -13,7 +13,7 @@ export interface SandboxPath {
 
 const MAX_ENTRIES = 10_000;
 
-/** The entries of a directory by name, with paths below `shownAs`. Links are listed as links; owners are numbers. */
+/** Lists a directory sorted by name, or describes a single file. The paths start with `shownAs`. Links are not followed. */
 export async function listFiles(
   { sandbox, relative }: SandboxPath,
   shownAs: string,

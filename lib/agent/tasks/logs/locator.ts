@@ -14,7 +14,7 @@ import type { SandboxPath } from './files.js';
 /** Matches the virtual path that Mesos gives the newest sandbox of an executor or command task. */
 const VIRTUAL_PATH = /^\/?frameworks\/([^/]+)\/executors\/([^/]+)\/runs\/latest(?:\/(.*))?$/s;
 
-/** Finds the sandboxes and containers of tasks. Those of ended tasks have no record, and are found by their names. */
+/** Finds the sandboxes and containers of tasks. An ended task may have no record, so its sandbox is found by its name. */
 export class Locator {
   private readonly directory: AgentDirectory;
   private readonly model: AgentModel;
@@ -55,7 +55,7 @@ export class Locator {
     const container = this.container(target);
     if (container !== undefined) return this.at(container.sandbox);
     const record = this.record(target);
-    // A service's container is removed before its task ends, which is just when `apply` reads why it failed.
+    // A task that has run may lack a container: a service's is removed before its task ends, when `apply` reads its output.
     const hasRun = record?.lastState === 'RUNNING' || record?.lastState === 'KILLING';
     if (!target.terminal && record?.terminal !== true && !hasRun) return null;
     const own = this.at(sandboxOf(this.directory, refOf(target)));

@@ -6,7 +6,7 @@ import { openConfined, readAt, statEntry, type OpenFile, type Sandbox } from '..
 import { MAX_LOG_FILES } from './settings.js';
 import { OutputTimes } from './times.js';
 
-/** How far back a tail reaches. The search blocks the agent, and a few lines of a progress bar can fill a file. */
+/** Limits the bytes that a tail searches for its lines. The search blocks the agent, and one progress bar can fill a file. */
 const TAIL_BYTES = { least: 1 << 20, perLine: 16 << 10, most: 32 << 20 } as const;
 const SEARCH_BYTES = 256 << 10;
 const FINGERPRINT_BYTES = 64;
@@ -24,7 +24,7 @@ interface Position {
 type Request = Omit<api.AgentRequestReadOutput, 'wait'>;
 type Piece = Omit<api.AgentReplyOutput, 'ended'>;
 
-/** The next piece of a task's stdout or stderr. `isDown`: the last process that wrote to it has exited. */
+/** Reads the next piece of a task's stdout or stderr. `isDown` says that the last process that wrote to it has exited. */
 export function readOutput(sandbox: Sandbox, request: Request, isDown: boolean = false): Piece {
   const { cursor, timed } = request;
   const parsed = /^\d{1,20}:(\d{1,15}):\w{8}$/.exec(cursor);
@@ -61,7 +61,7 @@ export function readOutput(sandbox: Sandbox, request: Request, isDown: boolean =
   }
 }
 
-/** The last bytes of a task's stderr. It gives up early if a process that is still alive keeps renaming the files. */
+/** Returns the last `bytes` of a task's stderr. It may return less if a surviving process keeps renaming the files. */
 export function readStderrEnd(sandbox: Sandbox, bytes: number): Buffer {
   const parts: Uint8Array[] = [];
   for (let [cursor, more, length] = ['', true, 0]; more && length < bytes && parts.length < MAX_LOG_FILES;) {
@@ -155,7 +155,7 @@ export function openNewestFirst(
 ): boolean {
   const current = (): number | undefined => statEntry(sandbox.directory, name)?.ino;
   const before = current();
-  // A rotation that is under way leaves one name without a file.
+  // Stop only at two missing names in a row, since a rotation that is under way leaves one name without a file.
   for (let age = 0, missing = 0; age < MAX_LOG_FILES && missing < 2; age++) {
     const file = openConfined(sandbox, age === 0 ? name : `${name}.${age}`);
     missing = file === null ? missing + 1 : 0;

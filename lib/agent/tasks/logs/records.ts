@@ -8,7 +8,7 @@ import { listSandboxes, type AgentDirectory } from '../../common/names.js';
 import type { SandboxDescription } from './describe.js';
 
 export interface SandboxRecord extends SandboxDescription {
-  /** A random id, which stays the same when the sandbox is moved aside. */
+  /** The sandbox's random id, which stays the same when it is renamed to make way for a new task with the same id. */
   readonly id: string;
   /** The sandbox's path, with links resolved. */
   directory: string;
@@ -19,7 +19,7 @@ export interface SandboxRecord extends SandboxDescription {
 
 const writeFile = promisify(fs.writeFile);
 
-/** Records whose output each sandbox holds. A record is a file out of the task's reach, and lasts as long as the sandbox. */
+/** Records which task's output each sandbox holds. A record is a file that the task cannot reach, deleted with the sandbox. */
 export class SandboxRecords {
   /** Called for a record that is new, or whose sandbox is about to be deleted. */
   listener: ((record: SandboxRecord, isDeleted: boolean) => void) | undefined;
@@ -28,7 +28,7 @@ export class SandboxRecords {
   private readonly agentDirectory: AgentDirectory;
   private readonly directory: string;
   private readonly logger: Logger;
-  /** By the path of the sandbox. */
+  /** The records, by the path of their sandbox. */
   private readonly records: Map<string, SandboxRecord> = new Map();
   private readonly writes: Semaphore = new Semaphore(1);
   private realTasks = '';

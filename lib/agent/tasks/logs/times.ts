@@ -1,5 +1,5 @@
-// When a task's output was written. Each output file has an index beside it, named after its inode, which survives a rotation.
-// A mark has 16 bytes: the offset and the Unix time in ms (6 bytes each, little-endian), the type, and 3 zeros.
+// Records when a task's output was written. Each output file has an index, named after its inode to survive rotation. A mark
+// in it has 16 bytes: offset and Unix time in ms (6 bytes each, little-endian), the type, and 3 zeros.
 import fs from 'node:fs';
 import { fileNumber } from '../../../workloads/history/index.js';
 import {
@@ -18,7 +18,7 @@ const MARK_BYTES = 16;
 const TYPES = { write: 0, restart: 1 } as const;
 /** The longest time between a write and the mark that covers it. */
 const LONGEST_GAP_MS = 1000;
-/** Marks are a millisecond apart only while the index is smaller than this, plus a 32nd of the output. */
+/** While the index is smaller than this plus a 32nd of the output, marks may be 1 ms apart. Beyond that, 1 s apart. */
 const FREE_BYTES = 16 << 10;
 const MARKS_PER_READ = 2048;
 /** How much of the newest index data one call searches for restarts. The task can make its indexes arbitrarily large. */
@@ -36,7 +36,7 @@ export function isTimesFile(name: string): boolean {
   return /^\.tepui-times\.\d+$/.test(name);
 }
 
-/** Marks the writes to one output file. It never throws: output matters more than its times. */
+/** Appends the times of writes to the index of one output file. It never throws, since output matters more than its times. */
 export class TimesWriter {
   private readonly open: () => number;
   private fd: number | null = null;
@@ -100,17 +100,14 @@ function trimTimes(sandbox: string, output: OutputFile, owner: ProcessUser | und
     fd = continueFile(sandbox, timesFile(output.stats.ino), owner);
     if (fs.fstatSync(fd).size > validBytes) fs.ftruncateSync(fd, validBytes);
   } catch {
-    // The task has put a directory in the way.
+    // The task has put a directory at the index's path.
   } finally {
     times?.close();
     if (fd !== undefined) fs.closeSync(fd);
   }
 }
 
-/**
- * Deletes the index of a file that is about to be deleted, or is new: a new file may reuse the inode of one that the
- * task deleted.
- */
+/** Deletes the time index of an output file. A new file needs that too, since it may reuse a deleted file's inode. */
 export function removeTimes(sandbox: string, name: string): void {
   try {
     const stats = statEntry(sandbox, name);
@@ -120,7 +117,7 @@ export function removeTimes(sandbox: string, name: string): void {
   }
 }
 
-/** Reads the time indexes of a sandbox. The task can write them, so only its own output may depend on what they say. */
+/** Reads the time indexes of a sandbox. The task can forge them, so they must affect only how its own output is shown. */
 export class OutputTimes {
   private readonly sandbox: Sandbox;
   private readonly indexes: Map<number, OpenFile | null> = new Map();
@@ -130,7 +127,7 @@ export class OutputTimes {
     this.sandbox = sandbox;
   }
 
-  /** The marks of up to `maxBytes` of output, counted from `offset`, and how many bytes they cover. */
+  /** Returns the time marks for up to `maxBytes` of output from `offset`, with relative offsets, and the length they cover. */
   span(
     file: OpenFile,
     offset: number,
@@ -167,7 +164,7 @@ export class OutputTimes {
 
   /** Returns the offset of the first output since `sinceMs`. Output without times counts if its file has changed since. */
   offsetSince(file: OpenFile, sinceMs: number): number {
-    // A file's time is that of the kernel's last tick.
+    // The margin allows for an mtime that lags the clock.
     if (file.stats.mtimeMs + LONGEST_GAP_MS < sinceMs) return file.stats.size;
     const at = this.search(file, ({ time_ms }) => time_ms >= sinceMs);
     const [before] = at === 0 ? [] : this.marks(file, at - 1, 1);
@@ -183,7 +180,7 @@ export class OutputTimes {
     return mark?.restart === false ? mark.time_ms : 0;
   }
 
-  /** The offsets at which a new process began, the newest first. Ask for newer files first. */
+  /** Returns the offsets at which a restarted process began, newest first. Calls share a budget, so pass newer files first. */
   restarts(file: OpenFile): number[] {
     const index = this.indexOf(file);
     if (index === null) return [];

@@ -12,7 +12,7 @@ export interface NestedContainer {
   readonly id: mesos.ContainerID;
   readonly parent: Container;
   readonly process: NestedProcess;
-  /** When the client last renewed its lease. Null if the container needs no client, or an open connection replaces the lease. */
+  /** When the client of a session last renewed its lease. Null if the container has no lease, and so does not expire. */
   leasedAtMs: number | null;
 }
 

@@ -16,7 +16,7 @@ const CANNOT_EXECUTE = 126 << 8;
 
 type Chunk = Required<agent.ProcessIOData>;
 
-/** The process of a nested container, with its latest output. A position counts chunks from the start. */
+/** The process of a nested container, with its latest output. A `position` is the number of output chunks before a point. */
 export class NestedProcess {
   /** The status as waitpid(2) reports it; null while the process runs. */
   waitStatus: number | null = null;
@@ -27,7 +27,7 @@ export class NestedProcess {
   private readonly chunks: Chunk[] = [];
   private firstPosition = 0;
   private keptBytes = 0;
-  /** Output from this position on is never dropped: the process waits for its reader instead. */
+  /** The position up to which the reader has the output. Later output is never dropped: the process is paused instead. */
   private acknowledged: number;
   private inputSequence = 0;
 
@@ -73,7 +73,7 @@ export class NestedProcess {
     }
   }
 
-  /** Sends SIGTERM before SIGKILL, since a container runtime cannot pass SIGKILL on. */
+  /** Sends SIGTERM, and SIGKILL after a second. SIGKILL alone would end a container runtime, but not its command. */
   stop(): void {
     if (this.waitStatus !== null) return;
     this.kill(constants.signals.SIGTERM);
@@ -86,7 +86,7 @@ export class NestedProcess {
     return this.waitStatus;
   }
 
-  /** Waits for output or the exit, until `signal` aborts. */
+  /** Returns the output from `position` on. If there is none yet, waits for some, for the exit, or until `signal` aborts. */
   async read(position: number, signal: AbortSignal): Promise<api.AgentReplySessionOutput> {
     await this.until(
       () => this.waitStatus !== null || position < this.firstPosition + this.chunks.length,

@@ -8,7 +8,7 @@ import type { TaskToRun, Unrunnable } from '../../common/types.js';
 
 type Users = Pick<Platform, 'userIds' | 'switchesUsers'>;
 
-/** A task or an executor. */
+/** The fields of a task or an executor that decide its Unix user. */
 export type IdentitySubject = Pick<TaskToRun, 'frameworkUser' | 'authorized' | 'isBalancer'>;
 
 const NO_ROOT = 'and whoever launched it may not run tasks as root';
@@ -36,7 +36,7 @@ export function identityFor(
   const name = commandUser ?? (platform.switchesUsers ? subject.frameworkUser : undefined);
   if (name === undefined)
     return withoutRoot && platform.switchesUsers ? { problem: `it names no user, ${NO_ROOT}` } : undefined;
-  // The package `lb` names root for its low ports, but is still useful on an agent that cannot become root.
+  // The load balancer asks for root only to bind low ports, so on an agent that is not root it runs as the agent's user.
   if (subject.isBalancer === true && name === 'root' && !platform.switchesUsers) return undefined;
   const fault = userFault(name);
   if (fault !== null) return { problem: fault };

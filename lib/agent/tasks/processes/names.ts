@@ -16,7 +16,7 @@ export function executorProcess({ frameworkId, executorId, revision }: RunRef): 
   return { frameworkId, taskId: `\0${executorId}\0${revision}` as TaskId };
 }
 
-/** The key under which release 0.1.0 would have started the same task. */
+/** Returns the `taskKey` of the task that a process name belongs to, by dropping the launch revision. */
 export function keyWithoutRevision(name: TaskRef): string {
   return taskKey(taskOfProcess(name));
 }

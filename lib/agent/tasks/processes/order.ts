@@ -13,7 +13,7 @@ import type { CommandToRun, ExecutorToRun, TaskRef, TaskToRun, Unrunnable } from
 import { authorizationOf, identityFor, type IdentitySubject } from './identity.js';
 import { executorProcess, taskProcess } from './names.js';
 
-/** An order for the task supervisor, and what to fetch first. With an image to pull, inputs to fetch or a barrier to wait at, `uris` is set even if it is empty. */
+/** A spawn order and the URIs to fetch first. `uris` is also set, empty, for a start that needs an image, inputs or a barrier. */
 export type StartOrder = SpawnOrder &
   Pick<CommandToRun, 'uris'> & {
     /** Set for a restart, which reuses the container and sandbox of the previous process. */
@@ -27,7 +27,7 @@ export interface OrderContext {
   /** host:port at which local processes reach the agent's HTTP listener; null if it has none. */
   readonly endpoint: () => string | null;
   readonly shutdownGraceMs: number;
-  /** Whether tasks of limited callers may gain privileges through setuid programs. */
+  /** Whether tasks may gain privileges through setuid programs, even if their launcher's rights are restricted. */
   readonly allowNewPrivileges?: boolean | undefined;
 }
 
@@ -44,7 +44,7 @@ interface Program {
 
 const ID_LIMIT_BYTES = 1024;
 
-/** What to execute for a command task, or what is wrong with its specification. */
+/** Returns the order that starts a command task, or why the task cannot run. */
 export function taskOrder(context: OrderContext, agentId: AgentId, task: TaskToRun): StartOrder | Unrunnable {
   const { command } = task;
   if ('problem' in command) return command;
@@ -64,7 +64,7 @@ export function taskOrder(context: OrderContext, agentId: AgentId, task: TaskToR
   );
 }
 
-/** What to execute for an executor, or why it cannot run here. */
+/** Returns the order that starts an executor, or why the executor cannot run. */
 export function executorOrder(
   context: OrderContext,
   agentId: AgentId,

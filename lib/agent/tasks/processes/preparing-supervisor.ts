@@ -16,7 +16,7 @@ import { fetchUnprivileged } from './unprivileged-fetch.js';
 
 const SET_UP_POLL_MS = 20;
 
-/** See `FetchRequest.onProgress`. */
+/** Gets the bytes that a task's slow fetch has received from the masters so far, and null when the fetch is complete. */
 type FetchListener = (name: TaskRef, bytes: number | null) => void;
 
 interface Preparation {
@@ -26,11 +26,9 @@ interface Preparation {
 }
 
 /**
- * The task supervisor with one more step before each start: an empty sandbox, with the command's URIs fetched into it,
- * and what the isolators add.
- *
- * That step leaves no record. If the agent dies during it, the supervisor has never heard of the process, and the next
- * agent begins again in another empty sandbox. The command itself still runs at most once.
+ * Wraps the task supervisor, and prepares each start: it creates an empty sandbox, fetches the command's URIs into it,
+ * and runs the isolators. This leaves no record. If the agent dies meanwhile, the supervisor has never heard of the
+ * process, and the next agent begins again in another empty sandbox. The command itself still runs at most once.
  */
 export class PreparingSupervisor implements Supervisor {
   private readonly supervisor: Supervisor;
@@ -39,7 +37,7 @@ export class PreparingSupervisor implements Supervisor {
   private readonly containers: Containers;
   private readonly onFetching: FetchListener;
   private readonly preparing: Map<string, Preparation> = new Map();
-  /** The pids of the processes whose start is not reported yet. */
+  /** Maps the name of each process that is still setting up its container to its pid. Its start is reported afterwards. */
   private readonly settingUp: Map<string, number> = new Map();
   private events: SupervisorEvents | undefined;
 
@@ -86,7 +84,7 @@ export class PreparingSupervisor implements Supervisor {
     else preparation.abort.abort();
   }
 
-  /** Whether the start is at a step that has its own time limit, and has not exceeded that limit. */
+  /** Whether the start is at a step with its own time limit, such as a fetch, which the start timeout must not interrupt. */
   isProgressing(name: TaskRef): boolean {
     const preparation = this.preparing.get(taskKey(name));
     if (preparation === undefined || preparation.abort.signal.aborted) return false;

@@ -13,20 +13,20 @@ export type Ending =
   /** The process ran, but the task supervisor has no record of it. */
   | { readonly kind: 'unrecorded' };
 
-/** A command task or an executor. */
+/** The command task or executor that a process belongs to. It supplies the start order, and is told of the start and end. */
 export interface ProcessOwner {
   /**
    * True if an exit with 0 would count as finished work. Such an exit is not trusted after a reboot: a server exits
    * with 0 when its host shuts down, and a power failure may have truncated the outputs of a scheduler's task.
    */
   readonly mayFinish?: boolean | undefined;
-  /** See `names.ts`. */
+  /** The name under which the task supervisor knows the process, from `taskProcess` or `executorProcess`. */
   readonly processName: TaskRef;
   /** Whether the agent's own records show that the process was started. */
   hasRun(): boolean;
-  /** Called right before each attempt to start the process. */
+  /** Returns the order that starts the process, or why it cannot run. Called right before each attempt to start it. */
   order(agentId: AgentId): StartOrder | Unrunnable;
-  /** Called once per agent process and start. */
+  /** Called when the process has started, and again in each later agent process that finds it running. */
   onStarted(pid: number): void;
   /** Called when the process has ended. No call follows, unless the owner asks for a restart. */
   onEnded(ending: Ending): void;
@@ -43,13 +43,13 @@ export interface ProcessesOptions {
 
 interface Process {
   readonly owner: ProcessOwner;
-  /** `recovered`: recorded by an earlier agent process; only the supervisor knows whether it runs. */
+  /** The process's phase. `recovered` means that only the supervisor knows whether it runs, as after an agent restart. */
   phase: 'recovered' | 'queued' | 'starting' | 'running' | 'ended';
   /** The grace period of the requested kill; null if no kill was requested. */
   killGraceMs: number | null;
   /** When the start was queued. Absent for a process that an earlier agent process started. */
   queuedMs?: number;
-  /** A kill of the present process that a restart may follow. */
+  /** The pending kill for a failed health check. Unlike other kills, it allows a restart. */
   interruption?: { readonly graceMs: number; readonly cause: Limitation };
 }
 
@@ -63,9 +63,9 @@ export class Processes {
   private readonly options: ProcessesOptions;
   private readonly processes: Map<string, Process> = new Map();
   private readonly starts: StartQueue<Process>;
-  /** The supervisor's keys whose launch may have been truncated from the agent's log. They never start again. */
+  /** The keys of processes that the supervisor knows, but whose launch a torn log may have lost. They are never started again. */
   private readonly doubtful: Set<string> = new Set();
-  /** Keys that the supervisor has and the agent has no record of, until their processes are gone. */
+  /** The keys of the processes that are being killed because only the supervisor has a record of them. */
   private readonly unrecorded: Set<string> = new Set();
   private supervisorUp = false;
   private supervisorFault: string | null = null;
@@ -81,7 +81,6 @@ export class Processes {
     return this.unrecorded.size > 0;
   }
 
-  /** Notes that the host has rebooted since the recovered processes were recorded. */
   hostRebooted(): void {
     this.rebooted = true;
   }
@@ -113,7 +112,7 @@ export class Processes {
       this.options.supervisor.kill(name, graceMs);
   }
 
-  /** Kills a process that runs, and has its end reported with this cause. */
+  /** Kills a running process without ending its task. The supervisor reports the exit with `cause` as its limitation. */
   interrupt(name: TaskRef, graceMs: number, cause: Limitation): void {
     const process = this.processes.get(taskKey(name));
     if (process?.phase !== 'running') return;
@@ -121,7 +120,7 @@ export class Processes {
     this.options.supervisor.kill(name, graceMs, cause);
   }
 
-  /** Restarts a process that has ended. Without a supervisor, its owner is later told of the last end again instead. */
+  /** Restarts a process that has ended. If no supervisor is connected, its owner later gets the last ending again instead. */
   restart(name: TaskRef): void {
     const process = must(this.processes.get(taskKey(name)), 'a process is tracked until it is released');
     const next = this.track(process.owner, 'recovered');
@@ -233,8 +232,8 @@ export class Processes {
   }
 
   /**
-   * Kills or forgets a process that only the supervisor knows. The agent drops its record first, so the end was
-   * committed, unless damage to its log looked like a torn write.
+   * Kills or forgets a process that only the supervisor knows. Normally its end is committed already, since the agent
+   * drops its own record first. After a torn write, its launch may have been lost instead, so it is marked `doubtful`.
    */
   private dropUnrecorded(held: HeldTask): void {
     if (this.options.checkpoint.tornBytes > 0) this.doubtful.add(taskKey(held));
@@ -269,7 +268,7 @@ export class Processes {
   private end(process: Process, ending: Ending): void {
     process.phase = 'ended';
     this.starts.remove(process);
-    // The supervisor reports a start before it has recorded it, so the agent may know more than its successor.
+    // A supervisor may die after reporting a start but before recording it. The agent then knows that the process ran.
     const ran = ending.kind === 'lost' && ending.reason === 'start-unknown' && process.owner.hasRun();
     const known: Ending = ran ? { kind: 'lost', reason: 'holder-died' } : ending;
     // A supervisor that died has forgotten its kills, so take that fact from the agent's own record.

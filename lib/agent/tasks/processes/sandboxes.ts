@@ -29,17 +29,17 @@ interface Ports {
 
 const CHECK_MS = 10_000;
 
-/** Keeps the sandboxes of ended tasks for people to look into, and deletes them, oldest first, by count, age and disk pressure. */
+/** Creates sandboxes. Keeps those of ended tasks for inspection, and deletes the oldest by count, age and free disk space. */
 export class Sandboxes {
   readonly deletions = { succeeded: 0, failed: 0 };
   private readonly directory: AgentDirectory;
   private readonly settings: SandboxSettings;
   private readonly ports: Ports;
-  /** Sandboxes of ended tasks, oldest first, with the Unix time of the end in milliseconds. */
+  /** Maps the path of each ended task's sandbox to the Unix time of the end in milliseconds. The oldest comes first. */
   private readonly ended: Map<string, number> = new Map();
-  /** The sandboxes in use, by framework directory. That directory must stay, since a sandbox may soon be created in it. */
+  /** Maps each framework's directory to its sandboxes in use. It is not removed while it has any, even one not yet created. */
   private readonly inUse: Map<string, Set<string>> = new Map();
-  /** Renames and new directories take turns, so that a deletion never meets the next sandbox of the same path. */
+  /** Serializes renames and new directories, so that a deletion never hits a new sandbox with the same path. */
   private readonly naming: Semaphore = new Semaphore(1);
   private timer: TimerHandle | null = null;
   private deleting = false;
@@ -62,10 +62,7 @@ export class Sandboxes {
     return freePercent(this.directory.tasks) < minFreePercent ? Math.min(minAgeMs, maxAgeMs) : maxAgeMs;
   }
 
-  /**
-   * Finds what earlier processes left, and removes the directories of frameworks without a sandbox. Call it before any
-   * task is started.
-   */
+  /** Schedules the deletion of the sandboxes not `inUse`, and removes empty framework directories. Call it before any start. */
   load(inUse: Iterable<string>): void {
     const used = new Set(inUse);
     for (const sandbox of used) index(this.inUse, path.dirname(sandbox), sandbox);
@@ -79,7 +76,7 @@ export class Sandboxes {
     this.trim();
   }
 
-  /** Makes an empty sandbox for a new process. What an earlier task of that id, or an interrupted fetch, left there is kept beside it. */
+  /** Creates an empty sandbox. An existing one, from an earlier task or an interrupted fetch, is renamed and kept. */
   renew(sandbox: string, process?: TaskRef): Promise<void> {
     const { owners } = this.ports;
     const description = process && owners?.describe(process);
@@ -104,11 +101,11 @@ export class Sandboxes {
     this.ended.set(sandbox, nowMs);
     this.ports.owners?.records.retired(sandbox);
     this.trim();
-    // The next agent process takes this for the time of the end. A task that never started has no sandbox.
+    // Set the mtime, which the next agent process reads as the end time. This fails if the task never had a sandbox.
     await fs.promises.lutimes(sandbox, nowMs / 1000, nowMs / 1000).catch(() => {});
   }
 
-  /** Deletes the oldest sandbox that a full disk may delete. False if there is none. */
+  /** Deletes the oldest ended task's sandbox to free disk space, unless it is younger than `minAgeMs`. Returns whether it did. */
   async reclaim(): Promise<boolean> {
     const [sandbox, endedMs] = this.ended.entries().next().value ?? [];
     const { minAgeMs, minFreePercent } = this.settings;
@@ -151,7 +148,7 @@ export class Sandboxes {
     const inPlace = ({ code }: NodeJS.ErrnoException): string | null => (code === 'ENOENT' ? null : sandbox);
     try {
       this.ports.owners?.records.deleting(sandbox);
-      // The rename frees the path for a new task. A full disk may refuse it, and that is when deleting matters most.
+      // Rename first, to free the path for a new task. If a full disk refuses the rename, delete the sandbox in place.
       const directory = await this.naming.run(() => moveAside(sandbox).catch(inPlace));
       if (directory !== null) await removeTree(directory);
       await this.naming.run(() => this.removeIfUnused(path.dirname(sandbox)));

@@ -1,4 +1,4 @@
-/** Tasks that wait for their start, in order, and those whose start was asked for and not answered. */
+/** Queues tasks for their start, in order, and limits how many start requests the supervisor has yet to answer. */
 export class StartQueue<T> {
   /** The most starts that may be unanswered at once. */
   private readonly limit: number;
@@ -23,7 +23,6 @@ export class StartQueue<T> {
     return undefined;
   }
 
-  /** Takes all waiting tasks. */
   *drain(): Generator<T> {
     for (const task of this.waiting) {
       this.waiting.delete(task);

@@ -5,7 +5,7 @@ import type { StartOrder } from './order.js';
 
 export interface TimedSupervisorOptions {
   readonly limitMs: number;
-  /** Whether the start is at a step that has its own time limit, and has not exceeded that limit. */
+  /** Whether the start is at a step with its own time limit, such as a fetch. That time does not count towards `limitMs`. */
   readonly isProgressing: (name: TaskRef) => boolean;
   readonly timers: Timers;
 }
@@ -20,7 +20,7 @@ export class TimedSupervisor implements Supervisor {
   private readonly supervisor: Supervisor;
   private readonly options: TimedSupervisorOptions;
   private readonly starting: Map<string, { readonly name: TaskRef; waitedMs: number }> = new Map();
-  /** The starts that were reported as failed, although the supervisor may still have them. */
+  /** The keys of the starts that timed out and were reported as failed, although the supervisor may still have them. */
   private readonly givenUp: Set<string> = new Set();
   private events: SupervisorEvents | undefined;
   private timer: TimerHandle | null = null;

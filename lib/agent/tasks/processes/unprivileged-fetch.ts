@@ -2,15 +2,15 @@ import { DISK_WORK, runTool } from '../../../base/tools/index.js';
 import { isHostFileUri } from '../../../protocol/wire/index.js';
 import type { FetchRequest, Fetcher } from '../fetcher/index.js';
 
-/** The user for such fetches. Debian and systemd give this id to no account, whereas other teams may run as `nobody`. */
+/** The user that `fetchUnprivileged` fetches as. Debian and systemd give this id to no account, unlike that of `nobody`. */
 const FETCH_USER = { uid: 65_533, gid: 65_533 } as const;
 
-/** Fetches for a task that may not act as its user on the host. That user gets the files only once all are fetched. */
+/** Fetches as a neutral user, for a task that may use its own user only inside its image. Then gives that user the files. */
 export async function fetchUnprivileged(fetcher: Fetcher, request: FetchRequest): Promise<void> {
   const { uris = [], inputs, sandbox, user, signal } = request;
   // An agent without root runs no images, and says so at the next step.
   if ((uris.length === 0 && inputs === undefined) || process.getuid?.() !== 0) return;
-  // All such fetches have one user, which could read what another team is fetching.
+  // Refuse local files: all these fetches share one user, so a task could read what another team is fetching.
   if (uris.some(({ value }) => isHostFileUri(value)))
     throw new Error('rootInImages allows no URI of a local file; serve the file over HTTP');
   await fetcher.fetch({ ...request, user: FETCH_USER });

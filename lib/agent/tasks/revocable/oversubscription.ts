@@ -39,7 +39,7 @@ interface Holding {
   readonly revocable: Resources;
 }
 
-/** Asks the estimator at intervals, reports the estimate to the masters, and evicts what exceeds it. */
+/** Estimates the revocable resources periodically, and reports them. It evicts containers if they hold more than the estimate. */
 export class Oversubscription {
   /** The latest estimate; null before the first. */
   estimate: Resources | null = null;
@@ -121,7 +121,7 @@ export class Oversubscription {
     }
   }
 
-  /** Returns each container's resources, oldest launch first. A task with its own container inside its executor's counts once. */
+  /** Returns each container's resources, oldest launch first. A task that is listed in two containers counts only once. */
   private holdings(): Holding[] {
     const { containers, revisionOf } = this.options;
     const counted = new Set<object>();

@@ -13,7 +13,7 @@ const SAMPLES = 20;
 /** A container keeps this multiple of its recent peak. Only the rest of its allocation is offered as revocable. */
 const HEADROOM = 1.25;
 
-/** Offers the CPUs and memory that containers hold and have not used lately. */
+/** Estimates as revocable the CPUs and memory that containers were allocated but have not used lately. */
 export class UsageEstimator implements Estimator {
   private histories: ReadonlyMap<string, History> = new Map();
 
@@ -32,8 +32,8 @@ export class UsageEstimator implements Estimator {
         ? 0
         : Math.max(0, (one.allocated[name] ?? 0) - HEADROOM * Math.max(...samples));
     });
-    // Unallocated resources are offered as non-revocable. Until they are taken, revocable tasks may use them instead of
-    // being evicted.
+    // Unallocated resources are not offered as revocable. But running revocable tasks are not evicted while those cover
+    // them.
     const unallocated = Math.max(0, (total[name] ?? 0) - sum(({ allocated }) => allocated[name]));
     const held = sum(({ revocable }) => revocable[name]);
     return Math.max(Math.floor(100 * unused) / 100, Math.min(held, unused + unallocated));
@@ -44,7 +44,7 @@ function keyOf({ frameworkId, executorId }: EstimatedContainer): string {
   return `${frameworkId}\0${executorId}`;
 }
 
-/** The first measurement yields no sample, so a container that has just started counts as using all that it holds. */
+/** Adds a measurement to the history. The first yields no sample, so a new container counts as using all that it holds. */
 function measured(container: EstimatedContainer, before: History | undefined): History {
   const usage = container.usage();
   const cpuSeconds = (usage.cpus_user_time_secs ?? 0) + (usage.cpus_system_time_secs ?? 0);

@@ -1,4 +1,4 @@
-// Gives a task with `TaskLaunch.api` the masters' addresses, the CA and its token.
+// Gives a task that may call the cluster's API the masters' addresses, the CA certificate and its token.
 import fs from 'node:fs';
 import path from 'node:path';
 import { setTimeout } from 'node:timers/promises';
@@ -49,7 +49,7 @@ export async function askForCredentials(
   }
 }
 
-/** Writes the CA into the container's `directory` of secrets. TEPUI_TLS_CA is absolute, so the task may change its directory. */
+/** Returns the variables and mounts for a task's API access, and writes the CA certificate into its `directory` of secrets. */
 export function setUpApiAccess(
   { task }: Container,
   directory: string,

@@ -7,8 +7,8 @@ const RUN = '/run';
 const TMPFS_MAGIC = 0x0102_1994;
 
 /**
- * One directory in memory for each container that has secrets. Anyone may create names in /dev/shm, so each gets a random
- * one, and a link in the agent's data directory leads to it.
+ * Manages a directory in memory for each container that has secrets. Anyone may create names in /dev/shm, so each
+ * directory gets a random name, and a link in the agent's data directory leads to it.
  */
 export class SecretDirectories {
   private readonly links: string;
@@ -32,10 +32,7 @@ export class SecretDirectories {
     return directory;
   }
 
-  /**
-   * Returns a container's directory if this user still owns it. After a reboot it is gone, and another user may have
-   * taken its name.
-   */
+  /** Returns a container's directory if the agent's user still owns it. After a reboot, another user may have taken its name. */
   find(containerId: string): string | undefined {
     const link = path.join(this.links, containerId);
     if (fs.lstatSync(link, { throwIfNoEntry: false }) === undefined) return undefined;
@@ -51,10 +48,7 @@ export class SecretDirectories {
   }
 }
 
-/**
- * Prefers /run. When a user logs out, systemd-logind deletes that user's files in /dev/shm (`RemoveIPC`), and a task's
- * user owns its secrets.
- */
+/** Returns the tmpfs for secrets, preferably /run. In /dev/shm, systemd-logind deletes a user's files at logout (`RemoveIPC`). */
 function memoryDirectory(): string {
   if (isWritableTmpfs(RUN)) return RUN;
   return fs.existsSync(SHARED_MEMORY) ? SHARED_MEMORY : tmpdir();

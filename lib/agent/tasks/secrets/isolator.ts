@@ -11,7 +11,7 @@ import { secretReader, variableText } from './values.js';
 
 type Variables = Record<string, string>;
 
-/** Stores the secret variables for checks and `exec`, which must also work after an agent restart without a master. */
+/** The file that stores the secret variables for checks and `exec`, which must work after an agent restart without a master. */
 const VARIABLES_FILE = 'variables.json';
 
 /** Gives a container its secrets as variables and files. Their values are in memory only, and only while it runs. */
@@ -40,7 +40,7 @@ export class SecretIsolator implements Isolator {
     return use && secretReader(this.questions, container, signal)(use.source);
   }
 
-  /** Returns the container's directory of secrets, if any. Other isolators keep files with its environment there. */
+  /** Returns the container's in-memory directory of secrets, if any. Other isolators put files there that may contain secrets. */
   directoryOf(container: Container): string | undefined {
     return this.owners.has(container) ? this.directories.find(container.id) : undefined;
   }
@@ -113,7 +113,7 @@ function usesOf({ task, executor }: Container): SecretUse[] {
   return secretUsesOf(task ?? executor ?? {});
 }
 
-/** Fills in the secret variables that are empty in the order. A value from the agent or from an extra command is kept. */
+/** Fills in the secret variables, which are empty in the order. A variable that already has a value keeps it. */
 function withVariables(order: SpawnOrder, variables: Variables): SpawnOrder {
   const unset = Object.entries(variables).filter(([name]) => order.env[name] === '');
   return { ...order, env: { ...order.env, ...Object.fromEntries(unset) } };

@@ -5,7 +5,7 @@ import type { Questions } from '../../common/questions.js';
 /** The longest `NAME=value`. Linux allows 128 KiB, including the final NUL. */
 const LONGEST_VARIABLE_BYTES = 128 * 1024 - 1;
 
-/** Asks the masters for the secrets of one container, each once, so that two keys of a secret are of the same version. */
+/** Returns a function that reads one container's secrets. It asks the masters once per secret, so its keys are of one version. */
 export function secretReader(
   questions: Questions,
   { frameworkId, executorId, task }: Container,

@@ -4,7 +4,7 @@ import type { Platform } from '../../common/platform/index.js';
 import { openPidfd, pidfdWaitStatus } from '../../common/platform/pidfd.js';
 import type { LeaderProcess } from './journal.js';
 
-/** Gets the wait status, or undefined if the host cannot tell it. */
+/** Called when an adopted process has ended, with its wait status, or with undefined if the host cannot provide it. */
 type OnEnd = (waitStatus: number | undefined) => void;
 
 interface Watch {
@@ -16,7 +16,7 @@ interface Watch {
 }
 
 const LOOK_MS = 100;
-/** Polling may use at most a fiftieth of the time. */
+/** The pause between polls is at least this multiple of a poll's duration, so polling takes a fiftieth of the time at most. */
 const PAUSE_FACTOR = 50;
 /** How long to wait for a process to be reaped. A container's process 1 may reap its orphans late, or never. */
 const COLLECTION_MS = 3000;
@@ -35,7 +35,7 @@ export class Adopted {
   }
 
   watch(leader: LeaderProcess, onEnd: OnEnd): void {
-    // The exit status of a guessed leader may be that of a mere child.
+    // Open no pidfd for a guessed leader: it may be a mere child, whose exit status is not the task's.
     const opened = leader.guessed === true ? undefined : openPidfd(leader.pid);
     // Check the leader after opening the pidfd, since its pid may have been reused before.
     const pidfd = this.lives(leader) ? opened : undefined;
@@ -44,7 +44,7 @@ export class Adopted {
     this.watches.add({ leader, pidfd, onEnd });
   }
 
-  /** Whether another process has got the leader's pid, and with it the number of its group. */
+  /** Whether another process now has the leader's pid, so that the process group's id is no longer the task's either. */
   isReplaced({ pid, startTime }: LeaderProcess): boolean {
     return (this.platform.startTime(pid) ?? startTime) !== startTime;
   }

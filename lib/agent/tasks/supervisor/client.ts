@@ -37,7 +37,7 @@ type State =
   | {
       readonly kind: 'seeking';
       readonly sinceMs: number;
-      /** The supervisor process that was started and has not exited. */
+      /** A token for the supervisor process that this client has started and that has not exited; undefined if there is none. */
       launch: symbol | undefined;
       timer?: TimerHandle;
     }
@@ -49,7 +49,7 @@ type State =
 const RETRY_MS = 10;
 /** The launch has failed if a new supervisor has neither become reachable nor exited after this long. */
 const LAUNCH_TIMEOUT_MS = 15_000;
-/** A supervisor counts as hung if it says nothing for this long after it was asked to start a task. */
+/** A supervisor counts as hung if it sends no message for this long after it was asked to start a task. */
 const SILENCE_MS = 30_000;
 /** The delay before the next attempt to reach or start a supervisor, after one has failed. */
 const SLOW_RETRY_MS = 3000;

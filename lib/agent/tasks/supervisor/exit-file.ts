@@ -23,7 +23,7 @@ const NAME = 'exit.json';
 const LONGEST_BYTES = 4096;
 
 /**
- * Writes a temporary file and renames it, so readers see the file whole or not at all. With `isSynced`, the file also
+ * Writes `exit.json` through a temporary file, so readers see it whole or not at all. With `isSynced`, the file also
  * survives a loss of power.
  */
 export async function writeExitFile(
@@ -52,7 +52,7 @@ export async function writeExitFile(
   }
 }
 
-/** The recorded end of exactly this run; undefined when there is none. */
+/** Reads the exit from the sandbox's `exit.json`. Undefined if the file is missing, invalid, or from another `run`. */
 export async function readExitFile(sandbox: string, run: string): Promise<RecordedExit | undefined> {
   const content = parseFile(sandbox);
   if (content?.run !== run) return undefined;

@@ -20,7 +20,7 @@ export class Groups {
     this.clock = clock;
   }
 
-  /** Whether a group has live members. It has existed since `sinceMs` (monotonic), so an older scan is not trusted. */
+  /** Whether a group has live members. An existing group counts as live if the last scan predates `sinceMs` (monotonic). */
   lives(group: number, sinceMs: number): boolean {
     if (!groupExists(group)) return false;
     const now = this.clock.monotonicMs();

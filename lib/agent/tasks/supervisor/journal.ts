@@ -9,7 +9,7 @@ import type { Remains } from './teardown.js';
 export interface LeaderProcess {
   readonly pid: number;
   readonly startTime: string;
-  /** Set if the start was never recorded. The leader is then guessed: the task's oldest process that leads a group. */
+  /** Set if the start was never recorded, so the leader is a guess: the task's oldest process that leads a process group. */
   readonly guessed?: true;
 }
 
@@ -61,13 +61,13 @@ export class Journal {
     this.append({ op: 'task', task }, done);
   }
 
-  /** Works like `write`, for a record that nothing waits for. It shares the next sync, if one comes soon. */
+  /** Writes a record that nothing waits for. It is delayed briefly, so that it can share the sync of another record. */
   note(task: JournalTask, done: Appended): void {
     this.append({ op: 'task', task }, done, 'with-next');
   }
 
   forget(ref: TaskRef): void {
-    // Do not wait for the write. If a crash brings the task back, the agent has it forgotten again.
+    // Do not wait for the write. If a crash brings the record back, the agent tells the supervisor to forget it again.
     this.append({ op: 'forgotten', ref }, () => {}, 'with-next');
   }
 

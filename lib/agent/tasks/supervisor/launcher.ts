@@ -23,10 +23,7 @@ export type LaunchSupervisor = (onExit: (code: number | null, signal: string | n
  */
 const NODE_FLAGS = ['--max-old-space-size=128', '--max-semi-space-size=1', '--v8-pool-size=1', '--no-opt'];
 
-/**
- * The supervisor runs detached in a session of its own, so that it outlives the agent and gets no signals from the
- * agent's terminal.
- */
+/** Returns a function that starts the supervisor in its own session, so that it outlives the agent and its terminal. */
 export function supervisorLauncher(options: LauncherOptions): LaunchSupervisor {
   const main = options.mainFile ?? SUPERVISOR_MAIN;
   const { directory, lifelineFd } = options;

@@ -45,7 +45,7 @@ export class LeaseEnforcer {
     }
   }
 
-  /** Whether the container with this mark has an expired lease. An order may arrive long after the agent checked the lease. */
+  /** Whether the container with this rlimit mark uses a volume whose lease has expired since the agent sent its order. */
   forbidsStart(mark: number | undefined): boolean {
     return this.expired(this.files.readHeld()).some(({ users }) => users.some((user) => user.mark === mark));
   }

@@ -10,7 +10,7 @@ import type { TaskMark } from '../../common/platform/index.js';
 
 const RUN_DIR = '/run/tepui/leases';
 
-/** How to find the processes of a container. */
+/** A container that uses the leased volumes, with the marks and the cgroup by which its processes are found. */
 export interface LeaseUser extends TaskMark {
   readonly cgroup?: string | undefined;
 }
@@ -22,7 +22,7 @@ export interface HeldLease {
   readonly terms: LeaseTerms;
   readonly peers: readonly api.CopyPeer[];
   readonly leaderUntilMs: number;
-  /** For each agent id, the time up to which its copy has every write. */
+  /** Maps each agent id to the time up to which that agent's copy has every write. */
   readonly copiedMs: Readonly<Record<string, number>>;
   readonly users: readonly LeaseUser[];
 }
@@ -44,8 +44,8 @@ export function isInForce({ id, terms, leaderUntilMs }: HeldLease, guard: GuardS
 }
 
 /**
- * What the agent, its guard and its task supervisor share. The files are in memory, so a full disk stops no writer.
- * A supervisor outlives upgrades, so fields may be added but never change their meaning.
+ * The lease files that the agent, its lease guard and its task supervisor share. They are in memory, so a full disk stops
+ * no writer. A supervisor outlives upgrades, so fields may be added but never change their meaning.
  */
 export class LeaseFiles {
   readonly guardLock: string;
@@ -61,7 +61,7 @@ export class LeaseFiles {
     return (this.read('held.json') as HeldLease[] | undefined) ?? [];
   }
 
-  /** Writes the held leases. Only the agent calls this. */
+  /** Writes the held leases, or removes the files if there are none. Only the agent calls this. */
   writeHeld(leases: readonly HeldLease[]): void {
     if (leases.length === 0) return this.remove();
     fs.mkdirSync(RUN_DIR, { recursive: true });

@@ -29,9 +29,9 @@ const GROUP_LOOK_MS = 20;
  * The process of one task as the supervisor knows it: its pid and, once a kill is requested, the state of that kill.
  */
 export class LiveTask {
-  /** Set if the first kill was for a limit. */
+  /** The limit or failed health check for which the process was first killed, if any. */
   limitation: Limitation | undefined;
-  /** See `SpawnOrder.relaysSignals`. */
+  /** True if the process is a wrapper, such as an OCI runtime. The stop signal then goes to its descendants instead. */
   relaysSignals = false;
   stop: Stop | undefined;
   /** When this supervisor began to spawn the process, by the monotonic clock. */
@@ -57,7 +57,7 @@ export class LiveTask {
     return this.state.kind === 'running' || this.state.kind === 'ended' ? this.state.pid : undefined;
   }
 
-  /** The last monotonic time at which the group's number certainly belonged to this task. */
+  /** The last monotonic time at which the process group's id certainly belonged to this task. */
   get endedMs(): number {
     assert(this.state.kind === 'ended', () => `asked for the end of a task that is ${this.state.kind}`);
     return this.state.atMs;
@@ -78,7 +78,7 @@ export class LiveTask {
     if (graceMs !== undefined) this.kill(graceMs);
   }
 
-  /** Kills the process when it has run for this long. */
+  /** Kills the process after `leftMs`, because it has then run for `limitMs`, its maximum completion time. */
   limitRunTime(limitMs: number, leftMs: number = limitMs): void {
     this.deadline = this.timers.after(Math.min(leftMs, LONGEST_TIMER_MS), () => {
       if (leftMs > LONGEST_TIMER_MS) return this.limitRunTime(limitMs, leftMs - LONGEST_TIMER_MS);
@@ -152,7 +152,7 @@ export class LiveTask {
   }
 
   private signal(leader: number, strays: readonly ProcessIdentity[], signal: NodeJS.Signals): void {
-    // While the supervisor waits for strays, the group may be gone and its number reused.
+    // While the supervisor waits for descendants outside the group, the group may be gone and its id reused.
     if (this.groupGoneMs === undefined && !this.isReplaced()) killGroup(leader, signal);
     this.signalStrays(strays, signal);
   }

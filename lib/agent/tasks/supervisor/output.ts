@@ -8,7 +8,7 @@ import { libc } from '../../common/platform/libc.js';
 import type { ProcessUser, Rotation, SpawnOrder } from './port.js';
 import { RotatingFile } from './rotating-file.js';
 
-/** What the next supervisor needs to go on copying. */
+/** The named pipes and the rotation of a task's output. The journal keeps this, so the next supervisor can go on copying. */
 export interface Piping {
   /** The prefix of the pipes' paths. A dot and `stdout` or `stderr` complete it. */
   readonly pipes: string;
@@ -28,15 +28,15 @@ export interface OutputFiles {
 
 const NAMES = ['stdout', 'stderr'] as const;
 const { O_NONBLOCK, O_RDONLY, O_WRONLY } = fs.constants;
-/** The most that a task can make a pipe hold, unless it is root. */
+/** The most bytes that a pipe can hold, unless root has enlarged it. */
 const PIPE_BYTES = 1 << 20;
 
-/** One buffer for all pipes. With a new one for each, V8 collected the whole heap every few tasks. */
+/** The buffer for draining a pipe, which all pipes share. A new one for each would cause frequent full garbage collections. */
 const rest = Buffer.allocUnsafe(PIPE_BYTES);
 /** For each pipe's path, a function that copies what is left in the pipe and closes it. */
 const finishers = new Map<string, () => void>();
 
-/** Adds what a task gets as its stdout and stderr to `files`. */
+/** Opens the files or pipes for a task's stdout and stderr, and adds their descriptors to `files`. */
 export function openOutput(order: SpawnOrder, piping: Piping | undefined, files: OutputFiles): void {
   const { sandbox, appendsOutput } = order;
   const owner = ownerOf(order);
@@ -82,7 +82,7 @@ export function closeOutput({ pipes }: Piping): void {
     try {
       removeFile(path.dirname(pipes), `${path.basename(pipes)}.${name}`);
     } catch {
-      // The file system is read-only. A pipe takes no space.
+      // The file system is read-only. The pipe can stay, since it takes no space.
     }
   }
 }

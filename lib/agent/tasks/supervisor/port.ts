@@ -12,7 +12,7 @@ export interface ProcessCommand {
 
 /** A clean-up command. It runs as the supervisor's user, for at most a minute, and may run more than once. */
 export interface CleanupHook extends ProcessCommand {
-  /** Its stdin. */
+  /** The text to pass on the command's stdin. */
   readonly input?: string;
 }
 
@@ -41,11 +41,11 @@ export interface Rotation {
 /** How to stop a container whose supervised process is a wrapper that relays signals. */
 export interface Stop {
   readonly signal: number;
-  /** Whether all its processes get the signal, and not only the first. */
+  /** True if all of the container's processes get the signal; false if only its first process does. */
   readonly all: boolean;
   /**
-   * Overrides `all`: all processes get the signal only if the first is a shell. With `line` that suffices. With
-   * `script`, the shell must also have no trap for the signal.
+   * If set, `all` is ignored, and all processes get the signal only if the first one is a shell. With `script`, that
+   * shell must also have no trap for the signal.
    */
   readonly shell?: 'line' | 'script';
 }
@@ -56,11 +56,11 @@ export interface Limitation {
   readonly message: string;
 }
 
-/** Everything the task supervisor needs to start a task. The agent has checked it and worked out the environment. */
+/** Everything that the task supervisor needs to start a task. The agent has validated it, and built the environment. */
 export interface SpawnOrder extends TaskRef, ProcessCommand {
   /** The sandbox's absolute path. It is created if missing, is the working directory, and holds stdout and stderr. */
   readonly sandbox: string;
-  /** A working directory other than the sandbox. A relative one is created there. It is entered as the task's user. */
+  /** The working directory, if it is not the sandbox. A relative one is created in the sandbox, as the task's user. */
   readonly workingDir?: string;
   /** The host name of a new UTS namespace for the process. Only with `namespaces`. */
   readonly hostname?: string;
@@ -68,15 +68,15 @@ export interface SpawnOrder extends TaskRef, ProcessCommand {
   readonly gid?: number;
   /** All groups of the user. */
   readonly groups?: readonly number[];
-  /** True if the launch may have neither root nor privileges. Isolators read this; the supervisor does not. */
+  /** True if the launcher may run neither root nor privileged tasks. Isolators read this; the supervisor does not. */
   readonly limited?: boolean;
-  /** True if only `rootInImages` allows the user, so nothing may run as that user on the host. The supervisor ignores it. */
+  /** True if only the policy `rootInImages` allows the user, so nothing may run as that user on the host. For the agent only. */
   readonly imageOnly?: boolean;
   /** Sets Linux's no_new_privs, so that setuid bits and file capabilities have no effect. */
   readonly noNewPrivs?: boolean;
   /** The owner of the sandbox and the output files, if that is not `uid` and `gid`: a wrapper may have to run as root. */
   readonly owner?: ProcessUser;
-  /** Identifies the process's descendants where there are no cgroups: see `markProcess`. */
+  /** A number that the process's descendants inherit as an rlimit, and that identifies them where there are no cgroups. */
   readonly mark?: number;
   /** The cgroups, at most seven. The supervisor creates them, and after the exit kills their members and removes them. */
   readonly cgroups?: readonly Cgroup[];
@@ -85,7 +85,7 @@ export interface SpawnOrder extends TaskRef, ProcessCommand {
   readonly namespaces?: readonly string[];
   /** The bind mounts, which are made in a new mount namespace. */
   readonly mounts?: readonly BindMount[];
-  /** True if the process is a wrapper that passes SIGTERM on. It is then signalled only if its descendants were not. */
+  /** True if the process is a wrapper, such as an OCI runtime. The stop signal goes to its descendants, if it has any. */
   readonly relaysSignals?: boolean;
   /** How to stop the container. Default: SIGTERM to all processes. */
   readonly stop?: Stop;
@@ -93,18 +93,18 @@ export interface SpawnOrder extends TaskRef, ProcessCommand {
   readonly maxRunMs?: number;
   /** The rotation of stdout and stderr. If absent, they are plain files that keep growing. */
   readonly rotation?: Rotation;
-  /** Run in order before the end is reported: after any exit, a failed start, or the death of the supervisor. */
+  /** The clean-up commands that run, in order, before the end is reported: after any exit, failed start or supervisor's death. */
   readonly afterExit?: readonly CleanupHook[];
   /**
-   * Like `afterExit`, but only after a kill without a limitation: no restart follows that. If the process has cgroups,
-   * the supervisor leaves this work to an agent that is connected.
+   * Further clean-up commands, which run only after a kill without a limitation, since no restart follows that. If the
+   * process has cgroups, the supervisor leaves this work to an agent that is connected.
    */
   readonly afterStop?: readonly CleanupHook[];
   /** True if the output is appended to the files of the sandbox's previous process. */
   readonly appendsOutput?: boolean;
 }
 
-/** Why a task's exit status is unknown. None of these is ever reported as an exit code. */
+/** Why a task's exit status is unknown. */
 export type LossReason =
   /** The supervisor that was the task's parent died, and the host could not tell the next one how the task ended. */
   | 'holder-died'
@@ -114,7 +114,7 @@ export type LossReason =
   | 'start-unknown';
 
 export type ProcessOutcome =
-  /** `killed`: a kill had been asked for before the end was seen. */
+  /** The process ran and has exited. `killed` is true if a kill was requested before the exit was seen. */
   | {
       readonly kind: 'exited';
       readonly exit: Exit;

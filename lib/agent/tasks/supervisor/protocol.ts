@@ -50,9 +50,7 @@ export function encodeMessage(message: ToSupervisor | FromSupervisor): Buffer {
   return frame;
 }
 
-/**
- * Splits a byte stream into messages. Both ends are the same program, so the shape of a message is not checked again.
- */
+/** Splits a byte stream into messages. Both ends are Tepui's own code, so the shape of a message is not validated. */
 export class MessageReader<T extends ToSupervisor | FromSupervisor> {
   private chunks: Buffer[] = [];
   private heldBytes = 0;

@@ -9,7 +9,7 @@ const WNOHANG = 1;
 const children = new Map<number, OnExit>();
 const status = new Int32Array(1);
 
-/** Collects the exit of a child that Node does not wait for. Must be called in the turn of the spawn. */
+/** Calls `onExit` when a child that Node does not wait for exits. Call it in the same event loop turn as the spawn. */
 export function reap(pid: number, onExit: OnExit): void {
   if (!process.listeners('SIGCHLD').includes(collect)) {
     process.on('SIGCHLD', collect);

@@ -12,8 +12,8 @@ const ROUNDS = 100;
 const ROUND_MS = 10;
 
 /**
- * Deals with the tasks of the previous supervisor. A task whose first process still runs is left without an outcome, to
- * be adopted. The remaining processes of the other tasks are killed, and each such task gets its known outcome, or the
+ * Recovers the tasks of the previous supervisor. A task whose first process still runs is left without an outcome, to be
+ * adopted. The remaining processes of the other tasks are killed, and each such task gets its known outcome, or the
  * reason why none is known.
  */
 export async function settleFormerTasks(
@@ -50,9 +50,8 @@ export async function settleFormerTasks(
 }
 
 /**
- * Runs when the supervisor has no journal, because somebody deleted a damaged one. The agent will report its tasks as
- * failed, and their frameworks will start them elsewhere. So whatever was started in one of these sandboxes is killed
- * first.
+ * Kills all processes that were started in these sandboxes, for a supervisor whose journal is missing. The agent will
+ * report their tasks as failed, and frameworks will start them elsewhere, so none may keep running.
  */
 export async function killUnknownTasks(
   sandboxes: readonly string[],
@@ -78,7 +77,7 @@ function liveLeaderOf(task: JournalTask, platform: Platform): LeaderProcess | un
   return oldest && { pid: oldest.pid, startTime: oldest.startTime, guessed: true };
 }
 
-/** Returns the marks of the tasks of this boot. Processes of an earlier boot are gone, and their pids may be reused. */
+/** Returns what identifies the processes of the tasks of this boot. Those of an earlier boot are gone, and their pids reused. */
 function marksOf(tasks: readonly JournalTask[], platform: Platform): TaskMark[] {
   return tasks
     .filter(({ bootId }) => bootId === platform.bootId)

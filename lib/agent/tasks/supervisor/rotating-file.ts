@@ -63,7 +63,7 @@ export class RotatingFile {
   }
 }
 
-/** Gives each file the name of the next older one. */
+/** Renames each rotated file to the next higher number, which replaces the oldest file. */
 function shiftFiles(sandbox: string, name: string, maxFiles: number): void {
   const nameAt = (age: number): string => (age === 0 ? name : `${name}.${age}`);
   removeTimes(sandbox, nameAt(maxFiles - 1));

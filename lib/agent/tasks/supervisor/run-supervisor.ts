@@ -21,7 +21,7 @@ import { Sweeper } from './sweeper.js';
 import { TaskSupervisor } from './task-supervisor.js';
 
 export interface SupervisorProcessOptions {
-  /** The agent's paths. Only the socket's may be relative, since a socket address has at most 107 bytes. */
+  /** The agent's paths. Only the socket's path may be relative, since a socket address has at most 107 bytes. */
   readonly directory: AgentDirectory;
   readonly lifelineFd?: number;
   readonly logger: Logger;
@@ -92,8 +92,7 @@ export async function runSupervisor(options: SupervisorProcessOptions): Promise<
     if (finished) return;
     finished = true;
     standby.dismiss();
-    // The socket and the lock under these names now belong to another supervisor. Closing the server would delete its
-    // socket.
+    // If the directory was deleted, skip the clean-up. The socket and lock at these paths may be another supervisor's.
     if (!meta.isThere) process.exit(0);
     server.close();
     void journal.close().then(() => {
@@ -109,7 +108,7 @@ export async function runSupervisor(options: SupervisorProcessOptions): Promise<
   process.on('SIGHUP', () => {});
   if (options.lifelineFd !== undefined) watchLifeline(options.lifelineFd, endWithTasks);
   endWhenIdle(() => server.hasAgent || supervisor.liveCount > 0, finish);
-  // A connected agent still knows its tasks, so they are lost only without one.
+  // A connected agent can still manage the tasks, so a deleted directory matters only while no agent is connected.
   endWhenLost(
     () => !server.hasAgent && !meta.isThere,
     () => {

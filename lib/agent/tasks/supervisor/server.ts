@@ -12,7 +12,7 @@ import {
 } from './protocol.js';
 import type { TaskSupervisor } from './task-supervisor.js';
 
-/** The most unread bytes. Beyond it the agent counts as hung and is disconnected; it gets the full state when it returns. */
+/** The most bytes that the agent may leave unread before it is disconnected. It gets the full state when it reconnects. */
 const UNREAD_LIMIT_BYTES = 64 << 20;
 
 /** The task supervisor's socket. It serves one agent at a time: a newer connection replaces the older one. */

@@ -21,7 +21,7 @@ export function groupExists(leader: number): boolean {
 }
 
 function send(pid: number, target: number, signal: NodeJS.Signals | number): void {
-  // kill(2) takes 0 for this very group, -1 for every process there is, and 1 is init.
+  // To kill(2), 0 means this process's own group and -1 every process, and 1 is init. None of them is a task.
   assert(Number.isInteger(pid) && pid > 1, () => `signal ${signal} to pid ${pid}: its record is damaged`);
   try {
     process.kill(target, signal);

@@ -2,7 +2,7 @@ import fs from 'node:fs';
 import os from 'node:os';
 import path from 'node:path';
 
-/** sockaddr_un holds 108 bytes on Linux, 104 elsewhere, the final NUL included. */
+/** The longest socket path to use. sockaddr_un holds 108 bytes on Linux and 104 elsewhere, including the final NUL. */
 const LONGEST_BYTES = 100;
 
 /**

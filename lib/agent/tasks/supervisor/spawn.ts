@@ -27,7 +27,7 @@ type Stdio = number | 'pipe' | 'ignore';
 export type SpawnTask = (order: SpawnOrder, events: SpawnEvents, piping?: Piping) => void;
 
 const FIRST_EXTRA_FD = 3;
-/** The first spare descriptor. It is above those that shell scripts can name, and those that the Node helper closes on exec. */
+/** The first descriptor number for a task's `spare` pipe ends. Lower ones may be reused by scripts, or closed by the helper. */
 const FIRST_SPARE_FD = 32;
 
 /**
@@ -100,7 +100,7 @@ function start(
     ...opened.written.map((fd, i) => [1 + i, fd] as const),
     ...opened.spare.map((fd, i) => [FIRST_SPARE_FD + i, fd] as const),
   ]);
-  // `fork` can take another user, search the task's PATH, run a script without `#!`, and say why a start fails.
+  // Unlike `posixSpawn`, Node's spawn can switch users, search PATH, run a script without `#!`, and report why it failed.
   const needsFork = process.platform !== 'linux' || !path.isAbsolute(file) || !isOwnUser(user);
   const pid =
     (needsFork ? undefined : posixSpawn({ file, argv, env, cwd, fds })) ??
@@ -164,7 +164,7 @@ function fork(
       events.onFailed(error.code ?? 'INVALID', error.message),
     );
     if (child.pid === undefined) return child;
-    // A thousand tasks with long arguments would fill the supervisor's memory.
+    // Drop Node's copy of the arguments, or a thousand tasks with long ones would fill the supervisor's memory.
     child.spawnargs.length = 0;
     disown(child);
     return child;
@@ -182,7 +182,7 @@ function occupyBelow(limit: number, fillers: number[]): void {
   while (fillers.at(-1)! < limit - 1);
 }
 
-/** Whether taking this user would change nothing. A switch by root also drops the supplementary groups. */
+/** Whether switching to this user would change nothing. For root, a switch would also drop its supplementary groups. */
 function isOwnUser(user: ProcessUser | undefined): boolean {
   if (user === undefined) return true;
   const { uid, gid } = user;

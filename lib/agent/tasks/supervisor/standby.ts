@@ -2,7 +2,7 @@ import { spawn, type ChildProcess } from 'node:child_process';
 import type { Socket } from 'node:net';
 import type { Unprotected } from '../../common/platform/oom-score.js';
 
-/** The delay before the standby takes over. A running agent starts the next supervisor sooner. It also slows a crash loop. */
+/** The delay before the standby shell takes over. It lets a running agent start the supervisor first, and slows a crash loop. */
 const PAUSE_SECONDS = 1;
 
 /**

@@ -6,7 +6,7 @@ import {
   type ProcessIdentity,
 } from '../../common/platform/index.js';
 
-/** A scan of all processes of the host takes milliseconds. Scans may use a tenth of the time. */
+/** The result of a scan of the host's processes is reused for this multiple of the scan's duration. */
 const PAUSE_FACTOR = 10;
 
 /**
@@ -16,7 +16,7 @@ const PAUSE_FACTOR = 10;
 export class Strays {
   private readonly platform: Platform;
   private readonly clock: Clock;
-  /** The host's processes by parent pid. One scan serves the kills that come together. */
+  /** Maps each pid to its child processes, as of the last scan. One scan serves the kills that come together. */
   private children: ReadonlyMap<number, readonly Kinship[]> = new Map();
   private goodUntilMs = -Infinity;
 

@@ -3,9 +3,9 @@ import type { Platform, TaskMark } from '../../common/platform/index.js';
 import { killProcess } from './signals.js';
 
 interface EndedTask extends Omit<TaskMark, 'leaderIsOurs' | 'isRecent'> {
-  /** When its leader was about to be spawned (monotonic). Absent for an adopted task. */
+  /** The monotonic time just before the task's leader was spawned. Absent for an adopted task. */
   readonly spawnedMs?: number | undefined;
-  /** When the pid of its leader became free (monotonic): the end may be long past when a disk was full. */
+  /** The monotonic time at which the leader's pid became free. That may be long ago if writing `exit.json` was slow. */
   readonly endedMs: number;
 }
 
@@ -19,12 +19,12 @@ const ROUNDS = 100;
 const ROUND_MS = 10;
 /** How long a freed pid is assumed not to be reused, since pids are allocated cyclically. */
 const PID_REST_MS = 500;
-/** A scan of all processes of the host takes milliseconds. Scans may use a tenth of the time. */
+/** The pause between two sweeps, as a multiple of the time that a scan of the host's processes took. */
 const PAUSE_FACTOR = 10;
 
 /**
- * Ends what is left of tasks whose first process has gone: children in the background, and daemons that left
- * the process group. One look through the process table serves all tasks that ended meanwhile.
+ * Kills what is left of tasks whose first process has exited: children in the background, and daemons that left the
+ * process group. One scan of the host's processes serves all tasks that ended meanwhile.
  */
 export class Sweeper {
   private readonly platform: Platform;

@@ -52,15 +52,12 @@ const RECORD_RETRY_MS = 1000;
 const EXIT_FILES_AT_ONCE = 8;
 
 /**
- * Owns the processes of all tasks of one agent.
- *
- *     order ─► intent synced ─► spawn ─► running ─► exit ─► group killed ─► exit.json ─► swept ─► reported
- *
- * A key is started at most once until it is forgotten: any record of it, whatever its state, makes a repeated order void.
+ * Owns the processes of all tasks of one agent. A task goes from a synced intent through spawn and exit to `exit.json`,
+ * the kill of its leftovers, and the report. A repeated order is ignored until the task's record is forgotten.
  */
 export class TaskSupervisor {
   private readonly options: TaskSupervisorOptions;
-  /** The tasks between their order and their end. Those not here have an outcome in the journal. */
+  /** The tasks between their order and their end, by `taskKey`. Every other task in the journal has an outcome. */
   private readonly live: Map<string, LiveTask> = new Map<string, LiveTask>();
   private readonly groups: Groups;
   private readonly strays: Strays;
@@ -92,7 +89,7 @@ export class TaskSupervisor {
     }));
   }
 
-  /** Takes over the tasks that `settleFormerTasks` has left running. */
+  /** Starts watching the tasks of the previous supervisor that still run. */
   adopt(): void {
     for (const [key, record] of this.options.journal.tasks)
       if (record.outcome === undefined)
@@ -129,9 +126,7 @@ export class TaskSupervisor {
     });
   }
 
-  /**
-   * Drops all later orders to start a task, because the supervisor is exiting. The agent will ask the next one again.
-   */
+  /** Drops all later orders to start a task, because the supervisor is exiting. The agent repeats them to the next supervisor. */
   stopStarting(): void {
     this.starting = false;
   }
@@ -220,7 +215,7 @@ export class TaskSupervisor {
 
   private recordExit(key: string, outcome: ProcessOutcome & { readonly kind: 'exited' }): void {
     const record = this.record(key);
-    // The journal's synced record of the exit follows within milliseconds, unless clean-up commands must run first.
+    // Sync `exit.json` only if clean-up commands delay the journal's record of the exit. Otherwise that follows at once.
     const isSynced = (record.afterExit ?? record.afterStop) !== undefined;
     this.exitFiles
       .run(() => writeExitFile(record.sandbox, record.run, outcome, isSynced))
@@ -252,7 +247,7 @@ export class TaskSupervisor {
     this.teardowns++;
     const { cgroups = [], afterExit = [], afterStop = [] } = this.record(key);
     const stopped = 'killed' in outcome && outcome.killed && outcome.limitation === undefined;
-    // Without cgroups, only the container's runtime is sure to find all its processes.
+    // Leave `afterStop` to the agent only with cgroups. Without them, only the runtime surely kills all processes.
     const isLeftToAgent = cgroups.length > 0 && this.starting && this.options.hasAgent();
     const remains = {
       cgroups,

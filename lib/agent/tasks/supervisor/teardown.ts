@@ -5,13 +5,13 @@ import { processesIn, removeCgroup, writeControl } from '../../common/platform/c
 import type { CleanupHook } from './port.js';
 import { killProcess } from './signals.js';
 
-/** What must be undone when a process is gone, or was never started. */
+/** The cgroups to remove and the clean-up commands to run when a process has exited, or was never started. */
 export interface Remains {
   readonly cgroups?: readonly string[];
   readonly afterExit?: readonly CleanupHook[];
 }
 
-/** A process that survives SIGKILL for this many rounds hangs in the kernel. */
+/** The most rounds of SIGKILL. A process that survives them hangs in the kernel. */
 const ROUNDS = 500;
 const ROUND_MS = 10;
 const hooks = new Semaphore(8);
@@ -34,7 +34,7 @@ async function retry(attempt: () => boolean): Promise<boolean> {
   return false;
 }
 
-/** Returns whether the cgroup was empty. */
+/** Sends SIGKILL to all processes in the cgroup. Returns true if it had none. */
 function killMembers(cgroup: string): boolean {
   const members = processesIn(cgroup);
   if (members.length === 0) return true;

@@ -30,8 +30,8 @@ interface Stream {
 }
 
 /**
- * Sends durable updates in order per task: only the first uncommitted one of a task is under way, at most
- * `window` over all tasks, and each is repeated until it is committed.
+ * Sends status updates to the masters, and repeats each until it is committed. Each task has one update in flight at a
+ * time, in order, and all tasks together have at most `window`.
  */
 export class Outbox {
   private readonly options: OutboxOptions;

@@ -10,7 +10,7 @@ import type { SpawnOrder } from '../supervisor/port.js';
 
 const LARGE_BYTES = 1 << 20;
 
-/** Puts the inputs of a scheduler's task, or a stored upload, into the sandbox. It follows the image's isolator, which settles their owner. */
+/** Fetches the inputs of a scheduler's task, or a stored upload. It must follow the image's isolator, which chooses the user. */
 export class InputIsolator implements Isolator {
   private readonly fetcher: Fetcher;
   private readonly files: MasterFiles;

@@ -27,14 +27,14 @@ import { MEGABYTE, type FetcherLimits } from '../fetcher/limits.js';
 
 type Limits = Pick<FetcherLimits, 'concurrency' | 'maxDownloadMb'>;
 
-/** Sends tasks' outputs to the masters' store. A process of the task's user may still change them meanwhile. */
+/** Sends tasks' output files to the masters' file store. It must cope with a process that still changes them meanwhile. */
 export class OutputSender {
   private readonly staging: string;
   private readonly limits: Limits;
   private readonly permits: Semaphore;
   private cleared: Promise<void> = Promise.resolve();
 
-  /** `staging` belongs to this object alone, and only the agent can enter its parent. */
+  /** `staging` is the directory for copies of outputs. Nothing else may use it, and only the agent can enter its parent. */
   constructor(staging: string, limits: Limits) {
     this.staging = staging;
     this.limits = limits;
@@ -108,7 +108,7 @@ export class OutputSender {
     }
   }
 
-  /** Refuses what the task's user may not read, and gives each entry to the agent. */
+  /** Yields the entries with the agent as their owner. Throws for one that the task's user may not read, or beyond the limits. */
   private async *checked(
     entries: AsyncIterable<TreeEntry>,
     user: fs.Stats,

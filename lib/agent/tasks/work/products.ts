@@ -11,13 +11,13 @@ import { readStderrEnd } from '../logs/output.js';
 import { removeInputs } from './inputs.js';
 import type { OutputSender } from './outputs.js';
 
-/** The most bytes kept in a task's record, which is in every master's memory. Anything longer goes to the file store. */
+/** The most bytes of a result or of stderr that go into the status, which every master keeps. More goes to the file store. */
 const INLINE_BYTES = 1024;
 const VALUE_BYTES = 64 << 10;
 const STDERR_BYTES = 4096;
-/** A failure is reported with the inline part of its standard error if the store takes longer. */
+/** How long a failed task waits for its stderr to be stored. After that, its status has only the last `INLINE_BYTES`. */
 const STDERR_WAIT_MS = 10_000;
-/** How long a task that is killed, or whose host shuts down, may still use to store its products. */
+/** How much longer a task that is killed, or whose host shuts down, gets for storing its result and outputs. */
 const KILL_WAIT_MS = 3000;
 
 interface ProductsOptions {
@@ -33,11 +33,9 @@ interface Collection {
 }
 
 /**
- * Adds to the last status of a scheduler's task what the task has left: its value and outputs, or the end of its
- * standard error.
- *
- * That step leaves no record. If the agent dies during it, the task supervisor reports the exit to the next agent
- * process, which begins again.
+ * Adds to the last status of a scheduler's task its result and outputs or, after a failure, the end of its stderr. This
+ * step leaves no record. If the agent dies during it, the task supervisor reports the exit to the next agent process,
+ * which begins again.
  */
 export class ProductCollector {
   private readonly options: ProductsOptions;
@@ -48,7 +46,7 @@ export class ProductCollector {
     this.options = options;
   }
 
-  /** Calls back once, unless the agent closes first. A success whose products cannot be stored becomes a failure. */
+  /** Stores what the task has left, and calls `done` with the completed status. A success fails if it cannot be stored. */
   collect(task: TaskToRun, status: AgentTaskStatus, done: (status: AgentTaskStatus) => void): void {
     const collection: Collection = { abort: new AbortController(), timers: [] };
     this.running.set(task, collection);
@@ -104,7 +102,7 @@ export class ProductCollector {
       paths,
       this.options.files.transferFor(task, signal),
     );
-    // What cannot be deleted now goes with the sandbox.
+    // Ignore errors, since the remaining inputs are deleted with the sandbox.
     await removeInputs(sandbox, task.work?.largeInputs ?? []).catch(() => undefined);
     if (value === undefined) return { outputs };
     if (value.length <= INLINE_BYTES) return { outputs, value };

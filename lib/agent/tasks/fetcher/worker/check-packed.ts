@@ -1,4 +1,4 @@
-// Any client can send a bundle or an upload, so the agent holds them to the limits that the CLI packs them by.
+// Any client can send a bundle or an upload, so the agent enforces the same size limits as the CLI that packs them.
 import { createHash } from 'node:crypto';
 import { Parser, type ReadEntry } from 'tar';
 import { ARCHIVE_LIMITS, type ArchiveLimits } from '../../../../base/primitives/index.js';
@@ -19,7 +19,7 @@ export async function checkPacked(fd: number, { kind, sha256 }: PackedArchive): 
       `the ${kind} holds more than ${limits.bytes / MEGABYTE} MiB or ${limits.entries} entries; put the files into an image or a volume`,
     );
   };
-  // Damage is left for the extraction to report.
+  // Parse errors are ignored here, since the extraction reports a damaged archive.
   const parser = new Parser({ zstd: false, onReadEntry: entryCounter(limits, refuseSize) });
   const hash = createHash('sha256');
   let start = '';

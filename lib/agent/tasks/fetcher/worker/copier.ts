@@ -1,4 +1,4 @@
-// A worker process that copies the small inputs of one task after another. It exits after a failure.
+// A worker process that copies small inputs into sandboxes, for one task after another. It exits after a failure.
 import fs from 'node:fs';
 import { unpackArchive } from '../../../../protocol/files/index.js';
 import type { CopyJob, FetchReport, User } from '../job.js';
@@ -13,7 +13,7 @@ becomeWorker();
 process.on('message', (job: CopyJob) => void copy(job).then(() => process.send!(DONE), fail));
 
 async function copy({ sandbox, inputs, user }: CopyJob): Promise<void> {
-  // The task's user can open neither the cache nor, perhaps, the directories above its sandbox.
+  // Open the files and enter the sandbox first: the task's user cannot open the cache, and may not reach the sandbox.
   const fds = inputs.map(({ path }) => fs.openSync(path, 'r'));
   process.chdir(sandbox);
   const isOtherUser = user !== null && (user.uid !== own.uid || user.gid !== own.gid);
@@ -29,7 +29,7 @@ async function copy({ sandbox, inputs, user }: CopyJob): Promise<void> {
   process.chdir('/');
 }
 
-/** Changes the effective user, by which the kernel checks each access and assigns each new file. That user cannot signal this process. */
+/** Changes only the effective user and groups, so that they can be changed back, and the user cannot signal this process. */
 function actAs({ uid, gid, groups = [] }: User): void {
   process.seteuid!(own.uid);
   process.setgroups!(groups);

@@ -11,7 +11,7 @@ const MAX_REDIRECTS = 10;
 const REDIRECTS = new Set([301, 302, 303, 307, 308]);
 
 export interface Content {
-  /** Permissions for a copy. A local file passes on its own, so that a private file stays private. */
+  /** The permissions for the copy. A local file's copy keeps the original's, so that a private file stays private. */
   readonly mode: number;
   readonly chunks: AsyncIterable<Buffer>;
 }

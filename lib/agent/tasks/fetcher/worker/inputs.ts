@@ -1,4 +1,4 @@
-// Writes the content of a cached file into the sandbox.
+// Writes a fetched file or a directory input into the sandbox.
 import fs from 'node:fs';
 import type { unpackArchive as UnpackArchive } from '../../../../protocol/files/index.js';
 import { descriptorContent } from '../../../common/descriptor-content.js';

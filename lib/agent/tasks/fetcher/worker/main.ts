@@ -7,9 +7,9 @@ import { borrowedChunks, isDirectoryInput, placeDirectory, placeFile } from './i
 import { becomeWorker, fail, finish, reportStart } from './reports.js';
 import { SandboxWriter } from './sandbox-writer.js';
 
-/** The worker process: does one job for the agent, in the sandbox as its working directory, and exits. */
+/** The fetcher's worker process. It does one job, a download to the cache or the filling of a sandbox, and exits. */
 
-/** The nice value for unpacking software, whose hundreds of MB must not slow the tools that a move or launch waits for. */
+/** The nice value for unpacking a package's software. Its hundreds of MB must not slow the tools that a launch waits for. */
 const SOFTWARE_NICE = 10;
 
 becomeWorker();

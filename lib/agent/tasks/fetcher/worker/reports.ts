@@ -4,7 +4,7 @@ import type { FetchReport } from '../job.js';
 
 /** Makes this process exit with the agent, and report whatever goes wrong. */
 export function becomeWorker(): void {
-  // An image that starts as root reads its files as another user. The sandbox keeps the host's users out.
+  // Make the files readable for all, since an image may switch from root to another user. The sandbox keeps others out.
   process.umask(0o022);
   process.on('disconnect', () => process.exit(1));
   process.on('uncaughtException', fail);

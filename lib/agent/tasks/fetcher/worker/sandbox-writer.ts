@@ -11,7 +11,7 @@ export class SandboxWriter {
   /** Paths known to be real directories. */
   private readonly directories: Set<string> = new Set<string>();
 
-  /** Returns a descriptor that is open for reading and writing. Set-id and sticky bits are dropped. */
+  /** Creates a file, and returns its descriptor for reading and writing. Set-id and sticky bits are dropped. */
   createFile(name: string, mode: number): number {
     return fs.openSync(this.vacate(name), 'wx+', mode & 0o777);
   }

@@ -2,7 +2,7 @@ import { readControl, readCounters, type Cgroup } from '../../../common/platform
 import type { ContainerLoad, ContainerUsage } from '../types.js';
 import { lineage, type CgroupParent } from './hierarchies.js';
 
-/** The limits of one container. Infinity: none. */
+/** The cgroup limits of one container. Infinity means no limit. */
 export interface Limits {
   /** The container's weight when the CPUs are busy; 1024 for one CPU. */
   readonly cpuShares: number;
@@ -15,7 +15,7 @@ export interface Limits {
 
 const PERIOD_US = 100_000;
 const MIN_QUOTA_US = 1000;
-/** The unit of `cpuacct.stat`. */
+/** The clock ticks per second, in which `cpuacct.stat` counts. */
 const TICKS_PER_SECOND = 100;
 
 /** Returns the control files and values for the limits, without the files that this kernel lacks. */
@@ -26,7 +26,7 @@ export function settingsOf(parent: CgroupParent, limits: Limits): Cgroup['settin
 
 function settingsV1(parent: CgroupParent, limits: Limits): Record<string, string> {
   const { cpuShares, maxCpus, requestBytes, maxBytes, maxPids } = limits;
-  // The kernel refuses a quota above that of an ancestor, which then is the limit anyway.
+  // The kernel refuses a quota above an ancestor's. Set none in that case, since the ancestor's quota applies anyway.
   const exceeds = parent.controllers.includes('cpu') && maxCpus > cpusOfAncestors(parent);
   return {
     'cpu.shares': String(clamp(cpuShares, 2, 262_144)),

@@ -10,15 +10,15 @@ import {
 import { thisPlatform, type TaskMark } from '../../../common/platform/index.js';
 import { directoryIn, hierarchiesIn, type Hierarchy } from './hierarchies.js';
 
-/** The processes of a cgroup may fork or exit while they are moved out. */
+/** The most attempts to empty a temporary cgroup. Its processes may fork while they are moved out. */
 const DISSOLVE_ROUNDS = 1000;
 
-/** The processes of a container. It has cgroups only if its limits are enforced. */
+/** The container to freeze, given by its cgroup or, if it has none, by the marks that identify its processes. */
 export type Freezable = { readonly id: string } & ({ readonly cgroup: string } | { readonly task: TaskMark });
 
 /** Pauses processes without their noticing. Any process can thaw what another has frozen. */
 export interface Freezer {
-  /** Call this repeatedly until `isFrozen` returns true. */
+  /** Begins to freeze the processes. Call it repeatedly until `isFrozen` returns true. */
   freeze(): void;
   isFrozen(): boolean;
   thaw(): void;
@@ -45,7 +45,7 @@ class MovingFreezer implements Freezer {
     this.target = target;
     const mounts = readControl('/proc/self', 'mountinfo')?.split('\n') ?? [];
     const all = mounts.flatMap((line) => hierarchiesIn(line, ['freezer']));
-    // The kernel of a hybrid host may be too old for the freezer of version 2.
+    // Prefer version 1, since the kernel of a hybrid host may be too old for the freezer of version 2.
     this.hierarchy = all.find(({ version }) => version === 1) ?? all[0];
     this.childName = `tepui-paused-${target.id}`;
   }
@@ -86,7 +86,7 @@ class MovingFreezer implements Freezer {
   }
 }
 
-/** The processes that a kill would reach. */
+/** Returns the pids of the task's processes and all their descendants. */
 function familyOf(task: TaskMark): number[] {
   const platform = thisPlatform();
   const family = new Set(platform.membersOf([task]));
@@ -95,7 +95,7 @@ function familyOf(task: TaskMark): number[] {
   return [...family];
 }
 
-/** Writes the files of both cgroup versions. A cgroup has only one of them. */
+/** Freezes or thaws a cgroup. It tries the control files of both cgroup versions, of which a cgroup has only one. */
 function setFrozen(cgroup: string, frozen: boolean): void {
   writeUnlessGone(cgroup, 'freezer.state', frozen ? 'FROZEN' : 'THAWED');
   writeUnlessGone(cgroup, 'cgroup.freeze', frozen ? '1' : '0');

@@ -25,7 +25,7 @@ export interface CgroupParent extends Hierarchy {
 
 export const DEFAULT_V2_PARENT = '/tepui';
 
-/** Parses the text of /proc/self/mountinfo. On a hybrid host, the controllers are those of version 1. */
+/** Returns the hierarchies with `wanted` controllers, from the text of /proc/self/mountinfo. Each controller counts once. */
 export function hierarchiesIn(mountinfo: string, wanted: readonly Controller[] = CONTROLLERS): Hierarchy[] {
   const found: Hierarchy[] = [];
   for (const line of mountinfo.split('\n')) {
@@ -56,7 +56,7 @@ export function directoryIn(hierarchy: Hierarchy, membership: string): string | 
   return undefined;
 }
 
-/** Makes the parent of the containers' cgroups, and tries to create one in it. Throws if the host does not allow that. */
+/** Creates the parent of the containers' cgroups, and tests it with a child cgroup. Throws if the host does not allow that. */
 export function openParent(hierarchy: Hierarchy, configured: string | undefined): CgroupParent {
   const { version, mountPoint } = hierarchy;
   const named = configured ?? (version === 2 ? defaultV2Parent(mountPoint) : undefined);

@@ -6,7 +6,7 @@ import { readControl, writeControl, type Cgroup } from '../../../common/platform
 /** The child cgroup that holds the processes with version 2, so that a container runtime can add cgroups beside it. */
 export const LEAF = 'leaf';
 
-/** Weights are not copied. They only divide the CPU among siblings, and older JVMs would take a small weight for a limit. */
+/** The control files that are not copied to the inner cgroup. Older JVMs would take a small CPU weight for a limit. */
 const WEIGHTS = new Set(['cpu.shares', 'cpu.weight']);
 
 /** Returns the name of the child cgroup that runc creates. */
@@ -14,7 +14,7 @@ export function runtimeCgroup(containerId: string): string {
   return `oci-${containerId}`;
 }
 
-/** Returns the two possible inner cgroups. Either may be missing, or have no controllers. */
+/** Returns the paths of the two possible inner cgroups: the OCI runtime's and `LEAF`. Either may be missing. */
 export function innerCgroups(cgroup: string, containerId: string): string[] {
   return [runtimeCgroup(containerId), LEAF].map((name) => path.join(cgroup, name));
 }

@@ -26,11 +26,11 @@ interface Placement {
 }
 
 const MEGABYTE = 2 ** 20;
-/** This constant and the next two have Mesos's values. */
+/** The smallest memory limit. It has Mesos's value, as do the two CPU weights below. */
 const MIN_MEMORY_MB = 32;
 const SHARES_PER_CPU = 1024;
 const SHARES_PER_REVOCABLE_CPU = 10;
-/** The load balancer's weight in CPUs: four times that of tasks that hold all CPUs, and at least that of an agent's thread. */
+/** The CPUs that the load balancer's weight stands for: four times the host's, and at least the weight of an agent's thread. */
 const BALANCER_CPUS = Math.max(10, 4 * availableParallelism());
 /**
  * Extra pids for the OCI runtime, which runs in the container's outer cgroup: once for the program, and once per check
@@ -38,7 +38,7 @@ const BALANCER_CPUS = Math.max(10, 4 * availableParallelism());
  */
 const RUNTIME_THREADS = 32;
 const ENTRY = { 1: 'tasks', 2: `${LEAF}/cgroup.procs` } as const;
-/** The file that shows whether the kernel can enforce each limit. */
+/** For each limit, the control files of cgroups v1 and v2. The kernel can enforce the limit if it has either file. */
 const NEEDED_FILES = {
   cpus: ['cpu.shares', 'cpu.weight'],
   mem: ['memory.limit_in_bytes', 'memory.max'],
@@ -55,7 +55,7 @@ export class CgroupsIsolator implements Isolator {
   private readonly placements: WeakMap<Container, readonly Placement[]> = new WeakMap();
   /** The limits that were last applied to each container, as JSON. */
   private readonly applied: WeakMap<Container, string> = new WeakMap();
-  /** The pid for which memory protection was last updated. A restarted process gets new cgroups, which need it again. */
+  /** Each container's pid when its `memory.low` was last summed up. A restarted process gets new cgroups, and needs a new sum. */
   private readonly protectedPids: WeakMap<Container, number | null> = new WeakMap();
 
   constructor(

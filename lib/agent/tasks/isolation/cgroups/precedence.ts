@@ -1,4 +1,4 @@
-// With cgroups v2, tasks and Tepui's own processes are in different subtrees, between which nice values do not count.
+// With cgroups v2, nice values have no effect between tasks and Tepui's own processes, so cgroup weights are used instead.
 import fs from 'node:fs';
 import path from 'node:path';
 import type { Logger } from '../../../../base/primitives/index.js';
@@ -8,7 +8,7 @@ import type { CgroupParent } from './hierarchies.js';
 import { isTasksScope, setScopeProperty } from './systemd.js';
 
 const DEFAULT_WEIGHT = '100';
-/** The CPU weight of all tasks together. Beside the default weight of `system.slice`, they keep at least a fifth. */
+/** The CPU weight of all tasks together. Against the default weight of 100 of `system.slice`, they get a fifth of a busy CPU. */
 const TASKS_WEIGHT = '25';
 /** The cgroup of the agent's long-running tools. It is a sibling of the tasks' cgroups, with the weight of one CPU. */
 const TOOLS = 'tools';

@@ -7,8 +7,8 @@ import { isTasksScope, setScopeProperty } from './systemd.js';
 const GATHER_MS = 1000;
 
 /**
- * With cgroups v2, a cgroup's `memory.low` is capped by that of its ancestors. So each parent of containers gets the
- * sum of their values. If it got more, the kernel would share the surplus among containers that exceed their requests.
+ * Sets each parent cgroup's `memory.low` to the sum of its containers' values, since with cgroups v2 it caps theirs. If
+ * it got more, the kernel would share the surplus among containers that exceed their requests.
  */
 export class MemoryProtection {
   private readonly timers: Timers;
@@ -23,7 +23,7 @@ export class MemoryProtection {
     this.logger = logger;
   }
 
-  /** Call this when a container's cgroup was created, changed or removed. */
+  /** Schedules an update of the parent's `memory.low`. Call it when a container's cgroup was created, changed or removed. */
   changed(cgroup: string): void {
     this.due.add(path.dirname(cgroup));
     this.schedule();

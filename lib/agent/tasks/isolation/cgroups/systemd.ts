@@ -1,4 +1,4 @@
-// The agent's cgroups under systemd, with cgroups v2. docs/internals/decisions.md says why they are in a scope beside its unit.
+// Creates the systemd scope, beside the agent's unit, that holds the tasks' cgroups v2. lib/agent/DESIGN.md says why.
 import { spawn } from 'node:child_process';
 import fs from 'node:fs';
 import path from 'node:path';
@@ -28,7 +28,7 @@ export function openScope(mountPoint: string, unit: string): string {
   const scope = `${unit.replace(/\.service$/, '').replace('@', '-')}-tasks.scope`;
   const directory = path.join(mountPoint, scope);
   if (systemctl('show', '--property=ActiveState', '--value', scope) !== 'active') startScope(directory, unit);
-  // A cgroup that has processes cannot pass controllers on.
+  // Move the scope's processes to a child, since a cgroup that has processes cannot enable controllers for its children.
   fs.mkdirSync(path.join(directory, IDLE), { recursive: true });
   for (const pid of membersOf(directory)) writeControl(path.join(directory, IDLE), 'cgroup.procs', pid);
   return scope;
@@ -55,7 +55,7 @@ function startScope(directory: string, unit: string): void {
     `--description=Tasks of ${unit}`,
     // In the root slice, no parent slice caps the scope's memory protection.
     '--slice=-.slice',
-    // `Before`: at a shutdown, the agent stops first.
+    // `Before` makes systemd stop the agent before the scope at a shutdown.
     ...['Delegate=yes', 'TasksMax=infinity', `Before=${unit}`].map((one) => `--property=${one}`),
     'sleep',
     'infinity',

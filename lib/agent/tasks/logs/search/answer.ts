@@ -1,4 +1,4 @@
-// An agent's side of a search. Its master decides who may read what.
+// Answers a master's search of task output. The master first asks for the logs' access targets, then names the allowed ones.
 import fs from 'node:fs';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import {
@@ -13,7 +13,7 @@ import type { SandboxRecord, SandboxRecords } from '../records.js';
 import { OutputLog, type SelectedLog } from './output-log.js';
 import { LogScan } from './scan.js';
 
-/** The tolerance for file times, which are those of the kernel's last tick. */
+/** The tolerance for a file's mtime, which can lag the clock by one kernel tick. */
 const TICK_MS = 20;
 
 export async function answerSearch(

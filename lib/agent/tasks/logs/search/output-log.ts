@@ -6,11 +6,11 @@ import { readAt, type OpenFile } from '../../../common/confined/index.js';
 import { cursorOf, openNewestFirst } from '../output.js';
 import { OutputTimes } from '../times.js';
 
-/** How far back the start of a line is looked for. A longer line may be split at other places than in the stores. */
+/** How far back to look for the start of a line, at first and at most. A longer line may be split unlike in the history. */
 const LOOK_BACK_BYTES = [4 << 10, 2 << 20];
 const OPEN_ATTEMPTS = 5;
 const ESCAPE = 0x1b;
-/** The most marks to read at once, since the task can write its index and fill it with marks. */
+/** The most time marks to read at once, since a task can write to its time index and fill it. */
 const MOST_MARKS = 300_000;
 
 interface Piece {
@@ -19,7 +19,7 @@ interface Piece {
   readonly id: number;
 }
 
-/** One stream of one sandbox. */
+/** The stdout or stderr of one sandbox, which a search has selected. */
 export interface SelectedLog {
   readonly directory: string;
   readonly stream: string;
@@ -36,10 +36,10 @@ export interface OutputLine {
   readonly data: Buffer;
 }
 
-/** The files of one stream as one run of bytes, as they were when it was opened. Rotation may split a line. */
+/** Reads the rotated files of one stdout or stderr as one sequence of bytes, with the sizes that they had when opened. */
 export class OutputLog {
   size = 0;
-  /** The time by which lines without a time are sorted. */
+  /** The time that stands in for an unknown one in the lines' sort keys. */
   untimedMs = 0;
   readonly files: OpenFile[] = [];
   private readonly origin: number;
@@ -79,13 +79,13 @@ export class OutputLog {
     return this.times.timeAt(file, position - start);
   }
 
-  /** The key that a line would have if it began here. */
+  /** Returns the sort key that a line would have if it began at `position`. */
   keyAt(position: number, timeMs: number = this.timeAt(position)): string {
     const { id, start } = this.pieceAt(position);
     return sortKey(timeMs || this.untimedMs, this.origin, id, position - start);
   }
 
-  /** The first position whose key is not below `key`. */
+  /** Returns the first byte position whose sort key is not below `key`. */
   seek(key: string): number {
     if (this.keyAt(0) >= key) return 0;
     if (this.keyAt(this.size - 1) < key) return this.size;

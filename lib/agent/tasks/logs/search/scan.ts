@@ -11,18 +11,18 @@ import type { api } from '../../../../protocol/wire/index.js';
 import { OutputLog, type SelectedLog } from './output-log.js';
 import { findSpan, type LogSpan } from './spans.js';
 
-/** The size of a block, which is a multiple of the longest line. The agent's other work runs between blocks. */
+/** The bytes to read at once, without and with a text to search for. The agent's other work runs between such blocks. */
 const BLOCK_BYTES = { all: 64 << 10, withText: 256 << 10 };
-/** The most bytes that one page reads, besides a block or two of each log. */
+/** The most bytes that are read for one page of results, besides a block or two of each log. */
 const PAGE_BYTES = 256 << 20;
 const MOST_GAPS = 20;
-/** After this long, a page leaves the logs of later tasks to the next page. */
+/** After this long, the search returns its page of results, and leaves the unread logs to the next page. */
 const ENOUGH_MS = 1500;
 const SPANS_PER_TURN = 200;
 /** The most matches that are gathered before they are merged. */
 const MERGE_LINES = 500;
 
-/** Finds one page in many logs, with one of them open at a time. */
+/** Searches many logs for one page of matching lines. Only one log is open at a time. */
 export class LogScan {
   private readonly question: Extract<SearchQuestion, { step: 'lines' }>;
   private readonly maxFiles: number;
@@ -58,7 +58,7 @@ export class LogScan {
     return { ...this.found, gaps: [...this.gaps.values()] };
   }
 
-  /** The logs that may have lines in the range, the nearest first. */
+  /** Returns the logs that may have lines in the range: oldest first, or newest first for a backward search. */
   private async inOrder(logs: readonly SelectedLog[]): Promise<LogSpan[]> {
     const { above, below, backward } = this.question.range;
     const spans: LogSpan[] = [];
@@ -84,7 +84,7 @@ export class LogScan {
     }
   }
 
-  /** Notes the log's gaps, and returns false if it has nothing for this search. */
+  /** Notes what is missing from the log, such as rotated output or times. Returns false if the search should skip it. */
   private prepare(log: OutputLog, { task, stream }: SelectedLog): boolean {
     const { selector, skipsUntimed } = this.question;
     if (log.size === 0) return false;

@@ -3,7 +3,7 @@ import fs from 'node:fs';
 import { timesFile } from '../times.js';
 import type { SelectedLog } from './output-log.js';
 
-/** The tolerance for file times, which are those of the kernel's last tick. */
+/** The tolerance for a file's mtime, which can lag the clock. */
 const SLACK_MS = 1000;
 
 export interface LogSpan {

@@ -2,7 +2,7 @@ import type { Enclosure } from '../../../common/confined/index.js';
 import { EXEC_HELPER_MAIN } from '../../../common/programs.js';
 import type { ProcessCommand, SpawnOrder } from '../port.js';
 
-/** What `main.ts` applies to itself before it executes the command. */
+/** The settings that the exec helper (`main.ts`) applies to its own process before it executes the command. */
 export type Setup = Pick<
   SpawnOrder,
   | 'file'
@@ -26,10 +26,10 @@ export type Setup = Pick<
 };
 
 export const SETUP_VARIABLE = 'TEPUI_SETUP';
-/** Hides the command's variables, such as LD_PRELOAD and NODE_OPTIONS, from a helper that may run as root. */
+/** The prefix that hides the command's variables, such as LD_PRELOAD, from the exec helper, which may run as root. */
 export const VARIABLE_PREFIX = 'T_';
 
-/** A command that enters the order's cgroups and namespaces, takes its user, and becomes the order's command. */
+/** Returns a command that runs the exec helper, which applies the order's isolation and user, and executes its command. */
 export function throughHelper(order: SpawnOrder, reportFd?: number, enclosure?: Enclosure): ProcessCommand {
   const { file, sandbox, uid, gid, groups, mark, rlimits, cgroups, namespaces, mounts, noNewPrivs } = order;
   const setup = {

@@ -1,4 +1,4 @@
-// Completes the namespaces that `unshare` has made for a drill without an image.
+// Sets up loopback, mounts and capabilities in the namespaces that `unshare` has made for a restore drill without an image.
 import fs from 'node:fs';
 import { encloseFiles, type Enclosure } from '../../../common/confined/index.js';
 import { libc } from '../../../common/platform/libc.js';
@@ -6,7 +6,7 @@ import { mountPoints } from '../../../common/platform/mounts.js';
 
 const [AF_INET, SOCK_DGRAM, SIOCSIFFLAGS, IFF_UP] = [2, 2, 0x8914, 1];
 const PR_CAPBSET_DROP = 24;
-/** CHOWN, DAC_OVERRIDE, FOWNER, KILL, SETGID, SETUID and NET_BIND_SERVICE. Root cannot leave the namespaces with these. */
+/** A drill keeps CHOWN, DAC_OVERRIDE, FOWNER, KILL, SETGID, SETUID and NET_BIND_SERVICE. None lets root leave a namespace. */
 const KEPT_CAPABILITIES = new Set([0, 1, 3, 5, 6, 7, 10]);
 
 export function enclose(enclosure: Enclosure): void {
@@ -19,7 +19,7 @@ export function enclose(enclosure: Enclosure): void {
 }
 
 function startLoopback(): void {
-  // struct ifreq
+  // This is a `struct ifreq`: the interface's name, and its flags at offset 16.
   const request = Buffer.alloc(40);
   request.write('lo');
   request.writeUInt16LE(IFF_UP, 16);

@@ -8,11 +8,11 @@ import { markAsRlimit, type Rlimit } from '../../../common/platform/rlimits.js';
 import { SYSTEM_PATH, hasSystemTools } from '../../../common/platform/system-tools.js';
 import type { ProcessCommand, SpawnOrder } from '../port.js';
 
-/** The exit code of `main.ts` for a setup that failed. */
+/** The exit code for a failed setup. The exec helper uses the same one. */
 const NOT_ISOLATED = 126;
 const HOSTNAME_FILE = '/proc/sys/kernel/hostname';
 
-/** Whether `throughHostTools` would start the order's command as `throughHelper` does. */
+/** Whether the host's tools can apply the whole order, so that the slower Node helper is not needed. */
 export function fitsHostTools({ file, argv, sandbox, hostname, mounts = [] }: SpawnOrder): boolean {
   return (
     hasSystemTools() &&
@@ -43,7 +43,7 @@ export function mountsOverLink({ mounts = [] }: SpawnOrder): boolean {
   return mounts.some(({ target }) => fs.lstatSync(target, { throwIfNoEntry: false })?.isSymbolicLink());
 }
 
-/** A command that enters the order's cgroups and namespaces, takes its user, and becomes the order's command. */
+/** Returns a chain of host tools that applies the order's isolation and user, and then executes its command. */
 export function throughHostTools(order: SpawnOrder): ProcessCommand {
   // Rename the variables, so that one such as LD_PRELOAD neither affects the tools that run as root nor shows in an argument.
   const hidden = Object.entries(order.env).map(([name, value], i) => [`T${i}`, `${name}=${value}`] as const);
@@ -57,7 +57,7 @@ export function throughHostTools(order: SpawnOrder): ProcessCommand {
     ...setRlimits(order),
     ...becomeUser(order),
     ...enterWorkingDir(order),
-    // `env` expands these before it clears the environment.
+    // `env -S` expands the renamed variables to `NAME=value` words before `-i` clears the environment.
     'env',
     '-S',
     ['-i', '--', ...hidden.map(([name]) => `\${${name}}`)].join(' '),
@@ -66,7 +66,7 @@ export function throughHostTools(order: SpawnOrder): ProcessCommand {
   return { file: '/bin/sh', argv, env: { ...Object.fromEntries(hidden), PATH: SYSTEM_PATH } };
 }
 
-/** A shell that runs the steps, and then becomes the command that follows these words. */
+/** Returns the argv of a shell that runs the steps, and then executes the arguments that are appended to this argv. */
 function shell(steps: readonly string[]): string[] {
   return ['sh', '-c', `${steps.join(' && ')} || exit ${NOT_ISOLATED}; exec "$@"`, 'sh'];
 }
@@ -115,7 +115,7 @@ function enterWorkingDir({ workingDir }: SpawnOrder): string[] {
   const isRelative = !path.isAbsolute(workingDir);
   const directory = shellWord(isRelative ? `./${workingDir}` : workingDir);
   const enter = `cd -P ${directory} 2> /dev/null`;
-  // `env` says why it cannot enter, which `cd` does not.
+  // Use `env -C` for the error message, since `cd` does not say why it failed.
   const prepare = `${isRelative ? `mkdir -p ${directory} 2>&1 && ` : ''}env -C ${directory} true 2>&1`;
   const complain = `printf 'cannot enter the working directory %s: %s\\n' ${shellWord(workingDir)} "\${why##*: }" >&2`;
   return shell([`${enter} || { why=$(${prepare}) && ${enter}; } || { ${complain}; false; }`]);
@@ -123,7 +123,7 @@ function enterWorkingDir({ workingDir }: SpawnOrder): string[] {
 
 function programWords({ file, argv: [name = file, ...args] }: SpawnOrder): string[] {
   const isShellLine = file === '/bin/sh' && args.length === 2 && args[0] === '-c';
-  // The word after a shell's line is its $0.
+  // The argument after `sh -c LINE` becomes the shell's $0, which keeps the name that the order gave it.
   return isShellLine ? [file, ...args, name] : [file, ...args];
 }
 

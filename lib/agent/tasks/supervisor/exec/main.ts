@@ -11,8 +11,8 @@ import { bindAll } from './mounts.js';
 import { step } from './step.js';
 
 /**
- * Does what a C program would do between fork and exec, then replaces itself with the command. This adds about 50 ms of CPU
- * time to a start.
+ * The exec helper. It does what a C program would do between fork and exec, then replaces itself with the command. This
+ * adds about 50 ms of CPU time to a start.
  */
 
 const SIG_DFL = 0;
@@ -22,7 +22,7 @@ const NO_WORKING_DIR = 'NO_WORKING_DIR';
 
 function revealEnvironment(): void {
   const given = Object.entries(process.env);
-  // A supervisor that starts this helper as a task adds its variable without the prefix.
+  // Keep `RUN_VARIABLE`, which a supervisor that starts this helper as a task adds without the prefix.
   for (const [name] of given) if (name !== RUN_VARIABLE) delete process.env[name];
   for (const [name, value] of given)
     if (name.startsWith(VARIABLE_PREFIX)) process.env[name.slice(VARIABLE_PREFIX.length)] = value;

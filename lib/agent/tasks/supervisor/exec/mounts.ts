@@ -17,7 +17,7 @@ export function bindAll(mounts: readonly BindMount[], sandbox: string): void {
     );
 }
 
-/** Resolves the host's own links, and none in the sandbox. */
+/** Resolves the links in a mount's target, except for those inside the sandbox, which a task may have made. */
 function resolveTarget(target: string, sandbox: string): string {
   const relative = path.relative(sandbox, target);
   return relative.split('/')[0] === '..'

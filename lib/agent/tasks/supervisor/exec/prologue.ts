@@ -4,14 +4,11 @@ import type { ProcessCommand, SpawnOrder } from '../port.js';
 
 /** Variables that a shell sets by itself. The prologue removes the first three again. */
 const SHELL_VARIABLES = /^(PWD|OLDPWD|SHLVL|IFS|OPTIND|PPID|PS\d|LINENO|_|BASH\w*|SHELLOPTS)$/;
-/**
- * Matches variables with which the task's code could run in the shell, skip the cgroups, and move other processes into
- * them.
- */
+/** Matches the variables that could run a task's code in the prologue's shell, while that has the cgroups' files open. */
 const RUN_CODE = /^(LD_\w*|GCONV_PATH|LOCPATH|GLIBC_TUNABLES|ENV|BASH.*|SHELLOPTS|PS4)$/s;
 const SHELL_NAME = /^[A-Za-z_]\w*$/;
 
-/** Whether a shell can start the command without changing it. A missing program is left to a start that reports why. */
+/** Whether `withPrologue` can start the command with its argv and environment intact. False for a missing program. */
 export function fitsPrologue(order: SpawnOrder): boolean {
   const { env } = order;
   if (Object.keys(env).some((name) => RUN_CODE.test(name))) return false;
@@ -22,7 +19,7 @@ export function fitsPrologue(order: SpawnOrder): boolean {
   );
 }
 
-/** Whether another program can execute the command in its place. It cannot rename the program, or report a missing one. */
+/** Whether a wrapper such as a shell can execute the command. A wrapper cannot change argv[0], or report a missing program. */
 export function canBeWrapped(order: SpawnOrder): boolean {
   const { file, argv } = order;
   return isShellLine(order) || (argv[0] === file && !file.startsWith('-') && isFound(order));
@@ -32,7 +29,7 @@ function isShellLine({ file, argv }: ProcessCommand): boolean {
   return file === '/bin/sh' && argv[0] === 'sh';
 }
 
-/** A shell that enters cgroups through files that it inherits, closes them, and becomes the command. It costs about 1 ms. */
+/** Wraps a command in a shell that first enters cgroups through the inherited descriptors `fds`. It costs about 1 ms. */
 export function withPrologue({ file, argv, env }: ProcessCommand, fds: readonly number[]): ProcessCommand {
   const enter = fds.map((fd) => `echo 0 >&${fd} && `).join('');
   const close = fds.map((fd) => ` ${fd}>&-`).join('');
