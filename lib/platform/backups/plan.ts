@@ -2,8 +2,8 @@
 import { isMaintenance, type BackupItem } from '../orchestrator/volumes/index.js';
 
 /**
- * The length of a turn: the longest time for which running volume backups may delay the backup of the cluster's state, or the first
- * backup of another role.
+ * The length of a turn: the longest time for which running volume backups may delay the backup of the cluster's state, or that of
+ * a role with none running.
  */
 export const TURN_MS = 20_000;
 

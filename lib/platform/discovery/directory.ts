@@ -18,7 +18,7 @@ export interface DirectoryChange {
   readonly removed: readonly Service[];
 }
 
-/** -KEEP */
+/** Changes are batched for this long before the watchers are called. */
 const GATHER_MS = 20;
 /** How many services are read in one slice of the event loop. */
 const SERVICES_PER_STEP = 50;

@@ -12,8 +12,8 @@ export function replacedAtMs(stores: readonly Store[], sinceMs: number): number 
 }
 
 /**
- * Whether `store` is the only one whose lines reach back as far as they do, within the retention that begins at `keptSinceMs`. False
- * if there is no other store, so that a lost single store is replaced and recording resumes.
+ * Whether all other stores began empty after `store` did and after `keptSinceMs`, so that only `store` has the older lines.
+ * False if there is no other store, so that a lost single store is replaced and recording resumes.
  */
 export function isOnlyStoreWithPast(store: Store, all: readonly Store[], keptSinceMs: number): boolean {
   const others = all.filter((one) => one !== store);

@@ -90,7 +90,7 @@ function interrupted(): TepuiError {
 export class Arrivals {
   private readonly disk: StoreDisk;
   private readonly clock: Clock;
-  /** -KEEP */
+  /** The transfers, by the name of their partial file. */
   private readonly open: Map<string, Arrival> = new Map();
 
   constructor(disk: StoreDisk, clock: Clock) {

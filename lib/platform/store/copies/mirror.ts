@@ -31,7 +31,7 @@ export interface StoredKind extends DiskOptions {
   sizeOf(sha256: string): number | null;
   /** Returns the error for a file that every connected master lacks. */
   missing(sha256: string): TepuiError;
-  /** Reports how many files this master lacks. It is called after each check of the directory, and again after copying them. */
+  /** Reports how many files this master lacks. It is called after each check of the directory, and again after pulling files. */
   report(missingCount: number, moment: 'compared' | 'changed' | 'copied'): Promise<void>;
 }
 

@@ -77,8 +77,8 @@ export class FileLedger {
   }
 
   /**
-   * Whether the file is unreferenced, and either was used or is past its grace period, so that a full store may delete it at once.
-   * Writing the file's record again protects it.
+   * Whether a full store may delete the file at once: it is unreferenced or marked for deletion, and a task has used it
+   * or its grace period is over. Writing the file's record again protects it.
    */
   isSpent(sha256: string): boolean {
     const entry = this.entries.get(markerNamespace(sha256));

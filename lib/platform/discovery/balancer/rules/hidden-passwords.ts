@@ -5,8 +5,8 @@ import type { BalancerRoute } from '../routes.js';
 import type { BackendPolicy, PolicyOptions } from './policy.js';
 
 /**
- * Returns a function that says which Basic credentials HAProxy strips from a route's requests. A route with `basicAuth` strips all
- * of them. Any other route strips those that protect another route of its service or host.
+ * Returns a function that says which Basic credentials HAProxy strips from an HTTP route without `stripAuthorization`:
+ * all if it has `basicAuth`, and otherwise those that protect another route of its service or host.
  */
 export function hiddenPasswords(
   routes: readonly BalancerRoute[],
