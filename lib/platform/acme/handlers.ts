@@ -56,8 +56,8 @@ export function acmeHandlers(parts: AcmeParts): Handlers<AcmeMethods> {
 }
 
 /**
- * Registers the ACME account at the CA and stores it. The account keeps its key when the CA changes, so the load balancers' answers
- * to challenges stay valid.
+ * Registers the ACME account at the CA and stores it. The account keeps its key when the CA changes, so the load balancers'
+ * answers to challenges stay valid.
  */
 async function configure(
   parts: AcmeParts,

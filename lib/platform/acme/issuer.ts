@@ -40,8 +40,8 @@ export class Issuer {
   /** Maps each host name whose order is under way to the top-level role that the order counts against. */
   private readonly running: Map<string, string> = new Map();
   /**
-   * The DNS zones with an order or a TXT removal under way. A zone does one of these at a time, since hosts can share a TXT name,
-   * and the zone's command may replace all values of that name.
+   * The DNS zones with an order or a TXT removal under way. A zone does one of these at a time, since hosts can share a TXT
+   * name, and the zone's command may replace all values of that name.
    */
   private readonly busyZones: Set<string> = new Set();
   private readonly publisher: TxtPublisher;
@@ -94,8 +94,8 @@ export class Issuer {
   }
 
   /**
-   * Plans every host's certificate, and begins at most one order, so that the next step's rate limits count that order. Resolves
-   * with the delay until the next step.
+   * Plans every host's certificate, and begins at most one order, so that the next step's rate limits count that order.
+   * Resolves with the delay until the next step.
    */
   private async step(term: number): Promise<number> {
     const hosts = await readRoutedHosts(this.parts);
@@ -156,8 +156,8 @@ export class Issuer {
   }
 
   /**
-   * Records the oldest service that routes each host name. The record outlasts the service, so that when another service claims the
-   * name, Tepui can tell whose certificate is stored.
+   * Records the oldest service that routes each host name. The record outlasts the service, so that when another service
+   * claims the name, Tepui can tell whose certificate is stored.
    */
   private async recordHolders(
     term: number,

@@ -17,7 +17,7 @@ const SETTLE_MS = 5000;
 const RENEW_AT_SHARE = 2 / 3;
 const BACK_OFF = { firstMs: 60_000, factor: 4, maxMs: 6 * HOUR_MS, shareOfLifetime: 1 / 24 } as const;
 const FAILURES_PER_HOUR = 4;
-/** The most orders per team and per account within `ORDER_WINDOW_MS`. First orders have lower limits, so they cannot block renewals. */
+/** The most orders within `ORDER_WINDOW_MS`. First orders have lower limits, so that they cannot block renewals. */
 const ORDERS = { first: { team: 60, account: 200 }, renewal: { team: 120, account: 290 } } as const;
 const AT_ONCE = { team: 2, account: 3 } as const;
 
@@ -31,7 +31,7 @@ export interface AcmeContext {
 
 export interface WantedCertificate {
   readonly host: string;
-  /** The top-level role that orders count against. Sub-roles share its limits, since a team can often create any number of them. */
+  /** The top-level role that orders count against. Sub-roles share its limits, since a team can create many. */
   readonly team: string;
   /** The roles of the services that route the host. */
   readonly roles: readonly string[];

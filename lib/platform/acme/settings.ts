@@ -6,8 +6,8 @@ import type { api } from '../../protocol/wire/index.js';
 import type { AcmeContext } from './schedule.js';
 
 /**
- * The default for how many new host names a team (a top-level role) may get certificates for in a week. Let's Encrypt issues 50 a
- * week for a registered domain, which teams may share.
+ * The default for how many new host names a team (a top-level role) may get certificates for in a week. Let's Encrypt
+ * issues 50 a week for a registered domain, which teams may share.
  */
 const HOSTS_PER_WEEK = 30;
 const LONGEST = { email: 254, directory: 500, ca: 64 * 1024 } as const;

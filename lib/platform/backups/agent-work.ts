@@ -45,8 +45,8 @@ export async function cancelAgentWork(
 }
 
 /**
- * Starts a backup or a storage probe on an agent, and polls until it is done. Each poll repeats the request, so an agent that has
- * restarted begins the work again.
+ * Starts a backup or a storage probe on an agent, and polls until it is done. Each poll repeats the request, so an agent
+ * that has restarted begins the work again.
  */
 export async function awaitAgentWork(parts: VolumeParts, work: AgentWork): Promise<api.BackupProgress> {
   const { clock, timers } = parts;

@@ -64,8 +64,8 @@ export class BackupConfigurer {
       new Promise<void>((resolve) => timers.after(LIMITS.callMs, resolve)),
     ]);
     if (hasBackups !== undefined) {
-      // Request a backup of everything now. If the storage is empty, also clear the records of earlier backups, since this storage
-      // does not have them.
+      // Request a backup of everything now. If the storage is empty, also clear the records of earlier backups, since this
+      // storage does not have them.
       const nowMs = clock.wallMs();
       const restart: HistoryChange = (before, subject) => {
         const history = hasBackups ? before : withoutResults(before);

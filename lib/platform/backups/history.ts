@@ -34,8 +34,8 @@ export function withoutResults(history: BackupHistory | undefined): BackupHistor
 }
 
 /**
- * Returns the record with this run marked as running, which consumes a pending request for a backup. A record that already has this
- * run is unchanged, so a newer request waits for the next run.
+ * Returns the record with this run marked as running, which consumes a pending request for a backup. A record that already
+ * has this run is unchanged, so a newer request waits for the next run.
  */
 export function withRunBegun(history: BackupHistory, { id, startedMs }: Running): BackupHistory {
   if (history.running?.id === id) return history;
@@ -96,7 +96,7 @@ export function historyWrites(
   });
 }
 
-/** Applies `change` to each subject's backup record, and resolves with the state's revision. With a `term`, only that term's leader can commit. */
+/** Applies `change` to each backup record, and resolves with the revision. With a `term`, only its leader can commit. */
 export async function updateHistories(
   replica: Replica,
   subjects: readonly BackupItem[],

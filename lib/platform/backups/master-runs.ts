@@ -47,8 +47,8 @@ export async function saveState(
 }
 
 /**
- * Deletes the backups that `keep` does not retain, except those whose ids are in `bases`. The rules count backups, not their age,
- * and apply to each kind (such as dumps) separately, so only a newer backup of the same kind displaces one.
+ * Deletes the backups that `keep` does not retain, except those whose ids are in `bases`. The rules count backups, not
+ * their age, and apply to each kind (such as dumps) separately, so only a newer backup of the same kind displaces one.
  */
 export async function pruneRepository(
   repository: Repository,
@@ -71,8 +71,8 @@ export async function pruneRepository(
 }
 
 /**
- * Runs `restic check`, which reads one of `CHECK_PARTS` parts of the data. It reads all data on request, and after a failure, since
- * another part could pass while the damage stays.
+ * Runs `restic check`, which reads one of `CHECK_PARTS` parts of the data. It reads all data on request, and after a
+ * failure, since another part could pass while the damage stays.
  */
 export async function checkRepository(
   repository: Repository,

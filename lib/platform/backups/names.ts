@@ -2,8 +2,8 @@ import type { World } from '../orchestrator/engine/index.js';
 import { liveSpec, volumeOwner } from '../orchestrator/volumes/index.js';
 
 /**
- * Returns whether a name that a user gave refers to this volume. It may be the name of the volume, or of the volume's instance,
- * service or group.
+ * Returns whether a name that a user gave refers to this volume. It may be the name of the volume, or of the volume's
+ * instance, service or group.
  */
 export function coversVolume(given: string, volumeName: string): boolean {
   const name = plainName(given);

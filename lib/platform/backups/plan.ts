@@ -2,14 +2,14 @@
 import { isMaintenance, type BackupItem } from '../orchestrator/volumes/index.js';
 
 /**
- * The length of a turn: the longest time for which running volume backups may delay the backup of the cluster's state, or that of
- * a role with none running.
+ * The length of a turn: the longest time for which running volume backups may delay the backup of the cluster's state, or
+ * that of a role with none running.
  */
 export const TURN_MS = 20_000;
 
 /**
- * The limits on concurrent volume backups. `ofTeam` counts one top-level role's runs, and `all` counts every run. So does `usual`,
- * except that for a role with no running backup it ignores runs older than `TURN_MS`.
+ * The limits on concurrent volume backups. `ofTeam` counts one top-level role's runs, and `all` counts every run. So does
+ * `usual`, except that for a role with no running backup it ignores runs older than `TURN_MS`.
  */
 const MOST_AT_ONCE = {
   usual: { inCluster: 8, onAgent: 2 },
@@ -30,8 +30,8 @@ export interface BackupTurns {
 }
 
 /**
- * Returns the runs to begin now. `due` has the most urgent first. `companions` returns the names of a volume and of all volumes that
- * are mounted together with it.
+ * Returns the runs to begin now. `due` has the most urgent first. `companions` returns the names of a volume and of all
+ * volumes that are mounted together with it.
  */
 export function chooseBatches(
   due: readonly BackupItem[],
@@ -42,7 +42,8 @@ export function chooseBatches(
   const all = [...running];
   const taken = new Set(running.flat().map(({ key }) => key));
   const waiting = due.filter(({ key }) => !taken.has(key));
-  // A role whose repository is next for maintenance begins no further backups, which could otherwise delay the maintenance forever.
+  // A role whose repository is next for maintenance begins no further backups, which could otherwise delay the maintenance
+  // forever.
   const closedRoles = new Set<string>();
   for (const subject of inTurns(waiting, running, turns)) {
     if (taken.has(subject.key) || closedRoles.has(subject.role)) continue;
@@ -58,8 +59,8 @@ export function chooseBatches(
 }
 
 /**
- * Orders the waiting backups round-robin by team (top-level role). A team's running backups count as its first rounds. Within a
- * round, the team that was served most recently goes last.
+ * Orders the waiting backups round-robin by team (top-level role). A team's running backups count as its first rounds.
+ * Within a round, the team that was served most recently goes last.
  */
 function inTurns(
   waiting: readonly BackupItem[],

@@ -1,5 +1,5 @@
-// Finds the volumes of image registries that need an early backup. A rebuild needs the images that the saved specs name, so it would
-// be too late to wait for the daily backup.
+// Finds the volumes of image registries that need an early backup. A rebuild needs the images that the saved specs name, so
+// it would be too late to wait for the daily backup.
 import { containersOf, type Spec } from '../../workloads/spec/index.js';
 import type { api } from '../../protocol/wire/index.js';
 import type { Desired, World } from '../orchestrator/engine/index.js';
@@ -18,8 +18,8 @@ export function registryOf(
 }
 
 /**
- * Returns whether the subject is a registry's volume that may lack a deployed image in its last backup. That is so if, since that
- * backup, the state was saved and a spec that uses the registry was changed.
+ * Returns whether the subject is a registry's volume that may lack a deployed image in its last backup. That is so if,
+ * since that backup, the state was saved and a spec that uses the registry was changed.
  */
 export function lacksDeployedImages(
   world: World,

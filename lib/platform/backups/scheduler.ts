@@ -34,8 +34,8 @@ import { lacksDeployedImages, registryOf } from './registry-volumes.js';
 import type { api } from '../../protocol/wire/index.js';
 
 /**
- * The delays until the scheduler next looks for due runs: after a change, after an error, and otherwise. `idleMs` is thus how soon a
- * new volume, a changed spec or secret, or the end of a move is noticed.
+ * The delays until the scheduler next looks for due runs: after a change, after an error, and otherwise. `idleMs` is thus
+ * how soon a new volume, a changed spec or secret, or the end of a move is noticed.
  */
 const DELAYS = { changeMs: 20, errorMs: 5_000, idleMs: 20_000 } as const;
 
@@ -147,7 +147,8 @@ export class BackupScheduler {
     // Call the agents even while backups are off, so that their tasks learn that logs are not archived.
     if (settings === undefined || leaderTerm === null)
       return archives?.follow(await listSubjects(this.parts));
-    // List the running batches first. One that ends during this check must still count, since its records may have been read before it ended.
+    // List the running batches first. One that ends during this check must still count, since its records may have been
+    // read before it ended.
     const running = [...this.running.keys()];
     for (const [batch, { id, cancelled }] of this.running)
       if (
@@ -185,8 +186,8 @@ export class BackupScheduler {
   }
 
   /**
-   * Returns the due runs without those that must wait for a host's shutdown or an election. A running backup of the state is then
-   * interrupted, and stays due. Running maintenance continues, since it may have taken hours.
+   * Returns the due runs without those that must wait for a host's shutdown or an election. A running backup of the state
+   * is then interrupted, and stays due. Running maintenance continues, since it may have taken hours.
    */
   private withoutPaused(due: BackupItem[]): BackupItem[] {
     const waiting = due.filter(mayBeDelayed);
@@ -214,7 +215,8 @@ export class BackupScheduler {
   private turns(subjects: readonly BackupItem[]): BackupTurns {
     const overMs = this.parts.clock.monotonicMs() - TURN_MS;
     const slow = [...this.running].flatMap(([[{ key }], { sinceMs }]) => (sinceMs <= overMs ? key : []));
-    // `stateDueMs` is null if a former leader began the state's backup. That backup has waited already, so it counts as late.
+    // `stateDueMs` is null if a former leader began the state's backup. That backup has waited already, so it counts as
+    // late.
     return { subjects, slow: new Set(slow), isStateLate: (this.stateDueMs ?? -Infinity) <= overMs };
   }
 
@@ -237,7 +239,8 @@ export class BackupScheduler {
       return Infinity;
     if (kind === 'prune' && this.drills.role === role) return Infinity;
     if (kind === 'prune' && isRebuilding(this.parts.replica.stateMachine)) return Infinity;
-    // Skip a volume that a rebuild has yet to restore. A requested backup fails instead, so that its caller does not wait forever.
+    // Skip a volume that a rebuild has yet to restore. A requested backup fails instead, so that its caller does not wait
+    // forever.
     if (volume && !history?.requested && awaitsRebuild(this.parts.replica.stateMachine, volume.holder))
       return Infinity;
     // Skip a scheduled prune after a failed check, since an older backup may be the only intact one.
@@ -393,14 +396,16 @@ export class BackupScheduler {
       ];
     const inRepository = (await listSubjects(this.parts)).filter((one) => one.role === role);
     const archived = inRepository.filter(hasArchive);
-    // `this.archives` is missing only on a deposed leader, whose run is aborted. So no prune deletes an archive's base backup.
+    // `this.archives` is missing only on a deposed leader, whose run is aborted. So no prune deletes an archive's base
+    // backup.
     const maintenance = archived.length > 0 ? this.archives?.maintenance : undefined;
     if (kind === 'prune') {
       const registries = await this.parts.listRegistries().catch(() => []);
       const followsChanges = inRepository.some(
         (one) => one.kind === 'cluster' || registryOf(this.parts.view.world(), one, registries) !== undefined,
       );
-      // The state and registries are saved after changes. Keep hourly backups, or a few deployments would displace all recent ones.
+      // The state and registries are saved after changes. Keep hourly backups, or a few deployments would displace all
+      // recent ones.
       const rules = followsChanges ? { ...keep, hourly: keep.last } : keep;
       await pruneRepository(repository, rules, await maintenance?.expire(role, archived));
     } else {

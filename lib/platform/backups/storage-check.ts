@@ -44,8 +44,8 @@ export class StorageCheck {
   }
 
   /**
-   * Checks the storage from the masters and agents, and resolves with whether it has backups. The cluster's repository is created
-   * last, so that a failed check leaves no repository with a fixed password behind.
+   * Checks the storage from the masters and agents, and resolves with whether it has backups. The cluster's repository is
+   * created last, so that a failed check leaves no repository with a fixed password behind.
    */
   async run(access: api.RepositoryAccess, id: string): Promise<boolean> {
     const { repositories, replica } = this.parts;

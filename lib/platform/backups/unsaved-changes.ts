@@ -6,8 +6,8 @@ import { DRILL_JOB_PREFIX } from './drills/job.js';
 import type { Completed } from '../orchestrator/volumes/index.js';
 
 /**
- * The least delays from a change, and from the last backup, until the state is backed up. So the changes of one command share a
- * backup, and constant changes cause one a minute.
+ * The least delays from a change, and from the last backup, until the state is backed up. So the changes of one command
+ * share a backup, and constant changes cause one a minute.
  */
 const DELAYS = { afterChangeMs: 10_000, afterBackupMs: 60_000 } as const;
 

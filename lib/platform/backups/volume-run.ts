@@ -123,8 +123,8 @@ function plan(world: World, stateMachine: StateMachine, agent: AgentView, volume
 }
 
 /**
- * Returns the dump's timeout. Without `backup.dumpTimeout` it is six hours, or 0 for a spec that release 0.3.0 stored. The agent
- * reads 0 as the longest allowed time.
+ * Returns the dump's timeout. Without `backup.dumpTimeout` it is six hours, or 0 for a spec that release 0.3.0 stored. The
+ * agent reads 0 as the longest allowed time.
  */
 export function dumpTimeoutMs(world: World, { backup, holder }: WorkloadVolume): number {
   if (backup && backup.dumpTimeout !== undefined) return Math.ceil(backup.dumpTimeout * 1000);

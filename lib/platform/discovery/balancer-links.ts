@@ -7,7 +7,7 @@ type Access = Caller['access'];
 
 /** One client's watch of the whole service catalogue, through which this master can send the client questions. */
 export interface BalancerLink {
-  /** The load balancer's id, host and release. Absent for another kind of watcher, or a load balancer that does not report traffic. */
+  /** The load balancer's id, host and release. Absent unless the watcher is a load balancer that reports traffic. */
   readonly identity: api.BalancerIdentity | undefined;
   readonly access: Access;
   readonly send: (question: api.BalancerQuestion) => void;
@@ -22,8 +22,8 @@ export const ANSWER_MS = 2000;
 const MOST_OPEN_QUESTIONS = 10_000;
 
 /**
- * Sends questions to the load balancers that watch this master. A question goes through the watch's stream, and its answer arrives
- * as a separate call.
+ * Sends questions to the load balancers that watch this master. A question goes through the watch's stream, and its answer
+ * arrives as a separate call.
  */
 export class BalancerLinks {
   private readonly master: string;

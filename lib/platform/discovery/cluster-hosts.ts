@@ -5,8 +5,8 @@ import type { Replica } from '../../consensus/replica/index.js';
 import { agentInfoExtension, type api } from '../../protocol/wire/index.js';
 
 /**
- * Lists the addresses of all masters and agents, and the cluster network's range and port. A host that is down counts until it is
- * removed or revoked.
+ * Lists the addresses of all masters and agents, and the cluster network's range and port. A host that is down counts until
+ * it is removed or revoked.
  */
 export function clusterHosts(replica: Replica): api.ListHostsReply {
   const { self, members } = replica.status();

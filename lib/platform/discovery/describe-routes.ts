@@ -7,8 +7,8 @@ import type { api } from '../../protocol/wire/index.js';
 type Secrets = Pick<World, 'secretVersion'>;
 
 /**
- * Returns the catalogue fields that hold a port's routes. `hasRules` says whether any port of any running version of the service has
- * a rule such as `allow`; the routes then go in `ruled`. `thumbprint` identifies the ACME account's key.
+ * Returns the catalogue fields that hold a port's routes. `hasRules` says whether any port of any running version of the
+ * service has a rule such as `allow`; the routes then go in `ruled`. `thumbprint` identifies the ACME account's key.
  */
 export function describeRoutes(
   world: Secrets,

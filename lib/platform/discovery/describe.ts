@@ -95,8 +95,8 @@ function hostFields(
 }
 
 /**
- * Returns a service's settings in the cluster network, or null if it is not in that network. A service that leaves the network keeps
- * its virtual address while it has instances there.
+ * Returns a service's settings in the cluster network, or null if it is not in that network. A service that leaves the
+ * network keeps its virtual address while it has instances there.
  */
 function networkOf(
   records: ServiceRecords,
@@ -159,8 +159,8 @@ function declaredIn(
 }
 
 /**
- * Groups the outdated instances by version. `lb` can change without a restart, so an instance belongs to the newest version whose
- * spec hash it has, whichever version launched it.
+ * Groups the outdated instances by version. `lb` can change without a restart, so an instance belongs to the newest version
+ * whose spec hash it has, whichever version launched it.
  */
 function runningVersions(records: ServiceRecords, { status }: ServiceView): RunningVersion[] {
   const old = new Set(status.instances.flatMap((one) => (one.current ? [] : one.id)));

@@ -46,7 +46,7 @@ export class ServiceDirectory {
     this.acmeThumbprint = acmeThumbprint;
   }
 
-  /** Resolves when `services` reflects the changes that had been reported to this directory. Unlike `refreshFully`, it may lag the log. */
+  /** Resolves when `services` has the changes reported to it so far. Unlike `refreshFully`, it may lag the log. */
   async refresh(): Promise<void> {
     if (!this.following) this.follow();
     await this.refreshing;
@@ -117,7 +117,8 @@ export class ServiceDirectory {
     for (const [name, service] of read) {
       const before = this.services.get(name) ?? null;
       if (isDeepStrictEqual(before, service)) continue;
-      // Always raise the index, since a blocking query must wake even if this change has an older revision than the last one read.
+      // Always raise the index, since a blocking query must wake even if this change has an older revision than the last
+      // one read.
       index = Math.max(index, this.index + 1, this.view.changedAt(ownerOf('service', name)));
       if (service === null) this.services.delete(name);
       else this.services.set(name, service);

@@ -37,8 +37,8 @@ export class NetworkFeed {
   }
 
   /**
-   * Resolves with the agent's `NetworkPlan` once the plan's digest differs from `digest`. If the same agent calls again meanwhile,
-   * the earlier call rejects.
+   * Resolves with the agent's `NetworkPlan` once the plan's digest differs from `digest`. If the same agent calls again
+   * meanwhile, the earlier call rejects.
    */
   async planAfter(agentId: AgentId, digest: string): Promise<Uint8Array> {
     for (;;) {

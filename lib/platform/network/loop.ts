@@ -125,8 +125,8 @@ export class NetworkLoop {
       .slice(0, WRITES_PER_COMMAND - 1)
       .map(([key, value]) => ({ namespace: NETWORK_NAMESPACE, key, expectedVersion: ANY_VERSION, value }));
     if (writes.length === 0) return situation.wanted ? this.schedule(REVIEW_MS) : undefined;
-    // An earlier write with an unknown outcome may still be applied. Each write expects the version of the record `ROUND`, so only
-    // one of two writes that were computed from the same state succeeds.
+    // An earlier write with an unknown outcome may still be applied. Each write expects the version of the record `ROUND`,
+    // so only one of two writes that were computed from the same state succeeds.
     const expectedVersion = replica.stateMachine.store.get(NETWORK_NAMESPACE, ROUND)?.version ?? 0;
     writes.push({ namespace: NETWORK_NAMESPACE, key: ROUND, expectedVersion, value: new Uint8Array(0) });
     leading.next = 'writing';

@@ -55,7 +55,7 @@ export function memberRecords({ store }: StateMachine): RecordView[] {
   return [SUBNET, REPORT].flatMap((prefix) => store.list(NETWORK_NAMESPACE, prefix));
 }
 
-/** Returns whether the agent has joined the cluster network, its fault, and its router's address. Null while the network is off. */
+/** Returns whether the agent has joined the cluster network, its fault, and its gateway. Null if the network is off. */
 export function membershipOf(
   stateMachine: StateMachine,
   agentId: string,

@@ -110,8 +110,9 @@ function assignments(situation: SubnetContext): SubnetChange[] {
 }
 
 /**
- * Frees the subnet of the agent that was removed longest ago, once `RETIREMENT_MS` has passed. That agent may still run, cut off
- * from the masters. So this is safe only while all other agents are connected, since then none routes to it or accepts its traffic.
+ * Frees the subnet of the agent that was removed longest ago, once `RETIREMENT_MS` has passed. That agent may still run,
+ * cut off from the masters. So this is safe only while all other agents are connected, since then none routes to it or
+ * accepts its traffic.
  */
 function reclaim({ subnets, statusOf, nowMs }: SubnetContext): SubnetChange[] {
   const all = [...subnets];

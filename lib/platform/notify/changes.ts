@@ -76,8 +76,8 @@ export function nextStep(
   const isLosingHost =
     observation.isAgentInDoubt || coming.some(({ problem }) => problem.headline.code === 'agent-unreachable');
   const longestWaitMs = GATHERING_PERIODS * periodMs + (isLosingHost ? 2 * agentTimeoutMs : 0);
-  // A critical problem is sent at once. If an agent is silent, that may be the cause, so the problem waits up to the agent timeout
-  // to be reported with it. A silent agent cannot fill a volume, so `volume-full` does not wait.
+  // A critical problem is sent at once. If an agent is silent, that may be the cause, so the problem waits up to the agent
+  // timeout to be reported with it. A silent agent cannot fill a volume, so `volume-full` does not wait.
   const isUrgent = due.some(
     ({ change: { code, severity, endedMs }, lateMs }) =>
       severity === 'critical' &&

@@ -23,8 +23,8 @@ export interface TrackedProblem {
   readonly id: string;
   readonly headline: Headline;
   /**
-   * A problem starts as `new`. It is `due` once it has lasted the receiver's `periodMs`, `open` once it was sent to the receiver,
-   * and `closed` once its end was sent.
+   * A problem starts as `new`. It is `due` once it has lasted the receiver's `periodMs`, `open` once it was sent to the
+   * receiver, and `closed` once its end was sent.
    */
   readonly phase: 'new' | 'due' | 'open' | 'closed';
   readonly sinceMs: number;
@@ -56,8 +56,8 @@ function problemId(...parts: string[]): string {
 }
 
 /**
- * Maps problem ids to the present findings. Beyond `MOST_OF_A_CODE` problems of one code, a single overflow finding stands for the
- * rest, which bounds the size of the receiver's record.
+ * Maps problem ids to the present findings. Beyond `MOST_OF_A_CODE` problems of one code, a single overflow finding stands
+ * for the rest, which bounds the size of the receiver's record.
  */
 export function identifyFindings(
   all: Observation['findings'],

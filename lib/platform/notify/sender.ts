@@ -33,7 +33,7 @@ export class NotificationSender {
   private readonly receiver: NotificationReceiver;
   private readonly term: number;
   private readonly version: number;
-  /** What the receiver has been sent, and the problems being tracked. It is ahead of the stored record while the cluster refuses writes. */
+  /** The tracked problems and what has been sent. It is ahead of the stored record while the cluster refuses writes. */
   private progress: ReceiverProgress;
   private lastRound: number | null = null;
   private isBusy = false;
@@ -59,8 +59,8 @@ export class NotificationSender {
   }
 
   /**
-   * Starts a round, which sends a heartbeat or checks for problems, if one is due. Rounds begin at multiples of their interval, so
-   * that receivers share a run of the doctor.
+   * Starts a round, which sends a heartbeat or checks for problems, if one is due. Rounds begin at multiples of their
+   * interval, so that receivers share a run of the doctor.
    */
   tick(monotonicMs: number): void {
     const { name, kind, periodMs } = this.receiver;
@@ -90,8 +90,8 @@ export class NotificationSender {
     const step = nextStep(this.receiver, this.progress, observation, agentTimeoutMs, nowMs);
     this.progress = step.progress;
     if (step.changes.length === 0) return;
-    // Save the progress first, so that the next leader still sends the message even if the problem ends. A failure is ignored here,
-    // since the save after sending logs it.
+    // Save the progress first, so that the next leader still sends the message even if the problem ends. A failure is
+    // ignored here, since the save after sending logs it.
     await this.save().catch(() => {});
     await this.send(changesMessage(this.receiver.label, step.changes), afterDelivery(step, nowMs));
   }

@@ -8,8 +8,8 @@ const MOST_ASKED = 20;
 const ANSWER_MS = 2000;
 
 /**
- * Reports what the cluster offers to containers: the cluster network, newer spec keys, and why images or `init` cannot run. A fault
- * counts only if every agent reports one, and is not checked beyond `MOST_ASKED` agents.
+ * Reports what the cluster offers to containers: the cluster network, newer spec keys, and why images or `init` cannot run.
+ * A fault counts only if every agent reports one, and is not checked beyond `MOST_ASKED` agents.
  */
 export async function containerSupport(
   { replica, agents }: ObservedMaster,

@@ -9,8 +9,8 @@ import { volumeParts, type ObservedMaster } from './source.js';
 import type { ClusterCondition } from '../reboots/index.js';
 
 /**
- * Reads the state of masters, agents, services and volumes, on which a reboot depends. Needs a leader. The agents are read first, so
- * that a host's new boot is never paired with the instances of its previous boot.
+ * Reads the state of masters, agents, services and volumes, on which a reboot depends. Needs a leader. The agents are read
+ * first, so that a host's new boot is never paired with the instances of its previous boot.
  */
 export async function readClusterCondition(
   source: ObservedMaster,

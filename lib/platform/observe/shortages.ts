@@ -1,4 +1,5 @@
-// Collects the shortages on this master's host and on its agents' hosts: low memory, filling disks, and tasks at their limits.
+// Collects the shortages on this master's host and on its agents' hosts: low memory, filling disks, and tasks at their
+// limits.
 import {
   SAMPLE_MS,
   everySample,

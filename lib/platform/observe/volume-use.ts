@@ -7,8 +7,8 @@ export const MEGABYTE: number = 2 ** 20;
 const MOST_MEASUREMENTS = 5000;
 
 /**
- * One volume's disk use, in a master's report. `place` comes from `placeKey`, and `share` is the used part of the size that the
- * volume had when it was measured.
+ * One volume's disk use, in a master's report. `place` comes from `placeKey`, and `share` is the used part of the size that
+ * the volume had when it was measured.
  */
 export type Measurement = readonly [place: string, usedBytes: number, share: number];
 

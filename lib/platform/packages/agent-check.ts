@@ -80,7 +80,8 @@ export function agentCheckOf(installation: PackageInstallation, needs: PackageNe
     ...common,
     name,
     instances: 'per-agent' as const,
-    // Keep only the constraints on an agent's own attributes. Those that spread instances would skip agents that the package may use.
+    // Keep only the constraints on an agent's own attributes. Those that spread instances would skip agents that the
+    // package may use.
     constraints: constraints.filter((one) => /^\S+\s+(IS|LIKE|UNLIKE)\s/i.test(one)),
     cpus: 0.1,
     mem: 96,

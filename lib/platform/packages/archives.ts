@@ -64,7 +64,7 @@ export async function givenArchive(software: PackageSoftware, given: string): Pr
   return { id, uri: `${path.resolve(given)}#sha256=${await checksumOf(given).catch(asUsage('--archive'))}` };
 }
 
-/** Looks on this host for a file with the archive's checksum, at its own path or in `directory`. Returns the archive with that URI. */
+/** Finds a local file with the archive's checksum, at its own path or in `directory`, and returns it as an archive. */
 export async function findLocalCopy(
   archive: SoftwareArchive,
   directory: string | undefined,

@@ -40,8 +40,8 @@ export async function makeScratch(parent: string): Promise<string> {
 }
 
 /**
- * Runs the user's own mvn, pip or micromamba, so that the user's settings choose the package registry. A missing micromamba or pip
- * is fetched, and kept until `close`.
+ * Runs the user's own mvn, pip or micromamba, so that the user's settings choose the package registry. A missing micromamba
+ * or pip is fetched, and kept until `close`.
  */
 export class DownloadTools {
   private readonly env: MicromambaEnvironment;
@@ -55,8 +55,8 @@ export class DownloadTools {
   }
 
   /**
-   * Runs a tool, or throws USAGE. `coordinates` name the software for the error, and `defaults` fill empty environment variables.
-   * Never pass --quiet to micromamba, which then hides its errors too.
+   * Runs a tool, or throws USAGE. `coordinates` name the software for the error, and `defaults` fill empty environment
+   * variables. Never pass --quiet to micromamba, which then hides its errors too.
    */
   async run(
     tool: Tool,

@@ -45,8 +45,8 @@ export class Expressions {
   }
 
   /**
-   * Renders the templates in a YAML value one string at a time, so that no parameter can change the structure around it. Returns
-   * undefined for a section whose `when` is false, and for a template that renders empty.
+   * Renders the templates in a YAML value one string at a time, so that no parameter can change the structure around it.
+   * Returns undefined for a section whose `when` is false, and for a template that renders empty.
    */
   expand(source: PackageSection, value: unknown, at: KeyPath = []): unknown {
     if (Array.isArray(value))

@@ -17,8 +17,8 @@ export interface SoftwareArchive {
   /** Where agents fetch the archive, with its checksum. */
   readonly uri: string;
   /**
-   * The platform that the archive was downloaded for. It is set only if the masters store the archive, or if the platform differs
-   * from that of the downloading host.
+   * The platform that the archive was downloaded for. It is set only if the masters store the archive, or if the platform
+   * differs from that of the downloading host.
    */
   readonly platform?: string | undefined;
 }
@@ -142,8 +142,8 @@ export function fullName(installation: string, name: string): string {
 }
 
 /**
- * Returns a function that lists the endpoints of a service's port. With `complete`, a missing service or instance is an error, since
- * an incomplete list would end up in a spec.
+ * Returns a function that lists the endpoints of a service's port. With `complete`, a missing service or instance is an
+ * error, since an incomplete list would end up in a spec.
  */
 export function endpointsIn(
   services: readonly ListedService[],

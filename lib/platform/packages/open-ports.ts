@@ -10,8 +10,8 @@ export interface OpenPort {
 }
 
 /**
- * Lists the ports on which an installation accepts connections without authentication, except in the cluster network. `services`
- * must include their specs and instances.
+ * Lists the ports on which an installation accepts connections without authentication, except in the cluster network.
+ * `services` must include their specs and instances.
  */
 export function openPortsOf(
   { unauthenticated, binds }: Head,

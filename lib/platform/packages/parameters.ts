@@ -10,8 +10,8 @@ export type Values = Readonly<Record<string, ParameterValue>>;
 export type PackageSettings = Readonly<Record<string, string>>;
 
 /**
- * The default pattern for parameters' values. It allows only characters that are not special to a shell, to Liquid, or inside quotes
- * in a configuration file.
+ * The default pattern for parameters' values. It allows only characters that are not special to a shell, to Liquid, or
+ * inside quotes in a configuration file.
  */
 const PLAIN = '[\\w.,:/@+=-]*';
 /** The number of hosts that parameters' defaults assume if the cluster's hosts cannot be counted. */

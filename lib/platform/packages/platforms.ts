@@ -10,8 +10,8 @@ export const LINUX_MACHINES: ReadonlyMap<string, string> = new Map([
 export const ANY_PLATFORM = 'noarch';
 
 /**
- * Returns the platform to download software for: the agents' for conda packages and for pip with a `python` version, and otherwise
- * `noarch`. Jars run anywhere, and so must pip packages without a `python` version.
+ * Returns the platform to download software for: the agents' for conda packages and for pip with a `python` version, and
+ * otherwise `noarch`. Jars run anywhere, and so must pip packages without a `python` version.
  */
 export function softwarePlatform({ conda, python }: PackageSoftware, ofAgents: string): string {
   return conda === undefined && python === undefined ? ANY_PLATFORM : ofAgents;

@@ -1,6 +1,6 @@
 /**
- * Finds the records of installed packages in services' annotations. The records are validated, since a service's author can set any
- * annotation and any `manager`.
+ * Finds the records of installed packages in services' annotations. The records are validated, since a service's author can
+ * set any annotation and any `manager`.
  */
 import { z } from 'zod';
 import { TepuiError, appendAt } from '../../base/primitives/index.js';
@@ -94,8 +94,8 @@ function describeHolders(holders: readonly Holder[]): string {
 }
 
 /**
- * Finds the installations' records in `services`, which must include their specs. An upgrade that changes a package's first service
- * leaves two records for a while, and the newer is used.
+ * Finds the installations' records in `services`, which must include their specs. An upgrade that changes a package's first
+ * service leaves two records for a while, and the newer is used.
  */
 export function recordsIn(services: readonly ListedService[]): PackageRecords {
   const usable: HeldRecord[] = [];

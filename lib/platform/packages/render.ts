@@ -158,8 +158,8 @@ function parameterAt({ content }: Package, path: readonly PropertyKey[]): string
 }
 
 /**
- * Renders one service or job, or returns null if its `when` is false. Throws USAGE if a value from `--set` makes it invalid, and
- * otherwise BAD_SPEC.
+ * Renders one service or job, or returns null if its `when` is false. Throws USAGE if a value from `--set` makes it
+ * invalid, and otherwise BAD_SPEC.
  */
 export function renderSpec(
   found: Package,

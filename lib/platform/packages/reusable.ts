@@ -2,8 +2,8 @@ import type { SoftwareArchive, ListedService } from './installation.js';
 import { recordsIn } from './records.js';
 
 /**
- * Finds archives of the same software in other installations. It skips those applied by another principal with limited rights, whose
- * record could name any archive.
+ * Finds archives of the same software in other installations. It skips those applied by another principal with limited
+ * rights, whose record could name any archive.
  */
 export function reusableArchives(
   services: readonly ListedService[],

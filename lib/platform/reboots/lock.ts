@@ -1,5 +1,5 @@
-// Reads and writes the lock that lets one host at a time reboot, upgrade or leave. The lock is a znode, which many principals may
-// read, so a reboot's details, which name services, are in a separate record.
+// Reads and writes the lock that lets one host at a time reboot, upgrade or leave. The lock is a znode, which many
+// principals may read, so a reboot's details, which name services, are in a separate record.
 import { HOST_LOCK } from '../../protocol/auth/index.js';
 import { utf8Encode } from '../../base/primitives/index.js';
 import { commit, essentialWrite, type Replica } from '../../consensus/replica/index.js';

@@ -1,4 +1,5 @@
-// A master records that its host is shutting down, since the host may have no agent to do so. It deletes the record after its restart.
+// A master records that its host is shutting down, since the host may have no agent to do so. It deletes the record after
+// its restart.
 import { repeat, utf8Encode } from '../../base/primitives/index.js';
 import type { MasterContext } from '../../cluster/master/index.js';
 import { essentialWrite, updateRecords } from '../../consensus/replica/index.js';

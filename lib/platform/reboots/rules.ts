@@ -57,8 +57,8 @@ const START_MS = 10 * 60_000;
 const CRASH_LOOP_FAILURES = 3;
 
 /**
- * Returns the reasons why the host must not reboot yet, such as a threatened quorum or a lagging copy. Services and volumes count
- * only if they have an instance, data or a copy on the host.
+ * Returns the reasons why the host must not reboot yet, such as a threatened quorum or a lagging copy. Services and volumes
+ * count only if they have an instance, data or a copy on the host.
  */
 export function rebootBlockers(cluster: ClusterCondition, host: api.RebootingHost): string[] {
   return [
@@ -154,8 +154,8 @@ export function describeDowntime(
 }
 
 /**
- * Warns of the host's services with volumes whose `stopGrace` exceeds a third of the agent's shutdown timeout. The rest may be
- * needed to move instances, to stop other tasks first, and to send the volumes' last snapshots.
+ * Warns of the host's services with volumes whose `stopGrace` exceeds a third of the agent's shutdown timeout. The rest may
+ * be needed to move instances, to stop other tasks first, and to send the volumes' last snapshots.
  */
 export function describeLongGraces(
   cluster: ClusterCondition,
@@ -180,8 +180,8 @@ export function servicesAwaitingHost(effects: readonly api.HostLossEffect[]): st
 }
 
 /**
- * Blocks the reboot if the host has instances or volumes but its agent does not answer. Tasks outlive their agent, but only the
- * agent can send their last writes to the volumes' copies.
+ * Blocks the reboot if the host has instances or volumes but its agent does not answer. Tasks outlive their agent, but only
+ * the agent can send their last writes to the volumes' copies.
  */
 function handOverBlockers({ agents, services, volumes }: ClusterCondition, agentId: string): string[] {
   const agent = agents.find(({ id }) => id === agentId);
@@ -238,8 +238,8 @@ function awaitsInstance(
 }
 
 /**
- * Whether the service lacks an instance whose volume is on another host that does not answer. This checks volumes, since a stateful
- * instance that a shutdown has stopped is not listed until its host is back.
+ * Whether the service lacks an instance whose volume is on another host that does not answer. This checks volumes, since a
+ * stateful instance that a shutdown has stopped is not listed until its host is back.
  */
 function awaitsHost(
   { name, ready, desired }: RebootService,

@@ -50,8 +50,8 @@ const RACES: readonly string[] = ['NODE_EXISTS', 'NO_NODE', 'BAD_VERSION'];
 const OVERTAKEN: api.BeginRebootReply = { blockers: ['another host was first'], downtime: [] };
 
 /**
- * Grants one host at a time its turn to reboot, and ends the turn once the host has recovered. The masters do this, so a host needs
- * no right to read the cluster, and no process that outlives its reboot.
+ * Grants one host at a time its turn to reboot, and ends the turn once the host has recovered. The masters do this, so a
+ * host needs no right to read the cluster, and no process that outlives its reboot.
  */
 export class RebootTurns {
   private readonly source: Parts;
@@ -217,7 +217,8 @@ export class RebootTurns {
       const lock = readLock(replica.stateMachine);
       const earlierZxid = this.recoveredZxid;
       this.recoveredZxid = lock !== null && (await this.hasRecovered(lock)) ? lock.zxid : null;
-      // Require two good checks in a row, because an agent registers a moment before its tasks' states and its services' counts follow.
+      // Require two good checks in a row, because an agent registers a moment before its tasks' states and its services'
+      // counts follow.
       if (lock === null || this.recoveredZxid === null || this.recoveredZxid !== earlierZxid) return;
       await releaseLock(replica, lock);
       logger.info({ holder: lock.holder }, 'a host has finished its reboot');

@@ -1,4 +1,5 @@
-// Finds the attempts of schedulers' tasks, for reading their sandboxes. It works even after the masters have forgotten the Mesos task.
+// Finds the attempts of schedulers' tasks, for reading their sandboxes. It works even after the masters have forgotten the
+// Mesos task.
 import { finishInSlices } from '../../base/offload/index.js';
 import { TepuiError } from '../../base/primitives/index.js';
 import type { StateMachine } from '../../consensus/state/index.js';
@@ -20,8 +21,9 @@ export class AttemptFinder {
   }
 
   /**
-   * Finds the attempt with this Mesos task id, if it is its task's latest and the caller may read its sandbox, or returns null.
-   * `framework` is an id, the scheduler's name, or empty for any. Rejects with INVALID_ARGUMENT if several attempts match.
+   * Finds the attempt with this Mesos task id, if it is its task's latest and the caller may read its sandbox, or returns
+   * null. `framework` is an id, the scheduler's name, or empty for any. Rejects with INVALID_ARGUMENT if several attempts
+   * match.
    */
   async withTaskId(
     state: StateMachine,

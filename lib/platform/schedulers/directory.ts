@@ -18,8 +18,8 @@ import { checkSchedulerName } from './spec.js';
 type Owned = Pick<SchedulerHead, 'name' | 'principal' | 'team' | 'framework_id' | 'settings'>;
 
 /**
- * Returns the object that access policies check for a scheduler, which they treat as its framework. Each member of the scheduler's
- * team counts as the owner.
+ * Returns the object that access policies check for a scheduler, which they treat as its framework. Each member of the
+ * scheduler's team counts as the owner.
  */
 export function schedulerTarget(
   access: Access,
@@ -30,8 +30,8 @@ export function schedulerTarget(
 }
 
 /**
- * Returns the object that access policies check for a scheduler's sandboxes. A team's sandboxes count as those of the team's Unix
- * user, since a policy rule with `users` needs a user to match.
+ * Returns the object that access policies check for a scheduler's sandboxes. A team's sandboxes count as those of the
+ * team's Unix user, since a policy rule with `users` needs a user to match.
  */
 export function sandboxTarget(access: Access, head: Owned): Target {
   return { ...schedulerTarget(access, head), ...(head.team !== '' && { user: NOBODY, uidOwner: head.team }) };
@@ -65,8 +65,8 @@ export function creatingTeam(access: Access, roles: readonly string[]): string {
 }
 
 /**
- * Returns the scheduler that the caller names, or null. A bare name finds only the caller's or its teams' schedulers, since a
- * stranger's could read what the caller submits. `team` is preferred among the caller's teams.
+ * Returns the scheduler that the caller names, or null. A bare name finds only the caller's or its teams' schedulers, since
+ * a stranger's could read what the caller submits. `team` is preferred among the caller's teams.
  */
 export function findScheduler(
   state: StateMachine,
@@ -98,7 +98,7 @@ export function findScheduler(
     : (headsNamed(state, name).find((head) => teams.includes(head.team)) ?? null);
 }
 
-/** Whether the scheduler is the caller's or its team's. The caller may then find it even if its policies do not cover its roles. */
+/** Whether the scheduler is the caller's or its team's. The caller can then find it, whatever its policies cover. */
 function isOwn(access: Access, { principal, team }: Owned): boolean {
   return team === '' ? principal === access.principal.name : teamsOf(access).includes(team);
 }

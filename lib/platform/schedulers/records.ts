@@ -1,5 +1,5 @@
-// The records of schedulers. Each scheduler has a main record (its head), and one namespace for each phase of its tasks, so that one
-// phase can be counted and read without touching the others.
+// The records of schedulers. Each scheduler has a main record (its head), and one namespace for each phase of its tasks, so
+// that one phase can be counted and read without touching the others.
 import { createHash } from 'node:crypto';
 import type { FrameworkId } from '../../base/primitives/index.js';
 import {
@@ -30,8 +30,8 @@ export interface StoredTask {
 }
 
 /**
- * The keys of a scheduler's bookkeeping records. The version of `forgotten` is the revision at which a client last deleted a task,
- * and that of `missed` the one at which a client last tried to cancel an unknown id.
+ * The keys of a scheduler's bookkeeping records. The version of `forgotten` is the revision at which a client last deleted
+ * a task, and that of `missed` the one at which a client last tried to cancel an unknown id.
  */
 export type NoteKey = 'counters' | 'waits' | 'forgotten' | 'missed';
 
@@ -81,8 +81,8 @@ export function hexDigest(text: string, digits: number): string {
 }
 
 /**
- * Returns the key of a scheduler's record. It begins with a hash of the name, so that the schedulers of one name are found without
- * decoding others.
+ * Returns the key of a scheduler's record. It begins with a hash of the name, so that the schedulers of one name are found
+ * without decoding others.
  */
 export function headKey(name: string, path: string): string {
   return hexDigest(name, NAME_DIGITS) + hexDigest(path, KEY_DIGITS - NAME_DIGITS);
@@ -182,8 +182,8 @@ export function hasLostFramework(state: StateMachine, head: SchedulerHead): bool
 }
 
 /**
- * Returns whether the waiting tasks are held back until a client starts or submits. That is so after the framework's teardown, and
- * after a restore of the state, since the tasks may have run since the snapshot.
+ * Returns whether the waiting tasks are held back until a client starts or submits. That is so after the framework's
+ * teardown, and after a restore of the state, since the tasks may have run since the snapshot.
  */
 export function isPaused(state: StateMachine, head: SchedulerHead): boolean {
   return (

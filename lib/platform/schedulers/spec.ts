@@ -85,8 +85,8 @@ export function hasOtherLimits(a: api.ScheduledTask, b: api.ScheduledTask): bool
 }
 
 /**
- * Returns a salted digest of the fields that say what a task does. Stored results are found by it, so the digest of an existing spec
- * must never change: a new field may count only where it is set.
+ * Returns a salted digest of the fields that say what a task does. Stored results are found by it, so the digest of an
+ * existing spec must never change: a new field may count only where it is set.
  */
 export function identityDigest(salt: string, spec: api.ScheduledTask): string {
   return hexDigest(JSON.stringify([salt, ...IDENTITY_FIELDS.map((field) => canonical(spec, field))]), 20);

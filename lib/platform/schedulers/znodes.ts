@@ -1,4 +1,5 @@
-// The znodes of a scheduler: `lock` is its replicas' election, `data` is for its program, and `active` fences off former replicas.
+// The znodes of a scheduler: `lock` is its replicas' election, `data` is for its program, and `active` fences off former
+// replicas.
 import { utf8Decode } from '../../base/primitives/index.js';
 import {
   OPEN_ACL,
@@ -18,8 +19,8 @@ const PATH_CHARACTERS_PER_COMMAND = 200_000;
 const MASTER: readonly AclIdentity[] = [{ scheme: 'super', id: '' }];
 
 /**
- * Returns the path of the znode that each newly active replica recreates. A check of its czxid therefore passes for as long as no
- * other replica has been active. Its data names the replica's latest stream.
+ * Returns the path of the znode that each newly active replica recreates. A check of its czxid therefore passes for as long
+ * as no other replica has been active. Its data names the replica's latest stream.
  */
 export function fencePath(path: string): string {
   return `${path}/active`;
@@ -72,7 +73,8 @@ export function firstToDelete(tree: TreeView, top: string): string[] {
       continue;
     }
     next.isListed = true;
-    // List only as many children as the command still takes. If there are more, the command is full before it reaches their parent.
+    // List only as many children as the command still takes. If there are more, the command is full before it reaches their
+    // parent.
     let left = DELETIONS_PER_COMMAND - doomed.length;
     tree.forEachChild(next.path, (bytes, from, to) => {
       if (left-- > 0) stack.push({ path: `${next.path}/${utf8Decode(bytes, from, to)}`, isListed: false });

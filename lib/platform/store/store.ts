@@ -45,7 +45,7 @@ export class FileStore {
     await this.tasks.mirror.linkInto(path.join(directory, FILES_DIRECTORY));
   }
 
-  /** Reads a small file, such as a task's return value, from any master and without checking rights. Rejects with FILE_MISSING or TOO_LARGE. */
+  /** Reads a task's return value from any master, without checking rights. Rejects with FILE_MISSING or TOO_LARGE. */
   readSmall(reference: Pick<api.FileReference, 'sha256'>): Promise<Uint8Array> {
     return this.tasks.readSmall(reference.sha256);
   }

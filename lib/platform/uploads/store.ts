@@ -118,8 +118,8 @@ export class UploadStore {
   }
 
   /**
-   * Deletes a new upload and throws, if it exceeds the limits after all. Uploads that begin together do not see each other before
-   * their commits.
+   * Deletes a new upload and throws, if it exceeds the limits after all. Uploads that begin together do not see each other
+   * before their commits.
    */
   private async undoIfOverbooked(id: string, size: number): Promise<void> {
     const { replica } = this.context;

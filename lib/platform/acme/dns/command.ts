@@ -15,8 +15,8 @@ export interface DnsProvider {
 }
 
 /**
- * Returns the name of the secret that stores a zone's `DnsProvider`. Users cannot give a secret such a name, so the permission
- * `secret.write` cannot change what a master runs.
+ * Returns the name of the secret that stores a zone's `DnsProvider`. Users cannot give a secret such a name, so the
+ * permission `secret.write` cannot change what a master runs.
  */
 export function zoneSecret(zone: string): string {
   return `@acme/zones/${zone}`;

@@ -17,8 +17,8 @@ const RETRY_MS = { least: 60_000, most: 6 * HOUR_MS } as const;
 const LONGEST_CACHE_WAIT_MS = 60_000;
 
 /**
- * Returns when to remove a TXT record that no running order uses. The first try waits out the command's timeout, since a former
- * leader's command may still run. Retries back off, unless the zone has changed since.
+ * Returns when to remove a TXT record that no running order uses. The first try waits out the command's timeout, since a
+ * former leader's command may still run. Retries back off, unless the zone has changed since.
  */
 export function removalTime({ createdMs, failure }: TxtRecord, zone: Zone): number {
   if (failure === undefined) return createdMs + zone.commandTimeoutMs;
@@ -43,8 +43,8 @@ export class TxtPublisher {
   }
 
   /**
-   * Creates the TXT record, and resolves when the CA can find it. The record is added to `created` first, since the caller must
-   * remove it even after a failure.
+   * Creates the TXT record, and resolves when the CA can find it. The record is added to `created` first, since the caller
+   * must remove it even after a failure.
    */
   async publish(term: number, zone: Zone, host: string, value: string, created: TxtRecord[]): Promise<void> {
     const { replica, clock } = this.parts;

@@ -1,5 +1,6 @@
-// The program that a zone with --rfc2136 runs: `SERVER present|cleanup NAME VALUE`, with the TSIG key in $PROVIDER_TOKEN. It sends a
-// DNS update and does not verify the reply's signature, since the leader and the CA look the record up themselves.
+// The program that a zone with --rfc2136 runs: `SERVER present|cleanup NAME VALUE`, with the TSIG key in $PROVIDER_TOKEN.
+// It sends a DNS update and does not verify the reply's signature, since the leader and the CA look the record up
+// themselves.
 import { randomInt } from 'node:crypto';
 import { RCODE, exchange, query, uint } from './exchange.js';
 import { encodeName, encodeRecord, parseTsigKey, sign } from './tsig.js';

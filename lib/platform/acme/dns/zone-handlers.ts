@@ -104,8 +104,8 @@ export async function listDnsZones(
 }
 
 /**
- * Throws if a request that sets a zone's shell command comes from another host while access control is off, since any caller then
- * counts as an admin.
+ * Throws if a request that sets a zone's shell command comes from another host while access control is off, since any
+ * caller then counts as an admin.
  */
 export function checkCommandSource(enforcesAccess: boolean, peer: string): void {
   if (!enforcesAccess && !/^\[?(?:(?:::ffff:)?127\.|::1(?:\]|:\d+$|$))/.test(peer))
@@ -116,8 +116,8 @@ export function checkCommandSource(enforcesAccess: boolean, peer: string): void 
 }
 
 /**
- * Returns whether the caller is allowed every action. Changing a zone needs that, since the zone's command runs on a master and can
- * read the cluster's keys. A new action would not do, since stored patterns such as `acme.*` would grant it.
+ * Returns whether the caller is allowed every action. Changing a zone needs that, since the zone's command runs on a master
+ * and can read the cluster's keys. A new action would not do, since stored patterns such as `acme.*` would grant it.
  */
 function isAdmin(access: Access): boolean {
   return ACTION_NAMES.every((action) => access.allows(action, {}));

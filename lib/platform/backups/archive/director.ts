@@ -25,16 +25,16 @@ import { ArchiveInspector } from './inspector.js';
 import { ArchiveMaintenance } from './maintenance.js';
 
 /**
- * How often agents are told which directories of database logs (spools) to archive. An agent that has restarted may wait this long
- * before it resumes.
+ * How often agents are told which directories of database logs (spools) to archive. An agent that has restarted may wait
+ * this long before it resumes.
  */
 const ROUND_MS = 5_000;
 
 type Parts = BackupParts & { readonly logger: Logger };
 
 /**
- * Tells the agents which directories of database logs (spools) to archive, and records what the agents report. Each leader's term
- * has its own director.
+ * Tells the agents which directories of database logs (spools) to archive, and records what the agents report. Each
+ * leader's term has its own director.
  */
 export class ArchiveDirector {
   readonly term: number;
@@ -49,8 +49,8 @@ export class ArchiveDirector {
   /** Maps each agent's id to whether the agent may be archiving logs, and so must be called in each round. */
   private readonly agents: Map<string, boolean> = new Map();
   /**
-   * Maps each volume's `BackupItem.key` to the time until which its database was idle. That time changes with every report, so it is
-   * committed only when the agent disconnects.
+   * Maps each volume's `BackupItem.key` to the time until which its database was idle. That time changes with every report,
+   * so it is committed only when the agent disconnects.
    */
   private readonly idleMarks: Map<string, IdleMark> = new Map();
   private readonly busy: Set<string> = new Set();
@@ -156,8 +156,8 @@ export class ArchiveDirector {
   }
 
   /**
-   * Returns the location and password of a role's archive repository. They are cached until the settings change, since deriving the
-   * password is slow.
+   * Returns the location and password of a role's archive repository. They are cached until the settings change, since
+   * deriving the password is slow.
    */
   private async accessOf(role: string): Promise<api.RepositoryAccess> {
     const { replica, repositories } = this.parts;

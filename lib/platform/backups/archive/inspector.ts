@@ -4,8 +4,8 @@ import type { BackupItem } from '../../orchestrator/volumes/index.js';
 import type { ArchiveMaintenance } from './maintenance.js';
 
 /**
- * The delays until the next inspection: while files arrive, after a new gap, and after an error. A new gap counts only if it is
- * still there after `confirmMs`, since a file may be in transit.
+ * The delays until the next inspection: while files arrive, after a new gap, and after an error. A new gap counts only if
+ * it is still there after `confirmMs`, since a file may be in transit.
  */
 const DELAYS = { activeMs: 3_600_000, confirmMs: 15_000, errorMs: 300_000 } as const;
 

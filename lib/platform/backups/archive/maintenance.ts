@@ -17,8 +17,8 @@ import type { BackupParts } from '../parts.js';
 
 const DEFAULT_KEEP_SECONDS = 7 * 86_400;
 /**
- * The arguments of `restic prune`, which merges the index files that every upload reads. They rewrite no pack, since files expire in
- * the order of their packs.
+ * The arguments of `restic prune`, which merges the index files that every upload reads. They rewrite no pack, since files
+ * expire in the order of their packs.
  */
 const PRUNE = ['prune', '--max-unused=unlimited'];
 /** The key prefix of a record per role, which says that a leader may have locked the role's archive repository. */
@@ -32,8 +32,8 @@ const LIMITS = {
   idsPerCommand: 500,
 } as const;
 /**
- * A new leader waits `waitMs` for its predecessor's restic to exit, and then removes all locks. Running uploads lose their locks
- * too, so the leader deletes nothing for another `settleMs`.
+ * A new leader waits `waitMs` for its predecessor's restic to exit, and then removes all locks. Running uploads lose their
+ * locks too, so the leader deletes nothing for another `settleMs`.
  */
 const TAKEOVER = { waitMs: 20_000, settleMs: 900_000 } as const;
 
@@ -75,7 +75,7 @@ export class ArchiveMaintenance {
     if (ids.length >= LIMITS.fewestToCompact) await this.remove(role, ids);
   }
 
-  /** Removes a role's archived logs that are past their retention. Resolves with the ids of the base backups that the rest need. */
+  /** Removes a role's expired logs from its archives. Resolves with the ids of the base backups that the rest need. */
   async expire(role: string, subjects: readonly BackupItem[]): Promise<Set<string>> {
     const { repositories, clock } = this.parts;
     const [backups, batches] = await Promise.all([repositories.list(role), repositories.listBatches(role)]);

@@ -19,8 +19,8 @@ import {
 import type { BackupParts } from '../parts.js';
 
 /**
- * Reads the log archives of a role's named volumes. A volume has an archive if its spec says so, or if `backups` includes a base
- * backup of the volume.
+ * Reads the log archives of a role's named volumes. A volume has an archive if its spec says so, or if `backups` includes a
+ * base backup of the volume.
  */
 export async function readArchives(
   parts: BackupParts,

@@ -23,8 +23,8 @@ import { readArchives } from './read.js';
 const SPANS_SHOWN = 5;
 
 /**
- * Narrows a restore's selections to the services that have a log archive, and chooses their base backups. A restore under a new name
- * recovers only the first instance.
+ * Narrows a restore's selections to the services that have a log archive, and chooses their base backups. A restore under a
+ * new name recovers only the first instance.
  */
 export async function selectRecovery(
   parts: BackupParts,

@@ -17,8 +17,8 @@ const VERIFY_SECONDS = 3600;
 const FIRST_PORT = 31_000;
 
 /**
- * The spec keys that a drill's job inherits from its service. This is an allow list, so that a key added later cannot give a drill
- * access to production.
+ * The spec keys that a drill's job inherits from its service. This is an allow list, so that a key added later cannot give
+ * a drill access to production.
  */
 // prettier-ignore
 const INHERITED = [

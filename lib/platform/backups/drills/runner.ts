@@ -35,7 +35,7 @@ interface LeaderTermState {
   readonly over: AbortController;
 }
 
-/** Runs the due drills (test restores) on the leader, one at a time. A new leader removes its predecessor's drill, and begins it again. */
+/** Runs the due drills (test restores) on the leader, one at a time. A new leader restarts its predecessor's drill. */
 export class DrillRunner {
   /** The role of the running drill. The role's repository must not be pruned, since a drill takes no lock on what it reads. */
   role: string | undefined;
@@ -68,8 +68,8 @@ export class DrillRunner {
   }
 
   /**
-   * Starts the next due drill, and creates and deletes drill records. `subjects` must have been read after `sweep` returned true.
-   * `busy` lists the backups and the repository maintenance that are running.
+   * Starts the next due drill, and creates and deletes drill records. `subjects` must have been read after `sweep` returned
+   * true. `busy` lists the backups and the repository maintenance that are running.
    */
   async beginNext(
     subjects: readonly BackupItem[],

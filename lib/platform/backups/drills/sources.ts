@@ -24,8 +24,8 @@ export function chooseSources(
 ): DrillSources {
   const own = stored.filter(({ name }) => name === volume.name);
   const { files: savesFiles = true, dump: command } = volume.backup || {};
-  // Look for the files and the dump separately. The newest backup run may lack either, if it is still running or if no instance was
-  // up to make the dump.
+  // Look for the files and the dump separately. The newest backup run may lack either, if it is still running or if no
+  // instance was up to make the dump.
   const files = savesFiles ? own.find(({ kind }) => kind !== 'dump') : undefined;
   const dump = command === undefined ? undefined : own.find(({ kind }) => kind === 'dump');
   const newest = files ?? dump;

@@ -11,7 +11,7 @@ import {
   type BackupItem,
 } from '../../orchestrator/volumes/index.js';
 
-/** Applies `change` to these volumes' drill records, creating any that are missing. With a `term`, only that term's leader can commit. */
+/** Applies `change` to the volumes' drill records, creating missing ones. With a `term`, only its leader can commit. */
 export async function updateDrills(
   { replica, clock }: BackupParts,
   subjects: readonly BackupItem[],

@@ -35,8 +35,8 @@ export function withMasters<T extends Spec>(spec: T, before: MasterAddresses, af
 }
 
 /**
- * Returns the writes that replace the masters' addresses in every version of a service, so that no rollback leads to the old
- * masters. The versions' spec hashes need no update, since the service has no instance.
+ * Returns the writes that replace the masters' addresses in every version of a service, so that no rollback leads to the
+ * old masters. The versions' spec hashes need no update, since the service has no instance.
  */
 export function masterAddressWrites(
   records: ServiceRecords,

@@ -7,8 +7,8 @@ import { wholeNamePattern, withMasters } from './addresses.js';
 import type { RebuildStart } from './begin.js';
 
 /**
- * Returns notes for the operator on specs that name old hosts or pin constraints to a value, and on jobs that were running. `world`
- * must still have the old agents.
+ * Returns notes for the operator on specs that name old hosts or pin constraints to a value, and on jobs that were running.
+ * `world` must still have the old agents.
  */
 export function specNotes(
   world: World,

@@ -77,8 +77,8 @@ function waitingTest(
 }
 
 /**
- * Returns whether the service may start before these volumes are restored: they fit on no agent, and another of its instances
- * already has an agent. The same rule applies after the loss of a host.
+ * Returns whether the service may start before these volumes are restored: they fit on no agent, and another of its
+ * instances already has an agent. The same rule applies after the loss of a host.
  */
 function mayFollowLater(lost: LostHolder, world: World): boolean {
   return (

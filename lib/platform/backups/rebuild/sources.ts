@@ -74,8 +74,8 @@ function add(
 }
 
 /**
- * Returns the backups that may restore the volume: the base of its log archive, or else the backups since it was last empty. An
- * empty volume leaves no snapshot, and older ones have deleted files, or those of an earlier volume of its name.
+ * Returns the backups that may restore the volume: the base of its log archive, or else the backups since it was last
+ * empty. An empty volume leaves no snapshot, and older ones have deleted files, or those of an earlier volume of its name.
  */
 function usableBackups(volume: WorkloadVolume, saved: SavedBackups): StoredBackup[] {
   if (volume.backup === false || volume.backup?.files === false) return [];

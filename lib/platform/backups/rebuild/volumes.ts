@@ -45,8 +45,8 @@ export function fitsNoAgent({ holder }: LostHolder, world: World): boolean {
 }
 
 /**
- * Returns whether a rebuild is done with these volumes: they were restored, replaced or removed. Volumes that no spec declares have
- * no slot (placement) until their restore begins, so for them the restore's state decides.
+ * Returns whether a rebuild is done with these volumes: they were restored, replaced or removed. Volumes that no spec
+ * declares have no slot (placement) until their restore begins, so for them the restore's state decides.
  */
 function isSettled({ holder, isDeclared }: LostHolder, world: World): boolean {
   const [slot, move] = [slotOf(world, holder), lastMoveOf(world, holder)];

@@ -10,8 +10,8 @@ import { throwInvalidArgument, noBackupError, selectBackups } from './named.js';
 import { backupView } from './status.js';
 
 /**
- * The limits for reading dumps. Each reader is a restic process. A client whose reader was closed gets a new one, which skips to the
- * client's offset.
+ * The limits for reading dumps. Each reader is a restic process. A client whose reader was closed gets a new one, which
+ * skips to the client's offset.
  */
 const LIMITS = { readers: 4, idleMs: 60_000, chunkBytes: 512 << 10, callMs: 5_000 } as const;
 

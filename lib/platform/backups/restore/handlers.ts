@@ -68,7 +68,8 @@ async function begin(
   const demand = resources && { cpus: resources.cpus, mem: resources.mem_mb };
   if (demand && !Object.values(demand).every((one) => one >= 0 && one <= LARGEST_DEMAND))
     throwInvalidArgument(`the CPUs and the memory of copy_resources must be between 0 and ${LARGEST_DEMAND}`);
-  // A point-in-time recovery selects the backups of all times, so that an error can list every span that the archive covers.
+  // A point-in-time recovery selects the backups of all times, so that an error can list every span that the archive
+  // covers.
   const named = await selectBackups(
     parts,
     caller.access,
@@ -162,8 +163,8 @@ function restoredFiles({ role, holders }: RestoreUnit): OwnFiles[] {
 }
 
 /**
- * Returns the writes that cancel a restore. One commit cancels it for all volumes that are restored together, so that no volume
- * switches to its restored files afterwards.
+ * Returns the writes that cancel a restore. One commit cancels it for all volumes that are restored together, so that no
+ * volume switches to its restored files afterwards.
  */
 function cancelWrites({ world, access }: ApplyContext, name: string): Write[] {
   if (name === '') throwInvalidArgument('name a volume, a service or a group');

@@ -67,8 +67,8 @@ export class RestorePlanner {
   }
 
   /**
-   * Throws if the new name for a recovered database is in use. Only the first instance is recovered under a new name, and it must
-   * not join another database's members.
+   * Throws if the new name for a recovered database is in use. Only the first instance is recovered under a new name, and
+   * it must not join another database's members.
    */
   private checkIsNew({ holder: { name } }: VolumeRestoreTarget): void {
     if (volumesUnder(this.world, name).some((one) => one.isDeclared || one.holder.ordinal > 0))

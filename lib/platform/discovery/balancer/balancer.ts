@@ -142,8 +142,8 @@ export class Balancer {
   }
 
   /**
-   * Returns why each wanted listener that cannot be opened is blocked, by `listenerKey`. The plan leaves these listeners out, so
-   * that one busy port blocks no other change.
+   * Returns why each wanted listener that cannot be opened is blocked, by `listenerKey`. The plan leaves these listeners
+   * out, so that one busy port blocks no other change.
    */
   private async obstacles(services: readonly api.DiscoveredService[]): Promise<Map<string, string>> {
     const { listen, https, onDemand = false, haproxy } = this.options;
@@ -169,8 +169,8 @@ export class Balancer {
   }
 
   /**
-   * Returns why a port cannot be opened, or null. A default port of SSH or Tepui that was once busy stays reserved, so that its
-   * owner can restart.
+   * Returns why a port cannot be opened, or null. A default port of SSH or Tepui that was once busy stays reserved, so that
+   * its owner can restart.
    */
   private async portFault(host: string, port: number): Promise<string | null> {
     if (port === this.options.readyPort) return 'it is the port of its readiness check';

@@ -6,8 +6,8 @@ export const CHALLENGE_PATH = '/.well-known/acme-challenge/';
 export const CHALLENGE_BACKEND = 'tepui-acme';
 
 /**
- * The delay before an announcement is repeated, by its outcome. A successful one is repeated too, since a restore of the state may
- * lose it. The delays are long where the audit log records each call.
+ * The delay before an announcement is repeated, by its outcome. A successful one is repeated too, since a restore of the
+ * state may lose it. The delays are long where the audit log records each call.
  */
 const REPEAT_MS = { done: 600_000, denied: 60_000, failed: 2000 } as const;
 const HOSTS_PER_CALL = 1000;
@@ -26,8 +26,8 @@ export function acmeHosts(service: api.DiscoveredService): Set<string> {
 }
 
 /**
- * Lists the hosts whose ACME challenges HAProxy answers, or returns undefined if no route has `lb.acme`. The hosts of routes that
- * are not served count too, or their challenges could reach another team's catch-all route.
+ * Lists the hosts whose ACME challenges HAProxy answers, or returns undefined if no route has `lb.acme`. The hosts of
+ * routes that are not served count too, or their challenges could reach another team's catch-all route.
  */
 export function planChallenges(
   faults: ReadonlyMap<BalancerRoute, string | null>,

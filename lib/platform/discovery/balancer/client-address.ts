@@ -1,5 +1,5 @@
-// Transparent proxying, for `lb.clientAddress`. It works only for instances on HAProxy's own host, since replies from other hosts
-// would bypass HAProxy.
+// Transparent proxying, for `lb.clientAddress`. It works only for instances on HAProxy's own host, since replies from other
+// hosts would bypass HAProxy.
 import fs from 'node:fs';
 import { isIPv4 } from 'node:net';
 import { subnetHas } from '../../../base/primitives/index.js';
@@ -9,8 +9,8 @@ import type { Backend, BalancerPlan } from './plan.js';
 
 const CAP_NET_ADMIN = 1 << 12;
 /**
- * The client addresses that HAProxy cannot use as a connection's source. No packet from the first two subnets can leave the host,
- * and HAProxy would mistake a 6to4 address for the IPv4 address in it.
+ * The client addresses that HAProxy cannot use as a connection's source. No packet from the first two subnets can leave the
+ * host, and HAProxy would mistake a 6to4 address for the IPv4 address in it.
  */
 const UNUSABLE_SOURCES = ['0.0.0.0/8', '127.0.0.0/8', '2002::/16'];
 

@@ -6,8 +6,8 @@ const ANSWER_MS = 5000;
 const FAREWELL_MS = 1000;
 
 /**
- * Reports to the masters which revision of the service catalogue HAProxy serves, so that deployments can wait for the load balancer.
- * One call is open at a time.
+ * Reports to the masters which revision of the service catalogue HAProxy serves, so that deployments can wait for the load
+ * balancer. One call is open at a time.
  */
 export class Confirmations {
   private readonly send: (request: api.ConfirmRoutesRequest, timeoutMs: number) => Promise<unknown>;
@@ -23,8 +23,8 @@ export class Confirmations {
   }
 
   /**
-   * Reports the revision in `applied`. Each such object is sent once, even if it repeats the last revision. After a failure, the
-   * next call tries again.
+   * Reports the revision in `applied`. Each such object is sent once, even if it repeats the last revision. After a
+   * failure, the next call tries again.
    */
   async confirm(applied: Confirmations['applied']): Promise<void> {
     this.applied = applied;

@@ -21,8 +21,8 @@ export function withIpv6(
 }
 
 /**
- * Adds the IPv6 listeners that can be opened; the other ports serve only IPv4. `held` lists the ports on which HAProxy already
- * listens over IPv6, which are not tested.
+ * Adds the IPv6 listeners that can be opened; the other ports serve only IPv4. `held` lists the ports on which HAProxy
+ * already listens over IPv6, which are not tested.
  */
 export async function withAvailableIpv6(
   plan: BalancerPlan,

@@ -1,4 +1,5 @@
-// Finds a request's real client and scheme behind other proxies. These rules come first in a frontend, so later rules see the result.
+// Finds a request's real client and scheme behind other proxies. These rules come first in a frontend, so later rules see
+// the result.
 
 export interface Forwarding {
   /** The addresses and subnets whose connections begin with a PROXY header. */
@@ -10,8 +11,8 @@ export interface Forwarding {
 }
 
 /**
- * The name of the socket listener through which an old HAProxy worker passes requests to the current one after a reload. The old
- * worker has already applied this file's rules to them.
+ * The name of the socket listener through which an old HAProxy worker passes requests to the current one after a reload.
+ * The old worker has already applied this file's rules to them.
  */
 export const FROM_WORKER = 'worker';
 
@@ -52,8 +53,8 @@ export function proxyProtocolRules({ proxies = [] }: Forwarding): string[] {
 }
 
 /**
- * Returns a frontend's rules for forwarding headers. `scheme` is the scheme that the listener serves. The rules end by removing
- * X-Forwarded-For, which the backends then set to the client's address.
+ * Returns a frontend's rules for forwarding headers. `scheme` is the scheme that the listener serves. The rules end by
+ * removing X-Forwarded-For, which the backends then set to the client's address.
  */
 export function forwardingRules(
   { trustedProxies = [], dropClientHeaders = true }: Forwarding,
@@ -71,16 +72,16 @@ export function forwardingRules(
     'http-request set-var(txn.scheme) req.hdr(x-forwarded-proto,1),lower',
     `http-request set-header X-Forwarded-Proto %[var(txn.scheme)] if ${FROM_PROXY}`,
     ...chainRules(),
-    // Turn `::ffff:a.b.c.d` back into IPv4. A PROXY header has one address family, so an old worker that passes a request on writes
-    // an IPv4 client in this form if the client's proxy connected over IPv6.
+    // Turn `::ffff:a.b.c.d` back into IPv4. A PROXY header has one address family, so an old worker that passes a request
+    // on writes an IPv4 client in this form if the client's proxy connected over IPv6.
     `http-request set-src src,ipmask(32) if ${IS_PASSED_ON} { src ::ffff:0:0/96 }`,
     ...dropChain,
   ];
 }
 
 /**
- * Returns the rules that take the client's address from X-Forwarded-For. They read it from the right, up to the first address that
- * is not a trusted proxy, and stop before a value that is not an address.
+ * Returns the rules that take the client's address from X-Forwarded-For. They read it from the right, up to the first
+ * address that is not a trusted proxy, and stop before a value that is not an address.
  */
 function chainRules(): string[] {
   const rules = [

@@ -25,7 +25,8 @@ export function withGroupRoutes(
         return [warnings.length === 0 ? port : { ...closed, labelled: { ...labelled, warnings } }];
       }
       if (!groups.some((one) => one === '*' || labelled.groups.includes(one))) return [];
-      // A service port's route matches every host name. Drop it on a shared port, where it would catch other apps' requests.
+      // A service port's route matches every host name. Drop it on a shared port, where it would catch other apps'
+      // requests.
       const hasHosts = labelled.routes.some(({ hosts }) => hosts.length > 0);
       const routes = labelled.routes.filter((lb) => !hasHosts || !sharedPorts.includes(lb.port));
       return [{ ...closed, labelled }, ...routes.map((lb) => ({ ...closed, labelled, lb }))];
@@ -44,8 +45,8 @@ export function labelWarnings(services: readonly api.DiscoveredService[]): Set<s
 }
 
 /**
- * Returns why a load balancer without `--group` keeps an app's service ports closed. `named` has the ports' routes. The result is
- * empty if the app's labels make those ports public.
+ * Returns why a load balancer without `--group` keeps an app's service ports closed. `named` has the ports' routes. The
+ * result is empty if the app's labels make those ports public.
  */
 function closingReasons(
   named: readonly api.DiscoveredServiceRoute[],

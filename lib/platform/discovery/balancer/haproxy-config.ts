@@ -30,15 +30,15 @@ interface Listening {
 }
 
 /**
- * The server options for HAProxy's own health check. It detects a dead instance on a host that has lost contact with the masters,
- * and a dead host whose firewall drops the load balancer's host probes.
+ * The server options for HAProxy's own health check. It detects a dead instance on a host that has lost contact with the
+ * masters, and a dead host whose firewall drops the load balancer's host probes.
  */
 const CHECK = 'check inter 2s fall 2 rise 1';
 
 /**
- * The retry settings: only failed connects are retried, since a request that an instance has begun may be what killed it. HAProxy
- * cannot tell such a death from the close of an idle connection. So a client's first request gets a new connection, and for a later
- * request HAProxy passes the close on to the client, in place of a 502.
+ * The retry settings: only failed connects are retried, since a request that an instance has begun may be what killed it.
+ * HAProxy cannot tell such a death from the close of an idle connection. So a client's first request gets a new connection,
+ * and for a later request HAProxy passes the close on to the client, in place of a 502.
  */
 const RETRIES = ['retry-on conn-failure', 'http-reuse safe'];
 
@@ -91,8 +91,8 @@ export function serverName(server: string): string {
 }
 
 /**
- * The name of a dummy server that serves as a flag. It is enabled in a worker before a reload, so that the worker can tell being
- * replaced from being shut down. HAProxy 2.6 sets variables at run time only in its experimental mode.
+ * The name of a dummy server that serves as a flag. It is enabled in a worker before a reload, so that the worker can tell
+ * being replaced from being shut down. HAProxy 2.6 sets variables at run time only in its experimental mode.
  */
 export const REPLACED = 'tepui-worker/replaced';
 
@@ -162,9 +162,9 @@ function noHttpsSections(frontends: readonly Frontend[]): string[][] {
 }
 
 /**
- * Returns a port's frontend. An HTTP port also gets a backend that leads to the current worker, unless `sockets` is null. After a
- * reload, the old worker keeps its idle connections but learns of no more server changes, so it passes further requests on. The
- * PROXY protocol keeps the client's address.
+ * Returns a port's frontend. An HTTP port also gets a backend that leads to the current worker, unless `sockets` is null.
+ * After a reload, the old worker keeps its idle connections but learns of no more server changes, so it passes further
+ * requests on. The PROXY protocol keeps the client's address.
  */
 function frontendSections(
   { port, address, mode, rules }: Frontend,
@@ -213,8 +213,8 @@ function plainPathLines(rules: readonly RoutingRule[]): string[] {
 }
 
 /**
- * Returns a frontend's routing rules. A rule that matches other spellings of a path comes after the equally specific exact rules, so
- * that a restricted route for `/API` takes no requests from a route for `/api`.
+ * Returns a frontend's routing rules. A rule that matches other spellings of a path comes after the equally specific exact
+ * rules, so that a restricted route for `/API` takes no requests from a route for `/api`.
  */
 function routingLines(rules: readonly RoutingRule[], forwarding: Forwarding): string[] {
   const exact = rules.map((rule): RoutingRule => {
@@ -226,7 +226,7 @@ function routingLines(rules: readonly RoutingRule[], forwarding: Forwarding): st
   );
 }
 
-/** Returns one route's `use_backend` lines. A client that reached a trusted proxy over HTTPS is not redirected to HTTPS, since that would loop. */
+/** Returns a route's `use_backend` lines. HTTPS that ends at a trusted proxy is not redirected, since that would loop. */
 function useBackendLines(
   { backend, redirects }: RoutingRule,
   condition: string,

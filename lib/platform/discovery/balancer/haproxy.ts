@@ -32,7 +32,7 @@ const POLL_MS = 20;
 const COMMAND_LIMIT_MS = 10_000;
 /** The most replaced workers that may stay. Each takes memory, and lives for as long as one of its connections does. */
 export const MOST_OLD_WORKERS = 16;
-/** The most threads of a worker, which would otherwise start one of 256 KB per core. An included file can set another `nbthread`. */
+/** The most threads of a worker, which by default has one of 256 KB per core. An included file can override this. */
 const MOST_THREADS = 8;
 const THREAD_LIMIT = availableParallelism() > MOST_THREADS ? `\nglobal\n  nbthread ${MOST_THREADS}\n` : '';
 
@@ -43,8 +43,8 @@ export class Haproxy {
   private readonly socket: string;
   private child: ChildProcess | null = null;
   /**
-   * The descriptor of a lock that keeps systemd from deleting old files in HAProxy's directory. HAProxy inherits it, since HAProxy
-   * may outlive this process.
+   * The descriptor of a lock that keeps systemd from deleting old files in HAProxy's directory. HAProxy inherits it, since
+   * HAProxy may outlive this process.
    */
   private lockFd: number | undefined;
   private adopted: {
@@ -73,8 +73,8 @@ export class Haproxy {
   }
 
   /**
-   * Returns the HAProxy master process that answers on this directory's socket. Returns null if that process has exited, or if its
-   * command line does not name the socket.
+   * Returns the HAProxy master process that answers on this directory's socket. Returns null if that process has exited, or
+   * if its command line does not name the socket.
    */
   async findMaster(): Promise<BalancerProcessId | null> {
     const [, pid] = /^(\d+)\s+master\b/m.exec(await this.ask('show proc')) ?? [];
@@ -131,8 +131,8 @@ export class Haproxy {
   }
 
   /**
-   * Checks the configuration with `haproxy -c`, and then starts or reloads HAProxy with it. On failure, rejects with CONFIG and
-   * leaves the old configuration in force.
+   * Checks the configuration with `haproxy -c`, and then starts or reloads HAProxy with it. On failure, rejects with CONFIG
+   * and leaves the old configuration in force.
    */
   async load(config: string): Promise<void> {
     const { program, includes } = this.options;
@@ -214,9 +214,9 @@ export class Haproxy {
   }
 
   /**
-   * Starts HAProxy out of reach of SIGINT and SIGTERM, which make it drop its connections. It gets its own process group, which
-   * Ctrl-C does not reach. On Linux it is no descendant of this process either, since an agent that stops a task sends SIGTERM to
-   * all descendants.
+   * Starts HAProxy out of reach of SIGINT and SIGTERM, which make it drop its connections. It gets its own process group,
+   * which Ctrl-C does not reach. On Linux it is no descendant of this process either, since an agent that stops a task
+   * sends SIGTERM to all descendants.
    */
   private async start(args: readonly string[]): Promise<void> {
     const { program, onOutput } = this.options;

@@ -1,4 +1,5 @@
-// Decides which service gets each port and route of this load balancer. In a conflict, the service to which the masters granted it first wins.
+// Decides which service gets each port and route of this load balancer. In a conflict, the service to which the masters
+// granted it first wins.
 import { index } from '../../../base/primitives/index.js';
 import { CLAIM_IDS, type api } from '../../../protocol/wire/index.js';
 import { backendName, matchKey, routesOf, type BalancerRoute } from './routes.js';
@@ -19,7 +20,7 @@ export interface PlanOptions {
   readonly passwords?: PolicyOptions['passwords'];
 }
 
-/** Whether a route may listen on `address`. Loopback and the load balancer's `own` address are allowed, and any address if `own` is a wildcard. */
+/** Whether a route may listen on `address`: loopback, the load balancer's `own` address, or any if `own` is a wildcard. */
 export function mayListenOn(address: string | undefined, own: string): boolean {
   if (address === undefined) return true;
   return (
@@ -69,7 +70,8 @@ export function inClaimOrder(
 
 export function decideOwnership(services: Iterable<api.DiscoveredService>, options: PlanOptions): Ownership {
   const { sharedPort, httpsPort, onDemand = false } = options;
-  // Sort by age. That decides only the conflicts that release 0.2.0 stored, since later claims to routes have their own order.
+  // Sort by age. That decides only the conflicts that release 0.2.0 stored, since later claims to routes have their own
+  // order.
   const oldestFirst = [...services].sort((a, b) => a.created_ms - b.created_ms || (a.name < b.name ? -1 : 1));
   const all = oldestFirst.flatMap((service) => routesOf(service, sharedPort));
   const faults = new Map(all.map((route) => [route, ownFault(route, options)]));
@@ -169,8 +171,8 @@ function placeOf({ service }: BalancerRoute, id: string): number {
 }
 
 /**
- * Returns the id under which the masters granted the route its port. A route with its own address always has a TCP claim, even an
- * earlier version's HTTP route that has inherited the address.
+ * Returns the id under which the masters granted the route its port. A route with its own address always has a TCP claim,
+ * even an earlier version's HTTP route that has inherited the address.
  */
 function portClaimOf({ port, isShared, mode, address }: BalancerRoute): string {
   return address === undefined ? CLAIM_IDS.port(isShared ? 0 : port, mode) : CLAIM_IDS.port(port, 'tcp');

@@ -74,7 +74,7 @@ export interface CertificateClaim {
 
 export interface Https {
   readonly port: number;
-  /** The shared HTTP port's rules that name a host. Catch-all rules are left out: they would answer under other teams' certificates. */
+  /** The shared port's rules that name a host. A catch-all rule would answer under other teams' certificates. */
   readonly rules: readonly RoutingRule[];
   readonly claims: readonly CertificateClaim[];
 }
@@ -200,9 +200,10 @@ function claimsOf(
 }
 
 /**
- * Returns the rules for one frontend's routes, which must have the most specific first, and adds their backends to `backends`. A
- * request may go to every version of the service that has a route for it, so a narrower route in a new version takes nothing from
- * the old instances. `leftOut` are the unserved routes with an access or rate limit; their requests must not reach a wider route.
+ * Returns the rules for one frontend's routes, which must have the most specific first, and adds their backends to
+ * `backends`. A request may go to every version of the service that has a route for it, so a narrower route in a new
+ * version takes nothing from the old instances. `leftOut` are the unserved routes with an access or rate limit; their
+ * requests must not reach a wider route.
  */
 function rulesOf(
   routes: readonly BalancerRoute[],
@@ -286,7 +287,7 @@ function closedRule(
   return { host, path, backend: name, ...(path !== '' && { anySpelling }) };
 }
 
-/** Returns the `address:port` of each instance that gets traffic. `routes` has the current version's route, then each earlier one's. */
+/** Returns the `address:port` of each instance that gets traffic. `routes` has one route per version, current first. */
 function serversOf(service: api.DiscoveredService, routes: readonly (BalancerRoute | undefined)[]): string[] {
   const isEarly = service.network?.early_traffic === true && readyInstances(service).length === 0;
   return service.instances

@@ -2,9 +2,9 @@ import { index } from '../../../base/primitives/index.js';
 import { matchKey, type RouteMatch, type BalancerRoute } from './routes.js';
 
 /**
- * Limits the work of splitting one version's routes at another version's paths, which grows as hosts times paths. A service may
- * examine this many pairs of host and path, plus one per route. Beyond that, routes stay whole, and a request goes only to the
- * version with the narrower host.
+ * Limits the work of splitting one version's routes at another version's paths, which grows as hosts times paths. A service
+ * may examine this many pairs of host and path, plus one per route. Beyond that, routes stay whole, and a request goes only
+ * to the version with the narrower host.
  */
 const SPARE_SPLITS = 1000;
 
@@ -13,8 +13,8 @@ export class RouteIndex {
   /** Maps a host and path, joined by a space, to the routes that the service's versions have for them. */
   private readonly routes: Map<string, Set<BalancerRoute>> = new Map();
   /**
-   * Map each of the routes' hosts, and each of their paths, to the hosts or paths that match all its requests: itself first, and
-   * then ever wider ones.
+   * Map each of the routes' hosts, and each of their paths, to the hosts or paths that match all its requests: itself
+   * first, and then ever wider ones.
    */
   private readonly widerHosts: Map<string, string[]> = new Map();
   private readonly widerPaths: Map<string, string[]> = new Map();
@@ -51,8 +51,8 @@ export class RouteIndex {
   }
 
   /**
-   * Returns the paths below the route's path that another version serves under a wider host, such as a wildcard. The route needs a
-   * separate rule for each. The search is charged to `splitsLeft`, and finds nothing if that is too low.
+   * Returns the paths below the route's path that another version serves under a wider host, such as a wildcard. The route
+   * needs a separate rule for each. The search is charged to `splitsLeft`, and finds nothing if that is too low.
    */
   takeSplits(route: BalancerRoute): string[] {
     const hosts = this.widerHosts.get(route.host)!.slice(1);

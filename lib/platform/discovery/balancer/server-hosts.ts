@@ -8,8 +8,8 @@ import type { BalancerPlan } from './plan.js';
 export class ServerHosts {
   private readonly probes: HostProbes;
   /**
-   * Maps each instance's address to the address that is probed for it: its host's, or its host's router in the cluster network.
-   * Removed instances stay listed, since they may still have connections.
+   * Maps each instance's address to the address that is probed for it: its host's, or its host's router in the cluster
+   * network. Removed instances stay listed, since they may still have connections.
    */
   private readonly probed: Map<string, string> = new Map();
   private lost: Set<string> = new Set();

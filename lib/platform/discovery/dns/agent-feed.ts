@@ -19,8 +19,9 @@ const CATALOGUE_LIMIT_BYTES = 15 << 20;
 const DIGEST_BITS = 256;
 
 /**
- * Sends the service catalogue to the agents that serve DNS or are in the cluster network. An agent's copy is identified by a digest
- * of its content, which is the same on every master, so an agent that reconnects with a current copy costs one comparison.
+ * Sends the service catalogue to the agents that serve DNS or are in the cluster network. An agent's copy is identified by
+ * a digest of its content, which is the same on every master, so an agent that reconnects with a current copy costs one
+ * comparison.
  */
 export class AgentFeed {
   private readonly directory: Pick<ServiceDirectory, 'services' | 'watch'>;
@@ -31,8 +32,8 @@ export class AgentFeed {
   private readonly changes: { readonly from: string; readonly names: readonly string[] }[] = [];
   private readonly waiting: Map<AgentId, (isChanged: boolean) => void> = new Map();
   /**
-   * Caches the encoded answers that lead to the present digest. The key is the first index of `changes` that an answer covers, or -1
-   * for the whole catalogue.
+   * Caches the encoded answers that lead to the present digest. The key is the first index of `changes` that an answer
+   * covers, or -1 for the whole catalogue.
    */
   private readonly answers: Map<number, Uint8Array> = new Map();
   private sum = 0n;
@@ -46,8 +47,8 @@ export class AgentFeed {
   }
 
   /**
-   * Resolves with a `CatalogueChange` once the catalogue's digest differs from `digest`. If the same agent calls again meanwhile,
-   * the earlier call rejects.
+   * Resolves with a `CatalogueChange` once the catalogue's digest differs from `digest`. If the same agent calls again
+   * meanwhile, the earlier call rejects.
    */
   async changeSince(agentId: AgentId, digest: string): Promise<Uint8Array> {
     for (;;) {
@@ -128,8 +129,8 @@ function entryOf(services: Service[], tasks: api.NetworkTask[]): Entry {
 }
 
 /**
- * Reduces a service's entry to what agents need. Labels and versions are dropped, and a route becomes an empty marker. Outside the
- * cluster network, routes, the role and instance ids go too, as do the instances that have no DNS name.
+ * Reduces a service's entry to what agents need. Labels and versions are dropped, and a route becomes an empty marker.
+ * Outside the cluster network, routes, the role and instance ids go too, as do the instances that have no DNS name.
  */
 function neededByAgents(service: Service): Service {
   const { name, role, network, created_ms, ports, earlier, instances, vacancies } = service;

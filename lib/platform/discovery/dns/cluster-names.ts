@@ -11,8 +11,8 @@ import type { ServiceDirectory } from '../directory.js';
 import { TaskNames, type NamedTask } from './task-names.js';
 
 /**
- * Matches the names that have no records, but have other names below them. They must not get NXDOMAIN, which resolvers apply to all
- * names below.
+ * Matches the names that have no records, but have other names below them. They must not get NXDOMAIN, which resolvers
+ * apply to all names below.
  */
 const INNER_NAME = /^(?:service|marathon|marathon\.slave|_(?:tcp|udp)(?:\..+)?)$/;
 const BUILT_IN = /^(?:_framework\._tcp\.)?(marathon|chronos)$/;
@@ -62,7 +62,8 @@ export class ClusterNames {
     if (role === 'slave' || role === 'agent') return (this.agents ??= this.listAgents());
     const [, position] = /^master(0|[1-9]\d?)$/.exec(name) ?? [];
     if (position !== undefined) return this.nthMaster(Number(position));
-    // `marathon` and `chronos` resolve to the masters, which serve those APIs, unless a framework of that name is registered.
+    // `marathon` and `chronos` resolve to the masters, which serve those APIs, unless a framework of that name is
+    // registered.
     const [, scheduler] = BUILT_IN.exec(name) ?? [];
     if (scheduler !== undefined && !this.frameworksByName().has(scheduler)) return this.masters(false);
     const isService = /\.(?:service|marathon|marathon\.slave)$/.test(name);
@@ -150,8 +151,8 @@ export class ClusterNames {
 }
 
 /**
- * Returns a task's address, or with a `protocol`, its SRV endpoints. DiscoveryInfo ports are paired with the container's address,
- * and port resources with the agent's. `onAgent` asks for the agent's address and ports only.
+ * Returns a task's address, or with a `protocol`, its SRV endpoints. DiscoveryInfo ports are paired with the container's
+ * address, and port resources with the agent's. `onAgent` asks for the agent's address and ports only.
  */
 function taskEndpoints(
   task: NamedTask,

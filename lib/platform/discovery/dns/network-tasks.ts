@@ -20,8 +20,8 @@ const TASKS_PER_STEP = 200;
 const GATHER_MS = 20;
 
 /**
- * Tracks the tasks in the cluster network that no service's entry lists: those of jobs and other frameworks, and those that a volume
- * failover has left behind. It costs nothing until its first refresh.
+ * Tracks the tasks in the cluster network that no service's entry lists: those of jobs and other frameworks, and those that
+ * a volume failover has left behind. It costs nothing until its first refresh.
  */
 export class NetworkTasks {
   readonly tasks: Map<string, api.NetworkTask> = new Map();
@@ -130,7 +130,8 @@ function describeTask(
   )
     return null;
   const info = decodeTaskSpec(spec);
-  // Trust the address in a task's status only if the agent attached the container to the network. Otherwise an executor chose it.
+  // Trust the address in a task's status only if the agent attached the container to the network. Otherwise an executor
+  // chose it.
   const container = (info?.executor ?? info)?.container;
   const isConnected = container?.type !== 'DOCKER' || container.docker?.network === 'USER';
   if (!isConnected || container?.network_infos?.[0]?.name !== CLUSTER_NETWORK) return null;

@@ -50,8 +50,8 @@ function agentStatus(stateMachine: StateMachine, agent: AgentView): api.AgentEnc
 }
 
 /**
- * Returns the ports of WireGuard and VXLAN, and the direct ports that bypass the tunnel, so that a broken tunnel can be repaired.
- * Agents cannot add direct ports, or one could expose a database's traffic.
+ * Returns the ports of WireGuard and VXLAN, and the direct ports that bypass the tunnel, so that a broken tunnel can be
+ * repaired. Agents cannot add direct ports, or one could expose a database's traffic.
  */
 function ports(stateMachine: StateMachine): Pick<api.EncryptionPlan, 'port' | 'vxlan_port' | 'direct_ports'> {
   const vxlanPort = networkSettings(stateMachine)?.port ?? DEFAULT_VXLAN_PORT;
@@ -64,8 +64,9 @@ function ports(stateMachine: StateMachine): Pick<api.EncryptionPlan, 'port' | 'v
 }
 
 /**
- * Returns each host's address with its public key. Of several agents at one address, the oldest connected agent's key counts, or
- * else that of the last one registered. So a reinstalled host replaces its former key, but no newcomer displaces a running agent.
+ * Returns each host's address with its public key. Of several agents at one address, the oldest connected agent's key
+ * counts, or else that of the last one registered. So a reinstalled host replaces its former key, but no newcomer displaces
+ * a running agent.
  */
 function hosts(stateMachine: StateMachine): api.EncryptedHost[] {
   const agents = presentAgents(stateMachine);

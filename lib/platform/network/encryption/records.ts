@@ -34,8 +34,8 @@ export function presentAgents({ agents }: StateMachine): AgentView[] {
 }
 
 /**
- * Returns the address that an agent's WireGuard key is bound to: the one from which it connected to the masters. If it connected
- * over loopback, the address that the agent itself states is used instead.
+ * Returns the address that an agent's WireGuard key is bound to: the one from which it connected to the masters. If it
+ * connected over loopback, the address that the agent itself states is used instead.
  */
 export function provenAddress(agent: AgentView): string {
   const { ip } = agentInfoExtension.decode(agent.spec);
@@ -69,8 +69,8 @@ export function changedEncryption(event: StateEvent): AgentId | null {
 }
 
 /**
- * Returns the changes that the leader must make to the encryption records. Every agent has a record while encryption is on, so
- * turning it on or off causes an event for each agent.
+ * Returns the changes that the leader must make to the encryption records. Every agent has a record while encryption is on,
+ * so turning it on or off causes an event for each agent.
  */
 export function encryptionChanges(stateMachine: StateMachine, startsEncrypted: boolean): SubnetChange[] {
   const { store } = stateMachine;

@@ -47,7 +47,7 @@ interface Inquiry {
 interface Term {
   readonly term: number;
   readonly inquiries: Map<AgentId, Inquiry>;
-  /** Maps each responsive agent to the last routine probe of its host: who probed what (as JSON), when, and the pause until the next. */
+  /** Maps each responsive agent to its host's last routine probe: who probed what, when, and the pause until the next. */
   readonly baselines: Map<
     AgentId,
     { readonly asked: string; readonly atMs: number; readonly pauseMs: number }
@@ -152,8 +152,8 @@ export class ReachLoop {
   }
 
   /**
-   * Closes an inquiry once all observers have replied or timed out, and returns the write for a changed verdict. If that write is
-   * lost, the next inquiry repeats it.
+   * Closes an inquiry once all observers have replied or timed out, and returns the write for a changed verdict. If that
+   * write is lost, the next inquiry repeats it.
    */
   private conclude(agentId: AgentId, inquiry: Inquiry): RecordWrite | null {
     const { clock, logger } = this.context;
@@ -192,7 +192,8 @@ export class ReachLoop {
       const last = baselines.get(agent.agentId);
       const isRepeat = last?.asked === asked;
       if (isRepeat && nowMs - last.atMs < last.pauseMs) continue;
-      // Probe again soon at first, since the first probes may come before the routes to a host that has just joined the network.
+      // Probe again soon at first, since the first probes may come before the routes to a host that has just joined the
+      // network.
       const pauseMs = nextBackoffMs(BASELINE_PAUSE, isRepeat ? last.pauseMs : undefined);
       baselines.set(agent.agentId, { asked, atMs: nowMs, pauseMs });
       for (const observer of observers) this.ask(observer, () => {});

@@ -18,8 +18,8 @@ export interface ReachObserver {
 }
 
 /**
- * Chooses the agents that probe the target's host: those after it in `ring` that are connected, are not in `unheard`, and are on
- * other hosts. `ring` has all agents' ids, sorted.
+ * Chooses the agents that probe the target's host: those after it in `ring` that are connected, are not in `unheard`, and
+ * are on other hosts. `ring` has all agents' ids, sorted.
  */
 export function chooseObservers(
   stateMachine: StateMachine,
@@ -52,9 +52,9 @@ function connectedFrom({ spec }: AgentView): string {
 }
 
 /**
- * Decides from other agents' probes whether they reach a host. `replies` has null for an agent that did not reply, which keeps the
- * verdict `before` unless another reached the host. An unanswered probe counts only if the host has answered that agent within
- * `validMs`, since a firewall may drop probes.
+ * Decides from other agents' probes whether they reach a host. `replies` has null for an agent that did not reply, which
+ * keeps the verdict `before` unless another reached the host. An unanswered probe counts only if the host has answered that
+ * agent within `validMs`, since a firewall may drop probes.
  */
 export function verdictFrom(
   replies: readonly (api.ProbeReply | null)[],

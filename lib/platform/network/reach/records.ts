@@ -1,5 +1,5 @@
-// Stores, for each silent agent, whether other hosts reach its host. The leader's verdict is replicated, because every master serves
-// the service catalogue.
+// Stores, for each silent agent, whether other hosts reach its host. The leader's verdict is replicated, because every
+// master serves the service catalogue.
 import type { AgentId } from '../../../base/primitives/index.js';
 import {
   ANY_VERSION,

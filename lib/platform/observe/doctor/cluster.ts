@@ -93,8 +93,8 @@ export function authFindings(masters: readonly SurveyedMaster[]): Finding[] {
 }
 
 /**
- * Returns the size at which the state may no longer grow, the share of that size in use, and the master whose budget sets it. A
- * master with a full disk announces no budget and is left out; `low-disk` reports that master.
+ * Returns the size at which the state may no longer grow, the share of that size in use, and the master whose budget sets
+ * it. A master with a full disk announces no budget and is left out; `low-disk` reports that master.
  */
 export function memoryBudgetUse(stateMachine: StateMachine): {
   readonly share: number;

@@ -1,4 +1,5 @@
-// Reports a volume whose drill (test restore) failed or is overdue. It omits the command's output, which may quote the volume's data.
+// Reports a volume whose drill (test restore) failed or is overdue. It omits the command's output, which may quote the
+// volume's data.
 import { formatAge } from '../../../base/primitives/index.js';
 import { manualOption } from '../../orchestrator/index.js';
 import type { api } from '../../../protocol/wire/index.js';

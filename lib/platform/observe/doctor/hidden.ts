@@ -27,7 +27,7 @@ export interface DoctorObservation extends DoctorWorkloads {
 
 type Rule = (sight: DoctorObservation, problem: Headline) => boolean;
 
-/** The rule for findings that vanish only when their problem ends: they come straight from the state, and no finding replaces them. */
+/** The rule for findings that vanish only when their problem ends: they come from the state, and none replaces them. */
 const never: Rule = () => false;
 
 const anyMaster: Rule = ({ masters }) => masters.some(({ report }) => report === null);
@@ -38,8 +38,8 @@ const ownHost: Rule = ({ masters, away }, { subject_kind: kind, subject }) =>
   kind === 'master' ? masters.some(({ id, report }) => id === subject && report === null) : away.has(subject);
 
 /**
- * The rule for findings about an agent or framework, which only the master that it is connected to reports. They may be hidden if a
- * connected master sends no report, or if a report has reached its limit for the code.
+ * The rule for findings about an agent or framework, which only the master that it is connected to reports. They may be
+ * hidden if a connected master sends no report, or if a report has reached its limit for the code.
  */
 const reporter: Rule = ({ masters }, { code, subject_kind: kind }) =>
   kind !== 'master' &&
@@ -61,8 +61,8 @@ const hostReport = either(ownHost, reporter);
 const probe = either(ownHost, ({ unprobed }, { subject }) => unprobed.has(subject));
 
 /**
- * The rule for a service's findings. Most last until the service is healthy or stopped, since a new deployment may not fix them. A
- * rollback's finding ends after a day, but its problem lasts until the next version.
+ * The rule for a service's findings. Most last until the service is healthy or stopped, since a new deployment may not fix
+ * them. A rollback's finding ends after a day, but its problem lasts until the next version.
  */
 const service: Rule = ({ services }, { code, subject }) => {
   const status = services.find((one) => one.status.name === subject)?.status;

@@ -3,15 +3,15 @@ import { recoveryGaps, type ClusterCondition, type HostLock } from '../../reboot
 import { CLUSTER, type Finding } from './finding.js';
 
 /**
- * A host lock that is held this long is reported. That is shorter than the default `--wait` for the lock, so the doctor already
- * explains why when a waiting host gives up.
+ * A host lock that is held this long is reported. That is shorter than the default `--wait` for the lock, so the doctor
+ * already explains why when a waiting host gives up.
  */
 const STUCK_MS = 20 * 60_000;
 const GAPS_SHOWN = 10;
 
 /**
- * Reports that one host has held the lock for reboots, upgrades and removals too long. The lock never expires, so that a faulty
- * kernel or release stops at one host.
+ * Reports that one host has held the lock for reboots, upgrades and removals too long. The lock never expires, so that a
+ * faulty kernel or release stops at one host.
  */
 export async function hostLockFindings(
   lock: HostLock | null,

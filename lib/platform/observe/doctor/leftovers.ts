@@ -13,7 +13,7 @@ import { volumeId } from '../../../base/resources/index.js';
 import { agentName } from '../names.js';
 import { remedyFields, type Finding } from './finding.js';
 
-/** Reports the old volumes that a move or a restore has left behind. Only connected agents count, since only they can export them. */
+/** Reports the old volumes that a move or a restore has left on connected agents, from which they can be exported. */
 export async function leftoverFindings({ view, replica }: VolumeParts, access: Access): Promise<Finding[]> {
   const world = view.world();
   const found = await mapInSlices(holderNames(world), (name) =>
@@ -45,7 +45,7 @@ export async function leftoverFindings({ view, replica }: VolumeParts, access: A
   return found.flat();
 }
 
-/** Reports orphaned volumes. One with a `path` is left out: an instance waits for that volume, and its service's finding names it. */
+/** Reports orphaned volumes, except those that an instance waits for, which its service's finding names. */
 export async function orphanFindings(parts: VolumeParts, access: Access): Promise<Finding[]> {
   return (await returnedOrphans(parts, access))
     .filter(({ path }) => path === '')

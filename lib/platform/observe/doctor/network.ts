@@ -43,8 +43,9 @@ export async function examineNetwork(
 }
 
 /**
- * Removes from the agents' network probes the peers that did not answer the master either. A lost host counts as connected for a
- * while, and a failure to reach it says nothing about the network. `inconclusive` has the agents that failed to reach such a peer.
+ * Removes from the agents' network probes the peers that did not answer the master either. A lost host counts as connected
+ * for a while, and a failure to reach it says nothing about the network. `inconclusive` has the agents that failed to reach
+ * such a peer.
  */
 export function withoutLostPeers(
   answers: ReadonlyMap<string, NetworkProbe | null>,

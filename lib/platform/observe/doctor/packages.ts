@@ -1,5 +1,5 @@
-// Findings about installed packages that lack a password, or that use something outdated: the masters' addresses, the CA, Tepui's
-// release, or a registry's address.
+// Findings about installed packages that lack a password, or that use something outdated: the masters' addresses, the CA,
+// Tepui's release, or a registry's address.
 import { z } from 'zod';
 import { orElse } from '../../../base/primitives/index.js';
 import { parseAddress } from '../../../protocol/net/index.js';
@@ -19,7 +19,7 @@ export interface MasterAddressFacts {
 /** After an upgrade, these packages of the catalogue pick up changes of the masters' addresses and CA by themselves. */
 const FOLLOWING_ORIGINS: readonly string[] = ['lb', 'postgres'];
 
-/** The catalogue's packages that once had no `auth` parameter. Installations from that time have no password, even after an upgrade. */
+/** The packages that once had no `auth` parameter. Installations from then have no password, even after an upgrade. */
 const GUARDED_ORIGINS: readonly string[] = ['kafka', 'cassandra', 'opensearch'];
 
 const recordSchema = z.object({
@@ -107,8 +107,9 @@ export function balancerFindings(services: readonly ServiceView[], outdated: Rea
 }
 
 /**
- * Finds installed image registries that have moved away from the address that agents know. Two kinds are left out: a registry with a
- * replicated volume updates its address by itself, and one with the parameter `host` is reached by that name.
+ * Finds installed image registries that have moved away from the address that agents know. Two kinds are left out: a
+ * registry with a replicated volume updates its address by itself, and one with the parameter `host` is reached by that
+ * name.
  */
 export async function registryFindings(
   services: readonly ServiceView[],

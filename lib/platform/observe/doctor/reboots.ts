@@ -14,7 +14,7 @@ const REBOOT_MS = 5 * 60_000;
 type ProblemTest = (problem: Pick<Headline, 'code' | 'subject'>) => boolean;
 type RebootSight = Pick<DoctorObservation, 'masters' | 'services' | 'copied' | 'volume'>;
 
-/** Prefixes a finding's remedy with the advice to wait for the host. A remedy such as a restore does harm if the host is about to return. */
+/** Prefixes a remedy with the advice to wait for the host, since a restore does harm if the host is about to return. */
 export function adviseWaiting(finding: Finding): Finding {
   return {
     ...finding,

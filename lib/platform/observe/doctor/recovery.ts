@@ -1,4 +1,5 @@
-// Lists the ways to make a volume's data available to its services again. It suggests no command that the masters would refuse.
+// Lists the ways to make a volume's data available to its services again. It suggests no command that the masters would
+// refuse.
 import {
   manualOption,
   option,
@@ -48,7 +49,8 @@ export function recoveryOptions(facts: VolumeFacts): Remedy {
     const advice = `Restore its connection to the masters. Its host still reaches the copies, so no automatic failover begins.`;
     return [...revival, manualOption(advice), ...newestFirst(copies)];
   }
-  // Suggest no restore while another operation runs, or while the agent may only be restarting. The masters would refuse it.
+  // Suggest no restore while another operation runs, or while the agent may only be restarting. The masters would refuse
+  // it.
   if (operation !== null)
     return [...revival, ...newestFirst(copies), waitFor(`the ${operation}`), ...removal(agent)];
   if (agent?.state === 'silent') return [...revival, ...newestFirst(copies)];
@@ -66,8 +68,8 @@ export function recoveryOptions(facts: VolumeFacts): Remedy {
 }
 
 /**
- * Advises cancelling a restore if the volume's agent is down and a copy is newer than the backup, since the restore blocks a
- * failover to that copy. Empty otherwise.
+ * Advises cancelling a restore if the volume's agent is down and a copy is newer than the backup, since the restore blocks
+ * a failover to that copy. Empty otherwise.
  */
 export function cancelBlockingRestore({ name: volume, agent, set, backup }: VolumeFacts): Remedy {
   const isNewer = (set?.blockedCopyAgeMs ?? Infinity) < (backup?.ageMs ?? Infinity);

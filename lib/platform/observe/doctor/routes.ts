@@ -5,8 +5,8 @@ import type { api } from '../../../protocol/wire/index.js';
 import type { Finding } from './finding.js';
 
 /**
- * The thresholds at which a route counts as failing: the number and share of 5xx responses, and how many periods of 10 s have some.
- * Several periods are needed so that the burst of one restart does not count.
+ * The thresholds at which a route counts as failing: the number and share of 5xx responses, and how many periods of 10 s
+ * have some. Several periods are needed so that the burst of one restart does not count.
  */
 const FAILING = { errors: 10, share: 0.2, periods: 3 };
 const MOST_EVIDENCE = 5;
@@ -22,7 +22,8 @@ export function routeFindings(
     if (status.desired === 0 || status.state === 'deleting') return [];
     const own = [...(byService.get(spec.name) ?? [])];
     const isApp = catalogue.get(spec.name)?.ports.some(({ labelled }) => labelled !== undefined) === true;
-    // Report no route as unserved if a silent load balancer may serve it, or if it is a Marathon app's, which marathon-lb may serve.
+    // Report no route as unserved if a silent load balancer may serve it, or if it is a Marathon app's, which marathon-lb
+    // may serve.
     const unserved = gaps.length > 0 || isApp ? [] : own.filter(({ balancers }) => balancers === 0);
     return [...failingFinding(spec.name, own.filter(keepsFailing)), ...unservedFinding(spec.name, unserved)];
   });

@@ -64,7 +64,7 @@ export function volumesOfFailingService(view: ServiceView, nowMs: number): strin
   return diagnose(view, nowMs) === null ? [] : [name, ...sharedVolumes.map(({ from }) => from)];
 }
 
-/** Returns the remedy for a service's finding. Recovering its volumes comes first, since nothing else helps an instance that cannot reach them. */
+/** Returns the remedy for a service's finding. Recovering its volumes comes first, since nothing helps without them. */
 function serviceOptions({ spec, status, advice }: ServiceView, volumes: readonly VolumeFacts[]): Remedy {
   const { instances, desired, waiting, state } = status;
   const isUp = (ordinal: number): boolean =>

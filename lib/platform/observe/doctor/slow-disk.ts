@@ -8,8 +8,8 @@ import type { ObservedMaster } from '../source.js';
 
 const SLOW_MS = 50;
 /**
- * How many recent log writes are needed to call the disk slow. Between `least` and `sure`, a probe must confirm it, because an idle
- * master writes little, and its first writes compete with its start.
+ * How many recent log writes are needed to call the disk slow. Between `least` and `sure`, a probe must confirm it, because
+ * an idle master writes little, and its first writes compete with its start.
  */
 const WRITES = { least: 3, sure: 32 } as const;
 const PROBES = 3;

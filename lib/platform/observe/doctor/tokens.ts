@@ -46,7 +46,7 @@ export function tokenFindings(tokens: readonly api.TokenInfo[], nowMs: number): 
   );
 }
 
-/** Finds registry logins that have expired or soon will. One made for a day or less counts only once expired, since a timer may renew it. */
+/** Finds registry logins near or past expiry. A timer may renew one that lasts a day or less, so that must be past it. */
 export function loginFindings(logins: readonly api.PullLoginInfo[], nowMs: number): Finding[] {
   return logins
     .filter(

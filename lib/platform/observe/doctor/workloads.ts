@@ -1,4 +1,5 @@
-// The findings about services and volumes, with the facts behind them. They need no other master, so the simulator uses them too.
+// The findings about services and volumes, with the facts behind them. They need no other master, so the simulator uses
+// them too.
 import type { Access } from '../../../protocol/auth/index.js';
 import {
   copiedVolumes,
@@ -54,7 +55,8 @@ export async function examineWorkloads(parts: VolumeParts, access: Access): Prom
     ...copyFindings(copied, volumes),
     ...keptWritesFindings(kept),
     ...leftovers,
-    // A shared volume is stored as a service too, so skip the service's finding if the rebuild has already reported the volume.
+    // A shared volume is stored as a service too, so skip the service's finding if the rebuild has already reported the
+    // volume.
     ...serviceFindings(services, nowMs, volumes).filter(
       ({ subject }) => !ofRebuild.some((one) => one.subject === subject),
     ),

@@ -1,5 +1,6 @@
-// Shares a log store's volume among the sources of logs (owners), such as services. Any owner may fill the first 40%. A further 30%
-// is rationed over the days of retention, so that the store does not reach the 70% at which it deletes everyone's oldest day.
+// Shares a log store's volume among the sources of logs (owners), such as services. Any owner may fill the first 40%. A
+// further 30% is rationed over the days of retention, so that the store does not reach the 70% at which it deletes
+// everyone's oldest day.
 import type { StoreState } from '../../../workloads/history/index.js';
 
 export interface Capacity {
@@ -11,11 +12,11 @@ const THROTTLE_FROM = 0.4;
 const RATIONED = 0.3;
 /** A store counts as full from this share of its volume. The rest is kept for the store's merges. */
 export const FULL_FROM = 0.8;
-/** Inserts are rate-limited so that all agents together need at least this long to fill a store. That spans several probes of its size. */
+/** Inserts are rate-limited so that all agents together need at least this long, several probes, to fill a store. */
 const FILL_SECONDS = 30;
 const DAY_SECONDS = 86_400;
 
-/** A metrics store that has filled the share `from` takes a sample only `everyMs`. This starts early, since space is freed only monthly. */
+/** A metrics store fuller than `from` takes a sample only `everyMs`. This starts early, as space is freed monthly. */
 const THINNING = [
   { from: 0.65, everyMs: 600_000 },
   { from: 0.5, everyMs: 120_000 },
@@ -35,7 +36,8 @@ export function insertLimits(
   usedBytes: number,
   agents: number,
 ): Pick<StoreState, 'isFull' | 'bytesPerSecond'> {
-  // Until rationing begins, aim at a lower ceiling, so that a flood of lines cannot fill the rationed part between two probes.
+  // Until rationing begins, aim at a lower ceiling, so that a flood of lines cannot fill the rationed part between two
+  // probes.
   const ceiling = isRationed(capacity, usedBytes) ? FULL_FROM : THROTTLE_FROM + RATIONED / 3;
   const leftBytes = Math.max(0, capacity.bytes * ceiling - usedBytes);
   return {
@@ -50,7 +52,7 @@ export interface DailyUse {
   readonly agents: number;
 }
 
-/** Maps each log owner that exceeds its max-min fair share of a day's space to the bytes per second that each of its agents may send. */
+/** Maps each log source over its max-min fair share of a day's space to the bytes per second allowed on each agent. */
 export function throttledOwners(
   { bytes, days }: Capacity,
   uses: ReadonlyMap<string, DailyUse>,

@@ -13,8 +13,8 @@ export interface LocatedStore {
 }
 
 /**
- * Whether the service runs history stores. Any user can choose a name, so this checks the role, the author's rights and a secret
- * instead, which only an admin can combine.
+ * Whether the service runs history stores. Any user can choose a name, so this checks the role, the author's rights and a
+ * secret instead, which only an admin can combine.
  */
 export function isStoreService(records: ServiceRecords): boolean {
   const desired = records.desired();

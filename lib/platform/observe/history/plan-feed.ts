@@ -37,8 +37,8 @@ export class HistoryPlanFeed {
   }
 
   /**
-   * Resolves with the encoded `HistoryPlan` once its digest differs from `known`. If the same agent calls again meanwhile, the
-   * earlier call rejects.
+   * Resolves with the encoded `HistoryPlan` once its digest differs from `known`. If the same agent calls again meanwhile,
+   * the earlier call rejects.
    */
   async planAfter(agentId: string, known: string): Promise<Uint8Array> {
     while (known === this.digest || this.awaitsFirstProbe()) {

@@ -19,7 +19,7 @@ const DAILY_USE = [
   '_time:1d | block_stats | stats by (_stream) sum(values_bytes) v, sum(bloom_bytes) b',
   'math v + b as bytes | sort by (bytes desc) limit 2000',
 ].join(' | ');
-/** Each log owner's disk use is measured again after `everyMs`, or once the store has grown by the share `growth` of its volume. */
+/** Disk use by log source is measured again after `everyMs`, or once the store grows by this share of its volume. */
 const MEASURE = { everyMs: 300_000, growth: 0.005 } as const;
 
 /** Asks history stores when they started and how full they are, and derives the limits for what agents may send them. */

@@ -8,7 +8,7 @@ import { isOnlyStoreWithPast } from './ages.js';
 
 const DAY_MS = 86_400_000;
 
-/** On the leader, replaces each history store whose host is gone with an empty one elsewhere. Returns a function that stops this. */
+/** On the leader, replaces history stores whose host is gone with empty ones. Returns a function that stops this. */
 export function replaceLostStores(source: ObservedMaster): () => void {
   let isBusy = false;
   return source.history.listen(() => {

@@ -51,7 +51,7 @@ const SERVICE_STATES = [
   'deleting',
 ];
 
-/** Produces a master's metrics. It counts calls and task events as they happen, and reads the rest from the state at each scrape. */
+/** Produces a master's metrics. It counts calls and task events, and reads the rest from the state at each scrape. */
 export class MasterMetrics {
   private readonly source: ObservedMaster;
   private readonly recorder: Recorder;

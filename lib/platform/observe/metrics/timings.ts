@@ -1,7 +1,7 @@
 import type { Clock } from '../../../base/primitives/index.js';
 import { Histogram, LONG_BUCKETS_MS, RecentHistogram } from '../../../cluster/metrics/index.js';
 
-/** The histograms of a master's durations, such as log syncs and commits. They are created before the components that fill them. */
+/** The histograms of a master's durations, such as log syncs. They are created before the components that fill them. */
 export class MasterTimings {
   readonly sync: RecentHistogram;
   readonly commit: RecentHistogram;

@@ -10,8 +10,8 @@ function guardNames({ rules }: BalancerRoute): string[] {
 }
 
 /**
- * Finds the routes that lack an access rule of the route whose path encloses theirs. Rules are inherited only within one port of one
- * service, so a route of another port or service can expose a part of a protected path.
+ * Finds the routes that lack an access rule of the route whose path encloses theirs. Rules are inherited only within one
+ * port of one service, so a route of another port or service can expose a part of a protected path.
  */
 export class RouteGuards {
   /** Maps a port and host name, joined by a space, to an index of their routes by path. */

@@ -86,8 +86,8 @@ function countBalancers(reports: readonly ServedRoute[]): number {
 }
 
 /**
- * Returns a route's URL. The scheme and port come from `report` if there is one, since only a load balancer knows its shared ports
- * and whether it serves HTTPS.
+ * Returns a route's URL. The scheme and port come from `report` if there is one, since only a load balancer knows its
+ * shared ports and whether it serves HTTPS.
  */
 function routeUrl(
   { mode, tls, redirects, host, address, path, port: own }: BalancerRoute,

@@ -45,7 +45,7 @@ interface Watched {
 
 const PACKAGE_SERVICE = 'lb/proxy';
 const PEER_MS = ANSWER_MS + 1000;
-/** The size of a page of an access log. One master's load balancers split `shared`, but each gets `least`, which fits the longest line. */
+/** The size of an access log's page. A master's load balancers split `shared`, and `least` fits the longest line. */
 const PAGE_BYTES = { shared: 256 << 10, least: 8 << 10 };
 
 /** Queries all load balancers, each through the master that it watches. The survey stores nothing, and needs no leader. */
@@ -138,7 +138,8 @@ export class TrafficSurvey {
         ),
       ),
     );
-    // Report a gap if there are fewer watchers than `lb` instances: a frozen or cut-off one watches no master, but keeps serving.
+    // Report a gap if there are fewer watchers than `lb` instances: a frozen or cut-off one watches no master, but keeps
+    // serving.
     const running =
       this.source.directory.services.get(PACKAGE_SERVICE)?.instances.filter(({ ready }) => ready) ?? [];
     if (parts.reduce((sum, { watchers }) => sum + watchers, 0) < running.length)

@@ -1,4 +1,5 @@
-// Searches the task logs on the agents. The masters may have forgotten where a service ran, so all agents are asked, up to a limit.
+// Searches the task logs on the agents. The masters may have forgotten where a service ran, so all agents are asked, up to
+// a limit.
 import { setTimeout as delay } from 'node:timers/promises';
 import { TepuiError, utf8Decode } from '../../../base/primitives/index.js';
 import {
@@ -16,8 +17,8 @@ import type { Search } from './request.js';
 const MOST_AGENTS = 500;
 const CALLS_AT_ONCE = 50;
 /**
- * The timeout of a search's first step, which asks each agent whose logs it has. It is short, so that a hanging agent leaves the
- * others time to send their lines.
+ * The timeout of a search's first step, which asks each agent whose logs it has. It is short, so that a hanging agent
+ * leaves the others time to send their lines.
  */
 const TARGETS_MS = 2500;
 /** The wait before an overloaded call is repeated. The relay to the agents renews its budget every 100 ms. */
@@ -66,8 +67,8 @@ export class AgentSearch {
   }
 
   /**
-   * Returns the reasons why the result may be incomplete. `isStored` says that a history store has answered, in which case the
-   * sandboxes that agents have deleted do not matter.
+   * Returns the reasons why the result may be incomplete. `isStored` says that a history store has answered, in which case
+   * the sandboxes that agents have deleted do not matter.
    */
   gaps(isStored: boolean): api.LogGap[] {
     const { concernsMs, selector } = this.search;

@@ -20,8 +20,8 @@ import { rangeSpan } from './store-lines.js';
 
 const MOST_SERVICES = 30;
 /**
- * The bytes that one page of results reads from each load balancer. The searched services split `shared`, but each gets `least`,
- * which must hold the requests of one millisecond.
+ * The bytes that one page of results reads from each load balancer. The searched services split `shared`, but each gets
+ * `least`, which must hold the requests of one millisecond.
  */
 const READ_BYTES = { shared: 1 << 20, least: 128 << 10 };
 

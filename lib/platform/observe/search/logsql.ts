@@ -40,8 +40,8 @@ export interface StoreWait {
 }
 
 /**
- * Whether to give stores that failed their last probe the search's full time, since they may only be slow. That is so if the caller
- * has set a timeout and no store is healthy.
+ * Whether to give stores that failed their last probe the search's full time, since they may only be slow. That is so if
+ * the caller has set a timeout and no store is healthy.
  */
 export function awaitsDoubtful(stores: readonly HistoryStore[], timeoutMs: number = 0): boolean {
   return timeoutMs > 0 && stores.every(({ state }) => state.problem !== undefined);
@@ -67,8 +67,8 @@ export async function queryRows<Row>(
 }
 
 /**
- * Returns roughly when the store's data begins. For events, masters' log lines do not count, since a master's log file can be much
- * older than the events in its memory.
+ * Returns roughly when the store's data begins. For events, masters' log lines do not count, since a master's log file can
+ * be much older than the events in its memory.
  */
 export async function historyStartMs(
   store: HistoryStore,

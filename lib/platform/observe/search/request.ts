@@ -30,7 +30,7 @@ export interface Search extends StoreWait {
   readonly concernsMs: number;
   readonly isFirstPage: boolean;
   readonly access: Access;
-  /** Whether the caller may read a log line or sandbox. `targets` is the JSON list of the objects on which that needs `sandbox.read`. */
+  /** Whether the caller may read a line or sandbox. `targets` lists, as JSON, the objects that need `sandbox.read`. */
   readonly mayRead: (targets: string) => boolean;
   /** The reasons why the result may be incomplete. Each source of lines adds its own. */
   readonly gaps: api.LogGap[];

@@ -93,8 +93,8 @@ export async function searchLogs(
 }
 
 /**
- * Asks all stores, and returns the results of those that answer. It adds a gap to the search if stores fail, are full, or do not
- * reach back far enough.
+ * Asks all stores, and returns the results of those that answer. It adds a gap to the search if stores fail, are full, or
+ * do not reach back far enough.
  */
 async function askStores<T>(
   stores: readonly HistoryStore[],
@@ -139,12 +139,13 @@ async function askStores<T>(
 async function lossUntilMs(store: HistoryStore, search: Search): Promise<number> {
   const { kind, range } = search;
   const startMs = await historyStartMs(store, 'lines', search);
-  // Nothing reports the rotation of Tepui's own logs, so a forward search of them always reports where the stored lines begin.
+  // Nothing reports the rotation of Tepui's own logs, so a forward search of them always reports where the stored lines
+  // begin.
   if (kind === 'system' && !range.backward) return startMs;
   return startMs <= (store.address.installedMs ?? 0) ? 0 : startMs;
 }
 
-/** Merges lists of tasks by id, up to `MOST_TASKS`. Of two entries for one task, the later wins only if its `ends` is not empty. */
+/** Merges lists of tasks by id, up to `MOST_TASKS`. A task's later entry wins only if its `ends` is not empty. */
 async function mergeTasks(lists: readonly (readonly api.SearchedTask[])[]): Promise<api.SearchedTask[]> {
   const tasks = new Map<string, api.SearchedTask>();
   for (const list of lists)

@@ -16,19 +16,19 @@ import type { Search } from './request.js';
 import { shownSystemLine, showsText, textFilter } from './shown-text.js';
 
 const FIELDS = '_time, _msg, base64, source, name, host, task, taskName, stream, origin, file, "offset"';
-/** The row limit with which a failed query is repeated. A store sorts in a fifth of its memory, which may hold only a few long lines. */
+/** The row limit for repeating a failed query. A store sorts in a fifth of its memory, which long lines can fill. */
 const FEW_ROWS = 50;
 /** Rows read beyond the page's limit, to allow for duplicates and for the millisecond in which the page begins. */
 const SPARE_ROWS = 200;
-/** A page is searched in windows of time that grow by the factor `growth`, since a store reads every row in the window to sort it. */
+/** A page is searched in ever longer windows of time, since a store reads every row in the window to sort it. */
 const WINDOW = { firstMs: 2000, growth: 6 };
 /** After this long, a page ends with the lines found so far. */
 const ENOUGH_MS = 1000;
 const ENOUGH_CHARACTERS = 1 << 20;
 
 /**
- * Reads one page of log lines from one store. A store sorts fastest by time alone, so this reads whole milliseconds, and leaves the
- * order within a millisecond to the later merge.
+ * Reads one page of log lines from one store. A store sorts fastest by time alone, so this reads whole milliseconds, and
+ * leaves the order within a millisecond to the later merge.
  */
 export class StoreLines {
   private readonly store: HistoryStore;

@@ -1,4 +1,5 @@
-// Searches the history stores. Each line's field `targets` says who may read it, and queries return only the caller's lines.
+// Searches the history stores. Each line's field `targets` says who may read it, and queries return only the caller's
+// lines.
 import {
   MOST_TASKS,
   type Matches,

@@ -22,7 +22,7 @@ export const GROUP_LABELS: Readonly<Record<SeriesKind, readonly string[]>> = {
   route: ['name', 'route'],
 };
 
-/** Returns the selector for listing the hosts, workloads, volumes or routes that a request may mean. It matches one metric of each. */
+/** Returns a selector for one metric of each host, workload, volume or route that a request may mean, to list them. */
 export function listingSelector({ kind, name, project, host }: SeriesRequest, source: SampleSource): string {
   const filters = equalTo({ __name__: sampleName(source, SOURCES[source].listed), host });
   if (kind === 'host') filters.push(...equalTo({ host: name }));
@@ -35,8 +35,8 @@ export function listingSelector({ kind, name, project, host }: SeriesRequest, so
 }
 
 /**
- * Returns the range query for one metric of the stored series whose labels are in `members`. Each result's label `rollup` says
- * whether it is a step's sum, count or maximum.
+ * Returns the range query for one metric of the stored series whose labels are in `members`. Each result's label `rollup`
+ * says whether it is a step's sum, count or maximum.
  */
 export function rangeQuery(
   { kind, host }: SeriesRequest,

@@ -254,8 +254,8 @@ function rollupsByTime(results: Matrix['result']): RollupsByTime {
 }
 
 /**
- * Merges the stores' points. Each step gets the mean from the store with the most samples, and the highest peak of any store. For a
- * `count` metric, both are the largest total of any store.
+ * Merges the stores' points. Each step gets the mean from the store with the most samples, and the highest peak of any
+ * store. For a `count` metric, both are the largest total of any store.
  */
 function mergePoints(
   ofStores: readonly RollupsByTime[],

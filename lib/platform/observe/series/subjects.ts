@@ -11,7 +11,7 @@ import {
 } from '../../orchestrator/index.js';
 import type { SeriesRequest } from './request.js';
 
-/** Returns the host, workload, project or volume that a series belongs to, or undefined if the caller may not read it or did not ask for it. */
+/** Returns the name of a series' host, workload, project or volume, or undefined if it is forbidden or not asked for. */
 export type SubjectNamer = (labels: SampleLabels) => string | undefined;
 
 export async function subjectNamer(

@@ -1,6 +1,6 @@
 import type { TimelineEntry } from './event.js';
 
-/** The sizes of the ring buffers. Routine task events have their own, so that a burst of launches does not displace rarer events. */
+/** The sizes of the ring buffers. Routine task events have their own, so that launches do not displace rarer events. */
 export const KEPT = { routine: 20_000, failures: 5000, others: 5000 } as const;
 
 class Ring {

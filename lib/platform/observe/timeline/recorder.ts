@@ -63,7 +63,8 @@ export class Recorder {
     try {
       this.record(event);
     } catch (err) {
-      // Only log the error. A newer release's record can throw here, and would otherwise crash every master at the same entry.
+      // Only log the error. A newer release's record can throw here, and would otherwise crash every master at the same
+      // entry.
       this.context.logger.warn({ err, kind: event.kind }, 'an event is missing from the timeline');
     }
   }

@@ -1,5 +1,5 @@
-// Formats and parses the list of roles in a framework's `updated` event. Masters of all releases exchange this text, so its format
-// is fixed. The separator is safe, since no role has a space.
+// Formats and parses the list of roles in a framework's `updated` event. Masters of all releases exchange this text, so its
+// format is fixed. The separator is safe, since no role has a space.
 const PREFIX = 'roles: ';
 const SEPARATOR = ', ';
 

@@ -77,7 +77,8 @@ export class Timeline {
       let { events, completeSinceMs } = await this.gather(query, limit + 1, wanted);
       const neededMs =
         events.at(-limit - 1)?.timeMs ?? ('fromMs' in query ? query.fromMs : (query.sinceMs ?? 0));
-      // Ask the stores too. Other masters supply only events from before this master started, not those that its buffers have dropped.
+      // Ask the stores too. Other masters supply only events from before this master started, not those that its buffers
+      // have dropped.
       if (history !== undefined && neededMs <= this.recorder.history.completeSinceMs) {
         const { storedEvents } = await import('../search/events.js');
         const kept = await storedEvents(stores, {
@@ -174,8 +175,8 @@ export class Timeline {
   }
 
   /**
-   * Waits briefly until this master has applied all committed entries, since the caller may have seen a change at another master.
-   * Without a leader, it returns at once.
+   * Waits briefly until this master has applied all committed entries, since the caller may have seen a change at another
+   * master. Without a leader, it returns at once.
    */
   private catchUp(): Promise<void> {
     const { replica, timers } = this.context;

@@ -8,8 +8,8 @@ import { parseRolesDetail, rolesDetail } from './roles-detail.js';
 type Subject = Pick<TimelineEntry, 'kind' | 'id' | 'role' | 'frameworkId' | 'launchedMs'>;
 
 /**
- * After this many denied tasks in one role of a framework, the role's other tasks are hidden without a check. A check is slow, since
- * it decodes the task's spec to find its user.
+ * After this many denied tasks in one role of a framework, the role's other tasks are hidden without a check. A check is
+ * slow, since it decodes the task's spec to find its user.
  */
 const MOST_REFUSALS = 200;
 

@@ -205,7 +205,7 @@ function statementsOf(key: string, value: object, nowMs: number): Statement[] {
   return statements;
 }
 
-/** Returns the fact that a changed secret or lookup restarts a service. Its topic includes the time, so a repeat is an event too. */
+/** Returns the fact that a changed secret or lookup restarts a service. Its topic has the time, so repeats count too. */
 function inputStatements({ restartsFor, adoptedMs }: InputsRecord): Statement[] {
   if (restartsFor === undefined) return [];
   const happening: EventDescription =

@@ -25,9 +25,9 @@ interface Launch {
 }
 
 /**
- * Records a trace span for each call, except streams and `UNTRACED` actions. An ACCEPT has a child span `commit`, which has a span
- * `launch` for each task until that task runs. The master that took the call applies all those entries too, so no trace context
- * travels in the log.
+ * Records a trace span for each call, except streams and `UNTRACED` actions. An ACCEPT has a child span `commit`, which has
+ * a span `launch` for each task until that task runs. The master that took the call applies all those entries too, so no
+ * trace context travels in the log.
  */
 export class Traces implements AccessHooks {
   private readonly provider: TraceProvider;

@@ -7,8 +7,8 @@ import { FORECAST_HOST_LOSS, type ForecastRequest } from './forecast.js';
 import { frameworkTasks, takeSnapshot } from './snapshot.js';
 
 /**
- * Forecasts what the loss of each host would do. This runs in a worker thread, since placement compares every instance with every
- * agent, and evaluates users' regular expressions.
+ * Forecasts what the loss of each host would do. This runs in a worker thread, since placement compares every instance with
+ * every agent, and evaluates users' regular expressions.
  */
 export async function answerWhatIf(
   source: ObservedMaster,

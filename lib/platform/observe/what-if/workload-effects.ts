@@ -57,8 +57,8 @@ const TIES: Readonly<
 };
 
 /**
- * Returns what the host's loss would do to a service or job. Empty for a service that keeps a ready instance, and whose lost
- * instances would all be replaced.
+ * Returns what the host's loss would do to a service or job. Empty for a service that keeps a ready instance, and whose
+ * lost instances would all be replaced.
  */
 export function workloadEffects(outcome: WorkloadOutcome, lostAgentIds: ReadonlySet<string>): Effect[] {
   const { kind, name, instances } = outcome.workload;

@@ -19,7 +19,7 @@ interface Parts extends Pick<MasterContext, 'replica' | 'timers' | 'logger'> {
 export class PackageSecrets {
   private readonly parts: Parts;
   private readonly timer: LeaderTimer;
-  /** The secrets' versions, the masters' addresses and the key ids at the last complete update. The next is skipped if they are the same. */
+  /** The secrets' versions, masters' addresses and key ids at the last update. The next is skipped if they match. */
   private reviewed: string = '';
 
   constructor(parts: Parts) {

@@ -8,8 +8,8 @@ const REVIEW_MS = 1000;
 const PRINCIPAL = 'tepui master';
 
 /**
- * While this master leads, tells the agents an installed image registry's new address, after the registry has moved to a copy of its
- * volume, or its port has changed.
+ * While this master leads, tells the agents an installed image registry's new address, after the registry has moved to a
+ * copy of its volume, or its port has changed.
  */
 export class RegistryFollower {
   private readonly parts: RegistryParts;
@@ -90,8 +90,8 @@ export class RegistryFollower {
     const isServer =
       name === fullName(installation.name, service) &&
       Object.values(spec.secretFiles ?? {}).includes(secrets.key);
-    // Without a replicated volume, the server does not restart for a new certificate, so follow only a new port on the same host.
-    // `tepui upgrade` handles a fixed port.
+    // Without a replicated volume, the server does not restart for a new certificate, so follow only a new port on the same
+    // host. `tepui upgrade` handles a fixed port.
     const hasFreePort = spec.ports.every(({ hostPort }) => hostPort === undefined);
     const isOnSameHost = trusted.some(({ address }) => parseAddress(address).host === slot.ip);
     if (!hasCopies && !(hasFreePort && isOnSameHost)) return;

@@ -13,8 +13,8 @@ export class RegistryServers {
   }
 
   /**
-   * Returns the id of a ready task that serves a registry, and its port's name, or empty strings. Throws UNKNOWN_SECRET for an
-   * unknown registry.
+   * Returns the id of a ready task that serves a registry, and its port's name, or empty strings. Throws UNKNOWN_SECRET for
+   * an unknown registry.
    */
   async find(address: string): Promise<api.RegistryServer> {
     const registry = await this.registries.login(address);
@@ -29,8 +29,8 @@ export class RegistryServers {
   }
 
   /**
-   * Whether the service is a registry's server and, if `port` is given, serves it on that port. Only the call that opens a tunnel
-   * gives a port; later calls carry image layers, and must be cheap.
+   * Whether the service is a registry's server and, if `port` is given, serves it on that port. Only the call that opens a
+   * tunnel gives a port; later calls carry image layers, and must be cheap.
    */
   async isServer(service: string, port: string | undefined): Promise<boolean> {
     const records = this.serverRecords(service);
@@ -39,8 +39,8 @@ export class RegistryServers {
   }
 
   /**
-   * Returns the service's records if it mounts its package's registry key, or else null. Any user can claim that a package manages a
-   * service, but only the real server has permission to mount that key.
+   * Returns the service's records if it mounts its package's registry key, or else null. Any user can claim that a package
+   * manages a service, but only the real server has permission to mount that key.
    */
   private serverRecords(service: string): ServiceRecords | null {
     const records = new ServiceRecords(this.view.world(), service);

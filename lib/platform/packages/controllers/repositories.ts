@@ -61,8 +61,8 @@ export class ImageRepositories {
   }
 
   /**
-   * Resolves with the registry's login, or throws unless the caller may push the role's images to the repository. With `claim`, it
-   * also records the role as the repository's owner.
+   * Resolves with the registry's login, or throws unless the caller may push the role's images to the repository. With
+   * `claim`, it also records the role as the repository's owner.
    */
   private async enter(request: Named, access: Access, claim: boolean): Promise<api.RegistryLogin> {
     const { address, repository, role } = request;

@@ -10,7 +10,7 @@ export type RepositoryCall = Pick<api.CallRepositoryRequest, 'repository' | 'met
 
 const DIGEST = 'sha256(?::|%3A)[\\da-f]{64}';
 const UPLOAD = 'blobs/uploads/[\\da-f-]{36}\\?_state=[\\w%=-]{1,2000}';
-/** Matches the requests that are relayed. None can reach another repository, since the parameters `mount` and `from` are not allowed. */
+/** Matches the requests that are relayed. It omits cross-repository mounts, so each stays within its repository. */
 const ALLOWED = new RegExp(
   `^(?:${[
     'GET tags/list',
@@ -24,7 +24,7 @@ const ALLOWED = new RegExp(
 const MEDIA_TYPES = /^[\w./+, -]{0,1000}$/;
 const MOST_REPLY_BYTES = 2 ** 21;
 const TIMEOUT_MS = 60_000;
-/** The pool of connections to registries. A layer takes many requests, and a TLS handshake for each would cost more than the data. */
+/** Reuses connections to registries, since a TLS handshake for each of a layer's requests costs more than the data. */
 const CONNECTIONS = new Agent({ keepAlive: true, timeout: 5000 });
 
 export function checkCall({ method, path, media_type, body }: api.CallRepositoryRequest): void {

@@ -36,8 +36,8 @@ export function originOf({ access }: Caller, user: string, processUser: string):
 }
 
 /**
- * Submits a client's steps, and resolves with an answer for each once this master has applied their effects. It rejects if the call
- * as a whole has failed, in which case some steps may have taken effect.
+ * Submits a client's steps, and resolves with an answer for each once this master has applied their effects. It rejects if
+ * the call as a whole has failed, in which case some steps may have taken effect.
  */
 export async function takeSteps(
   context: ApiContext,
@@ -86,8 +86,8 @@ function* prepareAll(
       );
     } catch (error) {
       if (!(error instanceof TepuiError) || error.code === 'NO_LEADER') throw error;
-      // Refuse the step without the id that was derived from its spec. That id would tell an unauthorized caller whether a guess at
-      // another task's environment variables is right.
+      // Refuse the step without the id that was derived from its spec. That id would tell an unauthorized caller whether a
+      // guess at another task's environment variables is right.
       prepared.push(refusedStep(given, error));
     }
     yield;

@@ -54,7 +54,8 @@ export function planCreation(
   const path = team === '' ? schedulerPathOf(principal, name) : teamSchedulerPathOf(team, name);
   const head = freshHead(state, random, access, { name, path, settings });
   checkNewScheduler(state, principal, name, path);
-  // The znode may exist already: a standby replica that joins the election just after a removal recreates the missing parents.
+  // The znode may exist already: a standby replica that joins the election just after a removal recreates the missing
+  // parents.
   const container = state.tree.exists(path);
   const data = `${path}/data`;
   const transaction = masterTransaction([
@@ -81,8 +82,8 @@ export function checkNewScheduler(state: StateMachine, principal: string, name: 
     const message = `the znode ${path} holds something other than a scheduler; delete it, or use another name`;
     throw new TepuiError('NODE_EXISTS', message);
   }
-  // Refuse a name that a scheduler without credentials has. Otherwise its program would repeat all its work under a new scheduler
-  // once authentication is turned on.
+  // Refuse a name that a scheduler without credentials has. Otherwise its program would repeat all its work under a new
+  // scheduler once authentication is turned on.
   const anonymousPath = schedulerPathOf('', name);
   const anonymous = headAt(state, name, anonymousPath) ?? readZnodeScheduler(tree, anonymousPath)?.head;
   if (principal !== '' && anonymous?.removing === false) {

@@ -21,12 +21,12 @@ const ATTEMPTS = 5;
 /** The refusals that mean that another call changed the scheduler first. */
 const RACES: ReadonlySet<ErrorCode> = new Set<ErrorCode>(['NODE_EXISTS', 'NO_NODE', 'BAD_VERSION', 'FENCED']);
 
-/** Identifies a scheduler, also across its conversion from release 0.5.0's format. A later one of that name has another `czxid`. */
+/** Identifies a scheduler, also across its conversion from release 0.5.0. A later one of that name has another `czxid`. */
 export type SchedulerPlace = Pick<SchedulerHead, 'name' | 'path' | 'czxid'>;
 
 /**
- * Calls `plan` on the latest state and commits the command that it returns, again and again until it returns a result. Throws
- * OVERLOADED after `ATTEMPTS` calls.
+ * Calls `plan` on the latest state and commits the command that it returns, again and again until it returns a result.
+ * Throws OVERLOADED after `ATTEMPTS` calls.
  */
 export async function commitUntilResult<Result extends object>(
   replica: Replica,

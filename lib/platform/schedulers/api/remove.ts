@@ -1,4 +1,5 @@
-// Begins a scheduler's removal by setting a flag in its record. The leader does the rest, so the removal survives an election.
+// Begins a scheduler's removal by setting a flag in its record. The leader does the rest, so the removal survives an
+// election.
 import { TepuiError } from '../../../base/primitives/index.js';
 import { essentialWrite } from '../../../consensus/replica/index.js';
 import type { PlainCommand, StateMachine, TransactionOp } from '../../../consensus/state/index.js';

@@ -14,8 +14,8 @@ const REASONS_REMEMBERED = 100;
 type ReplyContent = Pick<api.AttachReply, 'tasks' | 'answers' | 'notices'>;
 
 /**
- * What one client's stream has yet to send: the watched tasks that have changed, and the answers to its steps. It keeps only the
- * tasks' ids, and reads each task when it is sent, so a slow client costs little memory.
+ * What one client's stream has yet to send: the watched tasks that have changed, and the answers to its steps. It keeps
+ * only the tasks' ids, and reads each task when it is sent, so a slow client costs little memory.
  */
 export class ReplyQueue {
   /** Whether any of the scheduler's tasks has changed since the last reply, so that the client's counts are out of date. */
@@ -114,8 +114,8 @@ export class ReplyQueue {
   }
 
   /**
-   * Keeps a task in `watched` until its result is committed, and then removes it. Returns its phase and attempt count as one text,
-   * which shows whether the client needs an update.
+   * Keeps a task in `watched` until its result is committed, and then removes it. Returns its phase and attempt count as
+   * one text, which shows whether the client needs an update.
    */
   private watch(id: string, task: StoredTask | null): string {
     const told = `${task?.phase} ${task?.record.attempts}`;
@@ -151,8 +151,8 @@ function retryNotice({ id, record }: StoredTask): api.AttachReplyNotice {
 }
 
 /**
- * Adds to an activation's answer the fence: a check on a znode that fails once another replica becomes active. The stream has just
- * checked that its replica is active, so the present znode is that replica's.
+ * Adds to an activation's answer the fence: a check on a znode that fails once another replica becomes active. The stream
+ * has just checked that its replica is active, so the present znode is that replica's.
  */
 function withFence({ tree }: StateMachine, head: SchedulerHead, answer: api.StepAnswer): api.StepAnswer {
   const path = fencePath(head.path);

@@ -34,7 +34,8 @@ export class SchedulersService {
   /** Starts the service, and returns a function that stops it. Call it after the master's own `start`. */
   start(): () => void {
     const { context } = this;
-    // Ends all streams, so that their clients reconnect: at a stop, and after a snapshot, which skips the watched tasks' events.
+    // Ends all streams, so that their clients reconnect: at a stop, and after a snapshot, which skips the watched tasks'
+    // events.
     const sendAway = (code: 'OVERLOADED' | 'SHUTTING_DOWN', message: string): void => {
       for (const stream of [...this.streams.values()].flatMap((some) => [...some]))
         stream.fail(new TepuiError(code, message));

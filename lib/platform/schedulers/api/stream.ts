@@ -28,8 +28,8 @@ const HEARTBEAT_MS = 1_000;
 /** Changes that the client does not wait for, such as new task counts, are batched for this long. */
 const COUNTS_MS = 100;
 /**
- * How long a master may be silent or leaderless before it gives up on a stream. A client leaves after 5 s of silence, so a later
- * close does not show that the client has exited.
+ * How long a master may be silent or leaderless before it gives up on a stream. A client leaves after 5 s of silence, so a
+ * later close does not show that the client has exited.
  */
 const SILENT_MS = 3_000;
 /** How long a replica keeps its lock after its stream has closed, so that it can move to another master. */
@@ -169,8 +169,8 @@ export class AttachedStream {
   }
 
   /**
-   * Begins to convert a scheduler that release 0.5.0 stored in znodes, and returns its new record. Returns an error instead unless
-   * the step activates a replica that holds the lock.
+   * Begins to convert a scheduler that release 0.5.0 stored in znodes, and returns its new record. Returns an error instead
+   * unless the step activates a replica that holds the lock.
    */
   private adopt(activate: api.SchedulerStepActivate | undefined): Promise<SchedulerHead | TepuiError> {
     const { replica, random } = this.context;
@@ -193,8 +193,8 @@ export class AttachedStream {
   }
 
   /**
-   * Returns the scheduler's record, or null while it is still in the format of release 0.5.0. Throws if this client must exit, for
-   * example after a removal.
+   * Returns the scheduler's record, or null while it is still in the format of release 0.5.0. Throws if this client must
+   * exit, for example after a removal.
    */
   private currentHead(state: StateMachine): SchedulerHead | null {
     const { place, source } = this.opened!;

@@ -1,5 +1,5 @@
-// Adopts a scheduler of release 0.5.0: converts its znodes into records. Its principal may have written anything into them, so each
-// task is validated, and runs with the rights of the replica that adopts the scheduler.
+// Adopts a scheduler of release 0.5.0: converts its znodes into records. Its principal may have written anything into them,
+// so each task is validated, and runs with the rights of the replica that adopts the scheduler.
 import { TepuiError, orElse, randomHex, utf8Decode, type Random } from '../../../base/primitives/index.js';
 import {
   historyStart,
@@ -34,8 +34,8 @@ export interface Adopter {
 }
 
 /**
- * Returns the command that begins to convert a scheduler of release 0.5.0. It commits only while this replica has the scheduler's
- * lock, so no old replica is active.
+ * Returns the command that begins to convert a scheduler of release 0.5.0. It commits only while this replica has the
+ * scheduler's lock, so no old replica is active.
  */
 export function beginAdoption(
   state: StateMachine,
@@ -63,7 +63,8 @@ export function beginAdoption(
     { op: 'check-czxid', path, czxid: stat.czxid, version: -1 },
     { op: 'set', path, data: new Uint8Array(0), version: stat.version },
   ]);
-  // Command version 2 is accepted even when the state is full, which must not block the conversion. The records only replace znodes.
+  // Command version 2 is accepted even when the state is full, which must not block the conversion. The records only
+  // replace znodes.
   const writes = [headWrite(state, head.id, head)];
   return withZnodes(transaction, { kind: 'records-write', commandVersion: 2, term: 0, writes });
 }

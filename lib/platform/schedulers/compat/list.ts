@@ -14,7 +14,7 @@ import {
   type ZnodeScheduler,
 } from './stored.js';
 
-/** Yields the schedulers of release 0.5.0 that the caller may list, and null for each other znode, so that the work can be sliced. */
+/** Yields the visible schedulers of release 0.5.0, and null for each other znode, so that the work can be sliced. */
 export function* listZnodeSchedulers(
   state: StateMachine,
   access: Access,

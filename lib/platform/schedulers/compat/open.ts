@@ -72,7 +72,7 @@ function creation(
   ];
 }
 
-/** Returns the operations that recreate a scheduler's deleted child znodes, without which a replica could neither launch nor finish. */
+/** Returns the operations that recreate a scheduler's deleted child znodes, which a replica needs to launch or finish. */
 function missingChildren(tree: TreeView, head: string): TransactionOp[] {
   return CHILDREN.map((child) => `${head}/${child}`)
     .filter((path) => tree.exists(path) === null)

@@ -34,7 +34,7 @@ export function readZnodeScheduler(tree: TreeView, path: string): ZnodeScheduler
   }
 }
 
-/** Returns the scheduler's framework. Returns null if it is unknown, is another principal's, or is run by the masters themselves. */
+/** Returns the scheduler's framework, or null if it is unknown, another principal's, or run by the masters themselves. */
 export function frameworkOf(
   { frameworks }: StateMachine,
   { head, principal }: ZnodeScheduler,

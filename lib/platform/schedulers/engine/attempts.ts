@@ -53,8 +53,9 @@ interface RunningTask {
 }
 
 /**
- * Follows the running attempts of one scheduler's tasks until they end. It acts on the present state, not on single status updates,
- * so a new leader needs no recovery. An attempt's last update is acknowledged only after its outcome is in the task's record.
+ * Follows the running attempts of one scheduler's tasks until they end. It acts on the present state, not on single status
+ * updates, so a new leader needs no recovery. An attempt's last update is acknowledged only after its outcome is in the
+ * task's record.
  */
 export class RunningAttempts {
   private readonly ports: SchedulerPorts;
@@ -65,8 +66,8 @@ export class RunningAttempts {
   /** The Mesos task ids of the attempts that the next `plan` checks. */
   private readonly changed: Set<string> = new Set();
   /**
-   * The Mesos task ids of running attempts with unacknowledged updates. These wait for the next tick, so that a short task's
-   * acknowledgements share one log entry.
+   * The Mesos task ids of running attempts with unacknowledged updates. These wait for the next tick, so that a short
+   * task's acknowledgements share one log entry.
    */
   private readonly unacknowledged: Set<string> = new Set();
   /** The Mesos task ids of ended attempts whose outcomes are stored. They are acknowledged at the next commit or tick. */
@@ -149,7 +150,7 @@ export class RunningAttempts {
     this.unacknowledged.clear();
   }
 
-  /** Acknowledges the last updates of ended attempts. Called in the same event loop turn as a commit, it shares that Raft entry. */
+  /** Acknowledges the last updates of ended attempts. Call it just before a commit, to share that Raft entry. */
   acknowledgeEnded(state: StateMachine, frameworkId: string): void {
     for (const taskId of this.released) {
       const view = state.tasks.peek(frameworkId as FrameworkId, taskId as TaskId);

@@ -39,8 +39,8 @@ export interface PlannedCommand {
 }
 
 /**
- * Plans one commit of a scheduler from the present state. The commit is a list of commands, each of which may be refused by itself.
- * So a task changes at most once in a draft, and each write expects the version that it was planned from.
+ * Plans one commit of a scheduler from the present state. The commit is a list of commands, each of which may be refused by
+ * itself. So a task changes at most once in a draft, and each write expects the version that it was planned from.
  */
 export class CommitDraft {
   readonly state: StateMachine;
@@ -79,8 +79,8 @@ export class CommitDraft {
   }
 
   /**
-   * Whether further work must wait for the next commit: the draft has reached a size limit, or it changes the scheduler's own record
-   * (`head`), of which further work would use the old value.
+   * Whether further work must wait for the next commit: the draft has reached a size limit, or it changes the scheduler's
+   * own record (`head`), of which further work would use the old value.
    */
   get isFull(): boolean {
     return this.changesHead || this.size.bytes >= FULL_BYTES || this.size.writes >= FULL_WRITES;
@@ -105,8 +105,8 @@ export class CommitDraft {
   }
 
   /**
-   * Ends a task whose record has an `outcome`. It becomes SUCCEEDED or FAILED, or UNCOMMITTED if the client has yet to send its
-   * `withResult` writes.
+   * Ends a task whose record has an `outcome`. It becomes SUCCEEDED or FAILED, or UNCOMMITTED if the client has yet to send
+   * its `withResult` writes.
    */
   end(before: StoredTask, record: TaskRecord): void {
     const ended = { ...record, ended_ms: this.nowMs, failed_on: [] };

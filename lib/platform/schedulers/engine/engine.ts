@@ -81,7 +81,8 @@ export class SchedulerEngine {
       if (this.context === null) throw new TepuiError('NOT_LEADER', 'this master is no longer the leader');
       const call = callCodec.decode(body);
       const queue = this.headChanged(keyOfId(call.scheduler_id));
-      // OVERLOADED makes the calling master read the state again, and so learn whether a removal or a restore has deleted the scheduler.
+      // OVERLOADED makes the calling master read the state again, and so learn whether a removal or a restore has deleted
+      // the scheduler.
       if (queue?.id !== call.scheduler_id)
         throw new TepuiError('OVERLOADED', 'the leader does not know the scheduler');
       queue.inbox.add(call, reply);
@@ -90,7 +91,7 @@ export class SchedulerEngine {
     }
   }
 
-  /** Starts, wakes or stops the queue of the scheduler whose record has this key. Returns the queue, or null if the record is gone. */
+  /** Starts, wakes or stops the queue of the scheduler with this record key. Returns the queue, or null if it is gone. */
   private headChanged(key: string): SchedulerQueue | null {
     const context = this.context!;
     const state = this.ports.replica.stateMachine;

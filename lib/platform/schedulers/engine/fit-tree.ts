@@ -22,8 +22,8 @@ export function outranks(a: Ranked, b: Ranked): boolean {
 }
 
 /**
- * Keeps items ordered by priority and sequence, and finds those whose needs fit, skipping the subtrees in which none can. It is a
- * treap, so each change takes logarithmic time. An item must not change while it is in the tree.
+ * Keeps items ordered by priority and sequence, and finds those whose needs fit, skipping the subtrees in which none can.
+ * It is a treap, so each change takes logarithmic time. An item must not change while it is in the tree.
  */
 export class FitTree<T extends Ranked> {
   private root: TreapNode<T> | null = null;

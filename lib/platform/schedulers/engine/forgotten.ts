@@ -8,8 +8,8 @@ const REMEMBERED_IDS = 10_000;
 export class StaleRequest extends TepuiError {}
 
 /**
- * Remembers when clients deleted (forgot) tasks, so that a delayed duplicate of an older request cannot run or cancel such a task. A
- * frozen master may forward a request long after its client has moved on.
+ * Remembers when clients deleted (forgot) tasks, so that a delayed duplicate of an older request cannot run or cancel such
+ * a task. A frozen master may forward a request long after its client has moved on.
  */
 export class ForgottenIds {
   /** Maps the most recently forgotten task ids, oldest first, to a revision at or after the commit that forgot each. */
@@ -18,8 +18,8 @@ export class ForgottenIds {
   private floor: number | null = null;
 
   /**
-   * Records that a task id was forgotten. The note `missed` is for an unknown id that a client tried to cancel. Unlike `forgotten`,
-   * it does not change the Mesos task ids of later attempts.
+   * Records that a task id was forgotten. The note `missed` is for an unknown id that a client tried to cancel. Unlike
+   * `forgotten`, it does not change the Mesos task ids of later attempts.
    */
   add(draft: CommitDraft, id: string, note: 'forgotten' | 'missed' = 'forgotten'): void {
     this.floor ??= lastForgotten(draft);
@@ -36,7 +36,7 @@ export class ForgottenIds {
     });
   }
 
-  /** Throws StaleRequest if the task may have been forgotten after the revision `seenIndex`, the last that the client saw. 0 skips the check. */
+  /** Throws StaleRequest if the task may have been forgotten after the client's last seen revision, unless that is 0. */
   checkNotSince(draft: CommitDraft, id: string, seenIndex: number): void {
     this.floor ??= lastForgotten(draft);
     if (seenIndex !== 0 && seenIndex < Math.max(this.floor, this.revisions.get(id) ?? 0))

@@ -43,9 +43,9 @@ export function frameworkInfo(
 }
 
 /**
- * Returns the Mesos task id of a task's next attempt. The task's own id is sanitized if needed, since Mesos allows few characters
- * and 255 bytes. A task may run again after it is forgotten or the state is restored, so the id includes the revision of the
- * scheduler's latest such event.
+ * Returns the Mesos task id of a task's next attempt. The task's own id is sanitized if needed, since Mesos allows few
+ * characters and 255 bytes. A task may run again after it is forgotten or the state is restored, so the id includes the
+ * revision of the scheduler's latest such event.
  */
 export function attemptId(
   state: StateMachine,
@@ -133,7 +133,7 @@ function defaultUser({ record: { origin }, access, roles }: AuthorizedTask): str
   return user || (own !== '' && access.allows('task.launch', { role: roles, user: own }) ? own : NOBODY);
 }
 
-/** Returns the user of a task with an image: undefined for the image's own user if the submitter may run as root there, or else `nobody`. */
+/** Returns undefined, for the image's own user, if the submitter may run as root in an image, and otherwise `nobody`. */
 function userInImage({ access, roles }: AuthorizedTask): string | undefined {
   const target = { role: roles, user: '', privileged: false, imageOnly: true, inImage: true };
   return access.allows('task.launch', target) ? undefined : NOBODY;
@@ -148,8 +148,8 @@ export function checkInputs(state: StateMachine, { record, access }: AuthorizedT
 }
 
 /**
- * Validates a task's launch against the settings, its submitter's rights and the size limit, and throws if it would be refused on
- * every agent. Returns the oldest agent protocol that can run the task.
+ * Validates a task's launch against the settings, its submitter's rights and the size limit, and throws if it would be
+ * refused on every agent. Returns the oldest agent protocol that can run the task.
  */
 export function checkLaunchable(ports: SchedulerPorts, head: SchedulerHead, record: TaskRecord): number {
   const state = ports.replica.stateMachine;

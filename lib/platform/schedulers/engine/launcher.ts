@@ -67,7 +67,7 @@ export class Launcher implements HostedDemand {
   private readonly suspects: Set<string> = new Set();
   /** Maps the id of each task whose launch the state machine has refused permanently to the reason. */
   private readonly refused: Map<string, string> = new Map();
-  /** The groups of similar tasks that fit on no agent. They stay out of placement (parked) until an agent changes, not just a tick. */
+  /** The groups of similar tasks that fit on no agent. They are left out of placement until an agent changes. */
   private misfits: WeakSet<TaskKind> = new WeakSet();
   private frameworkId: FrameworkId | null = null;
   private needsRevive = false;
@@ -117,7 +117,7 @@ export class Launcher implements HostedDemand {
     this.needsRevive ||= this.waiting.hasCountingConstraints;
   }
 
-  /** Returns the groups of tasks that were set aside to placement. Those that fit on no agent return only if the agents have changed. */
+  /** Lets placement try the parked groups of tasks again. Those that fit on no agent need a change of the agents. */
   unpark(haveAgentsChanged: boolean): void {
     if (haveAgentsChanged) this.misfits = new WeakSet();
     this.needsRevive ||= haveAgentsChanged;
@@ -173,7 +173,8 @@ export class Launcher implements HostedDemand {
     });
     for (const assignment of round.assignments) this.launch(draft, held, assignment);
     this.park(draft, round);
-    // Decline the rest only if tasks have refused it. Offers too small for every task need no filter, since `wants` prevents them.
+    // Decline the rest only if tasks have refused it. Offers too small for every task need no filter, since `wants`
+    // prevents them.
     const declines =
       !round.isIncomplete &&
       waiting.hasCandidates &&
@@ -195,7 +196,7 @@ export class Launcher implements HostedDemand {
     this.request(null);
   }
 
-  /** If a round was used up by failed placements, sets those groups of tasks aside, so that the next round reaches the tasks behind them. */
+  /** Sets aside the groups of tasks whose failures used up a round, so that the next one reaches the tasks behind them. */
   private park(draft: CommitDraft, { failed, assignments, isIncomplete }: RoundResult): void {
     if (!isIncomplete || assignments.length > failed.length) return;
     const hasTime = timeLimit(this.ports, SLICE_MS);

@@ -13,7 +13,7 @@ export interface SchedulerPorts {
   readonly budget: TurnBudget;
 }
 
-/** Returns a function that is true for `ms` from now. Each part of a queue's work has such a limit, so that Raft can run in between. */
+/** Returns a function that is true for `ms` from now. It limits a slice of work, so that Raft can run in between. */
 export function timeLimit({ clock }: Pick<SchedulerPorts, 'clock'>, ms: number): () => boolean {
   const endMs = clock.monotonicMs() + ms;
   return () => clock.monotonicMs() < endMs;

@@ -49,8 +49,8 @@ export interface QueueContext {
 }
 
 /**
- * Runs one scheduler on the leader. It works in steps, each of which plans one commit from the state and waits for its outcome. In
- * memory it keeps only an index of the waiting and running tasks, which it builds from their records.
+ * Runs one scheduler on the leader. It works in steps, each of which plans one commit from the state and waits for its
+ * outcome. In memory it keeps only an index of the waiting and running tasks, which it builds from their records.
  */
 export class SchedulerQueue {
   readonly id: string;
@@ -149,8 +149,8 @@ export class SchedulerQueue {
   };
 
   /**
-   * Plans one commit of a removal, or of a conversion from release 0.5.0's format. A conversion first takes over the framework, so
-   * that no old replica acts for it.
+   * Plans one commit of a removal, or of a conversion from release 0.5.0's format. A conversion first takes over the
+   * framework, so that no old replica acts for it.
    */
   private planTransition(draft: CommitDraft): boolean {
     const { ports } = this.context;
@@ -226,7 +226,7 @@ export class SchedulerQueue {
     return true;
   }
 
-  /** Indexes changed task records, and more of those that this leader has not read yet. Returns whether every running task is indexed. */
+  /** Indexes changed task records, and more of those not read yet. Returns whether every running task is indexed. */
   private index(draft: CommitDraft): boolean {
     const { unread, unloaded } = this;
     const hasTime = timeLimit(this.context.ports, SLICE_MS);
@@ -345,8 +345,8 @@ export class SchedulerQueue {
   }
 
   /**
-   * Calls `done` once no earlier command can still be applied. It commits an empty write to find out, since commands are applied in
-   * order or never.
+   * Calls `done` once no earlier command can still be applied. It commits an empty write to find out, since commands are
+   * applied in order or never.
    */
   private awaitEarlierCommands(done: () => void): void {
     const { ports, term } = this.context;

@@ -15,7 +15,7 @@ import { masterTransaction, deleteZnodeOp, fencePath, firstToDelete } from '../z
 import type { CommitDraft } from './draft.js';
 
 const RESULT_PHASES: readonly TaskPhase[] = ['SUCCEEDED', 'FAILED'];
-/** A result expires late by at most this share of its retention. So each result is read about ten times, however many there are. */
+/** A result expires late by at most this share of its retention, so the sweep reads each result about ten times. */
 const LATENESS = 0.1;
 const SHORTEST_INTERVAL_MS = 100;
 const RECORDS_PER_STEP = 500;
@@ -82,8 +82,8 @@ export function planRemovalStep(draft: CommitDraft, hasTime: () => boolean): voi
   const deletes = (top: string): boolean => {
     if (state.tree.exists(top) === null) return false;
     const doomed = firstToDelete(state.tree, top).map(deleteZnodeOp);
-    // Use `transact` for its empty write, which ties the deletion to this term, so that a late one cannot touch a new scheduler of
-    // the same name.
+    // Use `transact` for its empty write, which ties the deletion to this term, so that a late one cannot touch a new
+    // scheduler of the same name.
     draft.transact(
       () => masterTransaction(doomed),
       () => {},

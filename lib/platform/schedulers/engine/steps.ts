@@ -40,7 +40,7 @@ export interface PlanningContext {
 
 type Caller = Pick<api.SchedulerCall, 'replica_id' | 'since_index'>;
 
-/** Returns the error with which a client must exit, after a restore, a removal, a teardown or another replica's takeover, or null. */
+/** Returns the error that ends a client after a restore, a removal, a teardown or another replica's takeover, or null. */
 export function clientFault(state: StateMachine, head: SchedulerHead, caller: Caller): TepuiError | null {
   const { name } = head;
   if (caller.since_index !== 0 && wasRolledBackSince(caller.since_index, state)) return restoredError(name);
@@ -116,7 +116,7 @@ function write(
   else draft.transact(() => transaction, planAndListen);
 }
 
-/** Returns the record of a finished or paused scheduler that launches tasks again, with a new framework if the old one has ended. */
+/** Returns the record of a finished or paused scheduler that resumes, with a new framework if the old one has ended. */
 function resumed({ draft: { state, head }, ports }: PlanningContext): SchedulerHead {
   const needsFramework = head.finished_ms > 0 || hasLostFramework(state, head);
   const frameworkId = needsFramework ? randomHex(ports.random, 16) : head.framework_id;
@@ -218,8 +218,8 @@ function planSubmission(context: PlanningContext, task: StoredTask | null, submi
 }
 
 /**
- * Handles a repeated submission of a task that has no result yet. Later attempts get the new spec's limits, provided that the caller
- * could launch the task.
+ * Handles a repeated submission of a task that has no result yet. Later attempts get the new spec's limits, provided that
+ * the caller could launch the task.
  */
 function planJoin(context: PlanningContext, task: StoredTask, submission: Submission): boolean {
   const { draft, call, ports } = context;
@@ -281,7 +281,8 @@ function planForgetting(context: PlanningContext, task: StoredTask): void {
       'NOT_EMPTY',
       `task ${JSON.stringify(task.id)} has not ended; cancel it, and wait for its result`,
     );
-  // Forgetting an unknown id leaves no trace, so only this check keeps a delayed duplicate of that step from deleting a later result.
+  // Forgetting an unknown id leaves no trace, so only this check keeps a delayed duplicate of that step from deleting a
+  // later result.
   if (call.seen_index !== 0 && call.seen_index < task.version)
     throw new StaleRequest('STALE_CONNECTION', 'the task has ended since this request was sent');
   write(context, null, () => {

@@ -12,8 +12,8 @@ export interface WaitingTask extends Ranked {
 }
 
 /**
- * A group of waiting tasks that differ only in priority, age and `Needs`. If an agent refuses one of them for a reason other than
- * its `Needs`, it refuses them all.
+ * A group of waiting tasks that differ only in priority, age and `Needs`. If an agent refuses one of them for a reason
+ * other than its `Needs`, it refuses them all.
  */
 export interface TaskKind {
   readonly key: string;
@@ -22,8 +22,8 @@ export interface TaskKind {
   readonly counts: boolean;
   size: number;
   /**
-   * This group's item in the tree of all groups: its first task's priority and sequence, and its tasks' minimum needs. Null while
-   * the group is empty or parked.
+   * This group's item in the tree of all groups: its first task's priority and sequence, and its tasks' minimum needs. Null
+   * while the group is empty or parked.
    */
   entry: (Ranked & { readonly kind: TaskKind }) | null;
   /** When a task of this group was last placed, or else when the group got its first task. */
@@ -60,7 +60,8 @@ export class WaitingIndex {
     const key = JSON.stringify([
       [spec.role, spec.constraints, counts && spec.group, spec.volumes, spec.ports, scalars],
       [[...new Set(record.failed_on)].sort(), record.agent_protocol],
-      // Group by the ratio of memory to cpus too. Otherwise a subtree's minimum cpus and memory could fit where no one task does.
+      // Group by the ratio of memory to cpus too. Otherwise a subtree's minimum cpus and memory could fit where no one task
+      // does.
       Math.round(Math.log2(spec.mem_mb / spec.cpus)),
     ]);
     const kind = this.kinds.get(key) ?? this.addKind(key, counts, nowMs);
@@ -106,7 +107,7 @@ export class WaitingIndex {
     return this.order.find(fits) !== null;
   }
 
-  /** Returns the first task that fits, by priority and then age. `fitsKind` narrows `fits` for one group, or returns null to skip it. */
+  /** Returns the first task that fits, by priority and age. `fitsKind` narrows `fits` for a group; null skips it. */
   next(
     fits: (needs: Needs) => boolean,
     fitsKind: (kind: TaskKind) => ((needs: Needs) => boolean) | null,

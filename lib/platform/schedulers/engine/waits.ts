@@ -14,8 +14,8 @@ const REASON_CHARACTERS = 500;
 const SLICE_MS = 2;
 
 /**
- * Plans the write of the record that says why tasks wait. Returns true if that record is already current, and every examined group
- * of tasks has a reason.
+ * Plans the write of the record that says why tasks wait. Returns true if that record is already current, and every
+ * examined group of tasks has a reason.
  */
 export function planWaits(ports: SchedulerPorts, draft: CommitDraft, launcher: Launcher): boolean {
   const hasTime = timeLimit(ports, SLICE_MS);

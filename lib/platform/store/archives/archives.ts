@@ -76,8 +76,8 @@ export class ArchiveStore {
   }
 
   /**
-   * Returns the handlers of the service Software. An archive that the caller has no permission to use appears unknown until the
-   * caller has uploaded all its bytes.
+   * Returns the handlers of the service Software. An archive that the caller has no permission to use appears unknown until
+   * the caller has uploaded all its bytes.
    */
   handlers(mayUse: (access: Access, sha256: string) => boolean): Handlers<SoftwareMethods> {
     return {
@@ -111,8 +111,8 @@ export class ArchiveStore {
   }
 
   /**
-   * Stores a part of an archive, and resolves with the offset of the next part. If the masters already have the archive, the upload
-   * ends at once, but only for a caller with permission to use it.
+   * Stores a part of an archive, and resolves with the offset of the next part. If the masters already have the archive,
+   * the upload ends at once, but only for a caller with permission to use it.
    */
   private async write(
     request: api.WriteSoftwareRequest,

@@ -121,8 +121,8 @@ export class StoreDisk {
   }
 
   /**
-   * Sets a file's modification time to now, which protects it from `removeIfOlder` even across a restart. Resolves with false if it
-   * is missing.
+   * Sets a file's modification time to now, which protects it from `removeIfOlder` even across a restart. Resolves with
+   * false if it is missing.
    */
   touch(sha256: string): Promise<boolean> {
     return this.exclusively(sha256, async () => {
@@ -146,7 +146,7 @@ export class StoreDisk {
     return isIntact;
   }
 
-  /** Reads one part of a file. Resolves with no bytes at the end, and with null if the file is missing. Nothing is read beyond `size`. */
+  /** Reads one part of a file, but nothing beyond `size`. Resolves with no bytes at the end, or null if it is missing. */
   async read(name: string, offset: number, size: number = Infinity): Promise<Uint8Array | null> {
     const file = await fs.open(this.pathOf(name)).catch(nullIfMissing);
     if (file === null) return null;

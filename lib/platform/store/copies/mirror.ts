@@ -48,8 +48,8 @@ export class StoreMirror {
   /** The names of the files that the next `review` checks against their records. */
   private due: Set<string> = new Set();
   /**
-   * The checksums of the files that no connected master had. They are requested again only when all files are compared with the
-   * records, or when their own record changes.
+   * The checksums of the files that no connected master had. They are requested again only when all files are compared with
+   * the records, or when their own record changes.
    */
   private readonly lost: Set<string> = new Set();
   private comparisonAtMs = 0;
@@ -94,7 +94,7 @@ export class StoreMirror {
     };
   }
 
-  /** Adds a sender's part to its transfer, and schedules a check of the directory, which deletes what an abandoned transfer leaves behind. */
+  /** Adds a sender's part to its transfer, and schedules a cleanup in case the transfer is abandoned. */
   async append(delivery: IncomingFile, offset: number, data: Uint8Array): Promise<Arrival> {
     this.compareIn(ABANDONED_MS);
     const arrival = await this.arrivals.append(delivery, offset, data);
@@ -120,7 +120,7 @@ export class StoreMirror {
     return { data };
   }
 
-  /** Resolves with whether this master has an intact copy. A damaged copy is deleted, and later pulled again from another master. */
+  /** Resolves with whether this master has an intact copy. A damaged copy is deleted, and later pulled again. */
   async verify(sha256: string): Promise<boolean> {
     const isIntact = await this.disk.isIntact(sha256);
     if (isIntact === true) return true;
@@ -158,7 +158,7 @@ export class StoreMirror {
     this.linkedMs = startMs;
   }
 
-  /** Checks the files in `due`: pulls the missing ones, and deletes those without a record. Calls run one at a time, and never reject. */
+  /** Pulls the missing files in `due`, and deletes those without a record. Calls run one at a time, and never reject. */
   review(): Promise<void> {
     if (this.isReviewQueued) return this.lastReview;
     this.isReviewQueued = true;
@@ -279,7 +279,8 @@ export class StoreMirror {
     while (stored < size && this.isRunning) {
       const part = await this.readFromPeers(sha256, stored);
       if (part.length === 0) {
-        // The other master's copy is too short. Read its start, which makes that master verify the file and delete it if damaged.
+        // The other master's copy is too short. Read its start, which makes that master verify the file and delete it if
+        // damaged.
         await this.readFromPeers(sha256, 0);
         throw new Error(`another master has only ${stored} of the ${size} bytes of ${sha256}`);
       }

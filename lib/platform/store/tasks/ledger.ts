@@ -34,7 +34,7 @@ interface LedgerEntry {
   readonly teams: readonly string[];
   /** When this master last saw the record or a reference change. A start or a restore counts as a change. */
   readonly changedMs: number;
-  /** Whether the last change was to a reference. A task has then used the upload, so a full store may delete it without a grace period. */
+  /** Whether the last change was to a reference. A task has then used the file, so it needs no grace period. */
   readonly wasUsed: boolean;
 }
 
@@ -86,8 +86,8 @@ export class FileLedger {
   }
 
   /**
-   * Throws FILES_FULL unless the file fits beside the stored files and those that are `arriving`. If space is short, it first marks
-   * for deletion the files that only this team holds and that `isSpent` accepts, in spite of their leases.
+   * Throws FILES_FULL unless the file fits beside the stored files and those that are `arriving`. If space is short, it
+   * first marks for deletion the files that only this team holds and that `isSpent` accepts, in spite of their leases.
    */
   async reserve(delivery: IncomingFile, arriving: () => readonly IncomingFile[]): Promise<void> {
     await this.loaded;

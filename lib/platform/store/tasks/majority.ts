@@ -31,8 +31,8 @@ export class MajorityCopier {
   }
 
   /**
-   * Copies a file to all connected masters, and resolves once a majority of the voters has it; the other copies continue. This
-   * master must have an intact copy.
+   * Copies a file to all connected masters, and resolves once a majority of the voters has it; the other copies continue.
+   * This master must have an intact copy.
    */
   copy(delivery: IncomingFile, content: FileContent): Promise<void> {
     const voters: readonly string[] = this.replica.status().group?.voters ?? [];
@@ -44,7 +44,8 @@ export class MajorityCopier {
       };
       const copies = this.peers.connected().map(async (id) => {
         try {
-          // Wait for a copy that began during the upload, and then send again, since that copy may have failed or ended long ago.
+          // Wait for a copy that began during the upload, and then send again, since that copy may have failed or ended
+          // long ago.
           await this.early.get(content)?.get(id);
           await this.copyTo(id, delivery, content);
           if (voters.includes(id)) having.push(id);

@@ -19,7 +19,7 @@ function hasFiles({ store }: StateMachine): boolean {
   return store.keysOf(FILES_NAMESPACE).size > 0;
 }
 
-/** Records how many files this master lacks. Without `mayRaise`, a higher count is not written, so files about to be copied cause no commit. */
+/** Records how many files this master lacks. A higher count needs `mayRaise`, so pending copies cause no commit. */
 export async function recordMissingFiles(replica: Replica, count: number, mayRaise: boolean): Promise<void> {
   const recorded = countOf(replica.stateMachine, replica.memberId);
   if (count === recorded || (count > recorded && !mayRaise)) return;

@@ -27,8 +27,8 @@ export function fileWrite(
 }
 
 /**
- * Returns the namespace that holds one empty record for each reference to a file. A namespace's name has at most 63 characters,
- * which leaves 240 bits of the checksum.
+ * Returns the namespace that holds one empty record for each reference to a file. A namespace's name has at most 63
+ * characters, which leaves 240 bits of the checksum.
  */
 export function markerNamespace(sha256: string): string {
   return `f-${sha256.slice(0, 60)}`;
@@ -39,9 +39,9 @@ export function isReferenced({ store }: FileState, sha256: string): boolean {
 }
 
 /**
- * Returns the writes that add and drop references to files, to be committed with the record that names the files. They check no
- * version, so they conflict with nothing. A file in both lists stays referenced. Commit them within a minute of the `fileFault`
- * check.
+ * Returns the writes that add and drop references to files, to be committed with the record that names the files. They
+ * check no version, so they conflict with nothing. A file in both lists stays referenced. Commit them within a minute of
+ * the `fileFault` check.
  */
 export function referenceWrites(
   referrer: string,

@@ -28,7 +28,7 @@ const COMPARISON_MS = 3_600_000;
 /** A call returns after this long, even if the file is not yet on a majority. The sender then asks again. */
 const ANSWER_MS = 5_000;
 const MOST_ARRIVALS_PER_TEAM = 1000;
-/** A file's lease, during which it is kept without references, is stored longer by this factor, so that repeated uploads need no commit. */
+/** An unreferenced file's lease is stored longer than promised by this factor, so repeated uploads need no commit. */
 const LEASE_FACTOR = 1.1;
 
 interface TeamFile extends IncomingFile {
@@ -172,7 +172,8 @@ export class TaskFileStore {
       if (reply.complete) arrivals.close(arrival);
       return reply;
     } catch (error) {
-      // Keep the transfer after a transient failure, such as the loss of a leader, so that the sender need not send the bytes again.
+      // Keep the transfer after a transient failure, such as the loss of a leader, so that the sender need not send the
+      // bytes again.
       const isPassing = error instanceof TepuiError && error.code !== 'FILES_FULL';
       if (!isPassing || (await this.mirror.disk.stat(sha256)) === null) arrivals.close(arrival);
       throw error;

@@ -16,8 +16,8 @@ export interface FloatingOptions {
   readonly device: string | undefined;
   readonly password: string;
   /**
-   * The command that asks a hosting provider to route the addresses to the elected host. With such a command, every host has the
-   * addresses on `lo`.
+   * The command that asks a hosting provider to route the addresses to the elected host. With such a command, every host
+   * has the addresses on `lo`.
    */
   readonly move: MoveSettings | undefined;
   readonly haproxy: Haproxy;
@@ -38,8 +38,8 @@ const REST_TICKS = 40;
 /** A host that is no longer elected keeps reporting its move command's failure for this many ticks, which is ten minutes. */
 const FAILURE_TICKS = 1200;
 /**
- * The most hosts that stay VRRP peers after their load balancers have left the catalogue. Such a load balancer may still run, and
- * would elect itself if it heard no peer.
+ * The most hosts that stay VRRP peers after their load balancers have left the catalogue. Such a load balancer may still
+ * run, and would elect itself if it heard no peer.
  */
 const MOST_FORMER_PEERS = 32;
 

@@ -20,8 +20,8 @@ export interface AddressPlacement {
 }
 
 /**
- * Returns the interface on which this host would hold the floating address, or the reason why it cannot hold it. `members` lists the
- * addresses of all load balancers' hosts.
+ * Returns the interface on which this host would hold the floating address, or the reason why it cannot hold it. `members`
+ * lists the addresses of all load balancers' hosts.
  */
 export function findPlacement(
   address: string,
@@ -54,8 +54,8 @@ export function findPlacement(
 }
 
 /**
- * Describes the address in the syntax of both `ip` and keepalived. The scope `host` for IPv4, and deprecation for IPv6, keep the
- * kernel from choosing the address as the source of a connection to another host.
+ * Describes the address in the syntax of both `ip` and keepalived. The scope `host` for IPv4, and deprecation for IPv6,
+ * keep the kernel from choosing the address as the source of a connection to another host.
  */
 export function addressWords(address: string, device: string): string[] {
   return [
@@ -71,8 +71,8 @@ function hostPrefix(address: string): string {
 }
 
 /**
- * Keeps the floating address on one interface by renewing its lifetime. Most renewals go as lines to a running `ip -batch` process,
- * which exits at its first error.
+ * Keeps the floating address on one interface by renewing its lifetime. Most renewals go as lines to a running `ip -batch`
+ * process, which exits at its first error.
  */
 export class HeldAddress {
   readonly device: string;

@@ -23,9 +23,9 @@ export interface Election {
 const WATCHDOG = `keepalived "$@" & while read -r -t ${LIFETIME_SECONDS} signal && kill -"$signal" $!; do :; done 2>&-; kill $! 2>&-; wait`;
 
 /**
- * Returns keepalived's configuration. It uses unicast, which crosses routers and keeps two clusters on one link apart. Priorities
- * are equal, so a host that returns does not take the address back. Addresses on `lo` are left out, since every host has them, and
- * keepalived then only holds the election.
+ * Returns keepalived's configuration. It uses unicast, which crosses routers and keeps two clusters on one link apart.
+ * Priorities are equal, so a host that returns does not take the address back. Addresses on `lo` are left out, since every
+ * host has them, and keepalived then only holds the election.
  */
 function renderConfig({ placements, peers, password }: Election): string {
   const { address, source, sourceDevice } = placements[0]!;

@@ -1,8 +1,8 @@
 import { openProbe } from '../../../../protocol/net/index.js';
 
 /**
- * An answer from a peer or the leader counts for this many ticks. VRRP's timeout is longer, so a host that is cut off leaves the
- * election before it would elect itself.
+ * An answer from a peer or the leader counts for this many ticks. VRRP's timeout is longer, so a host that is cut off
+ * leaves the election before it would elect itself.
  */
 const VALID_TICKS = 4;
 

@@ -12,8 +12,8 @@ export interface MoveSettings {
 const TRIES = 3;
 const RETRY_MS = 2000;
 /**
- * The wait before a successful command is repeated for the first time. The provider may carry out the previously elected host's last
- * request late, and so undo the move.
+ * The wait before a successful command is repeated for the first time. The provider may carry out the previously elected
+ * host's last request late, and so undo the move.
  */
 const CONFIRM_MS = 30_000;
 const REPEAT_MS = 300_000;

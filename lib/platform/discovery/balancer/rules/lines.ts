@@ -12,7 +12,7 @@ const TEXT_TYPES = [
   'application/rss+xml application/atom+xml application/ld+json application/manifest+json',
 ].join(' ');
 
-/** Routes that add more header bytes than this need `LARGER_RESERVE`. HAProxy keeps only 1 KiB free, and answers 500 beyond that. */
+/** The bytes of added headers above which a route needs `LARGER_RESERVE`. HAProxy answers 500 if its 1 KiB runs out. */
 const FEW_HEADER_BYTES = 512;
 const LARGER_RESERVE = ['global', `tune.bufsize ${16_384 + 5120}`, `tune.maxrewrite ${1024 + 5120}`];
 
@@ -82,8 +82,8 @@ export function handlingLines({ mode, policy }: Backend): string[] {
 }
 
 /**
- * Whether a header lets caches keep the response. Such a header is not added to errors, or caches would still show the error after
- * the site is back.
+ * Whether a header lets caches keep the response. Such a header is not added to errors, or caches would still show the
+ * error after the site is back.
  */
 function invitesCaching(name: string, value: string): boolean {
   return /cache-control$|^(?:expires|surrogate-control)$/i.test(name) && !/no-(?:store|cache)/i.test(value);
@@ -164,8 +164,8 @@ function cookieLines({ cookie }: BackendPolicy): string[] {
 }
 
 /**
- * Returns the sections that all routes share: larger buffers if needed, and the tables of rate counters. Sharing the tables bounds
- * their memory. At a reload, the old worker hands them to the new one through HAProxy's `peers`.
+ * Returns the sections that all routes share: larger buffers if needed, and the tables of rate counters. Sharing the tables
+ * bounds their memory. At a reload, the old worker hands them to the new one through HAProxy's `peers`.
  */
 export function sharedSections(backends: readonly Backend[], sockets: string | null): string[][] {
   const periods = new Set(backends.flatMap(({ policy }) => policy?.rate?.seconds ?? []));

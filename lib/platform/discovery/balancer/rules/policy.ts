@@ -46,8 +46,8 @@ export function isGuarded({ rules }: Pick<BalancerRoute, 'rules'>): boolean {
 }
 
 /**
- * Takes one route per version, and blanks those whose `stripPrefix` differs from that of the newest ready version, since a backend
- * sends all its servers the same path. A redirecting route is blanked too, unless that version also redirects.
+ * Takes one route per version, and blanks those whose `stripPrefix` differs from that of the newest ready version, since a
+ * backend sends all its servers the same path. A redirecting route is blanked too, unless that version also redirects.
  */
 export function withOnePrefix(
   byVersion: readonly (BalancerRoute | undefined)[],
@@ -66,9 +66,9 @@ export function withOnePrefix(
 }
 
 /**
- * Returns a backend's policy. `byVersion` has each version's route, the current one first, and `serving` is what `withOnePrefix`
- * keeps of it. The newest rules apply to all instances. An access or rate limit that only an earlier version has applies until that
- * version's last instance has gone.
+ * Returns a backend's policy. `byVersion` has each version's route, the current one first, and `serving` is what
+ * `withOnePrefix` keeps of it. The newest rules apply to all instances. An access or rate limit that only an earlier
+ * version has applies until that version's last instance has gone.
  */
 export function decidePolicy(
   byVersion: readonly (BalancerRoute | undefined)[],
@@ -116,8 +116,8 @@ function guards(routes: readonly BalancerRoute[], options: PolicyOptions): Backe
 }
 
 /**
- * Whether the route could bypass a new access rule: it is an unrestricted route of an earlier version, and the current version
- * restricts more routes than that version does.
+ * Whether the route could bypass a new access rule: it is an unrestricted route of an earlier version, and the current
+ * version restricts more routes than that version does.
  */
 function evadesNewGuard({ service, version, rules }: BalancerRoute): boolean {
   if (version === 0 || limitsAccess(rules)) return false;

@@ -1,16 +1,17 @@
-// Makes an access or rate limit on a path (a guard) hold for other spellings of the path, such as `//Admin`. Applications differ in
-// which spellings they treat as the same path.
+// Makes an access or rate limit on a path (a guard) hold for other spellings of the path, such as `//Admin`. Applications
+// differ in which spellings they treat as the same path.
 import { index, remembered } from '../../../../base/primitives/index.js';
 import { EnclosingRoutes, isWithin } from '../../../../workloads/spec/ingress/index.js';
 import type { api } from '../../../../protocol/wire/index.js';
 import type { BalancerRoute } from '../routes.js';
 import { isGuarded, limitsAccess, shortHash, type BackendPolicy } from './policy.js';
 
-// HAProxy converters that decode and tidy a path. Clients choose the path, so each regular expression must take linear time.
+// HAProxy converters that decode and tidy a path. Clients choose the path, so each regular expression must take linear
+// time.
 const DECODE = String.raw`regsub("%(25){1,3}([0-9a-f]{2})","%\\2",gi),url_dec,concat(/)`;
 const TIDY = String.raw`regsub("[;?#][^/]*",,g),regsub("[.[:space:]]{0,4}[/\\\\]",/,g),regsub(//+,/,g),lower`;
 
-/** The rule that sets `txn.path` to the path, decoded, in lower case, and without parameters or repeated slashes. The request is not changed. */
+/** The rule that copies the path to `txn.path`: decoded, in lower case, and without parameters or repeated slashes. */
 export const SET_PLAIN_PATH = `http-request set-var(txn.path) 'path,regsub(";[^/]*",,g),${DECODE},${TIDY}'`;
 
 /** Which other spellings of its path a route with an access or rate limit matches. */
@@ -33,8 +34,8 @@ export function exceptionLines({ except = [] }: Spellings = {}): string[] {
 }
 
 /**
- * Returns a function that says which other spellings of its path a guarded route of this frontend matches. Routes are claimed
- * case-sensitively, so one team may have `/api` and another `/API/users`.
+ * Returns a function that says which other spellings of its path a guarded route of this frontend matches. Routes are
+ * claimed case-sensitively, so one team may have `/api` and another `/API/users`.
  */
 export function matchedSpellings(routes: readonly BalancerRoute[]): (guarded: BalancerRoute) => Spellings {
   const enclosing = new EnclosingRoutes<BalancerRoute>();
@@ -74,7 +75,7 @@ export function spellingLines({ isStrict, exactPath }: BackendPolicy): string[] 
 
 const allowHash = remembered((allow: readonly string[]) => shortHash(allow));
 
-/** Returns a function that says whether a route must refuse ambiguous paths, which could bypass another route's access or rate limit. */
+/** Returns a function that says whether a route must refuse ambiguous paths, which could bypass another route's guard. */
 export function spellingPolicies(
   routes: readonly BalancerRoute[],
 ): (route: BalancerRoute) => BackendPolicy | undefined {
@@ -100,8 +101,8 @@ export function spellingPolicies(
 }
 
 /**
- * Whether the route lacks an access rule that an enclosing route has. The application may then serve another spelling of the route's
- * path as a part of the enclosing route, so only the exact spelling is safe.
+ * Whether the route lacks an access rule that an enclosing route has. The application may then serve another spelling of
+ * the route's path as a part of the enclosing route, so only the exact spelling is safe.
  */
 function lacksGuardOf({ path, rules }: BalancerRoute, wider: BalancerRoute): boolean {
   if (!limitsAccess(wider.rules) || !path.toLowerCase().startsWith(`${wider.path.toLowerCase()}/`))

@@ -35,8 +35,8 @@ export class ListenerRoutes {
     if (routes === undefined || routes.all.length === 1) return routes?.all[0];
     const [, written = '', path = ''] =
       /\t\{([^:|]*?)\.?[:|][^\t]*\t[^\t]*\t[^\t]*\t([^\t]*)/.exec(line) ?? [];
-    // A service's backend also gets other spellings of its paths, so it may fall back on any of its routes. The redirect backend may
-    // not, since all teams share it.
+    // A service's backend also gets other spellings of its paths, so it may fall back on any of its routes. The redirect
+    // backend may not, since all teams share it.
     const isOwn = backend.includes(':');
     for (let host = written.toLowerCase(); ; host = widerHost(host)) {
       const candidates = routes.byHost.get(host);

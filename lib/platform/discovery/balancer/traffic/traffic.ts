@@ -33,8 +33,8 @@ export class BalancerTraffic {
   private loading: Configuration | undefined;
   private closePipe: (() => Promise<void>) | undefined;
   /**
-   * How many batches of log lines have been read, and that number when HAProxy was last asked how many lines it dropped. HAProxy is
-   * asked again only if the two differ.
+   * How many batches of log lines have been read, and that number when HAProxy was last asked how many lines it dropped.
+   * HAProxy is asked again only if the two differ.
    */
   private readonly batches = { read: 0, checked: 0 };
   /** Counts the dropped log lines: `ofWorker` as the worker `pid` last reported them, and `total` across all workers. */

@@ -1,4 +1,5 @@
-// Lists packages and plans installations for the gRPC service Catalog, in a master's parser thread. It reads only the catalogue's files.
+// Lists packages and plans installations for the gRPC service Catalog, in a master's parser thread. It reads only the
+// catalogue's files.
 import { TepuiError } from '../../../../base/primitives/index.js';
 import type { OffloadTask } from '../../../../base/offload/index.js';
 import { decodeSpec, encodeSpec } from '../../../../workloads/spec/index.js';
