@@ -46,7 +46,10 @@ export function tokenFindings(tokens: readonly api.TokenInfo[], nowMs: number): 
   );
 }
 
-/** Finds registry logins near or past expiry. A timer may renew one that lasts a day or less, so that must be past it. */
+/**
+ * Finds registry logins that have expired or soon will. A login made for a day or less is reported only once it has
+ * expired, since a timer may renew it.
+ */
 export function loginFindings(logins: readonly api.PullLoginInfo[], nowMs: number): Finding[] {
   return logins
     .filter(
