@@ -1,5 +1,5 @@
-// The ACME record of a host name, and how orders of certificates change it. It outlives the
-// route, so that applying a service again resets nothing.
+// The ACME record of a host name, and how certificate orders change it. The record outlives the route, so applying a service again
+// does not reset its rate limits.
 
 export const HOUR_MS = 3_600_000;
 export const WEEK_MS: number = 7 * 24 * HOUR_MS;
@@ -94,7 +94,7 @@ export function withFailure(
   return { ...record, orders: { ...orders, attempts, failure } };
 }
 
-/** Returns the record with this holder, or the same object if it already has that holder. */
+/** Returns the record with this service as the last to have the name, or the same object if that is recorded already. */
 export function withHolder(record: HostRecord, { role, name }: CertificateHolder): HostRecord {
   const isSame = record.holder?.role === role && record.holder.name === name;
   return isSame ? record : { ...record, holder: { role, name } };

@@ -14,7 +14,7 @@ const TXT_RECORDS = 'txt/';
 export interface AcmeSettings {
   readonly email: string;
   readonly directory: string;
-  /** The certificate to trust for the ACME directory. Empty for the public CAs. */
+  /** The CA certificate to trust for HTTPS to the ACME directory. Empty to trust the public CAs. */
   readonly directoryCa: string;
   readonly hostsPerWeek: number;
 }

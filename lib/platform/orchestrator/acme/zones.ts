@@ -1,4 +1,4 @@
-// The DNS zones whose names are validated by DNS-01, and which role may have which name.
+// The DNS zones whose names are validated by DNS-01, and the rules for which roles may use those names.
 import { isSubrole } from '../../../base/resources/index.js';
 
 /** A DNS zone. The command that edits it is in the zone's secret, where a forged record cannot set it. */
@@ -6,7 +6,7 @@ export interface Zone {
   readonly name: string;
   /** The roles that may have names in the zone. Each includes the roles below it. */
   readonly roles: readonly string[];
-  /** The resolvers that find the zone's name servers. Empty for those of the master's host. */
+  /** The DNS resolvers to ask for the zone's name servers. Empty to use those of the master's host. */
   readonly resolvers: readonly string[];
   /** The name servers that must have a TXT record before the CA is asked. Empty for those of the zone's NS records. */
   readonly nameServers: readonly string[];
@@ -15,7 +15,7 @@ export interface Zone {
   readonly updatedMs: number;
 }
 
-/** A TXT record that may exist. It is committed before the command creates it, so that any leader can remove it. */
+/** A challenge's TXT record that may exist in DNS. It is stored before it is created, so that any leader can remove it. */
 export interface TxtRecord {
   readonly zone: string;
   readonly host: string;
@@ -33,7 +33,10 @@ export function findZone(zones: readonly Zone[], host: string): Zone | undefined
     .sort((a, b) => b.name.length - a.name.length)[0];
 }
 
-/** Returns why the role may not use the host in this way, or null. A wildcard without a certificate is only a default route. */
+/**
+ * Returns why the role may not use the host name for a route or a certificate, or null. A wildcard in a plain route is only a
+ * default, so it may cover other roles' zones.
+ */
 export function zoneFault(
   zones: readonly Zone[],
   host: string,

@@ -1,4 +1,4 @@
-// Entries of `allowFrom.services` that admit nobody. Checks come from the host, so no rollout would notice.
+// Warns of entries in `allowFrom.services` that match no client. Health checks come from the host, so they would pass anyway.
 import {
   JOB_PREFIX,
   groupOf,
@@ -9,7 +9,7 @@ import {
 import { ownerOf, type OwnerKind } from '../engine/records.js';
 import { liveRecord, type Proposal } from './references.js';
 
-/** Returns a warning for each entry that admits nobody. The warnings reveal nothing that the caller may not read. */
+/** Returns a warning for each entry that lets no client connect. The warnings reveal nothing that the caller may not read. */
 export function admissionWarnings(proposal: Proposal, spec: Spec): Problem[] {
   if (spec.kind !== 'service' || spec.allowFrom === undefined) return [];
   const { services = [], roles = [], anyRole = false } = spec.allowFrom;

@@ -76,7 +76,7 @@ export interface PlannedChange {
   readonly writes: readonly Write[];
   /** Warnings about the change, as opposed to those about the spec itself. */
   readonly warnings: readonly Problem[];
-  /** Warnings that `strict` does not count. */
+  /** Hints about the change. Unlike warnings, they do not fail an apply with `strict`. */
   readonly advice?: readonly Problem[];
 }
 
@@ -91,7 +91,7 @@ export interface ApplyContext {
   readonly quotaLimit?: (role: string, resource: string) => number | undefined;
 }
 
-/** What an apply would change. Throws if any part of it is not allowed or cannot work. */
+/** Returns the change and the writes for each spec and removal of an apply. Throws if any part is not allowed or cannot work. */
 export function planApply(situation: ApplyContext, sent: ApplyInput): PlannedChange[] {
   const { world, agents, access } = situation;
   const specs = sent.specs.map((one) => ({
@@ -194,8 +194,8 @@ function withExposures(
 }
 
 /**
- * Throws if the spec is an exposed earlier version that the caller may not restore.
- * Marathon's clients roll back by sending such a spec.
+ * Throws if the spec equals an earlier version whose volumes or secrets another principal may have tampered with. Marathon's clients
+ * roll back by sending such a spec.
  */
 function checkRestoredVersion({ world, access }: ApplyContext, before: Spec, spec: Spec): void {
   if (spec.kind === 'job' || isVolumeEdit(before, spec)) return;
@@ -204,7 +204,7 @@ function checkRestoredVersion({ world, access }: ApplyContext, before: Spec, spe
   if (restored !== undefined) checkNotExposed(access, records, restored);
 }
 
-/** Whether the client has made the spec from the stored one, as the web UI, Marathon's API and `volumes resize` do. */
+/** Whether the client has edited the stored spec, as the web UI, Marathon's API and `volumes resize` do, and not sent its own. */
 function isDerived({ keepManager, expectedVersion, expectedChangeId }: Omit<Submitted, 'spec'>): boolean {
   return keepManager === true || (expectedVersion ?? expectedChangeId) !== undefined;
 }

@@ -96,10 +96,7 @@ function scaled(records: ServiceRecords, desired: DesiredService, instances: num
   ];
 }
 
-/**
- * Authorizes the jobs of `dependsOn` for a restart or an undo. Those run the jobs only for
- * code that they have never succeeded for.
- */
+/** Checks the caller's right to run the `dependsOn` jobs in a restart or an undo. Returns undefined if they need not run again. */
 function jobsFor(
   { world, access, nowMs }: ApplyContext,
   records: ServiceRecords,
@@ -200,7 +197,7 @@ function checkSecretsExist(situation: ApplyContext, { spec, version }: VersionRe
   if (lines.length > 0) invalid(lines.join('\n'));
 }
 
-/** Returns the last good version whose return would change something. Undoing a completed restart alone changes nothing. */
+/** Returns the last version that ran well and differs from the current one in its spec or images. A mere restart does not count. */
 function lastGood(records: ServiceRecords, desired: DesiredService): VersionRecord | null {
   const status = records.status();
   const builds = status?.pins?.[desired.hash] ?? {};
@@ -260,7 +257,7 @@ export function killWrites(
   if (request.scale && spec.stateful)
     invalid('a stateful service shrinks from its highest ordinal; scale it instead');
   if (request.replace && slot !== undefined) {
-    // The volumes may be those of an earlier service of this name.
+    // Check the slot's role too, since the volumes may be those of an earlier service of this name.
     access.check('service.write', { role: slot.role, name: records.name });
     return releaseWrites(records, slot);
   }

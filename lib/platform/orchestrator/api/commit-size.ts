@@ -1,4 +1,4 @@
-// Checks that a call fits into one command, which it must so that it changes all or nothing.
+// Checks that a call's writes fit into one command of the state machine, so that the call changes all or nothing.
 import { TepuiError } from '../../../base/primitives/index.js';
 import { mapInSlices } from '../../../base/offload/index.js';
 import {

@@ -1,4 +1,4 @@
-// The one way in which a call changes the orchestrator's records.
+// Checks and commits the writes of every API call that changes the orchestrator's records.
 import { randomUUID } from 'node:crypto';
 import { TepuiError, remembered } from '../../../base/primitives/index.js';
 import { quotaOf } from '../../../cluster/master/index.js';
@@ -31,10 +31,7 @@ import { withVirtualNumbers } from './virtual-numbers.js';
  * each other, and only one wins each round.
  */
 const ATTEMPTS = 200;
-/**
- * The most calls that wait for their turn. It is above the default of `limits.openCalls`, so
- * that one principal cannot fill the line.
- */
+/** The most calls in the queue of `lineOf`. It is above the default of `limits.openCalls`, so one principal cannot fill it. */
 const LINE_LIMIT = 2_500;
 
 interface CommitOptions {
@@ -43,17 +40,17 @@ interface CommitOptions {
   /** Whether to skip the checks of disk quota, because the writes only record volumes that have passed them and are reserved. */
   readonly isDiskReserved?: boolean;
   readonly requestId?: string | undefined;
-  /** Gets the warnings about claims of each attempt, before its commit. */
+  /** Is called before each attempt's commit with the warnings about claims. It may throw to refuse the call. */
   readonly review?: (warnings: readonly api.SpecWarning[]) => void;
 }
 
 /**
- * The line of calls that rewrite a guard record. They would all conflict, so on one master they take
- * turns. The first in the line has the turn, and each of the others waits for its function to be called.
+ * The queue of calls that rewrite a guard record, as those that claim a port or a name do. They would all conflict, so on one master
+ * they take turns. The first entry has the turn, and each of the others waits for its function to be called.
  */
 const lineOf = remembered<ApiParts, (() => void)[]>(() => []);
 
-/** Commits what `writesOf` derives from the current state, and asks it again if one of those records changed meanwhile. */
+/** Checks and commits the writes that `writesOf` returns for the current state. It calls `writesOf` again after a conflict. */
 export async function commitWrites(
   parts: ApiParts,
   caller: Caller,
@@ -140,7 +137,7 @@ function checkPresent({ isGone }: Caller): void {
 function situationOf({ replica, view, clock }: ApiParts, { access }: Caller): ApplyContext {
   const { stateMachine } = replica;
   const world = view.world();
-  // The view knows no agents before the first service or job exists.
+  // Fall back to the state machine's agents, since the view knows none before the first service or job exists.
   const known = world.agents();
   const agents =
     known.length > 0

@@ -1,4 +1,4 @@
-// Refuses a spec that was derived from a state which has changed since.
+// Refuses a spec if the stored one has changed since the sender read it.
 import { TepuiError } from '../../../base/primitives/index.js';
 import { encodeSpec, type Spec } from '../../../workloads/spec/index.js';
 import type { Desired } from '../engine/core.js';
@@ -39,7 +39,7 @@ export function checkExpected(
         'INVALID_ARGUMENT',
         `job ${spec.name}: expected_change_id is for services; pass expected_version`,
       );
-    // A call that is repeated after a lost answer finds its own change.
+    // Accept an equal spec, since a call that is repeated after a lost answer finds its own change.
     if (service !== null && jsonOf(service.spec) === jsonOf(spec)) return;
     if (service === null || changeIdOf(service) !== expectedChangeId)
       throw conflict(spec, 'has changed since it was read; read it again, and repeat the change');
@@ -55,13 +55,13 @@ export function checkExpected(
 }
 
 /**
- * Whether the spec may undo a scaling that its sender has not seen. Scaling makes no new
- * version, so the expected version cannot tell. A spec that changes only the number is itself a
- * request to scale, unless it brings back a number that was replaced without a condition.
+ * Whether the spec may undo a scaling that its sender has not seen. Scaling makes no new version, so the expected version cannot
+ * tell. A spec that changes only the number is itself a request to scale, unless that number is one of the earlier ones in
+ * `scaledFrom`.
  */
 function mayUndoScaling(current: DesiredService, spec: Spec): boolean {
   if (spec.kind === 'job' || spec.instances === current.spec.instances) return false;
   if (isScaling(current.spec, spec)) return current.scaledFrom?.includes(spec.instances) ?? false;
-  // Masters below command level 13 do not write `scaledFrom`.
+  // Compare the times too, since masters below command level 13 do not write `scaledFrom`.
   return current.scaledFrom !== undefined || current.updatedMs !== current.versionMs;
 }

@@ -1,4 +1,4 @@
-// Caches what planning asks about a spec. That is costly to work out, so an apply does it ahead, off the event loop.
+// Caches a spec's JSON, hash, faults and warnings. They are costly, so an apply computes them ahead, off the event loop.
 import { remembered } from '../../../base/primitives/index.js';
 import type { OffloadTask } from '../../../base/offload/index.js';
 import {
@@ -36,10 +36,7 @@ export function hashOf(spec: ServiceSpec, restart: number): string {
   return restart === 0 ? specHash(spec) : `${specHash(spec)}.${restart}`;
 }
 
-/**
- * Returns the spec's refusals that none of its stored versions has, so that a stored spec
- * can still be scaled, updated and rolled back.
- */
+/** Returns the reasons to refuse the spec that none of its stored versions has, so a stored spec can still be changed. */
 export function newRefusals(spec: Spec, storedVersions: () => readonly Spec[]): Problem[] {
   const found = ownRefusals(spec);
   if (found.length === 0) return [];
@@ -57,7 +54,7 @@ export interface DigestedSpec {
   readonly hash: string;
 }
 
-/** Validates the JSON of a spec. Throws INVALID_ARGUMENT. */
+/** The task for the parser thread that validates a spec's JSON and computes its cached values. It throws INVALID_ARGUMENT. */
 export const DIGEST_SPEC: OffloadTask<string, DigestedSpec> = {
   name: 'digest-spec',
   run(text) {

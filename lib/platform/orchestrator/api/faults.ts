@@ -16,7 +16,7 @@ import {
   type Spec,
 } from '../../../workloads/spec/index.js';
 
-/** The most resources that are reported as too large. No more are shown, and each costs a look at every agent. */
+/** The most resources that are reported as too large, since checking each one scans every agent. */
 const MOST_EXCESSES = 20;
 
 const SAMPLE_AGENT: EngineAgent = {
@@ -63,8 +63,8 @@ export function sizeWarnings(spec: Spec, agents: readonly EngineAgent[]): Proble
 }
 
 /**
- * Returns the resources of which the spec needs more than any agent has. A cluster without
- * agents takes any size, and a spec may keep its size.
+ * Returns a problem for each resource of which the spec needs more than any agent has. There are none in a cluster without agents,
+ * or if the stored spec needed as much.
  */
 function sizeProblems(spec: Spec, before: Spec | null, agents: readonly EngineAgent[]): Problem[] {
   const needsOf = (one: Spec): Map<string, number> =>
@@ -94,14 +94,14 @@ function sizeProblems(spec: Spec, before: Spec | null, agents: readonly EngineAg
   });
 }
 
-/** Puts a launch of the spec through the masters' own validation. */
+/** Returns the faults that the masters' own validation finds in a sample launch of the spec. */
 export function launchFaults(spec: Spec): string[] {
   if (kindOf(spec) === 'volume') return [];
   const problems = launchProblems(spec);
   if (problems.length > 0) return problems.map(keyed);
   const ports = (requestOf(spec, UNRESTRICTED).ports ?? []).map((port, i) => port || 65_535 - i);
   const grant = { agent: SAMPLE_AGENT, role: spec.role, ports, take: <T>(wanted: T): T => wanted };
-  // Templates were rendered when the spec was read; here they would only cost time.
+  // Leave out the templates. They were checked when the spec was parsed, and here they would only cost time.
   const plain = {
     ...spec,
     files: [],

@@ -50,10 +50,7 @@ function lacksNetwork(spec: Spec, agents: readonly EngineAgent[]): boolean {
   return needsIt && agents.length > 0 && agents.every(({ network }) => network === undefined);
 }
 
-/**
- * Returns a gang's shape, or null for other specs. It omits the needs that an upgrade of the
- * agents, or their joining the network, would meet.
- */
+/** Returns a gang's size, resources and constraints, or null for other specs. It omits the needs that agents can come to meet. */
 function shapeOf(spec: Spec): GangShape | null {
   if (spec.kind !== 'job' || spec.gang === undefined) return null;
   const { role, cpus, memMb, scalars, ports, constraints = [] } = requestOf(spec, UNRESTRICTED);

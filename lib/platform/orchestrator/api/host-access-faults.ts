@@ -1,4 +1,4 @@
-// Refuses specs whose tasks every agent would refuse.
+// Refuses specs that need host access, such as a host path or a device, that no agent allows.
 import {
   describeAccess,
   isEmptyAccess,
@@ -17,7 +17,10 @@ import { liveRecord } from './references.js';
 
 const MOST_SHOWN = 10;
 
-/** Returns a fault for each such spec, and last the command that allows it all. A spec may keep the access that it needed before. */
+/**
+ * Returns a fault for each spec whose host access no agent allows, and then how to allow it. Access that the stored spec already
+ * needed is not checked.
+ */
 export function hostAccessFaults(
   world: World,
   agents: readonly EngineAgent[],

@@ -73,8 +73,8 @@ function checkRole(access: Access, text: string): void {
 }
 
 /**
- * Refuses changed specs that cannot be launched, before planning. Nothing else limits a
- * spec's secrets and resources, each of which costs time there.
+ * Refuses changed specs that cannot be launched. It runs before planning, which would be slow for a spec with very many secrets or
+ * resources.
  */
 function refuseUnlaunchable(view: OrchestratorView, digests: readonly DigestedSpec[]): void {
   const faults = digests.flatMap(({ spec, json, launchFaults }) => {
@@ -87,7 +87,7 @@ function refuseUnlaunchable(view: OrchestratorView, digests: readonly DigestedSp
   if (faults.length > 0) throw new TepuiError('INVALID_ARGUMENT', faults.slice(0, FAULTS_SHOWN).join('\n'));
 }
 
-/** Computes ahead, in slices, what planning asks about the stored specs that the apply replaces or removes. */
+/** Caches the JSON and hashes of the stored specs that the apply replaces or removes, without blocking the event loop. */
 async function prepareStored(
   view: OrchestratorView,
   access: Access,

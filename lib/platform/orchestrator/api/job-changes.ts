@@ -19,13 +19,13 @@ export interface JobEffects {
   readonly warnings: readonly Problem[];
 }
 
-/** Does the costly part of `jobEffects` ahead, so that an apply can spread it over slices. */
+/** Caches the hashes that `jobEffects` needs, so that an apply can spread that work over turns of the event loop. */
 export function prepareJobEffects(spec: Spec, before: Desired<Spec>): void {
   if (spec.kind !== 'job' || before.spec.kind !== 'job' || !isOneOff(spec)) return;
   for (const one of [spec, before.spec]) workHash(one, before.createdMs);
 }
 
-/** Returns `DesiredJob.leftToService` for the record that stores this spec. */
+/** Returns the one-off job's `workHash` if a service's deployment is to start this work, so that the job does not start by itself. */
 export function leftToService(
   world: World,
   spec: JobSpec,
@@ -61,8 +61,8 @@ export function jobEffects(
 }
 
 /**
- * Refuses to drop a job's schedule or parents, which would make it run at once when the user
- * probably wants it to stop. Chronos's `R0/` is already one-off.
+ * Returns a fault if the spec drops a job's schedule or parents, which would make it run at once when the user probably wants it to
+ * stop. Chronos's `R0/` is already one-off.
  */
 export function lostTriggerFaults(world: World, spec: JobSpec, before: Desired<Spec> | null): string[] {
   if (before?.spec.kind !== 'job' || !isOneOff(spec)) return [];

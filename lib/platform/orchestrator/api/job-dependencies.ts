@@ -1,4 +1,4 @@
-// What a call does about a service's dependencies, beyond storing its spec: it lets jobs run, and retries after a failure.
+// Checks and authorizes the jobs in a service's `dependsOn`, and retries a deployment that failed because of a dependency.
 import { TepuiError } from '../../../base/primitives/index.js';
 import { requiredJobs, type ServiceSpec, type Spec } from '../../../workloads/spec/index.js';
 import type { Write } from '../engine/core.js';
@@ -24,8 +24,8 @@ function jobAfter({ world, given, removed }: Proposal, name: string): Spec | nul
 }
 
 /**
- * Returns a fault for each job that a given service lacks, or a stored one would lose. A
- * dependant that the caller cannot change blocks no removal.
+ * Returns a fault for each job in a service's `dependsOn` that is missing or would be deleted. A service that the caller cannot
+ * change blocks no deletion.
  */
 export function jobDependencyFaults(proposal: Proposal): string[] {
   const { world, access, given, removed } = proposal;
@@ -63,7 +63,7 @@ export function authorizeJobs(proposal: Proposal, spec: ServiceSpec, nowMs: numb
   return jobs.length === 0 ? undefined : jobs;
 }
 
-/** The jobs that will start a task for the service if this spec is applied now. */
+/** Returns the jobs of the service's `dependsOn` that will be started if this spec is applied now. */
 export function jobsRunFor(world: World, spec: ServiceSpec): string[] {
   const jobs = requiredJobs(spec);
   if (jobs.length === 0) return [];
@@ -80,7 +80,7 @@ export function jobsRunFor(world: World, spec: ServiceSpec): string[] {
   return jobs.filter((name) => !begun.some(({ job }) => job === name));
 }
 
-/** Returns the write that gives a deployment another try if a dependency has failed it. */
+/** Returns the write that retries a deployment which failed before it began, as through a dependency. Otherwise no write. */
 export function retryWrites(records: ServiceRecords, nowMs: number): Write[] {
   const status = records.status();
   if (status?.deployment.unmet !== true || status.deployment.version !== records.desired()?.version)

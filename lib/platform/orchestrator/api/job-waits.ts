@@ -12,7 +12,7 @@ function waitsOf(spec: Spec): Owner[] {
 
 const waitSetOf = remembered((spec: Spec) => new Set(waitsOf(spec)));
 
-/** Throws PERMISSION_DENIED for a new entry that the caller may not read. Returns the other faults. */
+/** Returns the faults in jobs' `dependsOn`: missing targets and cycles. Throws PERMISSION_DENIED for a new, unreadable target. */
 export function jobWaitFaults(proposal: Proposal): string[] {
   const { world, access, given, removed } = proposal;
   const refers = (spec: Spec): boolean => (spec.dependsOn?.length ?? 0) > 0;

@@ -3,7 +3,7 @@ import { TepuiError } from '../../../base/primitives/index.js';
 import { COMMAND_LEVEL } from '../../../consensus/state/index.js';
 import { newKeysInUse, type Spec } from '../../../workloads/spec/index.js';
 
-/** Returns the masters known to be below a command level, or null if all have it. See `Replica.mastersBelow`. */
+/** Returns the masters known to be below a command level, or null if all have it. It is empty if some have not reported theirs. */
 export type MastersBelow = (level: number) => readonly string[] | null;
 
 export function checkKeysKnown(spec: Spec, mastersBelow: MastersBelow): void {

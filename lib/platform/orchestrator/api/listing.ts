@@ -1,4 +1,4 @@
-// The list of services, and the wait for a change of it.
+// Lists services, and implements the long poll that waits for one to change.
 import { createHash } from 'node:crypto';
 import type { Access } from '../../../protocol/auth/index.js';
 import { TepuiError } from '../../../base/primitives/index.js';
@@ -62,10 +62,7 @@ export async function listServices(
   return { services, index, unchanged, change_token: token };
 }
 
-/**
- * Returns a digest of what changes a list without raising the index: the request, the silent
- * agents, and the names that the caller may get.
- */
+/** Returns a digest of what can change a list without a new revision: the request, the silent agents, and the listed names. */
 function changeToken(
   { prefix, details, without_volumes: withoutVolumes = false }: api.ListServicesRequest,
   silent: ReadonlySet<string>,

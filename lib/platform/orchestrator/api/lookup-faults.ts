@@ -1,4 +1,4 @@
-// What is wrong with a lookup of a service that exists.
+// Finds the faults of lookups that need no access check: a missing port, and cycles.
 import type { ServiceSpec, Spec } from '../../../workloads/spec/index.js';
 import {
   startPrerequisites,

@@ -23,7 +23,7 @@ function storedReadable(world: World, { kind, name }: Spec): readonly Readable[]
   return liveRecord(world, ownerOf(kind, name))?.readable ?? [];
 }
 
-/** Throws PERMISSION_DENIED for a service that the caller may not read. Returns the other faults. */
+/** Returns the faults in the specs' `lookups`. Throws PERMISSION_DENIED for a service that the caller may not read. */
 export function lookupFaults(proposal: Proposal): string[] {
   const specOf = servicesAfter(proposal);
   const cycleFaults = cycleFaultFinder(specOf);

@@ -9,7 +9,7 @@ export interface ApiParts {
   readonly view: OrchestratorView;
   readonly clock: Clock;
   readonly timers: Timers;
-  /** The relay to agents. Without it, the agents' trash is not checked against quota, nor an image's volumes against a spec. */
+  /** The relay to agents. Without it, calls skip two checks: the trash against quota, and an image's volumes against the spec. */
   readonly relay?: AgentService['relay'];
   /** The store of secrets. Without it, the lists of passwords that routes name are not checked. */
   readonly secrets?: SecretStore;

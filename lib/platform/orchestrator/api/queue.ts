@@ -1,4 +1,4 @@
-// The queue of gangs, from the records in which the engine says why they wait.
+// Shows the queue of gangs, which it reads from the jobs' `#waiting` records.
 import type { Access } from '../../../protocol/auth/index.js';
 import type { Spec } from '../../../workloads/spec/index.js';
 import type { api } from '../../../protocol/wire/index.js';
@@ -20,14 +20,14 @@ export function listQueue(world: World, access: Access, name: string): api.ListQ
   return { gangs, length: all.length };
 }
 
-/** The names of the jobs whose gangs keep resources from the owner, without those that the caller may not read. */
+/** Returns the names of the jobs for whose queued gangs resources are withheld from the owner, if the caller may read them. */
 export function keptFor(world: World, access: Access, owner: Owner): string[] {
   return (waitingRecord(world, owner)?.keptFor ?? []).flatMap(
     (job) => readableJob(world, access, job)?.name ?? [],
   );
 }
 
-/** Returns the result of `keptFor` as a note, or no note if it names no job. */
+/** Returns a note that names the jobs for whose gangs resources are withheld from the owner, or no note if there are none. */
 export function keptNotes(world: World, access: Access, owner: Owner): string[] {
   const names = keptFor(world, access, owner);
   if (names.length === 0) return [];

@@ -1,4 +1,4 @@
-// What specs say of each other: `dependsOn` and `parents`.
+// Checks and indexes the references between specs, such as `dependsOn` and `parents`.
 import type { Access } from '../../../protocol/auth/index.js';
 import { TepuiError, remembered, appendAt } from '../../../base/primitives/index.js';
 import { mapInSlices } from '../../../base/offload/index.js';
@@ -26,7 +26,10 @@ export interface Proposal {
   readonly removed: readonly Owner[];
 }
 
-/** Throws PERMISSION_DENIED for a new reference that the caller may not make. Returns the other faults. */
+/**
+ * Returns the missing targets and cycles in services' `dependsOn` and jobs' `parents`. Throws PERMISSION_DENIED for a new reference
+ * that the caller may not make.
+ */
 export function referenceFaults(proposal: Proposal): string[] {
   const specs = [...specsConcerned(proposal).values()];
   return KINDS.flatMap((kind) => {
@@ -60,12 +63,12 @@ export function hasReference(world: World, stored: Desired<Spec> | null, name: s
   return spec.kind === 'service' || followedParent(world, { ...stored, spec }, name) !== null;
 }
 
-/** The owners of each list of names that `prerequisitesOf` returns. */
+/** For each array of names that `prerequisitesOf` has returned, the same entries as owners, such as `service/db`. */
 const preparedOwners = new WeakMap<readonly string[], readonly Owner[]>();
 
 /**
- * Makes the owners of the specs' prerequisites ahead, in slices. One apply can have 200,000,
- * and planning is fast only if equal owners share a string.
+ * Fills `preparedOwners` before planning, without blocking the event loop. One apply can have 200,000 references, and planning is
+ * fast only if equal owners share one string.
  */
 export async function prepareReferences(specs: readonly Spec[]): Promise<void> {
   const known = { service: new Map<string, Owner>(), job: new Map<string, Owner>() };
@@ -93,7 +96,7 @@ function targetsOf(spec: Spec): Owner[] {
   ];
 }
 
-/** Maps each service or job to those of `specs` that need it. */
+/** Maps each service or job that one of `specs` refers to onto those of `specs` that refer to it. */
 export function dependentsAmong(specs: readonly Spec[]): Map<Owner, Owner[]> {
   const dependents = new Map<Owner, Owner[]>();
   for (const spec of specs) {

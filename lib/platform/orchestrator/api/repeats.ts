@@ -18,7 +18,7 @@ const keyOf = ({ kind, name }: api.SpecChange): string => `${kind} ${name}`;
 export class RecentApplies {
   private readonly done: Map<string, readonly api.SpecChange[]> = new Map();
 
-  /** The changes to report for a committed request: its own, and those of its earlier attempts. */
+  /** Returns the changes to report for a committed request, its earlier attempts' included, and remembers them under `id`. */
   report(id: string | undefined, changes: readonly api.SpecChange[]): readonly api.SpecChange[] {
     if (id === undefined) return changes;
     const earlier = new Map(this.done.get(id)?.map((one) => [keyOf(one), one]));

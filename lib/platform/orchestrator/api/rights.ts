@@ -34,10 +34,7 @@ export function mayWrite(access: Access, { kind, role, name }: Spec): boolean {
   return access.allows(`${kind}.write`, { role, name });
 }
 
-/**
- * Throws unless the caller may write the spec and launch its containers, since its author
- * runs its code. Returns the grant that its tasks are held to.
- */
+/** Throws unless the caller may write the spec and launch its containers. Returns the grant: the limits that its tasks get. */
 export function checkRun(access: Access, spec: Spec): SpecGrant {
   checkWrite(access, spec);
   const key = adminOnlyKey(spec);
@@ -83,17 +80,14 @@ function checkContainer(access: Access, spec: Spec, container: ContainerSpec): L
  * volume starts no process, so it needs no right to launch.
  */
 function checkVolume(access: Access, role: string, secrets: readonly string[]): LaunchGrant {
-  // A volume's stored form is a service's, which may name secrets. Those then count as used.
+  // A volume is stored as a service's spec, which may name secrets, so check the right to use those.
   for (const secret of secrets) access.check('secret.use', { secret });
   const allows = (privileged: boolean): boolean =>
     access.allows('task.launch', { role, user: 'root', privileged });
   return { root: allows(false), privileged: allows(true) };
 }
 
-/**
- * Returns the grant after an apply that leaves the code as it is. An admin who scales a
- * team's service does not lift the team's limits.
- */
+/** Returns the grant after an apply that only scales or changes nothing. Another principal's apply does not lift the limits. */
 export function renewedGrant(access: Access, before: SpecGrant, own: SpecGrant): SpecGrant {
   return before === UNRESTRICTED || before.principal === access.principal.name ? own : before;
 }
@@ -114,8 +108,8 @@ export function narrowedGrant(before: SpecGrant, own: SpecGrant): SpecGrant {
 }
 
 /**
- * Returns the grant for `ApplyRequest.restricted_like`. A principal trusts what it is said
- * to have written, so only an impersonator gets the author's name.
+ * Returns the grant for `ApplyRequest.restricted_like`: the limits of that service's author. The grant names the caller as the
+ * author, unless the caller may impersonate, since a principal trusts what it is said to have written.
  */
 export function inheritedGrant(world: World, access: Access, service: string): SpecGrant {
   const { grant, manager } = findService(world, access, 'service.write', service).desired;

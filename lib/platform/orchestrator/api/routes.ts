@@ -1,4 +1,4 @@
-// The maintenance page of a service's routes, and who may read their access log.
+// Switches the maintenance page of a service's routes, and checks who may read their access log.
 import type { Access, Target } from '../../../protocol/auth/index.js';
 import { TepuiError } from '../../../base/primitives/index.js';
 import type { Caller } from '../../../protocol/net/index.js';
@@ -13,8 +13,8 @@ import type { ApiParts } from './parts.js';
 import { findService } from './rights.js';
 
 /**
- * Turns a service's maintenance page on or off. The mark is beside the spec, so it starts no
- * deployment, and no apply or rollback changes it.
+ * Turns a service's maintenance page on or off. The flag is not in the spec, so it starts no deployment, and no apply or rollback
+ * changes it.
  */
 export async function setMaintenance(
   parts: ApiParts,
@@ -36,10 +36,7 @@ export async function setMaintenance(
   return { changed, index };
 }
 
-/**
- * Throws unless the caller may read the output of the service's tasks, which the access log
- * needs too. That also holds while it has no tasks.
- */
+/** Throws unless the caller may read the output of the service's present and future tasks, as reading the access log requires. */
 export function checkAccessLogRights(
   stateMachine: StateMachine,
   access: Access,
@@ -49,7 +46,7 @@ export function checkAccessLogRights(
     access.check('sandbox.read', { ...target, id: records.name });
 }
 
-/** Returns the targets for access checks of the tasks that the service has, and of those that it would start now. */
+/** Returns the targets of access checks for the service's tasks: the present ones, and those that it would start now. */
 export function accessLogTargets(stateMachine: StateMachine, records: ServiceRecords): Target[] {
   const desired = records.desired()!;
   const targets = [

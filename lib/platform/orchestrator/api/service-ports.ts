@@ -51,7 +51,7 @@ function unnumbered(spec: ServiceSpec): string[] {
 
 const named = new WeakMap<ServiceSpec, number[]>();
 
-/** The ports of the range that the spec names for the load balancer. */
+/** Returns the ports in the range of service ports that the spec itself names for the load balancer. */
 const namedPorts = remembered((spec: ServiceSpec): number[] => {
   const hasOwn = hasServicePorts(spec);
   return [
@@ -60,7 +60,7 @@ const namedPorts = remembered((spec: ServiceSpec): number[] => {
   ].filter((port): port is number => port !== undefined && isInRange(port));
 }, named);
 
-/** Reads labels ahead of planning, which compares new ports of the given specs with those of all services in one turn. */
+/** Caches the ports that specs name in their labels, before planning compares them with those of all services in one turn. */
 export async function prepareLabels(world: World, given: readonly Spec[]): Promise<void> {
   const services = given.filter((spec) => spec.kind === 'service');
   const read = (specs: readonly ServiceSpec[]): Promise<unknown> =>
@@ -88,10 +88,7 @@ export function lacksServicePorts(world: World, spec: Spec): boolean {
   return unnumbered(spec).some((name) => assignedServicePort(assigned, name) === undefined);
 }
 
-/**
- * Removes the assigned ports that a client has sent back; see `withoutAssignedPorts`. A port
- * that the stored spec names stays named.
- */
+/** Returns the spec without the assigned service ports that a client has sent back. A port that the stored spec names stays. */
 export function withoutEchoedPorts(world: World, spec: Spec): Spec {
   const stored = spec.kind === 'service' ? storedService(world, spec.name) : undefined;
   if (spec.kind !== 'service' || stored?.servicePorts === undefined || stored.deleted === true) return spec;
@@ -194,14 +191,14 @@ function portsFor(world: World, desired: DesiredService, ledger: () => Ledger): 
   return ports.size === 0 ? undefined : Object.fromEntries(ports);
 }
 
-/** Returns the numbers in the range that the stored service has, in the order of its ports. */
+/** Returns the service ports that the stored service has, in the order of its ports. A new port of the service may reuse one. */
 function sparePorts({ spec, servicePorts }: DesiredService): number[] {
   return spec.ports
     .flatMap(({ name, lb }) => lb?.port ?? assignedServicePort(servicePorts, name) ?? [])
     .filter(isInRange);
 }
 
-/** Tracks which service has each port of the range, before or after a commit. */
+/** Tracks which service has each port, counting both the stored records and those of the commit. */
 class Ledger {
   /** The service that has each port. Null for a port that several services name, or on which Tepui listens. */
   private readonly holders: Map<number, string | null> = new Map();

@@ -11,10 +11,7 @@ import { CONSENT } from './volume-faults.js';
 import { sharedVolume, volumeOwner } from '../compat/stored-volumes.js';
 import { instanceVolumeName } from '../volumes/volume.js';
 
-/**
- * Returns an apply's faults that concern shared volumes. Throws PERMISSION_DENIED for a
- * mount of files that the caller could not otherwise reach.
- */
+/** Returns an apply's faults that concern shared volumes. Throws PERMISSION_DENIED if the caller may not mount one of them. */
 export function sharingFaults(
   proposal: Proposal,
   { abandonVolumes, manager }: { readonly abandonVolumes?: boolean; readonly manager: string },
@@ -127,8 +124,8 @@ function volumesByTarget(spec: Spec): Map<string, string> {
 }
 
 /**
- * Returns a key for each volume that a service writes to, with its path and role. None for
- * an idle service, which is meant to run beside its original.
+ * Returns a key for each volume that a service writes to, made of the role, the path and the volume's name. None for an `idle` copy,
+ * which is meant to run beside its original.
  */
 const writtenPlaces = remembered((spec: Spec): string[] =>
   (spec.kind === 'service' && spec.idle !== true ? [...volumesByTarget(spec)] : [])
@@ -147,8 +144,8 @@ function twinFinder(
   untouched: readonly Spec[],
   manager: string,
 ): (spec: Spec) => Spec | undefined {
-  // Both maps have the keys of `writtenPlaces`. A built image is named after its service and so changes with a rename.
-  // A service that its manager's apply leaves out therefore counts as a twin, whatever its program.
+  // Both maps find a stored service by a key from `writtenPlaces`. One that the same manager's apply leaves out counts as the
+  // original whatever its program, since a built image is named after its service and so changes with a rename.
   const leftOut = new Map<string, Spec>();
   const byProgram = new Map<string, Map<string, Spec>>();
   for (const one of untouched) {

@@ -6,8 +6,8 @@ import { mayWrite } from './rights.js';
 const hidden = remembered(withHiddenValues);
 
 /**
- * Returns the spec as the caller may see it, with values hidden unless it has `env.read`. A
- * writer sees all, since an edit sends the spec back.
+ * Returns the spec as the caller may see it. Values such as variables and file contents are hidden, unless the caller has `env.read`
+ * or may write the spec, since an edit sends the spec back.
  */
 export function shownSpec(access: Access, spec: Spec): Spec {
   const { role, name } = spec;

@@ -1,4 +1,4 @@
-// Apply refuses a service whose image declares a VOLUME that nothing keeps.
+// Refuses a service whose image declares a VOLUME at which nothing is mounted.
 import { parseTmpfs } from '../../../base/primitives/index.js';
 import type { Access } from '../../../protocol/auth/index.js';
 import {
@@ -15,18 +15,15 @@ import { listImageVolumes } from '../volumes/image-volumes.js';
 import type { ApplyInput } from './apply.js';
 import { liveRecord } from './references.js';
 
-/**
- * Bounds the inspection of images. A client gives its second attempt 6 s, and an agent goes
- * on with its lookup between the attempts.
- */
+/** How long an apply waits for agents to inspect images, and how many it inspects at once. Clients allow a second attempt 6 s. */
 const LIMITS = { waitMs: 5_000, atOnce: 8 } as const;
 
 /** Resolves with the paths that the spec's image declares, or with undefined if no agent can read the image in time. */
 type ReadImage = (spec: Spec) => Promise<readonly string[] | undefined>;
 
 /**
- * Returns a fault for each such VOLUME, unless the stored service has the same gap. If an
- * image cannot be read, the service gets the problem `unkept-data` later.
+ * Returns a fault for each VOLUME of an image that has no mount, unless the stored service lacked it too. If an image cannot be
+ * read, the service gets the problem `unkept-data` later.
  */
 export async function unkeptVolumeFaults(
   parts: VolumeParts,

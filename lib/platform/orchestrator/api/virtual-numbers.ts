@@ -1,4 +1,4 @@
-// Gives each service in the cluster network the number of its virtual address.
+// Gives each service in the cluster network its virtual number: the offset of its virtual address in the virtual range.
 import { TepuiError, numberToIpv4, parseSubnet } from '../../../base/primitives/index.js';
 import { networkSettings } from '../../network/index.js';
 import { groupOf, inGroup, serviceLabels } from '../../../workloads/spec/index.js';
@@ -8,7 +8,7 @@ import type { Write } from '../engine/core.js';
 import type { World } from '../engine/world.js';
 import type { DesiredService } from '../services/records.js';
 
-/** The record with the number that was given out last, in decimal. Two calls that give out numbers conflict on it. */
+/** The record with the virtual number that was given out last. Two calls that give out numbers conflict on it. */
 const LAST = { namespace: 'network', key: 'virtual/last' } as const;
 /** The size of the default virtual range, used for a service that is stored before the network is on. */
 const DEFAULT_SIZE = 2 ** 16;

@@ -16,8 +16,8 @@ export const CONSENT =
   "If that is meant, use the command line with `--abandon-volumes` (API: abandon_volumes; Marathon's: ?abandonVolumes=true)";
 
 /**
- * Returns such faults of a spec, each as `KEY: cause`. `removed` has the specs that the same
- * request deletes, and `undoTo` the version that it goes back to.
+ * Returns the faults, as `KEY: cause`, of a spec whose instances would start without their data. `removed` has the specs that the
+ * same request deletes, and `undoTo` the version that it goes back to.
  */
 export function volumeFaults(
   world: World,
@@ -58,7 +58,7 @@ export function resizeFaults(world: World, spec: Spec, before: Spec | null, isUn
       : `use another ${isVolume ? 'name' : 'path'}`;
   return spec.volumes.flatMap((volume, i) => {
     const { path, size } = volume;
-    // Earlier releases let the sizes of the ordinals differ, and so does a growth that was rolled back.
+    // Accept the size of any ordinal. Sizes can differ after a growth that was rolled back, and under earlier releases.
     const sizes = held.get(path);
     if (sizes === undefined || sizes.includes(size) || !isResized(volume)) return [];
     const least = Math.min(...sizes);
@@ -69,8 +69,8 @@ export function resizeFaults(world: World, spec: Spec, before: Spec | null, isUn
 }
 
 /**
- * Returns why the slot's volumes would lose a copy by growing, or null. Agents that are
- * away, and the disk that tasks use, count as available.
+ * Returns why the other agents lack the disk for the copies of the grown volumes, or null. Agents that are away, and the disk that
+ * tasks use, count as available.
  */
 function copyFault(world: World, spec: ServiceSpec, before: Spec | null, slot: Slot): string | null {
   const [set, holder] = [copySetOf(world, slot), { name: spec.name, ordinal: slot.ordinal }];
@@ -127,10 +127,7 @@ function updateFaults(world: World, spec: ServiceSpec, before: ServiceSpec): str
   return faults.length > 0 ? faults : mountFaults(spec, before);
 }
 
-/**
- * Returns the faults of a new service, whose name may still have a deleted service's
- * volumes. With those of another role, an instance waits and says why.
- */
+/** Returns the faults of a new service that would leave data behind: a deleted namesake's, or that of a service that it replaces. */
 function creationFaults(world: World, spec: ServiceSpec, removed: readonly Spec[]): string[] {
   const slots = slotsOf(world, spec);
   if (slots.length > 0)

@@ -50,7 +50,7 @@ export function warningFinder(cluster: Cluster): (spec: Spec, byAdmin: boolean) 
       .map((problem) => toWarning(spec, problem));
 }
 
-/** Returns a function that gives a spec's advice, which `strict` does not count. Use it for one request only. */
+/** Returns a function that gives a spec's hints, which unlike warnings do not fail a `strict` apply. Use it for one request. */
 export function adviceFinder({ agents, access }: Cluster): (spec: Spec) => api.SpecWarning[] {
   const fieldWarnings = fieldWarningFinder(agents, access);
   return (spec) =>
@@ -122,7 +122,7 @@ function harmWithout(secretAt: Problem['path']): string {
   return secretAt.at(-1) === 'basicAuth' ? 'the route answers 503' : 'there is no HTTPS';
 }
 
-/** The ports of all agents, by the role that they are reserved for. */
+/** Returns the port ranges of all agents, by the role that they are reserved for. The key null has the unreserved ones. */
 function portsByRole(agents: readonly EngineAgent[]): Map<string | null, Range[]> {
   const all = new Map<string | null, Range[]>();
   for (const resource of agents.flatMap(({ resources }) => resources)) {

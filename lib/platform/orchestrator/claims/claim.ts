@@ -22,27 +22,27 @@ export type PortUse = 'http' | 'tcp' | 'https';
 
 interface Path {
   readonly text: string;
-  /** The path, and then each shorter one that contains it, down to the empty one. All are from `shortPath`. */
+  /** The path and each of its parents, longest first and down to the empty path, each shortened by `shortPath`. */
   readonly prefixes: readonly string[];
 }
 
-/** One claim of a spec. A `port` of 0 is the load balancer's shared port, and an empty `host` is any host. */
+/** One claim of a spec. A `port` of 0 is the load balancer's shared port, and an empty `host` is a route for all host names. */
 export type SpecClaim = { readonly id: string; readonly at: Problem['path'] } & (
   | { readonly kind: 'port'; readonly port: number; readonly use: PortUse }
   | { readonly kind: 'route'; readonly port: number; readonly host: string; readonly path: Path }
   | { readonly kind: 'certificate'; readonly host: string; readonly secret: string }
-  /** The other paths of a host whose certificate comes with a path. A service that serves them answers under that certificate. */
+  /** The other paths of a host name whose certificate comes with a route for one path. That certificate covers them too. */
   | { readonly kind: 'other-paths'; readonly host: string }
   | { readonly kind: NameKind; readonly name: string }
 );
 
-/** The kinds of claimed names. Names of the kinds `ordinals` and `instances` stand for all numbers, with `#` in their place. */
+/** The kinds of claimed names. A name of the kind `ordinals` or `instances` has a `#` that stands for any number. */
 type NameKind =
   'name' | 'marathon-name' | 'port-name' | 'ordinals' | 'virtual' | 'instances' | 'alias' | 'package';
 
 /**
- * Yields a spec's claims, some ids more than once. Routes in labels count whatever their
- * group, since masters do not know which groups are served.
+ * Yields a spec's claims, some ids more than once. Routes in labels count whatever load balancer group they name, since masters do
+ * not know which groups are served.
  */
 export function* claimsOf(spec: ServiceSpec, assigned: AssignedPorts | undefined): Generator<SpecClaim> {
   yield* nameClaims(spec);

@@ -14,7 +14,7 @@ const FIRST_UNPRIVILEGED = 1024;
 
 export interface ClusterPort {
   readonly text: string;
-  /** Whether something is likely to listen on the port, so that even an administrator is warned. */
+  /** Whether something is likely to listen on the port. If so, even an administrator's spec gets a warning. */
   readonly isInUse: boolean;
 }
 

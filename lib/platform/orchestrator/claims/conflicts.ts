@@ -1,4 +1,4 @@
-// Finds the stored claims that are not in force or not safe. `apply` warns of them, and the doctor reports them.
+// Finds the stored claims that lose to another claim or take a port of the cluster. `apply` and the doctor warn of them.
 import { toLaunchGrant, type Access } from '../../../protocol/auth/index.js';
 import { eachInSlices } from '../../../base/offload/index.js';
 import type { Replica } from '../../../consensus/replica/index.js';
@@ -13,13 +13,13 @@ import { describeClaim, describeClaimant, remedyFor } from './words.js';
 const MOST_PER_SPEC = 5;
 
 interface Summary {
-  /** The entry of a current version that takes precedence. */
+  /** The entry under the key that takes precedence, among those of current versions. */
   readonly first: ClaimEntry | undefined;
-  /** An entry of an earlier version for each role that has one. */
+  /** By role, an entry under the key that only an earlier version or a deleted service has. */
   readonly earlier: ReadonlyMap<string, ClaimEntry>;
 }
 
-/** Returns the conflicts of the services and jobs that the caller may read, or of `only` one. */
+/** Returns the conflicts of the services and jobs that the caller may read, or only those of the owner `only`. */
 export async function storedConflicts(
   replica: Replica,
   table: ClaimTable,
@@ -66,7 +66,7 @@ export class ConflictFinder {
 
   private ofClusterPort(entry: ClaimEntry): string | undefined {
     const found = this.clusterPort(entry);
-    // A port that an administrator has granted has a place in `claimOrder`.
+    // A claim with a `claimOrder` has passed the check in `grantClaims`, so someone who may run tasks as root has allowed the port.
     const isGranted = orderOf(entry) > 0 || toLaunchGrant(entry.claimant.grant).root;
     if (found === undefined || (isGranted && !found.isInUse)) return undefined;
     return `${found.text}. A load balancer that opens it first keeps it from its owner on that host; publish another port`;
@@ -128,7 +128,7 @@ function orderOf({ claim, claimant }: ClaimEntry): number {
   return claimant.claimOrder?.[claim.id] ?? 0;
 }
 
-/** Orders claims as the load balancer and the resolvers do. Age settles only the conflicts that release 0.2.0 stored. */
+/** Orders claims as the load balancer and the resolvers do. The creation time matters only for conflicts stored by release 0.2.0. */
 function byPrecedence(a: ClaimEntry, b: ClaimEntry): number {
   return (
     Number(a.claim.kind === 'alias') - Number(b.claim.kind === 'alias') ||

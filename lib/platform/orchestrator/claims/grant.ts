@@ -29,7 +29,7 @@ import { describeRefusal } from './words.js';
  */
 const GUARD = { namespace: 'claims', key: 'last' } as const;
 
-/** A main record of the commit whose claims may differ from those of the stored one. */
+/** A service's or job's main record in the commit, whose claims may differ from those of the stored record. */
 export interface ClaimChange {
   readonly claimant: SpecClaimant;
   readonly entries: readonly ClaimEntry[];
@@ -45,7 +45,7 @@ export interface GrantedClaims {
   readonly warnings: readonly api.SpecWarning[];
 }
 
-/** Returns the main records among the writes whose claims may change. It reads `world` before its first `await`. */
+/** Returns the main records among the writes whose claims may change. It reads `world` only before its first `await`. */
 export async function readClaimChanges(world: World, writes: readonly Write[]): Promise<ClaimChange[]> {
   const pairs = writes.flatMap(({ key, value }) =>
     value === null || key.includes('#')
@@ -64,8 +64,8 @@ export async function readClaimChanges(world: World, writes: readonly Write[]): 
 }
 
 /**
- * Checks the new claims and gives them their order, or throws PERMISSION_DENIED. It works in
- * slices; the guard detects a claim that was added meanwhile.
+ * Checks the new claims and gives them their `claimOrder`, or throws PERMISSION_DENIED. Other claims may be added while it runs; the
+ * returned guard write then fails the commit.
  */
 export async function grantClaims(
   replica: Replica,
@@ -156,7 +156,7 @@ class Checker {
     this.clusterPort = clusterPortFinder(replica);
   }
 
-  /** Throws unless the caller may make the claim. It is contested if it overlaps another of the caller's services. */
+  /** Throws unless the caller may make the claim. `isContested` means that it overlaps another service that the caller may change. */
   check(entry: ClaimEntry): { isContested: boolean } {
     const { claim, claimant } = entry;
     const { kind, name, role } = claimant.spec;

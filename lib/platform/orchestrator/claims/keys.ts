@@ -2,10 +2,7 @@
 import { marathonLabel } from '../../../workloads/dns/index.js';
 import type { SpecClaim, PortUse } from './claim.js';
 
-/**
- * The load balancer's shared ports. Masters do not know them, and assume those of the
- * package. On other ports, the first claim wins.
- */
+/** The load balancer's shared ports, as the lb package sets them by default. Masters do not know the real ones. */
 export const SHARED_PORTS = { http: 80, https: 443 };
 const USES: readonly PortUse[] = ['http', 'tcp', 'https'];
 /** A wildcard counts only by this many of its last labels. This limit and the next bound the keys of one claim. */
@@ -15,7 +12,7 @@ const NUMBERS_IN_NAME = 4;
 export interface Overlap {
   readonly key: string;
   readonly reason: 'port' | 'route' | 'certificate' | 'name' | 'instance' | 'package';
-  /** A key under which a route would already get these requests. If one exists, the shorter paths that follow lose no requests. */
+  /** The key of a route that would get these requests now. If that route exists, the overlaps with shorter paths do not count. */
   readonly covered?: string;
 }
 
@@ -27,7 +24,7 @@ export function isSharedPort(port: number): boolean {
   return port === 0 || port === SHARED_PORTS.http || port === SHARED_PORTS.https;
 }
 
-/** The keys that the claim is filed under. */
+/** Returns the keys under which the index stores the claim. */
 export function keysOf(claim: SpecClaim): string[] {
   switch (claim.kind) {
     case 'port':
@@ -50,11 +47,11 @@ export function keysOf(claim: SpecClaim): string[] {
   }
 }
 
-/** Returns the keys of the claims from which this one could take requests. Making it needs the right to change their services. */
+/** Returns the keys of the claims from which this one could take requests. The caller must be allowed to change their services. */
 export function overlapsOf(claim: SpecClaim): Overlap[] {
   switch (claim.kind) {
     case 'port': {
-      // A route for the shared port takes nothing: it yields to any claim of that number, since the real shared port may have another.
+      // A claim of the shared port (0) overlaps nothing. It yields to numbered ports, since masters do not know its number.
       const uses = claim.port === 0 ? [] : USES.filter((use) => use === 'tcp' || use !== claim.use);
       return uses.map((use) => ({ key: `port ${claim.port} ${use}`, reason: 'port' }));
     }
@@ -106,7 +103,7 @@ export function rivalKeysOf(claim: SpecClaim): string[] {
 }
 
 function routeOverlaps({ port, host, path: { prefixes } }: Extract<SpecClaim, { kind: 'route' }>): Overlap[] {
-  // On a shared port, a route for any host is a default that others may refine. On any other port, it owns the whole port.
+  // On a shared port, a route without host names is a default that others may refine. On any other port, it owns the whole port.
   const ofAnyHost = isSharedPort(port) ? prefixes.slice(0, host === '' ? 1 : 0) : prefixes;
   const onPort = ofAnyHost.map((prefix) => routeKey(port, '', prefix));
   const taken = because(isSharedPort(port) ? 'route' : 'port', onPort);

@@ -1,4 +1,4 @@
-// An ACME certificate outlasts its service, but only for that service's team.
+// Deletes an ACME certificate when another team claims its host name. It outlasts its service only for that service's team.
 import type { Access } from '../../../protocol/auth/index.js';
 import { ACME_CERTIFICATES, acmeSecret } from '../../../workloads/spec/ingress/index.js';
 import { hostWrite, readHost, secretDeletion, withoutCertificate, type HostRecord } from '../acme/index.js';
@@ -9,8 +9,8 @@ import { rivalKeysOf } from './keys.js';
 import type { ClaimTable, ClaimEntry } from './table.js';
 
 /**
- * Returns the deletions of the certificates that other teams have left for these claims.
- * They go in the claims' commit, so no load balancer sees both.
+ * Returns the deletions of the certificates that other teams have left for these claims. They are committed with the claims, so no
+ * load balancer serves the new route with the old certificate.
  */
 export async function leftCertificateDeletions(
   stateMachine: StateMachine,
@@ -36,10 +36,7 @@ function usesAcme(claim: SpecClaim): boolean {
   return claim.kind === 'certificate' && claim.secret === ACME_CERTIFICATES;
 }
 
-/**
- * Whether a service still uses ACME for the host. The claim was granted, so its author may
- * change that service, and may take over its certificate.
- */
+/** Whether a live service still uses ACME for the host. The claimant may change that service, so it may take over the certificate. */
 function isServed(table: ClaimTable, claim: SpecClaim): boolean {
   return rivalKeysOf(claim).some((key) =>
     [...table.index.at(key)].some((other) => usesAcme(other.claim) && other.claimant.deleted !== true),

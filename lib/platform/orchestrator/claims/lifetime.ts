@@ -1,4 +1,4 @@
-// How long a claim lasts: while a version that makes it runs, or can come back without a call that checks it again.
+// Decides how long a claim lasts: while a version that makes it runs, or can come back by an automatic rollback.
 import { CLUSTER_NETWORK } from '../../../protocol/wire/index.js';
 import type { ServiceRecords, ServiceStatusRecord, VersionRecord } from '../services/records.js';
 import { goodVersions, rollbackCandidates, verdictsOf } from '../services/verdicts.js';
@@ -12,9 +12,9 @@ export function claimingVersions(records: ServiceRecords): VersionRecord[] {
   const fallbacks = goodVersions(records, status).filter(({ version }) => version >= floor);
   const targets = records.slots().flatMap(({ target }) => target ?? []);
   const hashes = new Set([...instances, ...targets, ...fallbacks].map(({ hash }) => hash));
-  // Routes change without a restart, so an instance has those of the newest version with its hash.
+  // Routes change without a restart, so an instance has the routes of the newest version with its hash.
   const newest = [...hashes].map((hash) => versions.find((one) => one.hash === hash));
-  // A service that leaves the cluster network keeps its last aliases while instances are there.
+  // A service that leaves the cluster network keeps its last aliases for as long as it has instances in that network.
   if (instances.some((one) => one.clusterNetwork))
     newest.push(versions.find(({ spec }) => spec.network === CLUSTER_NETWORK));
   // The core may be starting instances of any version that its status does not show yet.
@@ -42,8 +42,7 @@ export function rollbackTarget(
 }
 
 /**
- * Returns the next status, with `releasedBelow` set if needed so that released claims stay
- * released when a proven version loses its verdict.
+ * Returns `next` with `releasedBelow` raised if needed, so that released claims stay released even if a proven version later fails.
  */
 export function withReleasedClaims(records: ServiceRecords, next: ServiceStatusRecord): ServiceStatusRecord {
   const before = records.status();
@@ -52,7 +51,7 @@ export function withReleasedClaims(records: ServiceRecords, next: ServiceStatusR
   return releasedBelow(records, next) < floor ? { ...next, releasedBelow: floor } : next;
 }
 
-/** Returns the version below which claims are released. A proven version ends the claims of the versions before it. */
+/** Returns the version below which claims are released. A version that has passed its watch ends the claims of those before it. */
 function releasedBelow(records: ServiceRecords, status: ServiceStatusRecord | null): number {
   const verdicts = verdictsOf(records, status);
   const proven = goodVersions(records, status).find(({ hash }) => verdicts[hash] === 'proven');

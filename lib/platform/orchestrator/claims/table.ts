@@ -44,7 +44,7 @@ export async function readEntries(
   return entries;
 }
 
-/** Entries by the keys of their claims. */
+/** An index that finds claims by the keys from `keysOf`. */
 export class ClaimIndex {
   /**
    * The entries under each key. A single entry is stored without a set: most keys have one,
@@ -90,7 +90,7 @@ export class ClaimTable {
   /** The next read, which callers share until it begins. */
   private nextRead: Promise<void> | undefined;
 
-  /** Calling `world` must report, through `changed`, all changes up to the state that it returns. */
+  /** `world` must call `changed` for each owner that has changed before it returns the state. */
   constructor(world: () => World) {
     this.world = world;
   }

@@ -1,4 +1,4 @@
-// Keeps the host names in a DNS zone for the roles that an admin has chosen.
+// Reserves the host names in a DNS zone for the roles that an admin has chosen.
 import { TepuiError } from '../../../base/primitives/index.js';
 import { ACME_CERTIFICATES } from '../../../workloads/spec/ingress/index.js';
 import { readZones, zoneFault } from '../acme/index.js';

@@ -16,7 +16,7 @@ import { liveRecord } from '../api/references.js';
  */
 export function withKeptTiming(world: World, spec: Spec): Spec {
   if (spec.kind !== 'service' || spec.unreachable.replaceWhenGone !== 'auto') return spec;
-  // Without `auto`, the writer of a share would seem to have asked for a replacement.
+  // Keep `auto` for a service that writes to a network share. Without it, the spec would seem to ask for replacing a lost writer.
   if (writtenShares(spec).length > 0) return spec;
   const stored = liveRecord(world, ownerOf('service', spec.name))?.spec;
   const before = stored?.kind === 'service' && hasReplicas(stored) ? stored.unreachable : undefined;

@@ -1,4 +1,4 @@
-// Agents up to release 5dbb4db2 gave a pod a directory in its executor's sandbox in place of a volume with a slash in its path.
+// Agents up to release 5dbb4db2 did not mount a pod's volume if its path had a slash. The data went to the executor's sandbox.
 import { PROTOCOL_OF, appendAt } from '../../../base/primitives/index.js';
 import type { Problem, Spec } from '../../../workloads/spec/index.js';
 import type { World } from '../engine/world.js';
@@ -7,8 +7,8 @@ import { ServiceRecords } from '../services/records.js';
 const INSTANCES_SHOWN = 5;
 
 /**
- * Warns of instances whose data may be in such a sandbox. It checks the versions that they
- * run, since `spec` may be the edit that replaces them.
+ * Warns of instances whose data may be in the executor's sandbox instead of their volume. It checks the versions that they run,
+ * since `spec` may be the edit that replaces them.
  */
 export function sandboxDataWarnings(world: World, spec: Spec): Problem[] {
   if (spec.kind === 'job' || !spec.stateful) return [];

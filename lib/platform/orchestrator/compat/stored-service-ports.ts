@@ -1,4 +1,4 @@
-// Apps that an earlier release stored have no service ports. The leader gives them theirs.
+// Assigns service ports, on the leader, to the Marathon apps that an earlier release stored without them.
 import type { Logger, TimerHandle } from '../../../base/primitives/index.js';
 import { updateRecords } from '../../../consensus/replica/index.js';
 import type { StateMachine, RecordWrite } from '../../../consensus/state/index.js';
@@ -68,7 +68,7 @@ export function numberStoredApps({ replica, view, timers }: ApiParts, logger: Lo
     }
     if (lacking.size > 0) timer ??= timers.after(delayMs, () => void attempt());
   };
-  // The view reports every owner when it loads.
+  // No first scan is needed, since the view reports every owner when it loads.
   const forget = view.listen(review);
   return () => {
     isStopped = true;

@@ -18,7 +18,7 @@ export interface Declaration extends WorkloadVolumeSpec {
   readonly needs: ReservationNeeds;
 }
 
-/** Returns the owner that a step must watch to learn of changes to a holder's volumes. */
+/** Returns the owner, `service/NAME`, whose records hold the volumes of the shared volume or stateful service `name`. */
 export function volumeOwner(name: string): Owner {
   return ownerOf('service', name);
 }
@@ -36,7 +36,7 @@ export function declarationOf(world: World, name: string): Declaration | null {
   return { ...volume, path: spec.volumes[0]!.path, needs };
 }
 
-/** Returns the shared volume of this name, even one that is only kept, or null if there is none. */
+/** Returns the shared volume of this name, even if its spec was deleted and only its files remain. Null if there is none. */
 export function sharedVolume(world: World, name: string): WorkloadVolume | null {
   const declared = declarationOf(world, name);
   if (declared === null && liveService(world, name) !== null) return null;
@@ -61,7 +61,7 @@ export function awaitsImport(world: World, name: string): boolean {
   return declarationOf(world, name)?.awaitImport === true && !sharedVolume(world, name)!.wasUsed;
 }
 
-/** Returns a holder's volumes. For an ordinal that has no place yet, they are those that its spec would give it. */
+/** Returns the volumes of a stateful instance, or a shared volume. An instance that is not placed yet gets those of its spec. */
 export function volumesOf(world: World, holder: HolderRef): WorkloadVolume[] {
   const shared = holder.ordinal === 0 ? sharedVolume(world, holder.name) : null;
   if (shared !== null) return [shared];
@@ -83,7 +83,7 @@ export function volumesOf(world: World, holder: HolderRef): WorkloadVolume[] {
   });
 }
 
-/** The shared volume of this name, or the volumes of the service's instances that have a place. */
+/** Returns the shared volume of this name, or the volumes of all placed instances of the service with this name. */
 export function volumesUnder(world: World, name: string): WorkloadVolume[] {
   const ordinals = new Set(declarationOf(world, name) === null ? [] : [0]);
   for (const { ordinal } of new ServiceRecords(world, name).slots()) ordinals.add(ordinal);
@@ -117,7 +117,7 @@ export function releaseWrite(name: string, place: ReleaseRecord, hold?: ReleaseR
   return { key: partKey(volumeOwner(name), `release/${reservation}`), value };
 }
 
-/** The fields that tell the kinds apart in `#move/ORDINAL`. */
+/** The fields of a stored `#move/ORDINAL` record from which the move's `kind` is derived. */
 interface StoredMove {
   readonly adoption?: true;
   readonly restore?: Restore;
@@ -168,7 +168,7 @@ export function movesOf(world: World, records: ServiceRecords): VolumeMove[] {
   return moves.sort((a, b) => a.startedMs - b.startedMs || a.ordinal - b.ordinal);
 }
 
-/** Returns the moves that clients follow. A conversion is replaced by the move before it. */
+/** Returns the moves to show to clients. A conversion to or from copies is hidden, and the move before it is shown instead. */
 export function shownMoves(world: World, records: ServiceRecords): VolumeMove[] {
   return movesOf(world, records).flatMap((one) => (one.kind === 'conversion' ? (one.previous ?? []) : one));
 }
@@ -178,7 +178,7 @@ export function isStaleMove(world: World, name: string, { ordinal }: VolumeMove)
   return world.record(moveKey({ name, ordinal }))!.version < world.historyStart;
 }
 
-/** The slot of a shared volume that is ready for its users. */
+/** Returns a shared volume's slot with the fields that tell its users that the volume is ready. */
 export function readySlot(
   records: ServiceRecords,
   slot: Slot,

@@ -1,4 +1,4 @@
-// The agents' free resources and the roles' quotas, while a forecast places instances with the engine's placer.
+// Simulates placement with the engine's placer, and tracks the agents' free resources and the roles' quotas meanwhile.
 import { Placer, describeWait, hostsFromCapacity, type PlacedTask } from '../../../client/placement/index.js';
 import {
   add,
@@ -26,7 +26,7 @@ import type { ForecastWorkload } from './workloads.js';
 const LOST = 'the host is lost';
 const NO_IMAGE = 'the agent does not have the image';
 const OVER_QUOTA = "the role's quota is used up";
-/** The most agents on which the forecast tries to make space, since each attempt looks at every agent. */
+/** Only this many of a demand's first agents are tried by moving other tasks away, since each attempt looks at every agent. */
 const MOST_FULL_SITES = 16;
 
 export function fitsIn(unused: Resources, { sourceRole }: CapacityDemand, lacking: Resources): boolean {
@@ -42,10 +42,10 @@ export class Forecast {
   private readonly pools: ReadonlyMap<string, Pool>;
   private readonly hosts: ReturnType<typeof hostsFromCapacity>;
   private readonly placer: Placer;
-  /** The quota that the replacements so far have taken, less what the lost instances give back, in thousandths. */
+  /** For each limit, the thousandths that the replacements so far have taken, less what the lost instances give back. */
   private readonly quotaUsed: Map<QuotaSpace, number>;
   private readonly residents: Set<Resident>;
-  /** The agent of each owner's newest instance, whose network a task with `networkOf` joins. */
+  /** By owner, the id of the agent with its newest instance, whose network a task with `networkOf` would join. */
   private readonly newest: Map<string, string>;
 
   /** Starts a forecast, or with `before` continues from a copy of that forecast. */
@@ -111,8 +111,8 @@ export class Forecast {
   }
 
   /**
-   * Frees space on an agent for a set's users, and returns the instances that must make way, or
-   * null if the users do not fit even so. The lowest priority goes first, and then the largest.
+   * Frees space on an agent for a copy set's services, and returns the instances that must move away, or null if the services do not
+   * fit even so. The lowest priority goes first, and then the largest.
    */
   private makeSpace(demand: CapacityDemand, pool: Pool, lacking: Resources): Resident[] | null {
     const draw = (): ReturnType<typeof take> => take(pool.free(demand.sourceRole), lacking);

@@ -1,4 +1,4 @@
-/** What the orchestrator would do if some agents were lost. */
+/** Forecasts what the orchestrator would do if some agents were lost. */
 export { agentFacts } from '../host/facts.js';
 export { forecastReplacements } from './replacements.js';
 export type { AgentSpace, ForecastOutcome, QuotaSpace, CapacityDemand } from './types.js';

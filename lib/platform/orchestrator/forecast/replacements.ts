@@ -12,8 +12,8 @@ import type {
 } from './types.js';
 
 /**
- * Returns one outcome for each workload that has an instance on a lost agent. As in the
- * engine, higher priorities and then services go first.
+ * Returns one outcome for each workload that has an instance on a lost agent. As in the engine, higher priorities and then services
+ * go first.
  */
 export function forecastReplacements(loss: LossScenario): ForecastOutcome[] {
   let forecast = new Forecast(loss);
@@ -49,7 +49,7 @@ export function forecastReplacements(loss: LossScenario): ForecastOutcome[] {
   );
 }
 
-/** Returns the first of the demand's agents on which the users fit, if need be after replicas have made way. */
+/** Returns the first of the demand's agents on which its services fit, if need be after other tasks have left. Null if none. */
 export function findCapacity(
   cluster: Pick<LossScenario, 'agents' | 'workloads'>,
   demand: CapacityDemand,

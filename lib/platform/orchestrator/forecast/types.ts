@@ -13,10 +13,10 @@ export interface QuotaSpace {
   readonly milli: number;
 }
 
-/** What the users of a copy set lack on each agent that they could go to, in the order of choice. */
+/** The resources that the services which use a copy set still need on each agent that they could go to, in order of preference. */
 export interface CapacityDemand {
   readonly role: string;
-  /** The role whose reservations the users may use. */
+  /** The role whose reservations the services can draw on, or `*` if they need unreserved resources. */
   readonly sourceRole: string;
   readonly priority: number;
   readonly preempt: boolean;
@@ -41,7 +41,7 @@ export interface Resident {
 
 export interface ForecastPlacement {
   readonly agentId: string;
-  /** The instances that must make way first. */
+  /** The instances of other services that must first move off the agent. */
   readonly leaving: readonly Resident[];
 }
 
@@ -57,7 +57,7 @@ export interface LossScenario {
 
 export interface FailoverOutcome {
   readonly ordinals: readonly number[];
-  /** Whether the set's users would fit on no agent. */
+  /** Whether the set has agents to fail over to, but its services would fit on none of them. */
   readonly lacksCapacity: boolean;
   /** The id of the agent on which the set's users would run. */
   readonly capacityOn: string | undefined;
@@ -69,7 +69,7 @@ export interface ForecastOutcome {
   readonly replaced: number;
   /** One outcome for each of the workload's copy sets that would fail over. */
   readonly failovers?: readonly FailoverOutcome[];
-  /** The replacements that no agent would take. */
+  /** How many lost instances would find no agent, and why. Null if none is left without one. */
   readonly unplaced: {
     readonly count: number;
     readonly cause: 'image' | 'quota' | 'agents' | 'network';

@@ -30,9 +30,9 @@ export interface ForecastWorkload {
     readonly ready: boolean;
     readonly ordinal?: number;
   }[];
-  /** Whether the instances make way for the users of a volume that has failed over. */
+  /** Whether the instances may be moved to free resources for the users of a volume that has failed over. */
   readonly yields?: boolean;
-  /** Whether lost instances are replaced before a volume's lease runs out. */
+  /** Whether lost instances are replaced within seconds, and so take resources before a volume's automatic failover does. */
   readonly isReplacedEarly?: boolean;
   /** Why a lost instance does not start on another agent; null if it does. */
   readonly tie:
@@ -47,9 +47,9 @@ export interface ForecastWorkload {
     | 'no-retries'
     | 'lost-writer'
     | null;
-  /** For a service with volumes: its own name, and those of its shared volumes. */
+  /** Only for a service with volumes: its own name, and those of the shared volumes that it mounts. */
   readonly volumeHolders?: readonly string[];
-  /** The service beside whose instance the workload must run. */
+  /** The service whose network namespace the workload joins, so that it must run on the same agent. */
   readonly networkOf?: string;
   readonly images: readonly string[];
   /** The ids of the agents that can start the workload without a registry. */

@@ -21,7 +21,7 @@ import { agentFacts, taskFacts } from './facts.js';
 /** The most changes that are read in one turn of the master's event loop. */
 export const SLICE = 500;
 
-/** Turns the state machine's events into `Changes`. The first changes are all that exists. */
+/** Turns the state machine's events into `Changes`. A new feed first reports all records, tasks, agents and secrets that exist. */
 export class ChangeFeed {
   private readonly records: Set<string>;
   private readonly tasks: Set<string>;
@@ -107,7 +107,7 @@ export class ChangeFeed {
   }
 }
 
-/** Returns when the state was last restored, in the sense of `World.restoredMs`. */
+/** Returns when the state was last restored, or undefined if never. After an offline restore it is a time far in the future. */
 function restoredMs(stateMachine: StateMachine): number | undefined {
   const [online, gap] = [stateMachine.restores.last, lastGap(stateMachine)];
   const isOffline = gap !== null && gap.before > Math.max(online?.revision ?? 0, online?.formerRevision ?? 0);

@@ -28,10 +28,7 @@ import type {
 } from '../worker/messages.js';
 import { ChangeFeed, SLICE } from './feed.js';
 
-/**
- * The prefix that marks the orchestrator's session ids. One client in 4 billion draws it
- * too, and then sees its session expire early.
- */
+/** The prefix of the orchestrator's session ids. One client session in 4 billion gets it by chance, and is then closed early. */
 const SESSION_PREFIX = '0c4e57a7';
 
 /** The master's handle on the orchestrator's thread. */
@@ -58,7 +55,7 @@ export interface HostParts {
   readonly spawn: typeof spawnWorker;
 }
 
-/** The master's end of one orchestrator thread. All that it proposes for the thread carries `term`. */
+/** The master's end of one orchestrator thread. The thread's writes and launches carry `term`, so they count only in that term. */
 export class Thread {
   readonly term: number;
   private readonly parts: HostParts;
@@ -66,7 +63,7 @@ export class Thread {
   private readonly feed: ChangeFeed;
   private readonly streams: Map<number, SchedulerConnection> = new Map();
   private readonly requester: Requester;
-  /** The messages to send. A function is called when its message is sent, so that the message is as of the changes that precede it. */
+  /** The messages to send. A function is evaluated only when it is sent, so its message matches the changes sent before it. */
   private readonly outbox: (ToWorker | (() => ToWorker))[] = [];
   private scheduled = false;
   private stopped = false;

@@ -14,12 +14,9 @@ export class OrchestratorView {
   private readonly listeners: Set<(owners: ReadonlySet<Owner>) => void> = new Set();
   private mirror: Mirror = new Mirror();
   private feed: ChangeFeed | null = null;
-  /**
-   * The state machine that the mirror was read from. A starting master replaces it with the
-   * stored state, and reports no reset for that.
-   */
+  /** The state machine that the mirror was read from. A starting master swaps it without a `reset` event, so it is compared. */
   private stateMachine: StateMachine | null = null;
-  /** The revision at which each owner, and any owner, was last seen to change. */
+  /** The revision at which each owner was last seen to change. `latest` is the highest of them. */
   private readonly revisions: Map<Owner, number> = new Map();
   private latest = 0;
   private unreported: Set<Owner> = new Set();
@@ -56,7 +53,7 @@ export class OrchestratorView {
     return owner === undefined ? this.latest : (this.revisions.get(owner) ?? this.latest);
   }
 
-  /** The owners that have changed, and of which the listeners have not heard yet. */
+  /** Returns the owners that have changed, and that have not been reported to the listeners yet. */
   pendingOwners(): ReadonlySet<Owner> {
     this.catchUp(Infinity);
     return this.unreported;

@@ -27,7 +27,7 @@ export interface ParentJob {
   readonly name: string;
   /** The parent's main record, or null if the parent was removed. */
   readonly desired: DesiredJob | null;
-  /** The success that the child last acted on, as `JobState.parents` has it. */
+  /** The `successId` of the parent's last success that has started a run of the child, or an empty string. */
   readonly actedOn: string;
   /** The parent's successes since `actedOn`, the newest first. */
   readonly fresh: readonly Success[];
@@ -75,7 +75,7 @@ export function passedRuns({ successes, lastSuccessMs, softFailures }: JobState)
   };
 }
 
-/** Returns one fresh success of each parent, all of one generation and as new as possible. Null if there is no such choice. */
+/** Returns one unused success of each parent, all of one generation and as new as possible. Null if there is no such choice. */
 export function chooseGeneration(parents: readonly ParentJob[]): Success[] | null {
   let comparisons = 0;
   const choose = (options: readonly (readonly Success[])[]): Success[] | null => {
@@ -119,8 +119,8 @@ export function generationAfter(successes: readonly Generation[]): Generation {
 }
 
 /**
- * Returns the generation of a run that neither parents nor a slot started: that of the
- * schedule's last slot, or the parents' last successes.
+ * Returns the generation of a run that was started by hand or by a deployment: that of the schedule's last due time, or else that of
+ * the parents' last successes.
  */
 export function currentGeneration(
   records: JobRecordSource,
@@ -148,7 +148,7 @@ export function slotGeneration({ text, timeZone, anchorMs }: ScheduleState, slot
   return { lineage: [[name, 0, slotMs]], originMs: slotMs };
 }
 
-/** The successes that a job remembers once `run` has become its success number `ordinal`. */
+/** Returns `kept` with the successful `run` added first, as the job's success number `ordinal`. The oldest may be dropped. */
 export function withSuccess(
   kept: readonly Success[],
   job: DesiredJob,

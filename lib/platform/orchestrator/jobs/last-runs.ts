@@ -68,10 +68,7 @@ export function lastRunVerdict(state: JobState, runs: readonly RunRecord[], nowM
     : { result: 'missed', atMs: oldest.dueMs, message: 'it has not started yet' };
 }
 
-/**
- * Whether a run really was missed. A later run makes up for a superseded slot, and a slot
- * before a restore has probably had its run.
- */
+/** Whether a run really was missed. That excludes one that a later run replaced, and one that may have run before a restore. */
 function isMissed({ outcome, message }: RunRecord): boolean {
   return outcome === 'missed' && message !== SUPERSEDED && message !== RESTORED;
 }

@@ -11,11 +11,11 @@ import type { JobSpec } from '../../../workloads/spec/index.js';
 export interface JobState {
   readonly nextRun: number;
   readonly schedule: ScheduleState | null;
-  /** Each slot of the schedule up to this time has a run, or is recorded as missed or skipped. */
+  /** Each scheduled time up to this one has a run, or is recorded as missed or skipped. */
   readonly lastSlotMs: number;
-  /** For each parent, its last success that was acted on. */
+  /** For each parent, its name and the `successId` of its last success that this job has acted on. */
   readonly parents: readonly (readonly [name: string, success: string])[];
-  /** The `workHash` for which a one-off job was last started. */
+  /** For a one-off job, the hash of the spec's keys (`workHash`) when it was last started. A different hash starts it again. */
   readonly onceHash: string | null;
   /** Set by `pause` and `resume`. It overrides the spec's `paused` until the spec says the same. */
   readonly paused: boolean | null;
@@ -24,17 +24,17 @@ export interface JobState {
   readonly failuresInRow: number;
   readonly lastSuccessMs: number | null;
   readonly lastFailureMs: number | null;
-  // The rest is absent from records that an earlier release wrote.
-  /** The last slots that got no run, and the clock's time when that was decided. See `clock-steps.ts`. */
+  // The fields below are absent from records that an earlier release wrote.
+  /** The last span of scheduled times that got no run, and when that was noted. They run after all if the clock goes back. */
   readonly passedOver?: { readonly afterMs: number; readonly untilMs: number; readonly notedMs: number };
-  /** Present while the clock is behind `lastSlotMs`, or a slot of `passedOver` is still to come. `regainedMs` is that slot. */
+  /** Present while the clock is behind `lastSlotMs`, or a skipped time is still to come. `regainedMs` is the next such time. */
   readonly clockBehind?: { readonly regainedMs: number | null } | undefined;
-  /** The last `World.restoredMs` that the schedule has allowed for. */
+  /** The time of the last restore of the masters' state that this job has dealt with, so that it does so only once. */
   readonly restoredMs?: number;
   /** How many runs have ended. */
   readonly ended?: number;
   readonly retries?: number;
-  /** The failures that children treated as successes, under `startChildrenOnFailure`. */
+  /** The number and the latest time of the failed runs that children treated as successes, under `startChildrenOnFailure`. */
   readonly softFailures?: { readonly count: number; readonly lastMs: number };
   readonly lastFailure?: TaskAttempt & { readonly run: number };
 }
@@ -62,7 +62,7 @@ export const NEW_STATE: JobState = {
   lastFailureMs: null,
 };
 
-/** One run of a job, or one slot of a schedule, from which another run descends. */
+/** A run from which another run descends. For a scheduled time, `name` is the schedule and `run` is that time. */
 export type Ancestor = readonly [name: string, createdMs: number, run: number];
 
 export interface Generation {
@@ -84,11 +84,11 @@ export type JobRunOutcome = 'succeeded' | 'failed' | 'stopped' | 'missed' | 'ski
 export interface RunRecord {
   readonly number: number;
   readonly trigger: Trigger;
-  /** The time of the run's slot, or when the run was requested. */
+  /** The time for which the run was scheduled, or when it was requested. */
   readonly dueMs: number;
-  /** The last slot that this record covers. Consecutive slots that did not run for the same reason share a record. */
+  /** The last scheduled time that this record covers. Consecutive times that did not run for the same reason share a record. */
   readonly lastDueMs: number;
-  /** How many slots the record covers, or null if they were too many to count. */
+  /** How many scheduled times the record covers, or null if they were too many to count. */
   readonly slots: number | null;
   /** The number of the run's tasks. */
   readonly count: number;
@@ -107,7 +107,7 @@ export interface RunRecord {
   /** The job's version, and the time, when the run was opened. Absent from records that an earlier release wrote. */
   readonly version?: number;
   readonly openedMs?: number;
-  /** The job's version from which the first task was made. See `versions.ts`. */
+  /** The job's version from which the first task was made. The later tasks of an array run the same program. */
   readonly startedVersion?: number | undefined;
   /** The value of `JobState.ended` after this run ended. Unlike `endedMs`, it orders runs whatever the clock did. */
   readonly endOrder?: number;
@@ -122,7 +122,7 @@ export interface RunRecord {
   readonly message: string;
   /** Why the run is being stopped, or null. */
   readonly stop: string | null;
-  /** The indexes that need no further attempt. */
+  /** The task indexes that need no further attempt, as ranges. */
   readonly finished: readonly Range[];
   readonly succeeded: number;
   readonly failed: number;
@@ -141,13 +141,13 @@ export interface TaskAttempt {
   readonly endedMs: number;
   readonly outcome: 'succeeded' | 'failed' | 'stopped';
   readonly message: string;
-  /** The exit status of a failed task, as a shell reports it. See `JobTask.exit_status`. */
+  /** The exit status of a failed task, as a shell reports it: 128 plus the number for a signal. */
   readonly exitStatus?: number;
-  /** The reason in a failed task's last status. See `JobTask.reason`. */
+  /** The Mesos reason in a failed task's last status update. */
   readonly reason?: string;
 }
 
-/** The record of one index of an open run, from its first launch until it needs no further attempt. */
+/** The record of one task index of an open run, from its first launch until it needs no further attempt. */
 export interface JobTaskRecord {
   readonly run: number;
   readonly index: number;
@@ -168,16 +168,13 @@ export interface JobTaskRecord {
   readonly launched: boolean;
   readonly timedOut: boolean;
   readonly shares?: readonly Share[];
-  /**
-   * With `shares`: the rights that the task was launched with, since a job keeps no earlier
-   * versions. Release 0.3.0 did not record them.
-   */
+  /** Only with `shares`: the rights that the task was launched with, for later access checks. Release 0.3.0 did not record them. */
   readonly uses?: readonly LaunchRights[];
   /** Why no task could be made from the spec. */
   readonly fault?: string;
   /** The priority for preemption. Absent for a task that may not be preempted. */
   readonly priority?: number;
-  /** Whether any task that needs the resources may kill this one. See `RecordClaim.givesWay`. */
+  /** Whether any task that needs the resources may kill this one. It is set for the tasks of backup drills. */
   readonly givesWay?: true;
 }
 
@@ -187,7 +184,7 @@ interface GangPhase {
   readonly sinceMs: number;
 }
 
-/** A gang without tasks, unless a grant has just recorded them. */
+/** A gang that waits in the queue or has ended. It has no tasks, unless a grant has just recorded them. */
 interface GangIdle extends GangPhase {
   readonly phase: 'queued' | 'ended';
   /** How long after `sinceMs` the gang may ask for resources. */
@@ -197,7 +194,7 @@ interface GangIdle extends GangPhase {
   readonly ranks: readonly TaskAttempt[];
 }
 
-/** A gang whose ranks have tasks. The tasks are released only while the stored phase is `running`. */
+/** A gang whose ranks have tasks. Their commands are started only once the phase `running` is stored. */
 export interface GangPlaced extends GangPhase {
   readonly phase: 'preparing' | 'running';
 }
@@ -222,7 +219,7 @@ export type GangCause =
       /** The agent that the failure counts against. */
       readonly agentId?: string | undefined;
     }
-  /** An interruption is nobody's failure, and uses no retry. */
+  /** These causes use no retry: an outside `interruption`, the gang's `completion`, or a `request` to stop the run. */
   | { readonly kind: 'interruption' | 'completion' | 'request'; readonly message: string };
 
 /** The role and creation time that a job had when the author of another spec was allowed to refer to it. */
@@ -234,7 +231,7 @@ export interface JobIdentity {
 export interface DesiredJob extends Desired<JobSpec> {
   /** The identity of each parent, in the order of `spec.parents`. Absent from records that an earlier release wrote. */
   readonly parents?: readonly JobIdentity[];
-  /** The `workHash` of a one-off job that was applied together with a service. That service's deployment then starts the job. */
+  /** The `workHash` of a one-off job that was applied with a service that depends on it. Only that deployment then starts the job. */
   readonly leftToService?: string | undefined;
   /** Set for the job of a backup's drill. Only the leader sets it. */
   readonly drill?: DrillScope;
@@ -270,7 +267,7 @@ export function followedParent(records: JobRecordSource, job: DesiredJob, name: 
   return isSameJob(known, parent) ? parent : null;
 }
 
-/** Whether `job` is the job that the identity was noted for. False if another team has taken the name. */
+/** Whether `job` is the job that the identity was noted for: it has the same role, or has not been created anew since. */
 export function isSameJob({ role, createdMs }: JobIdentity, job: DesiredJob): boolean {
   return role === job.spec.role || createdMs === job.createdMs;
 }

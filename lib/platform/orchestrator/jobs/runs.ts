@@ -15,7 +15,7 @@ import { describeMissedDeadline } from './triggers.js';
 import { jobOfRun, keepVersions } from './versions.js';
 import { locateShared } from '../volumes/core/lookup.js';
 
-/** These keep a step's writes within one command of the record store. The rest follows in the next step. */
+/** These limits keep a step's writes within one command of the record store. The remaining work follows in the next step. */
 const TASK_WRITES_PER_STEP = 200;
 export const RUNS_PER_STEP = 20;
 const WANTS_PER_STEP = 200;
@@ -71,8 +71,8 @@ export class RunProgress {
   }
 
   /**
-   * Follows all ranks of a gang in one step. A step that deletes their records still returns
-   * them, so that it asks for no new attempt yet.
+   * Steps a gang's run, and returns its ranks' records, or null if the run was closed. It also returns records that this step
+   * deletes, so that no new attempt is requested yet.
    */
   private settleGang(run: GangRun): JobTaskRecord[] | null {
     const members = tasksOf<GangMember>(this.world, this.draft.name, run.number);
@@ -213,7 +213,7 @@ export class RunProgress {
     return true;
   }
 
-  /** Whether a deployment's run is no longer needed: it has done no work, and the deployment is superseded, removed or has failed. */
+  /** Whether a run that a deployment started is no longer needed: no task has succeeded, and the deployment no longer waits for it. */
   private isAbandoned(run: RunRecord): boolean {
     return run.service !== undefined && run.succeeded === 0 && !this.draft.isAwaited(run);
   }
@@ -231,7 +231,7 @@ function failureOf({ count, failed, attempts }: RunRecord): string {
   return count === 1 ? last : `${failed} of ${count} tasks failed; the last failure: ${last}`;
 }
 
-/** The first indexes that have had no attempt. */
+/** Returns up to `limit` of the run's task indexes that have had no attempt, the lowest first. */
 function untried(
   run: RunRecord,
   tasks: readonly JobTaskRecord[],

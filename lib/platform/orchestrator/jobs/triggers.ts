@@ -1,4 +1,4 @@
-// Opens runs: for due slots, for parents that have succeeded, and for a new one-off job.
+// Opens a job's runs: when its schedule is due, when its parents have succeeded, and when a one-off job is new or changed.
 import { createHash } from 'node:crypto';
 import {
   canonicalJson,
@@ -25,7 +25,7 @@ import {
   type Trigger,
 } from './records.js';
 
-/** The most missed slots that are counted, since each takes 0.1 ms. */
+/** The most missed times of a schedule that are counted, since computing each takes 0.1 ms. */
 const SLOTS_COUNTED = 1000;
 /** An interval that starts at most this long ago still gets its first run, since clients write the present time as its start. */
 const START_TOLERANCE_MS = 60_000;
@@ -64,8 +64,8 @@ export function openDueRuns(draft: JobDraft, records: JobRecordSource): void {
 }
 
 /**
- * After a restore, stops the runs that were due and still have tasks to start, and records
- * the due slots as missed. They may have run after the snapshot.
+ * After a restore of the masters' state, stops the runs that were due and still have tasks to start, and records the due times as
+ * missed. They may have run after the snapshot was taken.
  */
 export function followRestore(draft: JobDraft, world: World): void {
   const { restoredMs } = world;
@@ -91,7 +91,7 @@ export function followRestore(draft: JobDraft, world: World): void {
   draft.set({ lastSlotMs: lastDueMs, schedule: { ...schedule, nextMs: next(lastDueMs) } });
 }
 
-/** Returns when the next slot is due, or null. A job with too many open runs gets null, since it is stepped when one of them ends. */
+/** Returns when the schedule is next due, or null. A job with too many open runs gets null, since it is stepped when one ends. */
 export function nextSlotMs(draft: JobDraft): number | null {
   const { schedule, clockBehind } = draft.state;
   if (schedule === null || schedule.paused || vacanciesOf(draft) === 0) return null;
@@ -161,7 +161,7 @@ export function describeMissedDeadline({ startDeadline }: JobSpec): string {
   return `it could not start within ${startDeadline} s`;
 }
 
-/** The stored schedule, brought in line with the spec and the pause. */
+/** Returns the stored schedule, updated for a change of the spec or of the pause. Null if the job has no schedule. */
 function scheduleOf({ spec, state, desired, isPaused: paused, nowMs }: JobDraft): ScheduleState | null {
   if (spec.schedule === undefined) return null;
   const stored = state.schedule;
@@ -228,7 +228,7 @@ function followParents(draft: JobDraft, records: JobRecordSource): void {
 
 const workHashes = new WeakMap<JobSpec, { readonly createdMs: number; readonly hash: string }>();
 
-/** Returns a hash of the keys that define a job's work. A one-off job runs whenever it differs from that of its last start. */
+/** Returns a hash of the keys that define a job's work. A one-off job runs again whenever this hash changes. */
 export function workHash(spec: JobSpec, createdMs: number): string {
   if (workHashes.get(spec)?.createdMs !== createdMs)
     workHashes.set(spec, { createdMs, hash: hashWork(spec, createdMs) });

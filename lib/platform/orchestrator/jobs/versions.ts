@@ -47,8 +47,8 @@ export function keepVersions(
 }
 
 /**
- * Returns the job from which the run's next tasks are made, with the current version's resources and placement. Returns null
- * if the run's version has other rights or volumes than the current one, since access checks see only the current version.
+ * Returns the job from which the run's next tasks are made. That is the current version, except that an array keeps the program that
+ * it began with. Returns null if that program has other rights or volumes, since access checks see only the current version.
  */
 export function jobOfRun(
   records: JobRecordSource,

@@ -246,7 +246,7 @@ export class JobView {
   }
 }
 
-/** Whether the record is a real run, as opposed to an entry for missed or skipped slots. */
+/** Whether the record is a real run, as opposed to an entry for scheduled times that were missed or skipped. */
 export function wasAdmitted({ outcome }: RunRecord): boolean {
   return outcome !== 'missed' && outcome !== 'skipped';
 }

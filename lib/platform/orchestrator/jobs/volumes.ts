@@ -10,7 +10,7 @@ export type BorrowedVolumes =
 export function borrowedVolumes(world: World, { volumesFrom, role }: JobSpec): BorrowedVolumes | null {
   if (volumesFrom === undefined) return null;
   const { service, ordinal = 0 } = volumesFrom;
-  // The role is checked at each launch, since another team may have taken the service's name.
+  // Check the role at each launch, since another team may have taken the service's name.
   const places = volumesOf(world, { name: service, ordinal }).flatMap(({ place }) =>
     place?.role === role ? place : [],
   );

@@ -20,9 +20,9 @@ export type Precondition =
   | { readonly kind: 'host-off' | 'host-gone'; readonly agent: NamedAgent }
   | { readonly kind: 'data-given-up'; readonly volume: string }
   | { readonly kind: 'newer-copy-given-up'; readonly on: NamedAgent }
-  /** Another active agent has the resources for the volume and its users. */
+  /** The operator has made sure that another active agent has the resources for the volume and its users. */
   | { readonly kind: 'spare-agent' }
-  /** The operator has removed the cause that the finding's evidence shows. */
+  /** The operator has removed the cause of the problem. `advice` says how. */
   | { readonly kind: 'cause-removed'; readonly advice: string };
 
 /**

@@ -1,4 +1,4 @@
-// Where the data of a volume is, and which commands would be accepted for it.
+// Gathers, for choosing a remedy, where a volume's data is and whether a failover, an adoption or a restore is possible.
 import { FULL_ACCESS } from '../../../protocol/auth/index.js';
 import { TepuiError, type AgentId } from '../../../base/primitives/index.js';
 import { mapInSlices } from '../../../base/offload/index.js';
@@ -39,9 +39,9 @@ export interface VolumeAgentState extends NamedAgent {
   readonly state: 'working' | 'faulty' | 'inactive' | 'stopping' | 'silent' | 'lost' | 'removed';
 }
 
-/** The state of one holder's volumes. */
+/** The state of a shared volume, or of all volumes of one stateful instance. */
 export interface VolumeFacts {
-  /** What commands call the holder's volumes together. */
+  /** The name that commands take for these volumes: a shared volume's name, or `SERVICE:ORDINAL`. */
   readonly name: string;
   readonly holder: HolderRef;
   readonly volumes: readonly string[];
@@ -68,9 +68,9 @@ interface SetFacts {
   /** Whether the masters have lost the primary, but a copy still renews its lease. No automatic failover begins while that lasts. */
   readonly isRenewedByCopies?: boolean;
   readonly isConfirmed: boolean;
-  /** The age of a copy that could take over, if only a restore that has found no agent is in its way. */
+  /** The age of the copy that could take over, if a restore that still waits for an agent blocks the failover. */
   readonly blockedCopyAgeMs?: number | undefined;
-  /** After a failover to a full agent: the agent to which the volumes move once its copy is filled. */
+  /** After a failover to an agent without room for the users: the agent to which the volumes move once its copy is current. */
   readonly movesOnTo?: NamedAgent | undefined;
 }
 

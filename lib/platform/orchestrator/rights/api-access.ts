@@ -8,7 +8,7 @@ import { apiIdentityOf } from '../launch/index.js';
 
 const USERS_SHOWN = 5;
 
-/** Throws unless the caller has all rights of the token of the spec's tasks. `isNew` is false for a stored spec. */
+/** Throws unless the caller has all rights of the API token that the spec's tasks get. `isNew` is false for a stored spec. */
 export function checkApiRights(access: Access, spec: Spec, isNew = false): void {
   const api = apiIdentityOf(spec);
   if (api === undefined) return;
@@ -21,8 +21,8 @@ export function checkApiRights(access: Access, spec: Spec, isNew = false): void 
 }
 
 /**
- * Returns the spec without its `api` principal if `auth` is off. Anybody could name any
- * principal then, whose token the tasks would get once it is on.
+ * Returns the spec without its `api` principal if `auth` is off. Otherwise anybody could name any principal, and the tasks would get
+ * that principal's token once `auth` is turned on.
  */
 export function withVerifiedApi(access: Access, spec: Spec): Spec {
   return access.isUnchecked && spec.api?.principal !== undefined ? { ...spec, api: {} } : spec;

@@ -42,7 +42,7 @@ export function mayUseFile(context: ContentContext, file: StoredFile): boolean {
   );
 }
 
-/** Whether the spec names the image, or its instances are pinned to it, as the copy of `tepui run --like` is. */
+/** Whether the spec names the image `wanted`, or has a tag that is pinned to it. `tepui run --like` names the pinned image. */
 function runsImage(world: World, spec: Spec, wanted: string): boolean {
   const isPinned = (image: string): boolean =>
     wanted.startsWith(`${image}@`) &&

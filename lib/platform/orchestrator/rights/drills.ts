@@ -1,4 +1,4 @@
-// `backup.verify` gets the image, the user and the secrets of a service that someone else may have specified.
+// A drill runs `backup.verify` with the image, user and secrets of a service that someone else may have specified.
 import {
   UNRESTRICTED,
   intersectGrants,

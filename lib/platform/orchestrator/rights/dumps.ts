@@ -31,7 +31,7 @@ import { isOfPackage } from './packages.js';
 import { checkReach, instanceRights, launchedVersion, reachFinder, type Reached } from './reach.js';
 import { plannedRights, serviceTaskTarget, type TaskRights } from './task-targets.js';
 
-/** Whether a dump may run. With `without-root`, the agent refuses a user that is root by another name, as it does for an exec. */
+/** Whether a dump may run. With `without-root` it may, unless the agent finds that the task's user is root under another name. */
 export type DumpVerdict = 'allowed' | 'without-root' | 'refused';
 
 /** Throws unless a caller who sets a dump may write and launch the services in which it may run, and may run commands there. */
@@ -51,7 +51,7 @@ export function checkDumpRights(proposal: Proposal): void {
     checkReach(access, hosts, `the ${commandsName(spec)} of ${spec.name}`);
     for (const host of new Set(hosts.map((one) => one.owner)))
       access.check('service.write', { role: spec.role, name: splitOwner(host).name });
-    // Only dumps need the right to exec. A drill is a job of its own, which has the limits of its author.
+    // Only dumps need the right to exec. A drill runs as a job of its own, with the limits of its author.
     for (const host of hostsOf(dumps.filter(({ key }) => key === 'dump'))) checkMayExec(proposal, spec, host);
   }
 }
@@ -85,7 +85,7 @@ function ownGrant(author: Pick<Access, 'allows' | 'uidOwnerIn'>, uses: readonly 
   return combinedGrant(uses.map((use) => launchGrant(author, use)));
 }
 
-/** Whether a command in the task has no more rights than if the author with this grant had launched the task. */
+/** Whether a command in the running task has no more rights than in a task that an author with the grant `own` had launched. */
 function isWithin(
   { imageOnly, grant }: TaskRights,
   { user, uidOwner }: LaunchRights,
@@ -97,8 +97,8 @@ function isWithin(
 }
 
 /**
- * Returns the caller's rights, to store with a dump. An authorizer module has no rules to
- * store, so its verdicts on the volume's users stand in for them.
+ * Returns the caller's rights, to store with a dump. A custom authorizer has no rules to store, so rules are derived from its
+ * answers about the volume's users.
  */
 export function dumpAuthorOf(
   world: World,
@@ -125,7 +125,7 @@ export function dumpAuthorOf(
   };
   const { name: principal } = access.principal;
   const uidOwner = access.uidOwnerIn(spec.role) ?? `principal:${principal}`;
-  // Finding a volume's users reads every service, so it is left out where none can have a token.
+  // Look for the users' API tokens only if some spec has `api`, since finding a volume's users reads every service.
   const hasTokens = appliedWith.some(({ api }) => api) || hasApiUsers(world);
   const apis = hasTokens ? launchable().flatMap(({ api }) => api ?? []) : [];
   const distinct = [...new Map(apis.map((api) => [JSON.stringify(api), api])).values()];
@@ -197,7 +197,7 @@ export function checkDump(
   if (!mayLaunch(author, uses)) return 'refused';
   const applied = launched?.grant ?? UNRESTRICTED;
   if (applied !== UNRESTRICTED && applied.principal === principal && hasLimitsOf(applied)) return 'allowed';
-  // No rule for `service.write` is stored for an authorizer module, or by release 0.4.0.
+  // Treat no rule for `service.write` as allowed, since neither release 0.4.0 nor a custom authorizer stores one.
   const mayWrite =
     !author.allows('service.write') ||
     author.allows('service.write', {
@@ -236,7 +236,7 @@ export function dumpsOf(
   );
 }
 
-/** What messages call the commands of `dumpsOf`. */
+/** Returns the word for the spec's backup commands in messages: `dump` if it has one, and otherwise `drill`. */
 export function commandsName(spec: Spec): string {
   const volumes = spec.kind === 'service' ? spec.volumes : [];
   return volumes.some(({ backup }) => backup && backup.dump !== undefined) ? 'dump' : 'drill';

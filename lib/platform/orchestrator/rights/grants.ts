@@ -1,4 +1,4 @@
-// Which grant a spec has after a change.
+// Decides which grant a spec has after a change. A grant records the limits on what the spec's author may launch.
 import { isDeepStrictEqual } from 'node:util';
 import { UNRESTRICTED, grantAllows, mayLaunch, type Access } from '../../../protocol/auth/index.js';
 import {
@@ -40,8 +40,8 @@ export function callerGrant(
 }
 
 /**
- * Returns the grant of an apply with `restricted_like`. A restricted caller becomes the
- * dump's author, and any other leaves the dump with its former author.
+ * Returns the caller's grant, narrowed by the one inherited through `restricted_like`. A restricted caller becomes the dump's
+ * author, and any other leaves the dump with its former author.
  */
 export function withInheritedLimits(inherited: SpecGrant, own: SpecGrant, before: Granted | null): SpecGrant {
   const grant = narrowedGrant(inherited, own);
@@ -105,7 +105,7 @@ function hasNewDump(before: Spec, after: Spec): boolean {
   );
 }
 
-/** Returns the warning for a change that lifts limits of the former author, if this change does. */
+/** Returns a warning if the change lifts limits that the spec's former author had, and otherwise an empty object. */
 export function grantWarning(before: Granted | null, after: Granted | undefined): { grant_warning?: string } {
   if (before === null || after === undefined || before.grant === UNRESTRICTED) return {};
   if (!isWider(before.grant, after.grant)) return {};

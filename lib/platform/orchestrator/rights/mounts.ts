@@ -31,7 +31,7 @@ export function checkWritableMounts({ world, access, given, removed }: Proposal)
   }
 }
 
-/** The volumes to which new code of the caller will write once the spec is applied. */
+/** Returns the volumes that the spec's tasks write to. None if their program stays the same, or if the caller is an admin. */
 export function newlyWritten(
   { world, access }: Pick<Proposal, 'world' | 'access'>,
   spec: Spec,

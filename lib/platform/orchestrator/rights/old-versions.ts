@@ -1,4 +1,5 @@
-// Records who has changed the volumes or secrets of a version that they could not launch, and refuses to deploy it again.
+// Marks a service's earlier version as "exposed" when a principal who could not launch it changes its volumes or secrets, and
+// refuses to deploy such a version again.
 import { mayLaunch, type Access } from '../../../protocol/auth/index.js';
 import { TepuiError } from '../../../base/primitives/index.js';
 import { usesSecret, type Spec } from '../../../workloads/spec/index.js';
@@ -11,7 +12,7 @@ import { ServiceRecords, type VersionRecord } from '../services/records.js';
 import { mountedHolders } from '../volumes/holders.js';
 import type { VolumeHolder } from './reach.js';
 
-/** How many principals a version's `exposedTo` keeps. Two are enough to refuse every caller. */
+/** How many principals a version's `exposedTo` keeps. Two are enough, since at least one of them differs from any caller. */
 const KEPT = 2;
 
 /**
@@ -48,7 +49,7 @@ function exposureWrites(
     const records = new ServiceRecords(world, name);
     return records.versions().flatMap((one) => {
       if (!isReached(one.spec) || mayLaunch(access, grantedRights(one))) return [];
-      // The current version has such a record only if this call replaces it.
+      // The current version has a `#version` record only if this call archives it, so look among the planned writes first.
       const key = records.keyOf('version', one.version);
       const value = pending.has(key) ? pending.get(key) : world.record<VersionRecord>(key)?.value;
       if (!value || value.exposedTo?.includes(principal)) return [];

@@ -5,8 +5,8 @@ import { grantedRights } from '../launch/index.js';
 import { ServiceRecords } from '../services/records.js';
 
 /**
- * Returns the service as a target for access checks if it is such a copy that the caller applied, or else null.
- * Its author could have written any command into its spec, and so needs no `task.exec` to run one there.
+ * Returns the service as a target for access checks if the caller made it with `tepui run --like`, or else null. The caller could
+ * have written any command into that spec, and so needs no `task.exec` to run one there.
  */
 export function findOwnCopy(world: World, access: Access, name: string): Target | null {
   const desired = new ServiceRecords(world, name).desired();

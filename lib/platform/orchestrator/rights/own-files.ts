@@ -16,8 +16,8 @@ export interface OwnFiles extends VolumeHolder {
 }
 
 /**
- * Throws unless the caller could launch the volume's users, or the files were safe from it:
- * when they were saved, a user that it could not launch kept its imports and mounts away.
+ * Throws unless the caller could launch the volume's users, or cannot have written the files. The latter holds if, when they were
+ * saved, the volume had a user that the caller could not launch.
  */
 export function checkMayRestoreOwnFiles(world: World, access: Access, files: readonly OwnFiles[]): void {
   const find = reachFinder(world);

@@ -1,4 +1,4 @@
-// Tells policies which services, jobs and volumes belong to a package.
+// Decides which services, jobs and volumes belong to a package, so that access policies can treat them differently.
 import type { Access, Action, Target } from '../../../protocol/auth/index.js';
 import type { Spec } from '../../../workloads/spec/index.js';
 import type { Desired, Write } from '../engine/core.js';
@@ -23,8 +23,8 @@ export function isOfPackage(world: World, owner: Owner): boolean {
 }
 
 /**
- * Returns the writes of the package's mark, for the commit that deletes a service. A package
- * keeps its volumes' names until another spec has had them.
+ * Returns the write that sets or clears the record which marks a deleted service's name as a package's. The mark protects the
+ * package's volumes until another spec has had the name.
  */
 export function packageMarkWrites(world: World, records: ServiceRecords): Write[] {
   const key = records.packageKey;

@@ -17,7 +17,7 @@ import {
 import { rollbackCandidates, verdictsOf } from '../services/verdicts.js';
 import { mountedHolders } from '../volumes/holders.js';
 
-/** Tasks that have a volume, or would get it without a further apply. */
+/** The tasks of one spec or instance that mount a volume or read a secret, now or without a further apply. */
 export interface Reached {
   readonly owner: Owner;
   readonly source: 'spec' | 'task' | 'rollback';
@@ -38,7 +38,7 @@ const SOURCES = {
   rollback: 'the version that a rollback would give the',
 };
 
-/** Reads every service and job once, and returns a function that gives the tasks which a holder's volumes reach. */
+/** Reads every service and job once, and returns a function that gives the tasks which mount a volume, or could after a rollback. */
 export function reachFinder(world: World): (holder: VolumeHolder) => Reached[] {
   const byHolder = new Map<string, Set<Reached>>();
   const byReservation = new Map<string, Set<Reached>>();
@@ -120,10 +120,7 @@ export function launchedVersion(
   return records.version(version) ?? records.versions().findLast((one) => one.hash === hash);
 }
 
-/**
- * Returns the rights that an instance uses. One whose version is no longer kept counts as
- * privileged root, since it may use anything.
- */
+/** Returns the launch rights that an instance needs. If its version is no longer kept, it counts as privileged root. */
 export function instanceRights(records: ServiceRecords, instance: Instance): LaunchRights[] {
   const launched = launchedVersion(records, instance);
   if (launched !== undefined) return grantedRights(launched);
@@ -155,10 +152,7 @@ export function checkReach(
   }
 }
 
-/**
- * Throws unless the caller could launch all users of the volumes that are to get new files.
- * The call itself needs its own right besides.
- */
+/** Throws unless the caller could launch all users of the volumes that get new files. The right to import is checked elsewhere. */
 export function checkMayReplaceFiles(world: World, access: Access, holders: readonly VolumeHolder[]): void {
   const find = reachFinder(world);
   for (const holder of holders) checkReach(access, find(holder), `new files in the volume of ${holder.name}`);

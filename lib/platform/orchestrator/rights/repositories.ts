@@ -25,7 +25,7 @@ function isOfProject({ name }: Spec, repository: string): boolean {
   return name.split('/')[0] === workloadOf(repository).split('/')[0];
 }
 
-/** The services and jobs that a push can reach: those that name a tag, and those of the repository's own project. */
+/** Returns the services and jobs that use an image from the repository: by a tag, or by a digest if they are in its own project. */
 function followers({ stateMachine, world }: ContentContext, repository: string): Desired<Spec>[] {
   const follows = (spec: Spec, image: string): boolean =>
     image.includes(repository) &&
@@ -50,8 +50,8 @@ export function repositoryRoles(context: ContentContext, repository: string): st
 }
 
 /**
- * Whether the caller may push for these roles, or for every role if there are none. It needs
- * a right to write too, since `registry.push` may be allowed everywhere.
+ * Whether the caller may push for these roles, or for every role if there are none. The caller must also be allowed to write the
+ * service or job, since `registry.push` may be allowed everywhere.
  */
 export function mayPushIn(access: Access, roles: readonly string[], repository: string): boolean {
   const target = { role: roles, name: workloadOf(repository) };
@@ -61,7 +61,7 @@ export function mayPushIn(access: Access, roles: readonly string[], repository: 
   );
 }
 
-/** Whether the repository's own service or job runs from it, so that a build for another role is a move of that spec. */
+/** Whether the service or job that the repository is named after uses an image from it. */
 export function isDeployedByOwner(context: ContentContext, repository: string): boolean {
   return followers(context, repository).some(({ spec }) => spec.name === workloadOf(repository));
 }

@@ -1,4 +1,4 @@
-// Finds the services and jobs that run under a Unix user that others have too, or that no policy had to name.
+// Finds the services and jobs that run under a Unix user that they share with other teams, such as `nobody`.
 import { NOBODY, UNRESTRICTED, takesOwnerUid, type Access } from '../../../protocol/auth/index.js';
 import { mapInSlices } from '../../../base/offload/index.js';
 import type { StateMachine } from '../../../consensus/state/index.js';
@@ -23,7 +23,7 @@ export interface SharedUser {
   readonly author: string;
 }
 
-/** Returns such services and jobs that the caller may read. Without enforced policies there are no teams, so `nobody` is no risk. */
+/** Returns the services and jobs under a shared Unix user that the caller may read. `isEnforced` says if policies are on. */
 export async function findSharedUsers(
   world: World,
   stateMachine: StateMachine,

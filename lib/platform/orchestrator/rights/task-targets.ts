@@ -1,4 +1,4 @@
-// The tasks of services, as the rules for `task.exec` and `sandbox.read` see them.
+// Describes services' tasks as targets for the access rules of `task.exec` and `sandbox.read`.
 import {
   NOBODY,
   UNRESTRICTED,
@@ -26,7 +26,7 @@ export interface TaskRights extends AuthorizedLaunch {
   readonly inImage?: boolean | undefined;
 }
 
-/** What the master authorizes when it launches the container under this grant. */
+/** Returns the rights that a task would be launched with, for a container with these needs and the author's grant. */
 export function plannedRights(
   { role, user, uidOwner, privileged, imageOnly }: LaunchRights,
   given: AuthorGrant,

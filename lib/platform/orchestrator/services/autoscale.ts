@@ -58,8 +58,8 @@ export function countToResume(
   const { autoscale: policy, instances } = spec;
   if (instances === 'per-agent') return 0;
   if (policy === undefined || instances === 0) return instances;
-  // `instances` defaults to 1, which is not a request to scale down. A conditional apply
-  // that changes only the number is such a request, since Marathon's API scales that way.
+  // `instances` defaults to 1, so a value up to `min` is no request to scale down. An apply with an expected version that changes
+  // only the number is a request, since Marathon's API scales that way.
   const isExplicit = instances > policy.min || scaledFrom?.length === 0;
   const setsCount = instances !== stored?.autoscale?.from && isExplicit;
   if (stored === null || setsCount) return withinLimits(policy, instances);

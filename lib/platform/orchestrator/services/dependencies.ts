@@ -76,10 +76,7 @@ function cleared({ spec, hash }: DesiredService, status: ServiceStatusRecord): S
   return { ...rest, prepared: [...new Set([codeHash(hash), ...prepared])].slice(0, PREPARED_KEPT) };
 }
 
-/**
- * Returns the prerequisites of the current version. A version with the same code, such as a
- * restart, takes over the previous job runs.
- */
+/** Returns the progress of the current version's `dependsOn`. A version that only restarts the spec takes over the job runs. */
 function prerequisitesFor(
   { world }: Pass,
   { spec, version, hash }: DesiredService,

@@ -81,10 +81,7 @@ export class Retries {
     return [...untried, ...heirs.reverse(), ...due.map((retry) => this.successor(retry, launch))];
   }
 
-  /**
-   * Deletes or defuses the retries that `wants` did not use, and returns the status's `backoff`. `count` instances of `hash` are
-   * due.
-   */
+  /** Clears the retries that `wants` did not use, and returns the status's `backoff`. `count` instances of `hash` should run. */
   finish(hash: string, count: number): ServiceStatusRecord['backoff'] {
     const { pass } = this;
     const staying = pass.members.filter(

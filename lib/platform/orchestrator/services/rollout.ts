@@ -39,9 +39,7 @@ export class Rollout {
   readonly inputs: Inputs;
   /** Why no instance of the current version can start, apart from `dependsOn`. Null if one can. */
   readonly obstacle: string | null;
-  /**
-   * Whether instances with outdated lookups or secrets are replaced like those of an old version. That happens between deployments.
-   */
+  /** Whether instances with outdated lookups or secrets are replaced like an old version's. True only between deployments. */
   private readonly replacesStale: boolean;
   readonly pins: PinGate;
   readonly pull: EarlyPull;

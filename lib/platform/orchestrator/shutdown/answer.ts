@@ -9,7 +9,7 @@ import { awaitedMoves } from './awaited.js';
 import { servicesOn } from './local-services.js';
 import { stopRanks } from './stop-order.js';
 
-/** Records whether the agent's host is shutting down, and returns a ShutdownPlan. */
+/** Records whether the agent's host is shutting down. Returns the encoded `ShutdownPlan`: what to wait for, and the stop order. */
 export async function answerShutdown(
   { replica, clock }: Pick<MasterContext, 'replica' | 'clock'>,
   view: OrchestratorView,

@@ -7,7 +7,6 @@ import { ServiceRecords, type DesiredService, type Instance } from '../services/
 export interface LocalService {
   readonly records: ServiceRecords;
   readonly spec: ServiceSpec;
-  /** The service's instances on the agent. */
   readonly instances: readonly Instance[];
 }
 

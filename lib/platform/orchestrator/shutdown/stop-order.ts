@@ -28,8 +28,8 @@ export function stopRanks(world: World, agentId: string): api.StopRank[] {
 }
 
 /**
- * Returns a service's rank without `dependsOn`. Databases stop late, since applications
- * often use one without naming it, and per-agent services last.
+ * Returns a service's rank before `dependsOn` counts. Services with data stop late, since applications often use a database without
+ * naming it. Per-agent services stop last.
  */
 function ownRank(spec: ServiceSpec): number {
   const { instances, stateful, sharedVolumes } = spec;

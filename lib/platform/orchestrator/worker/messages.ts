@@ -55,11 +55,11 @@ export type ToWorker =
 
 export interface WorkerBatch {
   readonly changes: Changes;
-  /** The messages, or null while more changes follow. Each message comes after the changes that its cause made. */
+  /** The messages, or null while more changes follow. A message is delivered only after the changes that led to it. */
   readonly messages: readonly ToWorker[] | null;
 }
 
-/** One end of the channel: what is used of a `MessagePort` or a `Worker`. */
+/** One end of the channel between the master and its thread: the methods that `MessagePort` and `Worker` share. */
 export interface WorkerPort<In, Out> {
   on(event: 'message', listener: (message: In) => void): unknown;
   postMessage(message: Out): void;

@@ -1,7 +1,7 @@
 import type { QueueEntry } from '../../engine/core.js';
 import { describeAmounts } from '../../engine/gangs/entries.js';
 
-/** Returns sentences on a waiting gang's place in the queue, what it lacks, and what is kept for it. */
+/** Returns sentences on a waiting gang's position in the queue, what it lacks, and what is set aside for it. */
 export function explainQueued(entry: QueueEntry): string[] {
   const { run, position, members, fitting, lacking, kept, keptAgents, expectedMs } = entry;
   const lines = [

@@ -3,8 +3,9 @@ import type { RunRecord } from '../records.js';
 import { isGangRun, newGang } from './state.js';
 
 /**
- * Adapts an open run without live tasks to a change between gang and array, or stops it if it has started. Its next tasks get
- * the job's current command, and a command that was written for a gang must not run as an array, nor the other way round.
+ * Adapts an open run without live tasks to the job's current spec. A gang takes the new `count`. If the job has become a gang or
+ * ceased to be one, the run is converted, or stopped if it has started, since a command written for one form must not run as the
+ * other.
  */
 export function adaptRunToSpec(draft: JobDraft, run: RunRecord): void {
   const { gang, count } = draft.spec;

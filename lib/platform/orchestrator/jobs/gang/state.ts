@@ -4,11 +4,10 @@ import type { TaskAttempt, GangState, RunRecord, JobTaskRecord } from '../record
 
 export type GangRun = RunRecord & { readonly gang: GangState };
 
-/** Where a rank was placed. */
+/** The address and ports that a rank got at its placement. */
 export interface RankSeat {
   /** The IP address of the rank's agent. */
   readonly ip: string;
-  /** Host ports by name. */
   readonly ports: Readonly<Record<string, number>>;
   readonly masterPort: number;
   /** Only in an MPI job: the launcher's port, and the rank's slots in the host file. */
@@ -17,15 +16,15 @@ export interface RankSeat {
 
 /** The record of a rank. It stays until the attempt is over, but claims its task only until the task has ended. */
 export interface GangMember extends JobTaskRecord {
-  /** The run's number, which makes the engine preempt all ranks together. See `RecordClaim.gang`. */
+  /** The run's number as a string. The engine preempts all records with the same value together. */
   readonly gang: string;
   readonly seat: RankSeat;
   readonly until: GangSpec['until'];
-  /** Only in a container network: the version of the job whose variables and templates the release completes. */
+  /** Only in a container network: the job's version at the launch. Templates are rendered again from it once addresses are known. */
   readonly version?: number;
   /** The task's address in a container network. It is set by the commit that enters the phase `running`. */
   readonly address?: string;
-  /** See `StatusDetails.Prepared.launcher_key`. It is committed with the phase `running` too. */
+  /** In an MPI job, the public key of the rank's launcher. It is set by the commit that enters the phase `running`. */
   readonly launcherKey?: string;
   readonly ended?: TaskAttempt;
 }

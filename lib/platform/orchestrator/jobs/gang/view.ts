@@ -13,7 +13,7 @@ export function gangStatus(
   withRanks: boolean,
 ): api.JobGang {
   const { gang } = run;
-  // A gang with records counts as placed, although the core changes its phase only in the next step.
+  // A queued gang that has task records counts as placed, although the core changes its phase only in the next step.
   const isIdle = 'ranks' in gang && members.length === 0;
   const isPlaced = 'ranks' in gang && !isIdle;
   const ranks = isIdle ? gang.ranks.map(endedTask) : members.flatMap((one) => rankTask(world, run, one));
@@ -45,7 +45,7 @@ export function explainGang(
   const { gang, number } = run;
   if (gang.phase === 'stopping') return [`Run ${number} stops all its ranks: ${gang.cause.message}.`];
   if ('ranks' in gang && members.length === 0) {
-    // No attempt has been made yet.
+    // There is nothing to explain before the first attempt.
     if (gang.ranks.length === 0) return [];
     if (isInQueue) return [`Run ${number} is queued again, after: ${gang.message}.`];
     const from = new Date(gang.sinceMs + gang.delaySeconds * 1000).toISOString().replace(/\.\d+/, '');

@@ -18,7 +18,7 @@ import type { HolderRef } from '../../volumes/volume.js';
 export interface RestoredHolder {
   readonly holder: HolderRef;
   readonly isShared: boolean;
-  /** All of the holder's volumes. One without a backup keeps its files in a restore in place, and is empty on any other agent. */
+  /** All volumes of the instance, or the shared volume. One without a backup keeps its files, or is empty if the agent changes. */
   readonly volumes: readonly {
     readonly path: string;
     readonly sizeMb: number;
@@ -26,7 +26,7 @@ export interface RestoredHolder {
   }[];
 }
 
-/** A group of holders whose volumes must be restored on one agent. */
+/** Stateful instances and shared volumes that must be restored on one agent. */
 export interface RestoreUnit {
   readonly role: string;
   /** The id of the target agent. By default the placer chooses one. */
@@ -112,7 +112,7 @@ export function isIntactOn(world: World, holder: HolderRef, agentId: string | un
   );
 }
 
-/** Returns this holder, followed by the holders whose volumes are mounted together with its own. */
+/** Returns `holder`, followed by the other shared volumes and stateful instances that must be on one agent with it. */
 export function companionHolders(world: World, holder: HolderRef, role: string): HolderRef[] {
   const spec = sharedVolume(world, holder.name) === null ? liveSpec(world, volumeOwner(holder.name)) : null;
   const { volumes, users } = companionsOf(world, spec?.sharedVolumes[0]?.from ?? holder.name, role);

@@ -21,7 +21,7 @@ export interface VolumeOperation<State = SharedState> {
   readonly target?: Slot | undefined;
   /** The shared volumes that move together under this id, including this move's own. The first chooses the agent. */
   readonly group?: readonly string[] | undefined;
-  /** The stateful instances that mount the volumes of `group`, and move with them. For a restore: all other holders that it covers. */
+  /** The stateful instances that mount the volumes of `group`, and move with them. A restore lists all else that it covers. */
   readonly groupInstances?: readonly { readonly name: string; readonly ordinal: number }[] | undefined;
   /** Why the move is to be given up. */
   readonly abort?: string;

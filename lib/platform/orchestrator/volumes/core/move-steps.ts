@@ -71,7 +71,7 @@ export function wantTarget(pass: Pass, mover: Mover, move: FillingMove, slot: Sl
     pass.wants.push({ ...want, request: { ...want.request, agentId: first.target.agentId } });
 }
 
-/** Returns the want that reserves the holder's needs on the target agent, with every volume that the slot has. */
+/** Returns the want that makes the move's new reservation, with every volume that the slot has. */
 function targetWant(pass: Pass, needs: ReservationNeeds, move: FillingMove, slot: Slot): Want {
   const { world, records } = pass;
   // Use the spec's size if it is larger, so that a volume which lacked the space to grow gets its full size.

@@ -76,10 +76,7 @@ function arrivingRoles({ view }: VolumeParts, agents: readonly AgentView[]): str
     .map(({ role }) => role);
 }
 
-/**
- * Returns the role of each copy set with files on their way into an agent's trash, such as a
- * former original's. They are copied there, which takes time.
- */
+/** Returns a copy set's role once for each agent that is still copying files of the set into its trash, as after a failover. */
 async function rolesLeavingCopies(parts: VolumeParts, agents: readonly AgentView[]): Promise<string[]> {
   const sets = setIndexOf(parts.view).sets();
   const reportsOn = await askReports(parts, sets);
