@@ -150,12 +150,8 @@ export class Scheduler {
       const { submit, occurrence } = this.submission(spec, options);
       const id = submit.spec!.id!;
       const withResult = results.withResultOf(id) ?? options.withResult;
-      return results.ask(
-        { submit: { ...submit, watch: true, with_result: withResult !== undefined } },
-        id,
-        withResult,
-        (derived) => this.occurrences.named(derived, occurrence),
-      );
+      const step = { submit: { watch: true, with_result: withResult !== undefined, ...submit } };
+      return results.ask(step, id, withResult, (derived) => this.occurrences.named(derived, occurrence));
     });
   }
 
@@ -300,7 +296,7 @@ export class Scheduler {
     if (this.client.election === null)
       return { submit: { ...submit, spec: { ...spec, id: randomHex(this.random, 12) } }, occurrence: null };
     const occurrence = this.occurrences.next(identityKeyOf(spec));
-    return { submit: { ...submit, occurrence: occurrence.number }, occurrence };
+    return { submit: { occurrence: occurrence.number, ...submit }, occurrence };
   }
 
   private change(kind: 'cancel' | 'forget', id: string, done: () => void): Promise<void> {

@@ -1,7 +1,7 @@
 // Checks the types and the spelling of a task's spec, and converts it to its wire form. The masters check the rest.
 import { createHash } from 'node:crypto';
 import { TepuiError } from '../../base/primitives/index.js';
-import { scheduledTaskCodec, type api } from '../../protocol/wire/index.js';
+import { scheduledTaskCodec, type Given, type api } from '../../protocol/wire/index.js';
 import type { ImageTaskSpec } from '../framework/tasks.js';
 import {
   checkOptions,
@@ -114,36 +114,49 @@ function checkEntries(spec: Readonly<Record<string, unknown>>): void {
 }
 
 /** Checks a task's spec, and returns a copy in its wire form. Throws INVALID_ARGUMENT or TOO_LARGE. */
-export function wireSpecOf(given: RunSpec): api.ScheduledTask {
+export function wireSpecOf(given: RunSpec): Given<api.ScheduledTask> {
   if (isRecord(given)) checkEntries(given);
   checkOptions('a task', given, FIELDS);
   for (const key of ['cpus', 'memMb', ...(given.image === undefined ? ['command' as const] : [])] as const)
     if (given[key] === undefined)
       throw wrongArgument(`the ${key} of a task`, FIELDS[key]!.expected, undefined);
-  const {
-    command,
-    memMb,
-    timeoutMs,
-    killGraceMs,
-    containerPorts,
-    constraints = [],
-    ...same
-  } = given as Partial<ImageTaskSpec> & RunSpec;
-  const fields = {
-    ...same,
-    ...(isText(command) ? { shell: command } : { arguments: command }),
-    mem_mb: memMb,
-    timeout_ms: timeoutMs,
-    kill_grace_ms: killGraceMs,
-    container_ports: containerPorts,
-    constraints: constraints.map(({ field, operator, value }) => ({ field, operator, value })),
-  };
-  // The round trip fills in the defaults, and copies what the program might change later.
-  return scheduledTaskCodec.decode(scheduledTaskCodec.encode(fields as unknown as api.ScheduledTask));
+  const spec = given as Partial<ImageTaskSpec> & RunSpec;
+  const { command, inputs } = spec;
+  // A program may queue a million specs, so all have one shape, and no empty lists or maps as defaults.
+  const wire = {
+    id: spec.id ?? '',
+    name: spec.name,
+    shell: isText(command) ? command : undefined,
+    arguments: isText(command) ? undefined : command?.slice(),
+    image: spec.image,
+    user: spec.user,
+    cpus: spec.cpus,
+    mem_mb: spec.memMb,
+    env: spec.env && { ...spec.env },
+    secrets: spec.secrets && { ...spec.secrets },
+    scalars: spec.scalars && { ...spec.scalars },
+    ports: spec.ports?.slice(),
+    container_ports: spec.containerPorts?.slice(),
+    volumes: spec.volumes?.slice(),
+    retries: spec.retries,
+    timeout_ms: spec.timeoutMs,
+    priority: spec.priority,
+    constraints: spec.constraints?.map(({ field, operator, value }) => ({ field, operator, value })),
+    group: spec.group,
+    role: spec.role,
+    kill_grace_ms: spec.killGraceMs,
+    inputs: inputs && Object.fromEntries(Object.entries(inputs).map(([path, file]) => [path, { ...file }])),
+    outputs: spec.outputs?.slice(),
+  } satisfies Record<keyof api.ScheduledTask, unknown>;
+  // Encoding checks the size.
+  scheduledTaskCodec.encode(wire as api.ScheduledTask);
+  return wire;
 }
 
 /** Returns a key that is equal for specs with an equal identity, whatever the order of their entries. */
-export function identityKeyOf(spec: api.ScheduledTask): string {
+export function identityKeyOf(wire: Given<api.ScheduledTask>): string {
+  // The round trip fills in the defaults, as at the masters.
+  const spec = scheduledTaskCodec.decode(scheduledTaskCodec.encode(wire as api.ScheduledTask));
   const entries = (map: object): string[] =>
     Object.entries(map)
       .map((one) => JSON.stringify(one))
