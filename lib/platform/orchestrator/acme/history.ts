@@ -8,7 +8,7 @@ export const ORDER_WINDOW_MS: number = 3 * HOUR_MS;
 const ATTEMPTS_KEPT = 120;
 
 export interface HostRecord {
-  /** When a load balancer first announced that it answers the challenge. */
+  /** When a load balancer first announced that it answers the ACME challenge for this host name. */
   readonly announcedMs: number;
   readonly certificate?: Certificate;
   readonly orders?: OrderHistory;

@@ -1,4 +1,4 @@
-// What is wrong with specs that are valid by themselves, in this cluster. Each fault names its key.
+// Finds the faults of valid specs that depend on the cluster or on the stored spec. Each fault names its key.
 import { UNRESTRICTED } from '../../../protocol/auth/index.js';
 import { TepuiError } from '../../../base/primitives/index.js';
 import { acceptTaskOf, groupTasksOf } from '../../../cluster/master/index.js';

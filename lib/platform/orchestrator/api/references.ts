@@ -130,8 +130,8 @@ export function liveRecord(world: World, owner: Owner): Desired<Spec> | null {
 }
 
 /**
- * Returns the specs in which the proposal can cause a fault, as they are once it is stored. Those are the given specs
- * and all that they need, directly or not. Only a removal can break any other spec, so with one they are all specs.
+ * Returns the specs to check for the proposal, as they will be once it is stored: the given specs and all that they need, directly
+ * or not. If the proposal removes anything, it returns all specs, since any of them may need what is removed.
  */
 export const specsConcerned = remembered(({ world, given, removed }: Proposal): ReadonlyMap<Owner, Spec> => {
   const specs = new Map<Owner, Spec>();

@@ -1,4 +1,4 @@
-// What is doubtful in specs: by themselves, and on this cluster as it is now.
+// Finds warnings about specs, from the spec alone and from the cluster's present agents and secrets.
 import { UNRESTRICTED, type Access } from '../../../protocol/auth/index.js';
 import { TepuiError } from '../../../base/primitives/index.js';
 import { hasSecret } from '../../../cluster/master/secrets/index.js';

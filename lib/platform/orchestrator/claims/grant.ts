@@ -38,7 +38,7 @@ export interface ClaimChange {
 }
 
 export interface GrantedClaims {
-  /** The main records to write, with their `claimOrder`. */
+  /** The main records to write, with their `claimOrder`, by record key. */
   readonly claimants: ReadonlyMap<string, SpecClaimant>;
   /** The write of the guard record, which must be committed with the main records. */
   readonly guard: readonly RecordWrite[];

@@ -107,7 +107,7 @@ export function isUsableBy(role: string, resource: ParsedResource): boolean {
   return isOrdinary(resource) && (reserved === null || reserved === role || isSubrole(role, reserved));
 }
 
-/** Returns why the agent cannot run the request, apart from its resources, or null if it can. */
+/** Returns why the agent lacks a feature that the request needs, such as the cluster network or host access, or null. */
 export function whyUnsuitable(request: Want['request'], facts: EngineAgent): string | null {
   const { needs, clusterNetwork, hostAccess } = request;
   if (needs !== undefined && (facts.protocol ?? 0) < needs.protocol)

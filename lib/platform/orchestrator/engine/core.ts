@@ -84,7 +84,7 @@ export interface Want {
     /** The agent must be able to hold volumes with copies. */
     readonly holdsCopies?: true;
     readonly prefer?: NonNullable<ExtendedPlacementRequest['prefer']>;
-    /** What the agent's configuration must allow. */
+    /** The host paths, devices and privileges that the agent's configuration must allow. */
     readonly hostAccess?: HostAccess;
     /** Host ports that are not resources. The record that the grant writes must list them in `RecordClaim.directPorts`. */
     readonly directPorts?: readonly api.TaskLaunchDirectPort[];
@@ -197,7 +197,7 @@ export interface Desired<Spec> {
   readonly readable?: readonly Readable[] | undefined;
   /** The number of this version of the spec, counted from 1. */
   readonly version: number;
-  /** Who maintains the spec; empty for `tepui apply`. */
+  /** The name of the tool or set of specs that maintains the spec, such as `marathon`. Empty for a plain `tepui apply`. */
   readonly manager: string;
   readonly createdMs: number;
   readonly updatedMs: number;

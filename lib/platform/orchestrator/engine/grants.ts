@@ -19,9 +19,9 @@ const GANG_RENDER_MS = 5_000;
 export interface GrantResults {
   /** The launch of each match. A match that is missing here is placed again in a later round. */
   readonly made: ReadonlyMap<PlacementMatch, BuiltLaunch>;
-  /** Why owners could not make their launch, as when a template fails. */
+  /** For each owner whose launch could not be built, the error message, as when a template fails. */
   readonly faults: ReadonlyMap<Owner, string>;
-  /** How long slow owners must wait for their turn. */
+  /** For each owner whose templates are slow to render, how long it must wait for its turn. */
   readonly waitsMs: ReadonlyMap<Owner, number>;
 }
 

@@ -301,8 +301,8 @@ export class PlacementRound {
   }
 
   /**
-   * Returns the wants in their order within a role: by priority, services before jobs, wants
-   * for one agent first, then fewest tasks first.
+   * Returns the wants in the order in which a role serves them: higher priorities, then services before jobs, then wants that name
+   * an agent, and then owners with fewer tasks.
    */
   private requestsOf(demands: readonly OwnerDemand[]): WantRequest[] {
     const { suspects, seed } = this.cluster;
@@ -417,7 +417,7 @@ function failureKey(request: WantRequest): string {
   return `${reserved === undefined}${ofHost}${needs?.key}${clusterNetwork}${queuedMs}${placementKey(request)}`;
 }
 
-/** Returns the role whose reservations the request may use. A want that reserves needs unreserved resources, so it gets `*`. */
+/** Returns the role whose reservations the request can draw on. A want with `reserved` gets `*`: only unreserved resources. */
 export function sourceRole({ want, role }: WantRequest): string {
   return want.reserved === undefined ? role : '*';
 }

@@ -113,7 +113,7 @@ function freeCapacityFor(
     const { agentId, victims: chosen } = choice.preemption;
     const units = [...new Set(chosen.map((victim) => (victim as Victim).unit))];
     if (units.some(({ isGang }) => isGang)) {
-      // Killing a gang also frees its other members' capacity. The new placer forgets earlier choices, which the next review corrects.
+      // Killing a gang frees its other members' agents too, so rebuild the placer. That loses earlier choices until the next review.
       for (const unit of units) unit.stopping = true;
       placer = newPlacer();
     }

@@ -44,7 +44,7 @@ export interface TaskFacts {
   /** Set while the agent downloads the task's image or files, as `message` describes. Above 0, it made progress at `stateMs`. */
   readonly pullSteps?: number;
   readonly architectureWarning?: string;
-  /** Set while the agent holds the prepared task in TASK_STARTING; see `launch/release.ts`. `address` is known by then. */
+  /** Set while the task is ready to start, but its agent waits for the orchestrator to release it. `address` is known by then. */
   readonly prepared?: api.StatusDetailsPrepared;
 }
 
@@ -82,7 +82,7 @@ export interface EngineAgent {
   readonly hostAccess?: HostAccess;
   /** Why the agent cannot start tasks, such as a full disk. */
   readonly fault?: string | undefined;
-  /** Absent while the cluster network is off. `fault` is empty unless the agent has said why it cannot join. */
+  /** Whether the agent has joined the cluster network, and any `fault` that prevents it. Absent while that network is off. */
   readonly network?: { readonly joined: boolean; readonly fault: string; readonly gateway?: string };
   /** Set while the masters do not hear from the agent. It appears some seconds before `status` becomes `unreachable`. */
   readonly silence?: AgentSilence;
@@ -165,8 +165,8 @@ export interface StoredRecord<T = object> {
 
 export interface World {
   /**
-   * When a snapshot was last restored, by the state machine's time. After an offline restore or a lossy recovery
-   * the value is far ahead of the clock, and stands for the moment at which this world is first seen.
+   * When a snapshot of the masters' state was last restored. After an offline restore or a lossy recovery the true time is unknown:
+   * the value is then far in the future, and stands for the moment at which it is first seen.
    */
   readonly restoredMs: number | undefined;
   /** The first revision after the last restore or recovery. A record with a lower version may have lost later writes. */

@@ -16,7 +16,7 @@ interface Entry {
   readonly images: readonly string[];
   readonly role: string;
   readonly priority: number;
-  /** The kept files of running and of ended instances. */
+  /** The agent and id of each container's writable layer that is kept, for running and for ended instances. */
   readonly files: readonly (readonly [agentId: string, filesId: string])[];
 }
 

@@ -15,7 +15,7 @@ export function notePassedOverSlots(draft: JobDraft, afterMs: number, untilMs: n
   });
 }
 
-/** Returns the next skipped slot that is due now or later because the clock went back, or null. */
+/** Returns the next scheduled time that was skipped, but comes again because the clock went back. Null if there is none. */
 export function regainedSlotMs({ state, nowMs, isPaused }: JobDraft, next: NextSlot): number | null {
   const { passedOver } = state;
   if (passedOver === undefined || isPaused || nowMs + TOLERANCE_MS >= passedOver.notedMs) return null;

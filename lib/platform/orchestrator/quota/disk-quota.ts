@@ -131,7 +131,7 @@ export function limitsOver(stateMachine: StateMachine, roles: readonly string[])
   });
 }
 
-/** The role in a spec, a slot or a move that is written, and the role of the spec that the record belongs to. */
+/** Returns the roles that a write concerns: the one named in the written record, and that of its service's or job's spec. */
 export function rolesOfWrite(world: World, { key, value }: Write): string[] {
   const { role, spec, from } = (value ?? {}) as {
     role?: string;

@@ -38,10 +38,7 @@ export function withAutoscaledPlaces(
   return { ...deployment, placed: placed + Math.max(0, added), vacant: Math.max(0, vacant + added) };
 }
 
-/**
- * Returns the deployment's places, updated for instances placed since, and for agents that
- * have become unreachable or are draining.
- */
+/** Returns the deployment's `placed`, `vacant` and `lost`, updated for new instances and for agents that are lost or draining. */
 export function placesNow(pass: Pass, deployment: Deployment, count: number): Places {
   const { hash, placed = 0, lost = [] } = deployment;
   const { world, members, found } = pass;

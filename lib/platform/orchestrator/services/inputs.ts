@@ -23,7 +23,7 @@ import {
   type VersionRecord,
 } from './records.js';
 
-/** If a value keeps changing, it is adopted after this many times `onChange.delay`. */
+/** If a value keeps changing, the wait before it is adopted anyway, as a multiple of `onChange.delay`. */
 const LONGEST_WAIT_IN_DELAYS = 6;
 /** The back-off between restarts for changed endpoints. It is reset once nothing has changed for twice the current pause. */
 const PAUSE = { firstMs: 10_000, maxMs: 300_000, factor: 2 } as const;

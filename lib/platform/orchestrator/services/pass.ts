@@ -6,7 +6,7 @@ import { ServiceRecords, type Instance } from './records.js';
 /** The most writes in one step, so that a commit stays small. Further changes of instances wait for the next step. */
 const WRITES_PER_STEP = 500;
 
-/** An instance's record together with its condition, during one step. */
+/** An instance's record together with the state derived from its tasks, during one step. */
 export interface ServiceMember extends Condition {
   instance: Instance;
 }

@@ -105,7 +105,7 @@ export interface Instance {
   readonly restarts?: number;
   /** The failures in a row of this instance and those that it replaces. A minute of readiness resets the count. */
   readonly streak?: number | undefined;
-  /** The `streak` of the stopped or moved instance that this one replaces. This instance's first failure continues that count. */
+  /** The failures in a row of the stopped or moved instance that this one replaces. This one's first failure continues the count. */
   readonly inheritedStreak?: number | undefined;
   /** How long the instance was ready before the last failure of its `streak`. */
   readonly lastUpMs?: number | undefined;

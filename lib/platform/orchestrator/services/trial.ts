@@ -8,7 +8,7 @@ import { ranWell } from './verdicts.js';
 
 /** How long an instance must be ready, with and without a check. Without one, only time shows that a program has started. */
 const TRIAL_MS = { checked: 1_000, unchecked: 5_000 } as const;
-/** The shorter trial of a version that ran well, used while no other instance stops in favour of the new one. */
+/** The shorter time to be ready for a version that ran well. It applies while no other instance stops in favour of the new one. */
 const SHORT_TRIAL_MS = { checked: 0, unchecked: 1_000 } as const;
 
 /** Sets `steadyMs` on the instances that have been ready for long enough to count as available. */

@@ -35,7 +35,7 @@ async function survey(parts: VolumeParts, agentId: string): Promise<Survey> {
       () => (unanswered.push(agentName(agent)), []),
     ),
   );
-  // Check the state before and after the survey: a volume that was deleted meanwhile is in the first, and a new one in the second.
+  // Leave out the volumes that the masters knew before or after asking, since one may have been deleted or created meanwhile.
   const after = (await currentState(parts.replica)).agents;
   const isKnown = ({ agent, orphan }: Found): boolean =>
     [agent, after.get(agent.agentId)].some((one) =>

@@ -18,11 +18,11 @@ export interface GangKeep {
   readonly queuedMs: number;
   readonly need: MemberNeed;
   readonly count: number;
-  /** The places that are kept from other work of the gang's own role. */
+  /** The members on each agent whose resources are withheld from other work of the gang's own role. */
   readonly places: Places;
   /** The subset of `places` that other roles and frameworks must leave free too. */
   readonly shared: Places;
-  /** A task that will have ended by this time may use the kept resources. */
+  /** A task that will have ended by this time can be placed on the kept resources. */
   readonly backfillUntilMs: number;
   /** Whether the gang waits for a long-running task, which may never end. */
   readonly isStalled: boolean;
@@ -82,7 +82,7 @@ export function outranks(claimant: KeepClaimant, keep: GangKeep): boolean {
   return claimant.isService && keep.isStalled;
 }
 
-/** Returns the places that a claimant must leave to the gang, if the claimant does not outrank the gang. */
+/** Returns the gang's places that a task must leave free, if the task does not outrank the gang. */
 export function placesAgainst(
   { role, endsMs, isOwed: owed }: Pick<KeepClaimant, 'role' | 'endsMs' | 'isOwed'>,
   keep: GangKeep,

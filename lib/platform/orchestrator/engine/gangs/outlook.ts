@@ -35,7 +35,7 @@ interface Leaver {
 /** Space for members on one site that becomes free once some of the site's tasks have ended. */
 interface Later extends Opening, Omit<Leaver, 'amountOf'> {
   readonly knownMs: number;
-  /** The fraction of the first slot that is held by leavers without a time limit, from 0 to 1. */
+  /** The fraction, from 0 to 1, of the first member's resources that tasks without a time limit still hold. */
   readonly missing: number;
 }
 
@@ -133,7 +133,7 @@ export class GangOutlook {
   }
 }
 
-/** Returns the slots that open on a site as its leavers end. `free` is in the order of `need`, and is modified. */
+/** Returns the space that opens on a site as its tasks end. `free` has the free amount of each resource in `need`, and is modified. */
 function laterOn(at: number, need: MemberNeed, free: number[], leavers: readonly Leaver[]): Later[] {
   const [names, amounts] = [[...need.keys()], [...need.values()]];
   const openings: Later[] = [];

@@ -34,7 +34,7 @@ export interface GangCandidate {
 
 /** What a round has decided for one gang. */
 export interface GangDecision extends GangCandidate {
-  /** Where the members go, or null unless all of them fit now. */
+  /** The number of members on each agent, or null unless all members fit now and quota allows them. */
   readonly places: Places | null;
   /** The ids of the tasks to preempt for the gang. */
   readonly victims: readonly string[];

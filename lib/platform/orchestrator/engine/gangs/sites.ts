@@ -96,7 +96,7 @@ export class Sites {
   supply(amountAt: (at: number, role: string, name: string) => number): Supply {
     const columns = new Map<string, Float64Array>();
     return (role, name) => {
-      // Roles that may use the same reservations have the same supply.
+      // Share one array among the roles that can draw on the same reservations.
       const key = `${name} ${this.reservedRoles.filter((one) => one === role || isSubrole(role, one)).join()}`;
       let column = columns.get(key);
       if (column === undefined) {

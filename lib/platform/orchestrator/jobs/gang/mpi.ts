@@ -1,4 +1,4 @@
-// What `gang: {mpi: true}` adds. The launcher itself is the agent's: see lib/agent/gangs.
+// Adds the launcher's port, command and peers to a gang with `mpi: true`. The launcher itself is in lib/agent/gangs.
 import type { JobSpec } from '../../../../workloads/spec/index.js';
 import type { api } from '../../../../protocol/wire/index.js';
 import type { PlacementGrant } from '../../engine/core.js';

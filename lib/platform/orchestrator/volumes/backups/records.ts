@@ -7,7 +7,7 @@ import type { StateMachine, RecordWrite } from '../../../../consensus/state/inde
 export const BACKUPS_NAMESPACE = 'backups';
 
 export const SETTINGS_KEY = 'settings';
-/** Present in a cluster that was rebuilt from a backup, until the operator resumes it. */
+/** The key of a record that exists in a cluster which was rebuilt from a backup, until the operator resumes the cluster. */
 export const REHEARSAL_KEY = 'rehearsal';
 export const CLUSTER_KEY = 'cluster';
 export const VOLUME_PREFIX = 'volume/';

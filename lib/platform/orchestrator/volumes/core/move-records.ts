@@ -88,8 +88,8 @@ export interface Restore {
    */
   readonly keepsOld?: boolean;
   /**
-   * Set if the instance has lost its host, and its constraints may allow no other. It waits
-   * for the other instances' restores, but they do not wait for it.
+   * Set if the instance has lost its host, and its constraints may allow no other. Its restore waits for the other instances'
+   * restores, but they do not wait for it.
    */
   readonly isLate?: true;
   /** The CPUs and memory for an instance that will run on volumes recovered under a new name. By default, the original's. */

@@ -48,7 +48,8 @@ function capacityDemand(world: World, set: CopySet, agentIds: readonly string[])
     ...presentMembers(world, set.members).map((member) => {
       const spec = specs.find(({ name }, i) => name === member.name && member.ordinal < users[i]!.desired);
       const place = agentId === primary ? slotOf(world, member)! : placeOf(copyOn(set, agentId), member);
-      // Only a stateful instance waits for its volumes to grow, so any other member with a place here lacks nothing.
+      // Count no growth for a shared or unused volume that has its disk here. Only a stateful instance waits for its volumes to
+      // grow.
       if (spec === undefined && place !== undefined) return [];
       const disk = scalars({ disk: diskMbOf(world, member, spec) });
       const held = place === undefined ? [] : holdingOf(world, place).all;

@@ -6,7 +6,7 @@ import type { World } from '../../../engine/world.js';
 import type { Slot } from '../../../services/records.js';
 import type { HolderRef } from '../../volume.js';
 
-/** The record `service/HOME#copies/ID`, where HOME is `home`. It is written only once all masters have command level 14. */
+/** The record `service/HOME#copies/ID`, where HOME is the field `home`. */
 export interface CopySet {
   readonly id: string;
   /** The service or shared volume whose steps include this set. It may have left the set, or have been deleted. */
@@ -69,9 +69,8 @@ export interface CopyRecord {
   /** The stage of the copy's removal. `retired`: its agent must delete it. `dropped`: it is deleted, and `places` can be released. */
   readonly end?: 'retired' | 'dropped';
   /**
-   * Set if the original may be lost, so that the copy is unpacked into its places when it is
-   * dropped. `true`: the files stay there, since they may be newer than the backup that
-   * replaced the original. `in-trash`: releasing the places puts them in the trash.
+   * Set if the original may be lost, so that dropping the copy writes its files into its reserved volumes. `true`: the files stay
+   * there, since they may be newer than the backup that replaced the original. `in-trash`: they go on to the trash.
    */
   readonly keepsFiles?: true | 'in-trash' | undefined;
 }
