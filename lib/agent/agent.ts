@@ -18,7 +18,8 @@ import { SHUTDOWN_TIMEOUT_MS } from './control/shutdown/settings.js';
 import type { AgentDescription, AgentRegistration } from './common/types.js';
 import { onDisconnected, onOrder, onRegistered } from './master-events.js';
 
-const REMOVALS_MS = 20_000;
+/** How long a stopping agent waits for containers that are being removed. */
+export const REMOVALS_MS = 20_000;
 
 /**
  * - `leave-tasks`: the agent exits, its tasks run on under their task supervisor, and the next agent process finds

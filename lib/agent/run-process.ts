@@ -1,12 +1,16 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { TepuiError, type ErrorCode, type Logger } from '../base/primitives/index.js';
 import { waitForResticProcesses } from '../workloads/restic/index.js';
-import { Agent, type StopMode } from './agent.js';
+import { Agent, REMOVALS_MS, type StopMode } from './agent.js';
 import { watchLifeline } from './common/lifeline.js';
 import { withConnector, type AgentSetup } from './setup.js';
 
 /** The process exits with 1 if a stop takes longer. If the lifeline has closed, the task supervisor still ends the tasks. */
-const STOP_LIMIT_MS = 4500;
+export const STOP_LIMIT_MS: Readonly<Record<StopMode, number>> = {
+  'end-tasks': 4500,
+  'leave-tasks': REMOVALS_MS + 4500,
+};
+const RESTIC_WAIT_MS = 3500;
 
 const EXIT_CODES: Partial<Record<ErrorCode, number>> = {
   FOLDER_IN_USE: 2,
@@ -51,8 +55,8 @@ export async function runAgentProcess(options: Omit<AgentSetup, 'onFatal'>): Pro
 }
 
 async function stop(agent: Agent, mode: StopMode, logger: Logger): Promise<void> {
-  setTimeout(() => process.exit(1), STOP_LIMIT_MS).unref();
-  const deadline = delay(STOP_LIMIT_MS - 1000);
+  setTimeout(() => process.exit(1), STOP_LIMIT_MS[mode]).unref();
+  const deadline = delay(RESTIC_WAIT_MS);
   try {
     await agent.stop(mode);
     await Promise.race([waitForResticProcesses(), deadline]);

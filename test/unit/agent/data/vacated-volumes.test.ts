@@ -1,5 +1,7 @@
 import assert from 'node:assert/strict';
 import { setImmediate as turn } from 'node:timers/promises';
+import { REMOVALS_MS } from '../../../../lib/agent/agent.js';
+import { STOP_LIMIT_MS } from '../../../../lib/agent/run-process.js';
 import { VolumeDirectoryUsers } from '../../../../lib/agent/data/volumes/users.js';
 import { Containers } from '../../../../lib/agent/tasks/isolation/containers.js';
 import type { Container } from '../../../../lib/agent/tasks/isolation/types.js';
@@ -11,6 +13,10 @@ import { VirtualTime } from '../../../support/virtual-time.js';
 
 describe("a volume's writer whose container is slow to remove", () => {
   const name = refOf(shellTask('t', ''));
+
+  it('does not make an agent that is stopped with SIGTERM give up its exit, and fail', () => {
+    assert.ok(STOP_LIMIT_MS['leave-tasks'] > REMOVALS_MS);
+  });
 
   for (const cgroup of ['/cgroup', undefined])
     it(`counts as ended ${cgroup ? 'at once if it had a cgroup' : 'only after the removal if it had no cgroup'}`, async () => {
