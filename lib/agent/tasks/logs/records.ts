@@ -3,7 +3,7 @@ import fs from 'node:fs';
 import path from 'node:path';
 import { promisify } from 'node:util';
 import type { Logger } from '../../../base/primitives/index.js';
-import { Semaphore } from '../../../base/tools/index.js';
+import { KeyedMutex } from '../../../base/tools/index.js';
 import { listSandboxes, type AgentDirectory } from '../../common/names.js';
 import type { SandboxDescription } from './describe.js';
 
@@ -30,7 +30,7 @@ export class SandboxRecords {
   private readonly logger: Logger;
   /** The records, by the path of their sandbox. */
   private readonly records: Map<string, SandboxRecord> = new Map();
-  private readonly writes: Semaphore = new Semaphore(1);
+  private readonly writes: KeyedMutex = new KeyedMutex();
   private realTasks = '';
 
   constructor(directory: AgentDirectory, logger: Logger) {
@@ -74,7 +74,7 @@ export class SandboxRecords {
     const stored = { id: randomBytes(8).toString('hex'), ...description };
     const record = { ...stored, directory: this.realPath(sandbox), ended: false };
     this.records.set(sandbox, record);
-    this.write(() => writeFile(this.fileOf(sandbox), JSON.stringify(stored)));
+    this.write(sandbox, () => writeFile(this.fileOf(sandbox), JSON.stringify(stored)));
     this.listener?.(record, false);
   }
 
@@ -84,7 +84,9 @@ export class SandboxRecords {
     this.records.delete(sandbox);
     this.records.set(aside, record);
     record.directory = this.realPath(aside);
-    this.write(() => fs.promises.rename(this.fileOf(sandbox), this.fileOf(aside)));
+    this.write(sandbox, () => fs.promises.rename(this.fileOf(sandbox), this.fileOf(aside)));
+    const renamed = this.writes.settled(sandbox);
+    this.write(aside, () => renamed);
   }
 
   retired(sandbox: string): void {
@@ -97,7 +99,7 @@ export class SandboxRecords {
     if (record === undefined) return;
     this.records.delete(sandbox);
     this.listener?.(record, true);
-    this.write(() => fs.promises.unlink(this.fileOf(sandbox)));
+    this.write(sandbox, () => fs.promises.unlink(this.fileOf(sandbox)));
     this.noteLoss(sandbox);
   }
 
@@ -108,8 +110,8 @@ export class SandboxRecords {
       if (endedMs <= this.deletedUntilMs) return;
       const until = new Date(Math.ceil(Math.min(endedMs, Date.now()) / 60_000) * 60_000);
       this.deletedUntilMs = until.getTime();
-      this.write(() => writeFile(`${this.directory}.deleted`, ''));
-      this.write(() => fs.promises.utimes(`${this.directory}.deleted`, until, until));
+      this.write(this.directory, () => writeFile(`${this.directory}.deleted`, ''));
+      this.write(this.directory, () => fs.promises.utimes(`${this.directory}.deleted`, until, until));
     });
   }
 
@@ -129,9 +131,9 @@ export class SandboxRecords {
     return path.join(this.directory, digest.slice(0, 32));
   }
 
-  /** Changes a file after all earlier changes. Nothing waits for that, so a hanging disk blocks no start or exit. */
-  private write(change: () => Promise<void>): void {
-    this.writes.run(change).catch((error: unknown) => this.failed(error));
+  /** Changes a file after all earlier changes for the same path. Nothing waits for that, so a hanging disk blocks no start or exit. */
+  private write(subject: string, change: () => Promise<unknown>): void {
+    this.writes.run(subject, change).catch((error: unknown) => this.failed(error));
   }
 
   private attempt(action: () => void): void {

@@ -9,7 +9,7 @@ import {
   type TimerHandle,
   type Timers,
 } from '../../../base/primitives/index.js';
-import { Semaphore } from '../../../base/tools/index.js';
+import { KeyedMutex } from '../../../base/tools/index.js';
 import { makeRootInThread, removeTree } from '../../common/confined/index.js';
 import type { SandboxDescription } from '../logs/describe.js';
 import type { SandboxRecords } from '../logs/records.js';
@@ -28,6 +28,8 @@ interface Ports {
 }
 
 const CHECK_MS = 10_000;
+/** A deletion takes several turns of the event loop, so a single one would fall behind a stream of short tasks. */
+const DELETIONS_AT_ONCE = 8;
 
 /** Creates sandboxes. Keeps those of ended tasks for inspection, and deletes the oldest by count, age and free disk space. */
 export class Sandboxes {
@@ -39,10 +41,11 @@ export class Sandboxes {
   private readonly ended: Map<string, number> = new Map();
   /** Maps each framework's directory to its sandboxes in use. It is not removed while it has any, even one not yet created. */
   private readonly inUse: Map<string, Set<string>> = new Map();
-  /** Serializes renames and new directories, so that a deletion never hits a new sandbox with the same path. */
-  private readonly naming: Semaphore = new Semaphore(1);
+  /** Orders the work on each path, so that a deletion never meets the next sandbox of that path. */
+  private readonly byPath: KeyedMutex = new KeyedMutex();
+  private lastRenewal: Promise<unknown> = Promise.resolve();
   private timer: TimerHandle | null = null;
-  private deleting = false;
+  private deleting = 0;
   private closed = false;
 
   constructor(directory: AgentDirectory, settings: SandboxSettings, ports: Ports) {
@@ -82,7 +85,8 @@ export class Sandboxes {
     const description = process && owners?.describe(process);
     this.ended.delete(sandbox);
     index(this.inUse, path.dirname(sandbox), sandbox);
-    return this.naming.run(async () => {
+    const made = this.byPath.run(sandbox, async () => {
+      await this.byPath.settled(path.dirname(sandbox));
       if (fs.existsSync(sandbox)) {
         const aside = await moveAside(sandbox);
         owners?.records.moved(sandbox, aside);
@@ -91,6 +95,9 @@ export class Sandboxes {
       if (description !== undefined) owners?.records.created(sandbox, description);
       await makeRootInThread(sandbox);
     });
+    // The calls settle in their order, so that tasks start in the order of their launches.
+    this.lastRenewal = Promise.allSettled([this.lastRenewal, made]).then(() => undefined);
+    return this.lastRenewal.then(() => made);
   }
 
   /** Starts the retention of a sandbox whose task or executor is gone. Never rejects. */
@@ -123,7 +130,9 @@ export class Sandboxes {
 
   private trim(): void {
     const [oldest] = this.ended;
-    if (this.deleting || this.closed || oldest === undefined) return;
+    // Freeing disk space takes one deletion at a time, since each may be enough.
+    const most = this.ended.size > this.settings.maxCount ? DELETIONS_AT_ONCE : 1;
+    if (this.deleting >= most || this.closed || oldest === undefined) return;
     const [sandbox, endedMs] = oldest;
     if (!this.isDue(this.ports.clock.wallMs() - endedMs)) {
       this.timer ??= this.ports.timers.after(CHECK_MS, () => {
@@ -133,13 +142,13 @@ export class Sandboxes {
       return;
     }
     this.ended.delete(sandbox);
-    this.deleting = true;
+    this.deleting++;
     void this.delete(sandbox)
       .catch((error: unknown) =>
         this.ports.logger.warn({ sandbox, error: String(error) }, 'cannot delete a sandbox'),
       )
       .then(() => {
-        this.deleting = false;
+        this.deleting--;
         this.trim();
       });
   }
@@ -149,9 +158,9 @@ export class Sandboxes {
     try {
       this.ports.owners?.records.deleting(sandbox);
       // Rename first, to free the path for a new task. If a full disk refuses the rename, delete the sandbox in place.
-      const directory = await this.naming.run(() => moveAside(sandbox).catch(inPlace));
+      const directory = await this.byPath.run(sandbox, () => moveAside(sandbox).catch(inPlace));
       if (directory !== null) await removeTree(directory);
-      await this.naming.run(() => this.removeIfUnused(path.dirname(sandbox)));
+      await this.byPath.run(path.dirname(sandbox), () => this.removeIfUnused(path.dirname(sandbox)));
       this.deletions.succeeded++;
     } catch (error) {
       this.deletions.failed++;

@@ -3,7 +3,7 @@ import type { Stats } from 'node:fs';
 import fs from 'node:fs/promises';
 import path from 'node:path';
 import { TepuiError, formatSize, type ErrorCode } from '../../../base/primitives/index.js';
-import { Semaphore, syncDirectory } from '../../../base/tools/index.js';
+import { KeyedMutex, Semaphore, syncDirectory } from '../../../base/tools/index.js';
 import { SOFTWARE_CHECKSUM } from '../../../protocol/wire/index.js';
 
 /** A file is synced in steps of this size, since one sync of a whole file would delay the Raft log's syncs. */
@@ -85,8 +85,8 @@ export class StoreDisk {
   private readonly verdicts: Map<string, Verdict> = new Map();
   /** Maps a partial file's name to its running hash and the bytes hashed, if this process has written it from its start. */
   private readonly hashes: Map<string, { readonly hash: Hash; bytes: number }> = new Map();
-  /** Maps a file's name to the promise of its last queued rename, touch or deletion, so that these run one at a time. */
-  private readonly lastWork: Map<string, Promise<unknown>> = new Map();
+  /** Keeps a file's deletion apart from its renewal. */
+  private readonly byName: KeyedMutex = new KeyedMutex();
 
   constructor(options: DiskOptions) {
     this.options = options;
@@ -113,7 +113,7 @@ export class StoreDisk {
 
   /** Deletes a file, unless it was written or touched after `wallMs`. Resolves with false if the file stays. */
   removeIfOlder(name: string, wallMs: number): Promise<boolean> {
-    return this.exclusively(name, async () => {
+    return this.byName.run(name, async () => {
       if (((await this.stat(name))?.mtimeMs ?? 0) > wallMs) return false;
       await this.remove(name);
       return true;
@@ -125,7 +125,7 @@ export class StoreDisk {
    * false if it is missing.
    */
   touch(sha256: string): Promise<boolean> {
-    return this.exclusively(sha256, async () => {
+    return this.byName.run(sha256, async () => {
       const now = new Date();
       await fs.utimes(this.pathOf(sha256), now, now).catch(nullIfMissing);
       const [stats, verdict] = [await this.stat(sha256), this.verdicts.get(sha256)];
@@ -232,7 +232,7 @@ export class StoreDisk {
         ? running.hash.digest('hex')
         : await fileChecksum(this.pathOf(name), stats.size);
     if (actual !== sha256) throw wrongChecksum(actual, sha256);
-    await this.exclusively(sha256, () => fs.rename(this.pathOf(name), this.pathOf(sha256)));
+    await this.byName.run(sha256, () => fs.rename(this.pathOf(name), this.pathOf(sha256)));
     this.remember(sha256, stats, Promise.resolve(true));
     await WRITES.run(() => syncDirectory(this.options.directory));
   }
@@ -248,15 +248,6 @@ export class StoreDisk {
       fullCode,
       `a master's disk has ${formatSize(bavail * bsize)} free, the file needs ${formatSize(neededBytes)}, and ${formatSize(minFreeMb * 2 ** 20)} must stay free (${minFreeKey}). ${remedy}`,
     );
-  }
-
-  private exclusively<T>(name: string, work: () => Promise<T>): Promise<T> {
-    const result = (this.lastWork.get(name) ?? Promise.resolve()).then(work);
-    const done: Promise<unknown> = result
-      .catch(() => undefined)
-      .then(() => this.lastWork.get(name) === done && this.lastWork.delete(name));
-    this.lastWork.set(name, done);
-    return result;
   }
 
   private remember(sha256: string, { mtimeMs }: Stats, isIntact: Promise<boolean>): void {

@@ -114,6 +114,16 @@ describe('sandboxes of ended tasks', () => {
     assert.deepEqual(fs.readdirSync(directory.tasks), []);
   });
 
+  it('make way for a task of the same id that starts while they are being deleted', async () => {
+    const sandboxes = collector({ maxCount: 0 });
+    for (let round = 1; round <= 50; round++) {
+      make('again', 1000);
+      await Promise.all([sandboxes.retire(sandboxFor('again')), sandboxes.renew(sandboxFor('again'))]);
+      await eventually(() => sandboxes.deletions.succeeded >= round, 5000);
+      assert.deepEqual([sandboxes.deletions.succeeded, fs.readdirSync(sandboxFor('again'))], [round, []]);
+    }
+  });
+
   it('have the empty directories of their frameworks removed at the next start', () => {
     fs.mkdirSync(`${directory.tasks}/F2`, { recursive: true });
     collector({ maxCount: 2 }).load([]);
