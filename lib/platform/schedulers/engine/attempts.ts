@@ -33,6 +33,8 @@ const INLINE_BYTES = 1_024;
 const SLICE_MS = 4;
 /** The longest timer. A longer wait is split into parts, since the wall clock can jump. */
 const LONGEST_WAIT_MS = 60_000;
+/** How long the acknowledgement of an attempt's last update waits for a commit whose Raft entry it can share. */
+const ACKNOWLEDGE_MS = 100;
 const OWN_GRACE = -1;
 
 const UNKNOWN_TO_MASTERS: api.TaskRecordOutcome = {
@@ -70,8 +72,9 @@ export class RunningAttempts {
    * task's acknowledgements share one log entry.
    */
   private readonly unacknowledged: Set<string> = new Set();
-  /** The Mesos task ids of ended attempts whose outcomes are stored. They are acknowledged at the next commit or tick. */
+  /** The Mesos task ids of the ended attempts whose outcomes are stored, and whose last updates are yet to be acknowledged. */
   private readonly released: Set<string> = new Set();
+  private releaseTimer: TimerHandle | null = null;
 
   constructor(ports: SchedulerPorts, wake: () => void) {
     this.ports = ports;
@@ -157,9 +160,12 @@ export class RunningAttempts {
       if (view !== null) this.acknowledge(state, view);
     }
     this.released.clear();
+    this.releaseTimer?.cancel();
+    this.releaseTimer = null;
   }
 
   stop(): void {
+    this.releaseTimer?.cancel();
     for (const { timer } of this.byId.values()) timer?.cancel();
   }
 
@@ -202,13 +208,20 @@ export class RunningAttempts {
     this.unacknowledged.delete(taskId);
     const view = state.tasks.peek(head.framework_id as FrameworkId, taskId as TaskId);
     if (view === null) return;
-    if (isTerminal(view.state)) return void this.released.add(taskId);
+    if (isTerminal(view.state)) return this.acknowledgeSoon(state, view);
     if (view.kill === null)
       this.send(
         { kind: 'task-kill', frameworkId: view.frameworkId, taskId: view.taskId, graceMs: OWN_GRACE },
         taskId,
       );
     this.acknowledge(state, view);
+  }
+
+  private acknowledgeSoon(state: StateMachine, { frameworkId, taskId }: TaskView): void {
+    this.released.add(taskId);
+    this.releaseTimer ??= this.ports.timers.after(ACKNOWLEDGE_MS, () =>
+      this.acknowledgeEnded(state, frameworkId),
+    );
   }
 
   private acknowledge(state: StateMachine, { frameworkId, taskId }: TaskView): void {

@@ -267,7 +267,6 @@ export class SchedulerQueue {
       this.launcher.unpark(haveAgentsChanged);
       this.agentEpoch = epoch;
       this.attempts.acknowledgeRunning(state, head.framework_id);
-      this.attempts.acknowledgeEnded(state, head.framework_id);
       if (haveAgentsChanged || nowMs >= this.waitsDueMs)
         this.waitsDueMs = planWaits(ports, draft, this.launcher) ? nowMs + SETTLED_WAITS_MS : 0;
       if (contenderCount(state.tree, head.path) > 0) this.attendedMs = nowMs;

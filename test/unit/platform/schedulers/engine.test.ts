@@ -31,6 +31,7 @@ describe("the masters' queue of a scheduler", () => {
     await rig.end('a');
     assert.deepEqual(rig.phases('a', 'b', 'low', 'high'), ['SUCCEEDED', 'RUNNING', 'WAITING', 'RUNNING']);
     assert.equal(rig.task('b')!.record.attempts, 1);
+    await rig.pass(100);
     assert.equal(rig.stateMachine.tasks.get(frameworkId(), 'a.1' as TaskId)!.completed, true);
   });
 
