@@ -139,6 +139,47 @@ class StateTest(unittest.TestCase):
             env = {name: value for name, value in os.environ.items() if name != "PLACE"}
             return subprocess.check_output(command, cwd=directory, env=env, text=True).splitlines()
 
+    def test_a_plain_call_imports_no_costly_module(self):
+        program = """
+            import atexit, single
+            costly = set("cloudpickle logging pathlib pickle re threading traceback typing zipfile".split())
+            # A .pth file of this Python may import some of them.
+            command = [sys.executable, "-c", "import runpy, sys; print(*sys.modules)"]
+            costly -= set(subprocess.check_output(command, env={}, text=True).split())
+            def make(offset):
+                def plain(n: int = 1):
+                    atexit.register(lambda: print(sorted(costly.intersection(sys.modules))))
+                    return [n + offset, single.f()]
+                return plain
+            print(call(make(2)))
+        """
+        self.assertEqual(self.output(program, single="def f(): return 5"), ["[]", "[3, 5]"])
+
+    def test_a_call_compiles_neither_the_worker_nor_the_modules_that_the_program_has_imported(self):
+        program = """
+            __import__("pkg.steps")
+            def compiled():
+                files = []
+                sys.addaudithook(lambda event, given: event == "compile" and files.append(str(given[1])))
+                import cloudpickle, pkg.steps, pkg.late
+                return [os.path.basename(one) for one in files if one.endswith(".py")]
+            print(call(compiled))
+        """
+        self.assertEqual(self.output(program, **{"pkg/steps": "X = 1", "pkg/late": ""}), ["['late.py']"])
+
+    def test_a_result_or_an_exception_comes_back_after_the_call_has_cleared_its_path_and_directory(self):
+        program = """
+            def f(fails):
+                sys.path.clear()
+                for name in os.listdir():
+                    os.remove(name)
+                return 1 / 0 if fails else [[0] * 30_000, lambda: 2]
+            print(call(f, False)[1]())
+            try: call(f, True)
+            except ZeroDivisionError as error: print(error)
+        """
+        self.assertEqual(self.output(program), ["2", "division by zero"])
+
     def test_a_call_sees_what_the_program_has_changed_in_its_modules(self):
         program = """
             import conf, model, pkg.deep

@@ -36,9 +36,7 @@ def temporary_schedulers():
         masters = Masters(Connection({}), 30)
         reply = await masters.call("Schedulers/ListSchedulers", ListSchedulersRequest(), ListSchedulersReply)
         await masters.close()
-        return [
-            one.name for one in reply.items if one.name.startswith("executor-") and one.state != "removing"
-        ]
+        return [one for one in reply.items if one.name.startswith("executor-") and one.state != "removing"]
 
     return asyncio.run(names())
 
@@ -140,10 +138,15 @@ class ExecutorTest(unittest.TestCase):
         )
         self.assertEqual([(self.directory / str(n)).read_text() for n in range(3)], ["x", "xx", "xxx"])
 
+    def test_an_executor_without_a_name_deletes_the_records_of_its_calls_while_it_runs(self):
+        executor = self.open()
+        self.assertEqual(list(executor.map(abs, [-1, -2])), [1, 2])
+        until(lambda: [one.progress.succeeded for one in temporary_schedulers()] == [0])
+
     def test_a_missing_or_different_python_is_named(self):
-        (other := self.directory / "python").write_text("#!/bin/sh\necho 3.2")
+        (other := self.directory / "python").write_text("#!/bin/sh\necho Python 3.2.1")
         other.chmod(0o755)
-        for python, found in (("/none/python", "found no Python"), (other, r"python \(3\.2\)")):
+        for python, found in (("/none/python", "found no Python"), (other, r"python \(3\.2\.1\)")):
             error = self.open(python=python).submit(int).exception()
             self.assertRegex(str(error), rf"needs Python 3\.{sys.version_info[1]} .*{found}")
 

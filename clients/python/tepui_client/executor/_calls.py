@@ -27,6 +27,8 @@ from ._pickling import Blob, Call, load_outcome
 _INLINE_BYTES = 8 << 10
 #: The masters keep a file that no task names for a limited time, so an older upload is repeated.
 _UPLOAD_SECONDS = 60
+#: How long the records of ended calls are collected, so that the masters delete them in one commit.
+_FORGET_SECONDS = 5
 _VERSION = "{}.{}".format(*sys.version_info)
 
 
@@ -37,11 +39,12 @@ def worker_command(python: str | None, has_image: bool) -> str:
         candidates = [sys.executable, *candidates]
     problem = f"the Executor needs Python {_VERSION} as its caller has, but this task found"
     remedy = "install it on the agents, or give the Executor an image or the option python"
+    # Python answers -V before it initializes itself, which would take ten times as long.
     return f"""cd "${{TEPUI_RESULT%/*}}" || exit
 for p in {shlex.join(candidates)}; do
-v=$("$p" -ESc 'import sys; print("%d.%d" % sys.version_info[:2])' 2>/dev/null) || continue
-[ "$v" = {_VERSION} ] && exec "$p" -u "$PWD/worker.zip"
-found="$found $p ($v)"
+v=$("$p" -V 2>&1) || continue
+case $v in *"Python {_VERSION}."*) exec "$p" -u "$PWD/worker.zip"; esac
+found="$found $p (${{v#Python }})"
 done
 echo "{problem}${{found:- no Python}}; {remedy}" >&2; exit 127"""
 
@@ -57,6 +60,13 @@ class CallRunner:
         self._uploads: WeakKeyDictionary[Blob, tuple[float, asyncio.Task[FileReference]]] = (
             WeakKeyDictionary()
         )
+        self._to_forget: list[str] = []
+        self._forgetting: asyncio.Task[None] | None = None
+
+    def close(self) -> None:
+        """Stops deleting records. The removal of the scheduler deletes the rest."""
+        if self._forgetting:
+            self._forgetting.cancel()
 
     async def run(self, call: Call) -> tuple[Any, BaseException | None]:
         """Returns the call's value or exception. For the masters, the task succeeds with either."""
@@ -64,13 +74,26 @@ class CallRunner:
         while True:
             result = await self._run_task(call, retries)
             value, error = await self._load(call, result)
-            # An exception is not kept, so that a retry or the program's next run repeats the call.
-            if error is not None or not self._keeps_results:
+            if error is not None:
+                # An exception is not kept, so that a retry or the program's next run repeats the call.
                 with suppress(TepuiError):
                     await self._scheduler.forget(call.id)
+            elif not self._keeps_results:
+                self._forget_later(call.id)
             if error is None or (retries := retries - result.attempts) < 0:
                 return value, error
             log.warning("call %s has raised %r, and runs again", call.id, error)
+
+    def _forget_later(self, id: str) -> None:
+        self._to_forget.append(id)
+        if not self._forgetting or self._forgetting.done():
+            self._forgetting = asyncio.create_task(self._forget_in_batches())
+
+    async def _forget_in_batches(self) -> None:
+        while self._to_forget:
+            await asyncio.sleep(_FORGET_SECONDS)
+            ids, self._to_forget = self._to_forget, []
+            await asyncio.gather(*map(self._scheduler.forget, ids), return_exceptions=True)
 
     async def _run_task(self, call: Call, retries: int) -> TaskResult:
         spec = {**self._spec, "retries": retries, "outputs": ["result.pickle"]}

@@ -199,6 +199,8 @@ class Executor(concurrent.futures.Executor):
 
     async def _serve(self) -> None:
         """Opens a scheduler, and runs calls until the executor is idle or shut down."""
+        from ._calls import CallRunner
+
         loop, changed = asyncio.get_running_loop(), asyncio.Event()
         name = self._name or f"executor-{uuid.uuid4().hex[:12]}"
         line = CountsLine(name)
@@ -207,9 +209,11 @@ class Executor(concurrent.futures.Executor):
         try:
             scheduler = Scheduler(name, on_progress=lambda _: changed.set(), **self._options)
             if await self._start(scheduler, changed):
+                runner = CallRunner(scheduler, self._spec, keeps_results=bool(self._name))
                 try:
-                    await self._dispatch(scheduler, changed, line)
+                    await self._dispatch(scheduler, runner, changed, line)
                 finally:
+                    runner.close()
                     line.end()
                     await self._leave(scheduler)
         finally:
@@ -229,13 +233,12 @@ class Executor(concurrent.futures.Executor):
                 await changed.wait()
         return not starting.cancelled() and bool(starting.result())
 
-    async def _dispatch(self, scheduler: Scheduler, changed: asyncio.Event, line: CountsLine) -> None:
-        from ._calls import CallRunner
-
+    async def _dispatch(
+        self, scheduler: Scheduler, runner: CallRunner, changed: asyncio.Event, line: CountsLine
+    ) -> None:
         if self._name:
             # A new run repeats what has crashed, was lost or was cancelled.
             await asyncio.gather(*[scheduler.forget(task.id) async for task in scheduler.tasks("failed")])
-        runner = CallRunner(scheduler, self._spec, keeps_results=bool(self._name))
         running: set[asyncio.Task[None]] = set()
         ended = asyncio.create_task(scheduler.ended())
         ended.add_done_callback(lambda _: changed.set())

@@ -12,11 +12,10 @@ from collections.abc import Iterable, Iterator
 from contextlib import suppress
 from enum import Enum
 from types import CodeType, FunctionType, ModuleType, SimpleNamespace
-from typing import Any
+from typing import Any, TypedDict
 
 from ._copying import CopyingPickler, home_module, is_generator
 from ._modules import OwnModules
-from ._state import State
 from ._words import Words, words_of
 
 #: Code with one of these names can read a global without naming it.
@@ -26,6 +25,21 @@ _DYNAMIC_IMPORTS = ({"import_module"}, {"__import__"}, {"sys", "modules"})
 _SCALARS = (type(None), bool, int, float, str, bytes)
 _METHODS = (FunctionType, staticmethod, classmethod, property)
 _NOWHERE = SimpleNamespace(write=id)
+
+
+class State(TypedDict):
+    """What `_state.applied` needs on the agent. It is a dict, since the agent lacks this package."""
+
+    #: Each has a module or a class, the name of an attribute, and its value or why that cannot be sent.
+    values: list[tuple[Any, str, Any]]
+    problems: list[tuple[Any, str, str]]
+    #: The names that the call's code has, and which of them each module or class has in the caller.
+    names: set[str]
+    present: list[tuple[Any, set[str]]]
+    #: The random generators in the globals, each with its global's name.
+    generators: list[tuple[str, Any]]
+    #: The caller's directories that have the modules.
+    roots: list[str]
 
 
 class Reach:

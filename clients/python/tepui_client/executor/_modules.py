@@ -1,47 +1,24 @@
-"""Finds the caller's own modules that a call needs, and packs them. Installed packages are left out."""
+"""Finds the caller's own modules that a call needs, and reads them. Installed packages are left out."""
 
 import ast
 import importlib.machinery
 import importlib.util
 import inspect
-import io
 import os
 import site
 import sys
 import sysconfig
-import zipfile
-from collections.abc import Collection, Iterable, Iterator, Mapping
+from collections.abc import Collection, Iterable, Iterator
 from contextlib import suppress
 from dataclasses import dataclass
 from functools import lru_cache
 from pathlib import Path
 from types import CodeType, ModuleType
 
-import cloudpickle  # type: ignore[import-untyped]
-
 from ._data_files import module_data, package_data
 from ._libraries import Libraries
 
 _NEVER_SENT = {"__main__", "tepui_client", "cloudpickle", *sys.stdlib_module_names}
-_WORKER_FILES = ("_worker.py", "_state.py", "_caches.py")
-
-
-def zip_bytes(files: Mapping[str, bytes]) -> bytes:
-    """Equal files give equal bytes, so that the masters and the agents keep one copy."""
-    with zipfile.ZipFile(buffer := io.BytesIO(), "w") as archive:
-        for name, data in sorted(files.items()):
-            archive.writestr(zipfile.ZipInfo(name), data)
-    return buffer.getvalue()
-
-
-def worker_archive() -> bytes:
-    files = {
-        f"cloudpickle/{file.name}": file.read_bytes() for file in Path(cloudpickle.__path__[0]).glob("*.py")
-    }
-    here = Path(__file__).parent
-    files |= {f"_tepui_worker/{name}": (here / name).read_bytes() for name in _WORKER_FILES}
-    main = b"from _tepui_worker._worker import main\nif __name__ == '__main__': main()\n"
-    return zip_bytes({**files, "_tepui_worker/__init__.py": b"", "__main__.py": main})
 
 
 @dataclass
@@ -92,7 +69,7 @@ class OwnModules:
             if is_interactive or len(kept) < len(specs) or old.stamps != _stamps(old.stamps):
                 files, stamps = self._files(name)
                 if not is_interactive:
-                    files |= {path: data for path, data in old.files.items() if _module_name(path) in kept}
+                    files |= {path: data for path, data in old.files.items() if module_name(path) in kept}
                 if files == old.files:
                     old.specs, old.stamps = specs, stamps
                 else:
@@ -149,8 +126,9 @@ class OwnModules:
             unseen |= self._package(name).imports - seen
         return frozenset(name for name in seen if self._read[name].files)
 
-    def archive(self, names: frozenset[str]) -> bytes:
-        return zip_bytes({path: data for name in names for path, data in self._read[name].files.items()})
+    def files(self, names: frozenset[str]) -> dict[str, bytes]:
+        """Returns the sources and data files of these top-level modules, by their relative paths."""
+        return {path: data for name in names for path, data in self._read[name].files.items()}
 
     def _source(self, module: str) -> bytes:
         files, path = self._package(module.partition(".")[0]).files, module.replace(".", "/")
@@ -158,7 +136,7 @@ class OwnModules:
 
     def _sources(self, names: Iterable[str]) -> dict[str, bytes]:
         files = (one for name in self.needed_by(names) for one in self._read[name].files.items())
-        return {_module_name(path): data for path, data in files if path.endswith(".py")}
+        return {module_name(path): data for path, data in files if path.endswith(".py")}
 
     def _package(self, name: str) -> _Package:
         if name not in self._read:
@@ -204,7 +182,7 @@ def _stamps(files: Iterable[Path]) -> dict[Path, object]:
     return {one: ((status := one.stat()).st_size, status.st_mtime_ns) for one in files if one.exists()}
 
 
-def _module_name(path: str) -> str:
+def module_name(path: str) -> str:
     return path[:-3].removesuffix("/__init__").replace("/", ".") if path.endswith(".py") else ""
 
 

@@ -18,10 +18,12 @@ from types import CodeType, FunctionType, ModuleType
 from typing import Any, BinaryIO
 from weakref import WeakValueDictionary
 
+from ._archives import files_digest, modules_archive, worker_archive
 from ._copying import CopyingPickler
 from ._fingerprint import fingerprint
 from ._globals import Reach
-from ._modules import OwnModules, worker_archive
+from ._modules import OwnModules
+from ._outcomes import ResultUnpickler
 
 #: A larger argument or buffer is a file of its own, which calls share. Pickle's frames are smaller.
 _SHARED_BYTES = 256 << 10
@@ -127,7 +129,8 @@ class Packer:
         self._own, self._always = OwnModules(), modules
         self._own.refresh()
         self._variables = variables
-        self._archives: dict[frozenset[str], Blob] = {}
+        #: The digest and the archive of each set of top-level modules that a call has needed.
+        self._archives: dict[frozenset[str], tuple[str, Blob | None]] = {}
         self._identity = identity
         self._occurrences: Counter[str] = Counter()
         if missing := [name for name in modules if name.partition(".")[0] not in self._own.needed_by([name])]:
@@ -159,14 +162,15 @@ class Packer:
             [one for one in copies if one.__module__ == "__main__" and one.__qualname__.isidentifier()]
         )
         file.cut()
-        modules = self._modules_archive(pickler.modules | reach.modules)
+        digest, modules = self._modules_archive(pickler.modules | reach.modules)
         inputs = {f"{one.sha256}.part": one for one in file.pieces if isinstance(one, Blob)}
         pieces = [f"{one.sha256}.part" if isinstance(one, Blob) else one for one in file.pieces]
         name = re.sub(r"[^\w.]", "", str(getattr(function, "__name__", "")), flags=re.ASCII)[:60] or "call"
-        id = f"{name}-{self._id_suffix((function, arguments, keywords, modules.sha256, state['values']))}"
-        return Call(
-            id, pickle.dumps(pieces), {**inputs, "worker.zip": self._worker, "modules.zip": modules}, classes
-        )
+        id = f"{name}-{self._id_suffix((function, arguments, keywords, digest, state['values']))}"
+        inputs["worker.zip"] = self._worker
+        if modules:
+            inputs["modules.marshal"] = modules
+        return Call(id, pickle.dumps(pieces), inputs, classes)
 
     def _id_suffix(self, call: object) -> str:
         if self._identity is None:
@@ -175,9 +179,10 @@ class Packer:
         self._occurrences[digest] += 1
         return f"{digest}-{self._occurrences[digest]}"
 
-    def _modules_archive(self, names: set[str]) -> Blob:
+    def _modules_archive(self, names: set[str]) -> tuple[str, Blob | None]:
         if (own := self._own.needed_by([*names, *self._always])) not in self._archives:
-            self._archives[own] = self._share(self._own.archive(own))
+            files = self._own.files(own)
+            self._archives[own] = files_digest(files), self._share(modules_archive(files)) if files else None
         return self._archives[own]
 
     def _share(self, data: Any) -> Blob:
@@ -185,18 +190,9 @@ class Packer:
         return self._blobs.get(sha256) or self._blobs.setdefault(sha256, Blob(bytes(data), sha256))
 
 
-class _ResultUnpickler(pickle.Unpickler):
-    def __init__(self, file: BinaryIO, classes: Mapping[str, type]) -> None:
-        super().__init__(file)
-        self._classes = classes
-
-    def persistent_load(self, name: str) -> type:
-        return self._classes[name]
-
-
 def load_outcome(file: BinaryIO, call: Call, place: str) -> tuple[Any, BaseException | None]:
     """Returns what the call has returned, or else what it has raised."""
-    has_returned, outcome = _ResultUnpickler(file, call.classes).load()
+    has_returned, outcome = ResultUnpickler(file, call.classes).load()
     if has_returned:
         return outcome, None
     pickled, summary, text = outcome
@@ -204,6 +200,6 @@ def load_outcome(file: BinaryIO, call: Call, place: str) -> tuple[Any, BaseExcep
         f"the call has raised an exception that cannot be loaded here: {summary}"
     )
     with suppress(Exception):
-        error = _ResultUnpickler(io.BytesIO(pickled), call.classes).load()
+        error = ResultUnpickler(io.BytesIO(pickled), call.classes).load()
     error.__cause__ = RemoteTraceback(f"{place}:\n{text.rstrip()}")
     return None, error

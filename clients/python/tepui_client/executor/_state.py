@@ -1,33 +1,25 @@
 """Gives the modules on an agent the values that they have in the caller. It is in the worker's archive."""
 
+from __future__ import annotations
+
 import os
-import pickle
-from collections.abc import Collection, Iterator
+import sys
 from contextlib import contextmanager
-from pathlib import PurePath
 from types import FunctionType, ModuleType
-from typing import Any, NoReturn, TypedDict
+
+# Importing `typing` would slow down each call.
+TYPE_CHECKING = False
+if TYPE_CHECKING:
+    from collections.abc import Collection, Iterator
+    from typing import Any, NoReturn
+
+    from ._globals import State
 
 _OPERATORS = (
     "getattribute setattr call bool eq hash lt gt repr str iter next len getitem setitem contains enter"
 )
 #: How deep in containers and objects a path beside a module is recognised.
 _PATH_DEPTH = 4
-
-
-class State(TypedDict):
-    """Has built-in types only, since the worker has this file under another name."""
-
-    #: Each has a module or a class, the name of an attribute, and its value or why that cannot be sent.
-    values: list[tuple[Any, str, Any]]
-    problems: list[tuple[Any, str, str]]
-    #: The names that the call's code has, and which of them each module or class has in the caller.
-    names: set[str]
-    present: list[tuple[Any, set[str]]]
-    #: The random generators in the globals, each with its global's name.
-    generators: list[tuple[str, Any]]
-    #: The caller's directories that have the modules.
-    roots: list[str]
 
 
 @contextmanager
@@ -55,6 +47,8 @@ def applied(state: State, directory: str) -> Iterator[None]:
 
 
 def _position(generator: Any) -> bytes:
+    import pickle
+
     return pickle.dumps(generator.__reduce__()[1:])
 
 
@@ -75,7 +69,8 @@ def _relocated(sent: Any, imported: Any, roots: Collection[str], directory: str,
     kind = type(sent)
     if kind is not type(imported) or sent is imported or depth > _PATH_DEPTH:
         return sent
-    if issubclass(kind, str | PurePath):
+    pathlib = sys.modules.get("pathlib")
+    if issubclass(kind, str) or (pathlib and issubclass(kind, pathlib.PurePath)):
         paths = (os.path.normpath(str(imported).replace(directory, root)) for root in roots)
         return imported if directory in str(imported) and os.path.normpath(str(sent)) in paths else sent
     if kind in (list, tuple) and len(sent) == len(imported):

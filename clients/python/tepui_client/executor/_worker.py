@@ -1,29 +1,27 @@
-"""Runs one call in a task's sandbox. Its archive also has cloudpickle, `_state.py` and `_caches.py`.
+"""Runs one call in a task's sandbox. `_archives.py` packs it with the other files that it imports.
 
-It must import nothing else outside the standard library, since the agent lacks this package.
+The agent lacks this package. Each call pays for this file's imports, so a plain function with a plain result
+needs little more than Python's own start has loaded. The rest is imported where it is used.
 """
 
-import atexit
-import base64
-import gc
+from __future__ import annotations
+
+import binascii
 import importlib.util
 import io
+import marshal
 import os
-import pickle
 import sys
-import threading
-import traceback
 import types
-import zipfile
-from collections.abc import Callable
 from contextlib import suppress
-from pathlib import Path
-from typing import Any
 
-import cloudpickle  # type: ignore[import-untyped]
-
-from ._caches import Pickler
+from ._plain import CallUnpickler, PlainPickler
 from ._state import applied
+
+TYPE_CHECKING = False
+if TYPE_CHECKING:
+    from collections.abc import Callable
+    from typing import Any, BinaryIO
 
 _VALUE_BYTES = 64 << 10
 #: How long the threads and processes that the function has left may go on.
@@ -47,17 +45,6 @@ class _Concatenation(io.RawIOBase):
         return 0
 
 
-class _ResultPickler(Pickler):
-    """Sends the caller's classes back by name. A copy would be another class in a restarted program."""
-
-    def __init__(self, file: Any, classes: dict[str, type]) -> None:
-        super().__init__(file, protocol=5)
-        self._names = {id(one): name for name, one in classes.items()}
-
-    def persistent_id(self, value: object) -> str | None:
-        return self._names.get(id(value))
-
-
 def _stand_in(name: str) -> type:
     def refuse(*_: object, **__: object) -> None:
         raise ModuleNotFoundError(f"{name} needs the package tepui-client, which this agent lacks")
@@ -67,9 +54,22 @@ def _stand_in(name: str) -> type:
     return type(name, (Exception,), {"__init__": refuse})
 
 
+def _read(path: str) -> bytes:
+    with open(path, "rb") as file:
+        return file.read()
+
+
+def _write(path: str, data: bytes) -> None:
+    with open(path, "wb") as file:
+        file.write(data)
+
+
 def _prepare_imports(directory: str) -> None:
-    with zipfile.ZipFile("modules.zip") as modules:
-        modules.extractall(directory)
+    """Unpacks the caller's own modules into `directory`, if the call has any."""
+    files = marshal.loads(_read("modules.marshal")) if os.path.exists("modules.marshal") else {}
+    for name, data in files.items():
+        os.makedirs(os.path.dirname(path := os.path.join(directory, name)), exist_ok=True)
+        _write(path, data)
     sys.path.insert(0, directory)
     # The module that defines a function often imports the Executor too.
     if not importlib.util.find_spec("tepui_client"):
@@ -77,62 +77,48 @@ def _prepare_imports(directory: str) -> None:
         vars(client)["__getattr__"] = _stand_in
 
 
-def _describe(error: BaseException, classes: dict[str, type]) -> tuple[bytes | None, str, str]:
-    """Returns the exception's pickle, its last line and its traceback. The caller needs no more than text."""
-    if isinstance(error, ModuleNotFoundError):
-        remedy = "install it there, or give the Executor an `image` or another `python`"
-        remedy += "; a module of your own that no `import` statement names belongs in `modules`"
-        error.msg = f"{error.msg} in {sys.executable} on the agent; {remedy}"
-        error.args = (error.msg,)
-    frames = error.__traceback__ and error.__traceback__.tb_next
-    text = "".join(traceback.format_exception(type(error), error, frames))
-    print(text, end="", file=sys.stderr)
-    summary = f"{type(error).__qualname__}: {error}"
-    for rebuilt in (error, _ByState(error)):
+def _outcomes_importer() -> Callable[[], Any]:
+    """Returns a function that imports `_outcomes`, even after a call has changed `sys.path` or cleaned up."""
+    search_path, archive = sys.path.copy(), os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
+    content = _read(archive)
+
+    def import_outcomes() -> Any:
+        if not os.path.exists(archive):
+            _write(archive, content)
+        changed, sys.path = sys.path, search_path
         try:
-            _ResultPickler(file := io.BytesIO(), classes).dump(rebuilt)
-            # An exception whose constructor takes other arguments than `args` fails only when it is loaded.
-            unpickler = _ResultUnpickler(io.BytesIO(file.getvalue()), classes)
-            if str(unpickler.load()) == str(error) or rebuilt is not error:
-                return file.getvalue(), summary, text
-        except Exception:
-            continue
-    return None, summary, text
+            return importlib.import_module("._outcomes", __package__)
+        finally:
+            sys.path = changed
+
+    return import_outcomes
 
 
-class _ResultUnpickler(pickle.Unpickler):
-    def __init__(self, file: Any, classes: dict[str, type]) -> None:
-        super().__init__(file)
-        self._classes = classes
-
-    def persistent_load(self, name: str) -> type:
-        return self._classes[name]
-
-
-class _ByState:
-    """Pickles an exception without its constructor, and without the attributes that cannot be pickled."""
-
-    def __init__(self, error: BaseException) -> None:
-        self._error = error
-
-    def __reduce__(self) -> tuple[Any, ...]:
-        error = self._error
-        arguments = [one if _can_pickle(one) else repr(one) for one in error.args]
-        state = {name: value for name, value in vars(error).items() if _can_pickle(value)}
-        base = next(one for one in type(error).__mro__ if one.__module__ == "builtins")
-        return base.__new__, (type(error), *arguments), {**state, "args": tuple(arguments)}
-
-
-def _can_pickle(value: object) -> bool:
+def _dump_plain(outcome: object, file: BinaryIO) -> bool:
+    """Pickles an outcome that has only built-in data. For any other, it returns False and writes nothing."""
     try:
-        cloudpickle.dumps(value)
-    except Exception:
+        PlainPickler(file, protocol=5).dump(outcome)
+    except (TypeError, RecursionError):
+        file.seek(0)
+        file.truncate()
         return False
     return True
 
 
 def _exit_soon() -> None:
-    """Python would wait without a limit for the threads and processes that are no daemons."""
+    """Limits the time for which Python's exit waits for the threads and processes that are no daemons."""
+    # Such threads and `multiprocessing` both need this module.
+    if "threading" not in sys.modules:
+        return
+    import atexit
+    import gc
+    import threading
+
+    def start_timer(action: Callable[[], object]) -> None:
+        (timer := threading.Timer(_EXIT_SECONDS, action)).daemon = True
+        # Some releases of Python start no thread once the main thread has ended.
+        with suppress(RuntimeError):
+            timer.start()
 
     def end() -> None:
         if multiprocessing := sys.modules.get("multiprocessing"):
@@ -142,7 +128,7 @@ def _exit_soon() -> None:
         if names := [one.name for one in others if not one.daemon]:
             print(f"the function has returned, so these threads are ended: {names}", file=sys.stderr)
             # An exit handler or a flush can wait for one of these threads.
-            _start_timer(lambda: os._exit(0))
+            start_timer(lambda: os._exit(0))
             atexit._run_exitfuncs()
             for file in gc.get_objects():
                 with suppress(Exception):
@@ -150,25 +136,18 @@ def _exit_soon() -> None:
                         file.flush()
             os._exit(0)
 
-    _start_timer(end)
-
-
-def _start_timer(action: Callable[[], object]) -> None:
-    (timer := threading.Timer(_EXIT_SECONDS, action)).daemon = True
-    # Some releases of Python start no thread once the main thread has ended.
-    with suppress(RuntimeError):
-        timer.start()
+    start_timer(end)
 
 
 def main() -> None:
     # The function may change the working directory and the variables.
-    output, value = Path("result.pickle").absolute(), Path(os.environ["TEPUI_RESULT"]).absolute()
-    inline = os.environ.pop("TEPUI_CALL", "")
-    pieces = pickle.loads(base64.b64decode(inline) if inline else Path("call.pickle").read_bytes())
+    output, value = os.path.abspath("result.pickle"), os.path.abspath(os.environ["TEPUI_RESULT"])
+    inline, import_outcomes = os.environ.pop("TEPUI_CALL", ""), _outcomes_importer()
+    pieces = CallUnpickler(io.BytesIO(binascii.a2b_base64(inline) if inline else _read("call.pickle"))).load()
     _prepare_imports(directory := os.path.abspath("modules"))
     classes: dict[str, type] = {}
     try:
-        unpickler = pickle.Unpickler(io.BufferedReader(_Concatenation(pieces)))
+        unpickler = CallUnpickler(io.BufferedReader(_Concatenation(pieces)))
         count, keywords = unpickler.load()
         function, *arguments = [unpickler.load() for _ in range(1 + count + len(keywords))]
         state, classes = unpickler.load(), unpickler.load()
@@ -177,12 +156,15 @@ def main() -> None:
         del unpickler
         with applied(state, directory):
             result = function(*arguments[:count], **dict(zip(keywords, arguments[count:], strict=True)))
-        with output.open("wb") as file:
-            _ResultPickler(file, classes).dump((True, result))
+        with open(output, "wb") as file:
+            if not _dump_plain((True, result), file):
+                import_outcomes().ResultPickler(file, classes).dump((True, result))
     except BaseException as error:
-        output.write_bytes(pickle.dumps((False, _describe(error, classes))))
+        description = import_outcomes().describe(error, classes)
+        with open(output, "wb") as file:
+            PlainPickler(file, protocol=5).dump((False, description))
     # A declared output must exist, so a small result leaves it empty.
-    if output.stat().st_size <= _VALUE_BYTES:
-        value.write_bytes(output.read_bytes())
-        output.write_bytes(b"")
+    if os.path.getsize(output) <= _VALUE_BYTES:
+        os.replace(output, value)
+        _write(output, b"")
     _exit_soon()
