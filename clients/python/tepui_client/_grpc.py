@@ -28,7 +28,7 @@ class Stream:
     """One call. `send` never waits, so its callers limit what is in flight. `receive` may raise to end it."""
 
     def __init__(self, channel: Channel, id: int, reply: type[Message], receive: Callable[[Any], object]):
-        self.id = id
+        self.id, self.address = id, channel.address
         self.ended = End()
         #: Whether the master has refused the call as a whole, without looking at its messages.
         self.is_rejected = False
@@ -63,13 +63,13 @@ class Stream:
                 self._channel.has_answered = True
                 self._receive(message)
         except DecodeError as error:
-            self.close(unreachable(f"{self._channel.address} has sent a malformed reply: {error}"))
+            self.close(unreachable(f"{self.address} has sent a malformed reply: {error}"))
         except TepuiError as error:
             self.close(error)
 
     def headers_received(self, raw: Any, *, are_first: bool) -> None:
         headers = {name.decode("latin-1"): value.decode("latin-1") for name, value in raw}
-        address, details = self._channel.address, unquote(headers.get("grpc-message", ""))
+        address, details = self.address, unquote(headers.get("grpc-message", ""))
         if code := headers.get("tepui-code"):
             retry = getattr(Refusal, headers.get("tepui-retry", "").upper().replace("-", "_"), None)
             unknown = headers.get("tepui-outcome-unknown") == "true"

@@ -145,11 +145,7 @@ class Masters:
 
     def _blame(self, master: Master, cause: Exception) -> TepuiError:
         """Leaves the master if another one may do better, and returns the error to report."""
-        error = (
-            cause
-            if isinstance(cause, TepuiError)
-            else unreachable(f"{master.address} did not answer in time")
-        )
+        error = cause if isinstance(cause, TepuiError) else timeout_error(str(master.address))
         if master is self._current and (error.retry == Refusal.SAME_REQUEST or not master.channel):
             self._current = None
         if not isinstance(error, UnsuitableMaster):
@@ -204,3 +200,7 @@ class Masters:
 
 def closed_error() -> TepuiError:
     return NotDoneError("SHUTTING_DOWN", "the client was closed")
+
+
+def timeout_error(address: str) -> TepuiError:
+    return unreachable(f"{address} did not answer in time")

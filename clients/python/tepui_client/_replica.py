@@ -3,7 +3,7 @@
 import asyncio
 import inspect
 from collections.abc import Iterable
-from contextlib import suppress
+from contextlib import aclosing, suppress
 
 from . import op
 from ._attachment import Attachment, Watch, WithResult
@@ -18,6 +18,8 @@ from .results import task_result
 from .tree import Tree
 
 _COMMIT_TRIES = 8
+#: A replica that wins the election within this many seconds does not say that it was a standby.
+_STANDBY_NOTICE_DELAY = 1
 
 
 def own_operations(option: str, operations: Iterable[Operation]) -> list[Operation]:
@@ -63,13 +65,20 @@ class Replica:
             notice.cancel()
 
     async def _report_standby(self) -> None:
-        """Slow masters also delay an election, so it looks for another replica's contender."""
-        contenders: list[str] = []
-        while len(contenders) < 2:
-            await asyncio.sleep(1)
+        """Slow masters also delay an election, so it waits until it sees another replica's contender."""
+        path = f"{self._attachment.summary.path}/lock"
+        while True:
+            await asyncio.sleep(_STANDBY_NOTICE_DELAY)
             with suppress(TepuiError):
-                contenders = await self._tree.children(f"{self._attachment.summary.path}/lock")
+                await self._wait_for_rival(path)
+                break
         log.warning("%s: this replica is a standby until it wins the election", self._attachment.name.name)
+
+    async def _wait_for_rival(self, path: str) -> None:
+        async with aclosing(self._tree.watch(path, recursive=True)) as updates:
+            async for _ in updates:
+                if len(await self._tree.children(path)) > 1:
+                    return
 
     async def _lead(self, grant: Grant) -> None:
         step = SchedulerStep(activate={"contender": grant.path, "token": grant.token})

@@ -11,8 +11,9 @@ from google.protobuf.message import Message
 
 from ._calls import Call, Deadlines
 from ._grpc import Stream
-from ._masters import ANSWER_TIMEOUT, Master, Masters, Reply, closed_error
+from ._masters import ANSWER_TIMEOUT, Master, Masters, Reply, closed_error, timeout_error
 from ._waiting import Background, End, backoff
+from ._watchdog import Watchdog
 from .errors import NotDoneError, TepuiError, refusal_error, unreachable
 from .proto import coordination
 from .proto.common import Refusal
@@ -24,7 +25,8 @@ _WINDOW = 1000
 _REQUEST_BYTES = (4 << 20) - 1024
 #: How long refusals may last on one stream, in seconds. A framework loses its offers with its stream.
 _REFUSED_TIMEOUT = 1.0
-_TICK = 0.1
+#: How long refused calls wait before they are sent again, in seconds.
+_RESEND_DELAY = 0.1
 
 
 def check_size(request: Message) -> None:
@@ -50,9 +52,13 @@ class Session(Generic[Reply]):
         self._is_attached = False
         self._serving: asyncio.Task[None] | None = None
         self._trouble: TepuiError | None = None
-        #: When the last message came, and since when the master owes a reply, if only to a cancelled call.
-        self._heard_at, self._asked_at = 0.0, math.inf
-        self._refused_at, self._refused_since = 0.0, math.inf
+        #: The first runs while the master owes a reply, if only to a cancelled call. A message restarts
+        #: the second.
+        self._reply_watchdog = Watchdog(self._reply_timeout, self._time_out)
+        self._silence_watchdog = Watchdog(self._silence_timeout, self._time_out)
+        self._refused_since = math.inf
+        self._resend_timer: asyncio.TimerHandle | None = None
+        #: Whether the present stream has brought an answer.
         self._has_worked = False
 
     async def call(self, request: TransactRequest | SchedulerRequest) -> Any:
@@ -79,6 +85,7 @@ class Session(Generic[Reply]):
         call.reply.cancel()
         if self._numbered.pop(call.request.sequence, None):
             self._send_queued()
+            self._schedule_resend()
         while self._queue and self._queue[0].reply.done():
             self._queue.popleft()
 
@@ -94,6 +101,7 @@ class Session(Generic[Reply]):
         self.ended.set(closed_error())
         await self.background.stop()
         self.deadlines.stop()
+        self._stop_timers()
         session, self._id = self._id, ""
         # A session that is not closed expires.
         with suppress(TepuiError):
@@ -121,26 +129,40 @@ class Session(Generic[Reply]):
     def _awaits_reply(self) -> bool:
         raise NotImplementedError
 
-    def _timeouts(self) -> tuple[float, float]:
-        """Returns how long the master may take for a reply, and for any message."""
+    def _reply_timeout(self) -> float:
+        """Returns how long the master may take for a reply."""
+        return ANSWER_TIMEOUT
+
+    def _silence_timeout(self) -> float:
+        """Returns how long the master may send no message at all."""
         raise NotImplementedError
 
-    def _asked(self) -> None:
-        if self._asked_at == math.inf:
-            self._asked_at = monotonic()
-
     def _heard(self, *, is_progress: bool = True) -> None:
-        self._heard_at = monotonic()
+        """A subclass calls it after it has handled a message. `is_progress` is false for a mere heartbeat."""
+        self._silence_watchdog.restart()
         if not self._awaits_reply():
-            self._asked_at = math.inf
+            self._reply_watchdog.stop()
         elif is_progress:
-            self._asked_at = self._heard_at
+            self._reply_watchdog.restart()
+        self._schedule_resend()
+
+    def _time_out(self) -> None:
+        if self._stream:
+            self._stream.close(timeout_error(self._stream.address))
+
+    def _stop_timers(self) -> None:
+        self._reply_watchdog.close()
+        self._silence_watchdog.close()
+        if self._resend_timer:
+            self._resend_timer.cancel()
+            self._resend_timer = None
 
     def _refused_for_good(self, error: TepuiError) -> None:
         self._fail_all(error)
 
     def _detach(self, is_rejected: bool) -> None:
         self._stream, self._is_attached = None, False
+        self._stop_timers()
         for call in self._numbered.values():
             call.may_be_done |= call.is_in_flight and not is_rejected
             call.is_in_flight = False
@@ -171,35 +193,32 @@ class Session(Generic[Reply]):
         await self._prepare(master)
         stream = self._stream = master.stream(self._method, self._reply, self._receive)
         try:
-            self._heard_at, self._asked_at = monotonic(), math.inf
+            self._reply_watchdog.stop()
+            self._silence_watchdog.restart()
             self._opened(stream)
-            while not self.ended.error:
-                asleep_at = monotonic()
-                await asyncio.wait([stream.ended.future], timeout=_TICK)
-                if stream.ended.error:
-                    raise stream.ended.error
-                self._check_timeouts(stalled=max(0, monotonic() - asleep_at - 2 * _TICK))
-                self._tick()
+            await asyncio.wait([stream.ended.future, self.ended.future], return_when=asyncio.FIRST_COMPLETED)
+            if stream.ended.error:
+                raise stream.ended.error
         finally:
             stream.close()
             self._detach(stream.is_rejected)
 
-    def _check_timeouts(self, stalled: float) -> None:
-        """The time for which this process's own event loop has stalled does not count against the master."""
-        now, (for_reply, for_message) = monotonic(), self._timeouts()
-        self._heard_at = min(now, self._heard_at + stalled)
-        if self._asked_at < now:
-            self._asked_at = min(now, self._asked_at + stalled)
-        if now - self._asked_at > for_reply or now - self._heard_at > for_message:
-            raise TimeoutError
+    def _may_resend(self) -> bool:
+        """Whether a call was refused, and the replies to the other calls have said what became of them."""
+        return self._refused_since != math.inf and not self._is_attached and not self._is_waiting()
 
-    def _tick(self) -> None:
-        """Resends after a refusal, once the replies to the other calls have said what became of them."""
-        if self._is_attached or self._refused_since == math.inf or not self._trouble or self._is_waiting():
+    def _schedule_resend(self) -> None:
+        if not self._resend_timer and self._stream and self._may_resend():
+            self._resend_timer = asyncio.get_running_loop().call_later(_RESEND_DELAY, self._resend)
+
+    def _resend(self) -> None:
+        """Sends the refused calls again, or gives the stream up if that cannot help."""
+        self._resend_timer = None
+        if not (self._stream and self._trouble and self._may_resend()):
             return
         if self._trouble.retry == Refusal.NEW_SESSION or monotonic() - self._refused_since > _REFUSED_TIMEOUT:
-            raise self._trouble
-        if monotonic() - self._refused_at >= _TICK:
+            self._stream.close(self._trouble)
+        else:
             self._attach()
 
     def _is_waiting(self) -> bool:
@@ -223,7 +242,7 @@ class Session(Generic[Reply]):
         # A call that has failed as "not done" must not be sent again.
         if not call.reply.done() and not self.ended.error:
             call.is_in_flight, call.request.acknowledged_below = True, self._oldest()
-            self._asked()
+            self._reply_watchdog.start()
             self._transmit(call)
 
     def _oldest(self) -> int:
@@ -264,8 +283,8 @@ class Session(Generic[Reply]):
             self._queue.insert(position, self._numbered.pop(reply.sequence))
         elif error.retry != Refusal.NEW_SESSION:
             call.may_be_done |= refusal.outcome_unknown
-        self._is_attached, self._trouble, self._refused_at = False, error, monotonic()
-        self._refused_since = min(self._refused_since, self._refused_at)
+        self._is_attached, self._trouble = False, error
+        self._refused_since = min(self._refused_since, monotonic())
 
     def _leave_session(self, error: TepuiError) -> None:
         self._id = ""

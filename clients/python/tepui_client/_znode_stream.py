@@ -8,7 +8,7 @@ from typing import Any, Protocol
 
 from ._calls import Call
 from ._grpc import Stream
-from ._masters import ANSWER_TIMEOUT, Masters, Reply
+from ._masters import Masters, Reply
 from ._session import Session, check_size
 from .errors import TepuiError, refusal_error
 from .proto.common import Refusal
@@ -87,7 +87,8 @@ class ZnodeStream(Session[ZnodeReplies]):
         self._subscribers: dict[int, Subscriber] = {}
         #: The ids of the refused reads and subscriptions that wait to be sent again.
         self._paused: set[int] = set()
-        self._paused_at, self._pauses = 0.0, 0
+        self._pause_timer: asyncio.TimerHandle | None = None
+        self._pauses = 0
         self._paused_for: TepuiError | None = None
         self._served_at = 0.0
         self._batch: ZnodeRequests | None = None
@@ -113,10 +114,10 @@ class ZnodeStream(Session[ZnodeReplies]):
 
     def subscribe(self, subscriber: Subscriber) -> int:
         id = self._new_id(subscriber.request())
-        # A stream without subscriptions has no heartbeats.
-        if not self._subscribers:
-            self._heard_at = monotonic()
         self._subscribers[id] = subscriber
+        # A stream without subscriptions has no heartbeats, so its silence until now does not count.
+        if len(self._subscribers) == 1:
+            self._silence_watchdog.restart()
         self._ask(id)
         self.start()
         return id
@@ -151,7 +152,7 @@ class ZnodeStream(Session[ZnodeReplies]):
         else:
             return
         request.id = id
-        self._asked()
+        self._reply_watchdog.start()
         self._add(request)
 
     def _transmit(self, call: Call) -> None:
@@ -215,8 +216,8 @@ class ZnodeStream(Session[ZnodeReplies]):
     def _awaits_reply(self) -> bool:
         return bool(self._reads) or self._is_waiting()
 
-    def _timeouts(self) -> tuple[float, float]:
-        return ANSWER_TIMEOUT, SILENCE if self._subscribers else math.inf
+    def _silence_timeout(self) -> float:
+        return SILENCE if self._subscribers else math.inf
 
     def _detach(self, is_rejected: bool) -> None:
         super()._detach(is_rejected)
@@ -225,13 +226,18 @@ class ZnodeStream(Session[ZnodeReplies]):
         for subscriber in self._subscribers.values():
             subscriber.interrupt(self._served_at)
 
-    def _tick(self) -> None:
-        super()._tick()
-        if self._paused and monotonic() - self._paused_at > _PAUSE:
-            paused, self._paused = self._paused, set()
-            self._pauses += not paused.isdisjoint(self._reads)
-            if self._paused_for and self._pauses >= _PAUSES_PER_MASTER:
-                raise self._paused_for
+    def _stop_timers(self) -> None:
+        super()._stop_timers()
+        if self._pause_timer:
+            self._pause_timer.cancel()
+
+    def _end_pause(self) -> None:
+        """Sends the refused reads and subscriptions again, or leaves a master that keeps refusing reads."""
+        paused, self._paused = self._paused, set()
+        self._pauses += not paused.isdisjoint(self._reads)
+        if self._stream and self._paused_for and self._pauses >= _PAUSES_PER_MASTER:
+            self._stream.close(self._paused_for)
+        else:
             for id in sorted(paused):
                 self._ask(id)
 
@@ -245,7 +251,7 @@ class ZnodeStream(Session[ZnodeReplies]):
             error = refusal_error(message.unavailable)
             error.retry = Refusal.SAME_REQUEST
             raise error
-        self._served_at = self._heard_at
+        self._served_at = monotonic()
 
     def _dispatch(self, reply: ZnodeReply) -> None:
         id, kind = reply.id, reply.WhichOneof("kind")
@@ -283,7 +289,7 @@ class ZnodeStream(Session[ZnodeReplies]):
         else:
             self._paused_for = error
             if not self._paused:
-                self._paused_at = monotonic()
+                self._pause_timer = asyncio.get_running_loop().call_later(_PAUSE, self._end_pause)
             self._paused.add(id)
             if subscriber := self._subscribers.get(id):
                 subscriber.interrupt(monotonic())

@@ -45,7 +45,9 @@ class _Subscription(Session[SchedulerReply]):
         self.offers: set[str] = set()
         #: The sequence number of the SUBSCRIBE that waits for its event, or 0.
         self._subscribing = 0
-        self._heartbeat, self._patience = 5.0, 0.0
+        self._heartbeat = 5.0
+        #: How long the master asks the client to wait for it, in seconds.
+        self._master_delay = 0.0
 
     def _is_needed(self) -> bool:
         return True
@@ -53,9 +55,13 @@ class _Subscription(Session[SchedulerReply]):
     def _awaits_reply(self) -> bool:
         return bool(self._subscribing) or self._is_waiting()
 
-    def _timeouts(self) -> tuple[float, float]:
-        silence = max(3 * self._heartbeat, self._heartbeat + 2 * self._patience)
-        return max(ANSWER_TIMEOUT, self._patience), math.inf if self._subscribing else silence
+    def _reply_timeout(self) -> float:
+        return max(ANSWER_TIMEOUT, self._master_delay)
+
+    def _silence_timeout(self) -> float:
+        if self._subscribing:
+            return math.inf
+        return max(3 * self._heartbeat, self._heartbeat + 2 * self._master_delay)
 
     def _refused_for_good(self, error: TepuiError) -> None:
         self.ended.set(error)
@@ -91,7 +97,7 @@ class _Subscription(Session[SchedulerReply]):
         request = SchedulerRequest(call=call, instance=self._first_index, fence=self._fence)
         self._subscribing = self._number(request)
         request.acknowledged_below = self._oldest()
-        self._asked()
+        self._reply_watchdog.start()
         stream.send(request)
 
     def _detach(self, is_rejected: bool) -> None:
@@ -123,7 +129,7 @@ class _Subscription(Session[SchedulerReply]):
 
     def _receive_event(self, message: SchedulerReply.Event) -> None:
         event = message.event
-        self._patience = min(message.patience_ms / 1000, 10) or self._patience
+        self._master_delay = min(message.patience_ms / 1000, 10) or self._master_delay
         if event.type == Event.SUBSCRIBED:
             self._heartbeat = event.subscribed.heartbeat_interval_seconds or self._heartbeat
             # A cluster that was formed anew has lower revisions.

@@ -54,6 +54,17 @@ class TreeTest(ClusterTest):
         await asyncio.gather(self.tree.delete_all(self.path), self.tree.put(f"{self.path}/later", ""))
         self.assertEqual(await self.tree.children(self.path), ["later"])
 
+    async def test_an_open_stream_sets_no_short_timer(self):
+        loop = asyncio.get_running_loop()
+        with (
+            patch.object(loop, "call_later", wraps=loop.call_later) as call_later,
+            patch.object(loop, "call_at", wraps=loop.call_at) as call_at,
+        ):
+            await anext(watch := self.open().watch(self.path))
+        await watch.aclose()
+        self.assertTrue(call_at.called)
+        self.assertEqual([one.args[0] for one in call_later.call_args_list if one.args[0] < 1], [])
+
     async def test_a_watch_goes_on_after_a_wait_that_has_timed_out(self):
         watch = self.tree.watch(self.path)
         await anext(watch)
