@@ -37,11 +37,16 @@ WithResult = Callable[[TaskResult], Sequence[Operation] | Awaitable[Sequence[Ope
 _SILENCE_SECONDS = 5
 _REQUEST_STEPS, _REQUEST_BYTES = 500, 2 << 20
 _REMEMBERED_IDS = 200_000
+#: Each task, `wait_for` or `gather` around a call needs two iterations of the event loop to pass a result on.
+_PROGRAM_ITERATIONS = 16
 
 
 async def program_turn() -> None:
-    """Lets the program react. Each task, `wait_for` or `gather` around a call takes two turns of the loop."""
-    for _ in range(16):
+    """Yields to the event loop until the program has reacted to a result. No time has to pass.
+
+    asyncio cannot report that its tasks are all waiting, so this yields a fixed number of times.
+    """
+    for _ in range(_PROGRAM_ITERATIONS):
         await asyncio.sleep(0)
 
 
@@ -59,6 +64,11 @@ class _Step:
     answer: "asyncio.Future[StepAnswer] | None" = None
     watches: list[Watch] = field(default_factory=list)
     is_answered: bool = False
+
+    def fail(self, error: TepuiError) -> None:
+        for future in (self.answer, *(watch.result for watch in self.watches)):
+            if future and not future.done():
+                future.set_exception(error)
 
 
 def _next_batch(steps: Iterable[_Step]) -> Iterator[SchedulerStep]:
@@ -117,7 +127,9 @@ class Attachment:
         self._asked_ids: set[int] = set()
         self._index = self._in_flight = self._transfers = 0
         self._has_transfer_ended = False
-        self._replied, self._may_send, self._changed = asyncio.Event(), asyncio.Event(), asyncio.Event()
+        self._may_send, self._changed = asyncio.Event(), asyncio.Event()
+        #: Each reply sets this event, and replaces it.
+        self._replied = asyncio.Event()
         self.ended.future.add_done_callback(lambda end: self._fail_all(end.result()))
 
     @property
@@ -140,10 +152,7 @@ class Attachment:
 
     async def watch(self, step: SchedulerStep, with_result: WithResult | None = None) -> ScheduledTaskInfo:
         watch = Watch(asyncio.get_running_loop().create_future(), with_result)
-        self._queue(ask := _Step(step, watches=[watch]))
-        self._last_ask = ask
-        if (id := step.watch or step.submit.spec.id) and self._note_asked(id):
-            self._last_repeat = ask
+        self._queue(_Step(step, watches=[watch]))
         self.awaited.add(watch.result)
         try:
             return await watch.result
@@ -182,9 +191,27 @@ class Attachment:
         return is_known
 
     def _queue(self, step: _Step) -> None:
+        """Puts a step that names a task behind the submissions of the asyncio tasks that are ready to run.
+
+        So `cancel(id)` finds the task of a `create_task(run(id))` on the line before it.
+        """
         self.ended.check()
+        if step.message.WhichOneof("kind") in ("watch", "cancel", "forget"):
+            # The event loop runs callbacks, and the first steps of new tasks, in the order of their creation.
+            asyncio.get_running_loop().call_soon(self._append, step)
+        else:
+            self._append(step)
+
+    def _append(self, step: _Step) -> None:
+        if error := self.ended.error:
+            step.fail(with_certainty(error, unknown=False))
+            return
         self._steps.append(step)
         self._may_send.set()
+        if step.watches:
+            self._last_ask = step
+            if (id := step.message.watch or step.message.submit.spec.id) and self._note_asked(id):
+                self._last_repeat = step
 
     async def _keep_attached(self) -> None:
         failures, report_at = 0, monotonic() + 2
@@ -255,7 +282,7 @@ class Attachment:
         self._may_send.set()
         self._changed.set()
         self._replied.set()
-        self._replied.clear()
+        self._replied = asyncio.Event()
 
     def _receive_answer(self, step: _Step, answer: StepAnswer) -> None:
         step.is_answered, self._in_flight = True, self._in_flight - 1
@@ -264,9 +291,7 @@ class Attachment:
             if error.code == "INVALID_ARGUMENT":
                 error = InvalidTaskError(error.code, error.message)
             error.operation = answer.failed_operation if answer.HasField("failed_operation") else None
-            for future in (step.answer, *(watch.result for watch in step.watches)):
-                if future and not future.done():
-                    future.set_exception(error)
+            step.fail(error)
             return
         if answer.HasField("fence"):
             self.fence = answer.fence

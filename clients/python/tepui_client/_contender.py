@@ -28,7 +28,7 @@ class Contender:
         self.ended, self.gone = End(), End()
         self._stream, self._lock = stream, contend.path
         self._id = self._index = 0
-        self._waiting: Call | None = None
+        self._changed, self._is_late = asyncio.Event(), False
         self._call: Call = LockCall(session.request([contend]), self._created)
         stream.submit(self._call)
         self._call.reply.add_done_callback(self._joined)
@@ -36,18 +36,15 @@ class Contender:
 
     async def wait(self, deadline: float, tries_once: bool) -> None:
         """Returns when the contender is granted or has ended, or when the time is up."""
-        loop, is_late = asyncio.get_running_loop(), False
-
-        def time_is_up() -> None:
-            nonlocal is_late
-            is_late = True
-            self._wake()
-
-        timer = None if deadline == math.inf else loop.call_later(deadline - monotonic(), time_is_up)
+        timer = None
+        if deadline != math.inf:
+            timer = asyncio.get_running_loop().call_later(deadline - monotonic(), self._time_out)
         try:
-            while not (self.is_granted or self.ended.error or is_late or (tries_once and self.is_queued)):
-                self._waiting = Call()
-                await self._waiting.reply
+            while not (
+                self.is_granted or self.ended.error or self._is_late or (tries_once and self.is_queued)
+            ):
+                self._changed.clear()
+                await self._changed.wait()
         finally:
             if timer:
                 timer.cancel()
@@ -56,8 +53,9 @@ class Contender:
         if self.ended.error:
             return
         cause = cause or self.session.ended.error
-        self.ended.set(cause := cause or NotDoneError("LOCK_LOST", f"the contender {self.path} was released"))
-        self._wake()
+        cause = cause or NotDoneError("LOCK_LOST", f"the contender {self.path} was released")
+        self.ended.set(cause)
+        self._changed.set()
         if self.path:
             self._delete()
         elif not (self._call.is_in_flight or self._call.may_be_done):
@@ -75,7 +73,7 @@ class Contender:
         elif self.session.is_valid() and not self.ended.error:
             self.is_queued = True
             self.is_granted |= state == AwaitLockReply.GRANTED
-            self._wake()
+            self._changed.set()
 
     def interrupt(self, served_at: float) -> None:
         """Only the znode session says how long a lock is held."""
@@ -83,9 +81,9 @@ class Contender:
     def fail(self, error: TepuiError) -> None:
         self.leave(error)
 
-    def _wake(self) -> None:
-        if self._waiting:
-            self._waiting.answer(None)
+    def _time_out(self) -> None:
+        self._is_late = True
+        self._changed.set()
 
     def _created(self, id: int, committed: TransactReply.Committed) -> "Contender":
         [result] = committed.results
@@ -103,7 +101,8 @@ class Contender:
     def _delete(self) -> None:
         self._stream.unsubscribe(self._id)
         if error := self._stream.ended.error or self.session.ended.error:
-            return self._finish(error)
+            self._finish(error)
+            return
         self._call = Call(self.session.request([op.delete(self.path)]))
         self._stream.submit(self._call)
         self._call.reply.add_done_callback(self._deleted)
@@ -111,7 +110,8 @@ class Contender:
     def _deleted(self, reply: "asyncio.Future[object]") -> None:
         error = _error_of(reply)
         if error and error.retry != Refusal.NEVER and error.code != "ZNODE_SESSION_LOST":
-            return self._delete()
+            self._delete()
+            return
         if error and error.code != "NO_NODE":
             self.session.note_failure(error)
             self.session.lose(f"it may still have a contender for {self._lock}: {error}")
@@ -124,7 +124,7 @@ class Contender:
         self._stream.unsubscribe(self._id)
         self.ended.set(cause)
         self.gone.set(cause)
-        self._wake()
+        self._changed.set()
 
 
 def _error_of(reply: "asyncio.Future[object]") -> TepuiError | None:

@@ -94,6 +94,8 @@ class Channel(asyncio.Protocol):
         self.ended = End()
         #: Set once the server has shown that it runs, and speaks HTTP/2.
         self.greeted = asyncio.Event()
+        #: Set once the transport has let go of its socket.
+        self.disconnected = asyncio.Event()
         #: Whether a master has sent a reply or a refusal.
         self.has_answered = False
         self._uses_tls = uses_tls
@@ -159,6 +161,10 @@ class Channel(asyncio.Protocol):
         self._flush()
 
     def connection_lost(self, error: Exception | None) -> None:
+        self.disconnected.set()
+        self._fail(error)
+
+    def _fail(self, error: Exception | None) -> None:
         reason = str(error or "") or "the connection was closed"
         # A master with TLS drops a plaintext connection.
         if not self._uses_tls and not self.greeted.is_set():
@@ -169,7 +175,8 @@ class Channel(asyncio.Protocol):
         try:
             received = self._http.receive_data(data)
         except H2Error as error:
-            return self.connection_lost(error)
+            self._fail(error)
+            return
         for event in received:
             self._handle(event)
         self._flush()

@@ -103,6 +103,11 @@ class Master:
         if self.channel:
             self.channel.close()
 
+    async def wait_closed(self) -> None:
+        await asyncio.wait([self._connecting])
+        if self.channel:
+            await self.channel.disconnected.wait()
+
 
 class Masters:
     def __init__(self, connection: Connection, timeout: float) -> None:
@@ -191,11 +196,14 @@ class Masters:
         return await self.repeat(lambda master: master.call(method, request, reply, ANSWER_TIMEOUT), timeout)
 
     async def close(self) -> None:
+        """Returns once the sockets are closed. In a forked process it does nothing."""
+        if self.closed.is_inherited:
+            return
         self.closed.set(closed_error())
-        for master in self._open:
+        for master in (masters := list(self._open)):
             master.close()
-        # The sockets close in the event loop's next turn.
-        await asyncio.sleep(0)
+        for master in masters:
+            await master.wait_closed()
 
 
 def closed_error() -> TepuiError:

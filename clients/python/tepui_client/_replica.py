@@ -124,6 +124,7 @@ class Replica:
                     remedy = "its result stays open until a replica commits it, or the task is forgotten"
                     error = NotDoneError(code, f"{trouble}; {remedy}")
                     error.__cause__ = cause
-                    return self._attachment.fail_watches(task.id, error)
+                    self._attachment.fail_watches(task.id, error)
+                    return
                 log.warning("%s: %s, and will be tried again", self._attachment.name.name, trouble)
             await asyncio.sleep(0.05 * 2**failures)

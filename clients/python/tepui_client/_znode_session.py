@@ -13,6 +13,9 @@ from .errors import NotDoneError, TepuiError, unreachable, with_certainty
 from .proto import znodes
 from .proto.common import Refusal
 
+#: The seconds between a failed renewal and the next master's turn. A backoff could cost the session.
+_RETRY_DELAY = 0.03
+
 
 class ZnodeSession:
     """It is valid until a time on this client's clock, which is earlier than the masters can expire it."""
@@ -25,7 +28,11 @@ class ZnodeSession:
         self.on_end: set[Callable[[TepuiError], object]] = set()
         self._masters, self._timeout = masters, opened.timeout_ms / 1000
         self._renewed_at, self._valid, self._period = sent_at, opened.valid_ms / 1000, opened.renew_ms / 1000
-        self.ended.future.add_done_callback(lambda end: [tell(end.result()) for tell in list(self.on_end)])
+        self.ended.future.add_done_callback(self._report_end)
+
+    def _report_end(self, end: "asyncio.Future[TepuiError]") -> None:
+        for callback in list(self.on_end):
+            callback(end.result())
 
     @staticmethod
     async def open(masters: Masters, timeout: float) -> "ZnodeSession":
@@ -71,7 +78,7 @@ class ZnodeSession:
                     await self._renew_at(master)
             except TepuiError as error:
                 self.note_failure(error)
-            await asyncio.sleep(0.03)
+            await asyncio.sleep(_RETRY_DELAY)
 
     async def _renew_at(self, master: Master) -> None:
         replies: asyncio.Queue[znodes.KeepAliveReply] = asyncio.Queue()

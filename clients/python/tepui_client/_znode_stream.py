@@ -267,13 +267,15 @@ class ZnodeStream(Session[ZnodeReplies]):
 
     def _transacted(self, reply: TransactReply) -> None:
         if not reply.HasField("committed"):
-            return self._refused(reply, reply.refused)
+            self._refused(reply, reply.refused)
+            return
         step = self._numbered.get(reply.sequence)
         if isinstance(step, DeleteAllCall) and reply.committed.results[-1].unfinished:
             self._queue.appendleft(self._numbered.pop(reply.sequence))
             step.has_begun, step.is_in_flight, step.may_be_done = True, False, False
             self.deadlines.remove(step)
-            return self.deadlines.add(step)
+            self.deadlines.add(step)
+            return
         committed, id = detached(reply.committed), 2 * reply.sequence
         if isinstance(call := self._answered(reply.sequence, committed), LockCall):
             self._subscribers[id] = call.committed(id, committed)

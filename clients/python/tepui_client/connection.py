@@ -1,6 +1,5 @@
 """The options that say how to reach the masters, and the variables that they default to."""
 
-import inspect
 import ipaddress
 import os
 import re
@@ -9,6 +8,7 @@ from collections.abc import Callable, Sequence
 from pathlib import Path
 from typing import NamedTuple, TypedDict
 
+from ._arguments import check_plain_function
 from .errors import NotDoneError
 
 _DEV_MASTERS = "127.0.0.1:5060,127.0.0.1:5160,127.0.0.1:5260"
@@ -117,11 +117,6 @@ class Connection:
             message = f"cannot use {self._cert} with the unencrypted key {self._key}: {error.strerror}"
             raise NotDoneError("INVALID_ARGUMENT", message) from None
         return context
-
-
-def check_plain_function(option: str, function: object) -> None:
-    if inspect.iscoroutinefunction(function):
-        raise TypeError(f"{option} cannot be an `async` function, since it is called and not awaited")
 
 
 def _read(file: str | Path) -> bytes:

@@ -19,10 +19,11 @@ from typing import TYPE_CHECKING, BinaryIO
 from google.protobuf.message import Message
 
 from ._archive import Archive, changed_error, read_range, unpack
+from ._arguments import check_plain_function
 from ._masters import Masters, Reply
 from ._terminal import Line
 from ._waiting import discard, log
-from .connection import Connection, ConnectionOptions, check_plain_function
+from .connection import Connection, ConnectionOptions
 from .errors import NotDoneError, TepuiError, unreachable
 from .proto import files
 
@@ -60,8 +61,7 @@ class FileClient:
         self._transfers = asyncio.Semaphore(_TRANSFERS)
 
     async def close(self) -> None:
-        if not self._masters.closed.is_inherited:
-            await self._masters.close()
+        await self._masters.close()
 
     async def upload(
         self, source: str | os.PathLike[str] | bytes, *, on_progress: OnTransfer | None = None

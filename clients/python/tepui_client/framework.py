@@ -9,9 +9,10 @@ import secrets
 from collections import deque
 from collections.abc import Iterable, Sequence
 from contextlib import suppress
-from typing import TYPE_CHECKING, TypeVar
+from typing import TYPE_CHECKING
 
 from . import op
+from ._arguments import as_list
 from ._calls import Call as PendingCall
 from ._grpc import Stream
 from ._masters import ANSWER_TIMEOUT, Master, Masters, closed_error
@@ -28,8 +29,6 @@ from .proto.znodes import Operation, Transaction
 
 if TYPE_CHECKING:
     from typing_extensions import Unpack
-
-T = TypeVar("T")
 
 _CAPABILITIES = ("MULTI_ROLE", "PARTITION_AWARE", "TASK_KILLING_STATE")
 _MAX_EVENTS = 1_000_000
@@ -65,6 +64,10 @@ class _Subscription(Session[SchedulerReply]):
 
     def _refused_for_good(self, error: TepuiError) -> None:
         self.ended.set(error)
+
+    def end_with_lock(self, cause: TepuiError | None) -> None:
+        message = cause.message if cause else "the framework's lock was released"
+        self.ended.set(NotDoneError("LOCK_LOST", message))
 
     def remember(self, call: Call) -> bool:
         """Applies a call to the next SUBSCRIBE, and returns whether that has changed."""
@@ -192,14 +195,14 @@ class Framework:
             # The masters then use the team's own user, unless a policy allows this process's account.
             whole.labels.labels.add(key="tepui.default_user")
         whole.MergeFrom(info or mesos.FrameworkInfo())
-        lock = fence._as_fence(release_on_disconnect) if fence else None
+        lock = None
+        if fence:
+            lock = Fence(contender=fence.path, token=fence.token, release_on_disconnect=release_on_disconnect)
         self._masters = Masters(Connection(connection), call_timeout)
-        self._session = session = _Subscription(self._masters, whole, lock)
+        self._session = _Subscription(self._masters, whole, lock)
         self._is_leaving = False
         if fence:
-            fence._ended.future.add_done_callback(
-                lambda end: session.ended.set(NotDoneError("LOCK_LOST", end.result().message))
-            )
+            fence.add_done_callback(self._session.end_with_lock)
 
     async def __aenter__(self) -> Framework:
         """Keeps trying for `call_timeout` seconds while the masters are unreachable."""
@@ -210,7 +213,7 @@ class Framework:
         except BaseException as error:
             await self.close()
             if isinstance(error, TimeoutError):
-                raise session._trouble or unreachable("no master has answered") from None
+                raise session.cause_of_delay() from None
             raise
         return self
 
@@ -334,9 +337,3 @@ class Framework:
                 self._is_leaving = False
                 raise
         self._session.ended.set(closed_error())
-
-
-def as_list(name: str, values: Sequence[T]) -> list[T]:
-    if isinstance(values, str):
-        raise TypeError(f"{name} must be a list of strings, not the string {values!r}")
-    return list(values)

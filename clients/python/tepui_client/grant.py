@@ -7,7 +7,6 @@ from contextlib import asynccontextmanager
 
 from ._contender import Contender
 from .errors import LockLostError, TepuiError
-from .proto.scheduler import Fence
 from .proto.znodes import Operation
 
 
@@ -16,33 +15,35 @@ class Grant:
 
     def __init__(self, contender: Contender) -> None:
         self.path, self.token = contender.path, contender.token
-        self._contender, self._session = contender, contender.session
-        self._ended, self._gone = contender.ended, contender.gone
+        self._contender = contender
         self._is_released = False
 
     @property
     def held(self) -> bool:
         """Turns False before the masters expire the session. Only `fence` also covers a paused process."""
-        return self._session.is_valid() and not self._ended.error
+        return self._contender.session.is_valid() and not self._contender.ended.error
 
     @property
     def fence(self) -> Operation:
         """An operation that refuses its transaction with FENCED once the lock has passed on."""
         return Operation(path=self.path, check=Operation.Check(czxid=self.token))
 
-    def _as_fence(self, release_on_disconnect: bool = False) -> Fence:
-        return Fence(contender=self.path, token=self.token, release_on_disconnect=release_on_disconnect)
+    def add_done_callback(self, callback: Callable[[TepuiError | None], object]) -> None:
+        """Calls `callback` once the lock is no longer held, with what `ended` returns."""
+        self._contender.ended.future.add_done_callback(
+            lambda end: callback(None if self._is_released else end.result())
+        )
 
     async def ended(self) -> TepuiError | None:
         """Waits until the lock is no longer held. Returns the cause of its loss, or None after `release`."""
-        error = await self._ended.wait()
+        error = await self._contender.ended.wait()
         return None if self._is_released else error
 
     async def release(self) -> None:
         """Never fails: if the masters are unreachable, it returns when the session is lost."""
         self._is_released |= self.held
         self._contender.leave()
-        await self._gone.wait()
+        await self._contender.gone.wait()
 
 
 @asynccontextmanager
@@ -52,11 +53,12 @@ async def holding(acquire: Callable[[], Awaitable[Grant]]) -> AsyncIterator[Gran
     assert task
     is_inside, is_interrupted = True, False
 
-    def interrupt(_: object) -> None:
+    def interrupt(cause: TepuiError | None) -> None:
         nonlocal is_interrupted
-        is_interrupted = is_inside and not grant._is_released and task.cancel()
+        if cause and is_inside:
+            is_interrupted = task.cancel()
 
-    grant._ended.future.add_done_callback(interrupt)
+    grant.add_done_callback(interrupt)
     try:
         yield grant
     except asyncio.CancelledError:
@@ -66,7 +68,6 @@ async def holding(acquire: Callable[[], Awaitable[Grant]]) -> AsyncIterator[Gran
         is_inside = False
         if sys.version_info >= (3, 11) and is_interrupted:
             task.uncancel()
-        cause = None if grant.held else grant._ended.error or grant._session.ended.error
         await grant.release()
-    if cause and not grant._is_released:
+    if cause := await grant.ended():
         raise LockLostError("LOCK_LOST", cause.message)

@@ -8,8 +8,8 @@ from dataclasses import asdict
 from itertools import islice
 from typing import TYPE_CHECKING, Any, TypedDict
 
+from ._arguments import as_list
 from .files import FileReference
-from .framework import as_list
 from .proto import files, mesos
 from .proto.schedulers import ScheduledTask
 

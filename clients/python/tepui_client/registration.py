@@ -7,6 +7,7 @@ from typing import Any
 
 from . import op
 from ._calls import Call
+from ._masters import closed_error
 from ._waiting import End, backoff, log, race
 from ._znode_session import ZnodeSession, ZnodeSessions
 from ._znode_stream import ZnodeStream
@@ -19,6 +20,24 @@ from .watches import State, watch
 class Registration:
     """The znode at `path` is created again after a lost session or a deletion, until `release`."""
 
+    def __init__(self, keeper: "ZnodeKeeper") -> None:
+        self.path = keeper.path
+        self._keeper = keeper
+
+    async def __aenter__(self) -> "Registration":
+        return self
+
+    async def __aexit__(self, *_: object) -> None:
+        await self.release()
+
+    async def release(self) -> None:
+        """Deletes its own znode. If the masters are unreachable, it returns when the session is lost."""
+        await self._keeper.release()
+
+
+class ZnodeKeeper:
+    """Creates and follows the znode of a Registration."""
+
     def __init__(self, stream: ZnodeStream, sessions: ZnodeSessions, path: str, data: bytes | str) -> None:
         self.path = path
         self._stream, self._sessions = stream, sessions
@@ -30,20 +49,14 @@ class Registration:
         self._obstacle: TepuiError | None = None
         self._left_behind: TepuiError | None = None
 
-    async def __aenter__(self) -> "Registration":
-        return self
-
-    async def __aexit__(self, *_: object) -> None:
-        await self.release()
-
     async def release(self) -> None:
-        """Deletes its own znode. If the masters are unreachable, it returns when the session is lost."""
         self._released.set(NotDoneError("SHUTTING_DOWN", f"the registration {self.path} was released"))
         await self._gone.wait()
         if self._left_behind:
             raise self._left_behind
 
-    async def _start(self, timeout: float) -> "Registration":
+    async def start(self, timeout: float) -> Registration:
+        """Returns once the znode exists for the first time."""
         self._stream.ended.check()
         task = self._stream.background.start(self._keep())
         task.add_done_callback(lambda _: self._gone.set(self._released.error or self._closed()))
@@ -54,10 +67,10 @@ class Registration:
             if isinstance(error, TimeoutError):
                 raise with_certainty(cause, unknown=False) from None
             raise
-        return self
+        return Registration(self)
 
     def _closed(self) -> TepuiError:
-        return self._stream.ended.error or NotDoneError("SHUTTING_DOWN", "the client was closed")
+        return self._stream.ended.error or closed_error()
 
     async def _keep(self) -> None:
         failures = 0
@@ -130,8 +143,8 @@ class Registration:
 class Registering(Coroutine[Any, Any, Registration]):
     """The coroutine of `Tree.register`, which also works in `async with`."""
 
-    def __init__(self, registration: Registration, timeout: float) -> None:
-        self._registration, self._start = registration, registration._start(timeout)
+    def __init__(self, keeper: ZnodeKeeper, timeout: float) -> None:
+        self._keeper, self._start = keeper, keeper.start(timeout)
 
     def send(self, value: Any) -> Any:
         return self._start.send(value)
@@ -149,4 +162,4 @@ class Registering(Coroutine[Any, Any, Registration]):
         return await self._start
 
     async def __aexit__(self, *_: object) -> None:
-        await self._registration.release()
+        await self._keeper.release()

@@ -61,7 +61,12 @@ class TaskFailedError(TepuiError):
 
 def task_result(task: ScheduledTaskInfo) -> TaskResult:
     return TaskResult(
-        *(task.id, task.state, task.attempts, task.task_id, task.agent_id, task.hostname),
+        id=task.id,
+        state=task.state,
+        attempts=task.attempts,
+        task_id=task.task_id,
+        agent_id=task.agent_id,
+        hostname=task.hostname,
         exit_code=task.exit_code if task.HasField("exit_code") else None,
         reason=task.reason,
         message=task.message,

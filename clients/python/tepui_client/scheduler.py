@@ -13,16 +13,16 @@ from contextlib import suppress
 from time import monotonic
 from typing import TYPE_CHECKING, Any
 
+from ._arguments import as_list, check_plain_function
 from ._attachment import Attachment, WithResult, program_turn
 from ._masters import Masters, closed_error
 from ._occurrences import Occurrence, Occurrences
 from ._replica import Replica, own_operations
 from ._terminal import CountsLine
 from ._waiting import log, race
-from .connection import Connection, ConnectionOptions, check_plain_function
+from .connection import Connection, ConnectionOptions
 from .errors import NotDoneError, TepuiError, with_certainty
 from .files import FileClient
-from .framework import as_list
 from .offers import TaskOptions, task_spec
 from .proto import relay, schedulers
 from .proto.common import Refusal
@@ -231,15 +231,15 @@ class Scheduler:
 
     async def result(self, id: str) -> TaskResult:
         """Waits for the result of a task that any program has submitted. Raises as `run` does."""
-        return successful_result(await self._attachment.watch(await self._step_about(id, "watch")))
+        return successful_result(await self._attachment.watch(SchedulerStep(watch=self._checked_id(id))))
 
     async def cancel(self, id: str) -> None:
         """Takes a task out of the queue, or kills it without a retry. Returns once that is stored."""
-        await self._attachment.ask(await self._step_about(id, "cancel"))
+        await self._attachment.ask(SchedulerStep(cancel=self._checked_id(id)))
 
     async def forget(self, id: str) -> None:
         """Deletes the record of a task that has ended, so that its id can run again."""
-        await self._attachment.ask(await self._step_about(id, "forget"))
+        await self._attachment.ask(SchedulerStep(forget=self._checked_id(id)))
         self._occurrences.forgotten(id)
 
     async def tasks(self, state: str | None = None) -> AsyncIterator[TaskResult]:
@@ -284,7 +284,8 @@ class Scheduler:
             if not (others := self.counts.waiting + self.counts.running):
                 try:
                     await attachment.ask(step)
-                    return await self._detach()
+                    await self._detach()
+                    return
                 except NotDoneError as error:
                     if error.code != "NOT_EMPTY":
                         raise
@@ -359,14 +360,11 @@ class Scheduler:
         _, step.submit.occurrence = taken = self._occurrences.take(spec)
         return step, taken
 
-    async def _step_about(self, id: str, kind: str) -> SchedulerStep:
+    def _checked_id(self, id: str) -> str:
         self._check_started()
         if not (isinstance(id, str) and 0 < len(id.encode()) <= 1024):
             raise ValueError(f"a task's id must be a string of 1 to 1,024 bytes, not {id!r:.200}")
-        # A `run` in an asyncio task that the program has just created comes first.
-        await asyncio.sleep(0)
-        setattr(step := SchedulerStep(), kind, id)
-        return step
+        return id
 
     def _check_started(self) -> None:
         if not self._attachment.summary.path:

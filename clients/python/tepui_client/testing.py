@@ -36,13 +36,10 @@ class TestCluster:
         agent_timeout: float = 15,
     ) -> None:
         command = [*shlex.split(os.environ.get("TEPUI_PROGRAM") or "tepui"), "chaos", "cluster"]
-        command += [
-            f"--masters={masters}",
-            f"--agents={agents}",
-            f"--replicas={replicas}",
-            *["--auth"] * auth,
-        ]
-        command += [f"--agent-timeout={round(agent_timeout * 1000)}ms"]
+        command += [f"--masters={masters}", f"--agents={agents}", f"--replicas={replicas}"]
+        command.append(f"--agent-timeout={round(agent_timeout * 1000)}ms")
+        if auth:
+            command.append("--auth")
         try:
             self._process = subprocess.Popen(
                 command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True

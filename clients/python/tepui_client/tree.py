@@ -9,16 +9,17 @@ from contextlib import AbstractAsyncContextManager, aclosing, contextmanager
 from typing import TYPE_CHECKING
 
 from . import op, watches
+from ._arguments import check_plain_function
 from ._contender import contend
 from ._masters import Masters
 from ._znode_session import ZnodeSessions
 from ._znode_stream import DeleteAllCall, ZnodeStream
-from .connection import Connection, ConnectionOptions, check_plain_function
+from .connection import Connection, ConnectionOptions
 from .errors import NotDoneError, TepuiError, with_certainty
 from .grant import Grant, holding
 from .proto.coordination import Stat
 from .proto.znodes import Operation, ReadZnodeReply, TransactReply, TransactRequest, ZnodeRequest, ZnodeState
-from .registration import Registering, Registration
+from .registration import Registering, ZnodeKeeper
 from .watches import Changes, OnCurrent, OnStale, State
 
 if TYPE_CHECKING:
@@ -132,7 +133,7 @@ class Tree:
         Use it with `await` or `async with`. If another session's znode is in the way, as after a restart, it
         waits for at most `call_timeout`.
         """
-        return Registering(Registration(self._stream, self._sessions, path, data), self._masters.timeout)
+        return Registering(ZnodeKeeper(self._stream, self._sessions, path, data), self._masters.timeout)
 
     def lock(
         self, path: str, *, shared: bool = False, timeout: float | None = None

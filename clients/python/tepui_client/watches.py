@@ -8,9 +8,9 @@ from itertools import groupby
 from time import monotonic
 from typing import Any, TypeVar
 
+from ._arguments import check_plain_function
 from ._calls import Call
 from ._znode_stream import SILENCE, ZnodeStream, detached
-from .connection import check_plain_function
 from .errors import TepuiError, with_certainty
 from .proto.znodes import WatchZnodesReply, ZnodeReply, ZnodeRequest, ZnodeState
 
@@ -186,7 +186,8 @@ async def _leaders(
                 yield cancelled
                 continue
             replies.is_started, request.watch_leader.after_index = True, reply.index
-            if last != (last := (reply.leader.path, reply.leader.stat.mzxid, reply.leader.data)):
+            if (leader := (reply.leader.path, reply.leader.stat.mzxid, reply.leader.data)) != last:
+                last = leader
                 yield reply.leader if reply.HasField("leader") else None
             replies.caught_up()
 

@@ -17,12 +17,12 @@ from concurrent.futures import Future
 from contextlib import suppress
 from typing import TYPE_CHECKING, Any, ParamSpec, TypeVar
 
+from .._arguments import as_list
 from .._fork import inherited_error
 from .._terminal import CountsLine
 from .._waiting import log, race
 from ..connection import Connection, ConnectionOptions
 from ..errors import OutcomeUnknownError, TepuiError
-from ..framework import as_list
 from ..offers import task_spec
 from ..proto.schedulers import SchedulerProgress
 from ..scheduler import Scheduler
@@ -81,6 +81,7 @@ class Executor(concurrent.futures.Executor):
             raise TypeError(f"the first argument is a name, not {name!r}; give a number as max_workers")
         if not (isinstance(max_workers, int) and max_workers > 0):
             raise ValueError("max_workers must be greater than 0")
+        # Bad options fail here, and not in the thread that opens the scheduler.
         Connection(connection)
         spec: dict[str, Any] = {"cpus": cpus, "mem_mb": mem_mb, "retries": retries, "timeout": timeout}
         spec |= {"image": image, "constraints": as_list("constraints", constraints)}
@@ -182,7 +183,8 @@ class Executor(concurrent.futures.Executor):
             with self._lock:
                 if not self._pending:
                     self._thread = None
-                    return self._stopped.notify_all()
+                    self._stopped.notify_all()
+                    return
 
     def _next_pending(self) -> tuple[Future[Any], Call] | None:
         with self._lock:
