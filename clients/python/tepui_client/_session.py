@@ -92,6 +92,12 @@ class Session(Generic[Reply]):
     def start(self) -> None:
         if self._serving is None or self._serving.done():
             self._serving = self.background.start(self._serve())
+            self._serving.add_done_callback(self._serve_remaining_calls)
+
+    def _serve_remaining_calls(self, serving: "asyncio.Task[None]") -> None:
+        """Serves a call, such as a lock's release, that came while `asyncio.run` cancelled every task."""
+        if serving.cancelled() and not self.ended.error and self._has_calls():
+            self.start()
 
     def cause_of_delay(self) -> TepuiError:
         trouble = self._trouble or self._masters.trouble
@@ -124,6 +130,9 @@ class Session(Generic[Reply]):
         raise NotImplementedError
 
     def _is_needed(self) -> bool:
+        return self._has_calls()
+
+    def _has_calls(self) -> bool:
         return bool(self._numbered) or any(not call.reply.done() for call in self._queue)
 
     def _awaits_reply(self) -> bool:

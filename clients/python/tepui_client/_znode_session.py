@@ -65,6 +65,12 @@ class ZnodeSession:
         try:
             while self.is_valid():
                 await asyncio.wait([self.ended.future], timeout=self._renewed_at + self._valid - monotonic())
+        except asyncio.CancelledError:
+            # After Ctrl-C, `asyncio.run` may cancel every task. A release still waits for the session's end.
+            if not self.ended.error:
+                seconds = self._renewed_at + self._valid - monotonic()
+                asyncio.get_running_loop().call_later(seconds, self.lose, "its renewal was cancelled")
+            raise
         finally:
             renewing.cancel()
         # After an outage, a new leader would keep the lost session's znodes for another whole timeout.

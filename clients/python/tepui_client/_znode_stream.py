@@ -188,7 +188,7 @@ class ZnodeStream(Session[ZnodeReplies]):
             self._opening = self.background.start(self._open_needed_session())
 
     async def _open_needed_session(self) -> None:
-        while not self._id and super()._is_needed():
+        while not self._id and self._has_calls():
             try:
                 await self._masters.repeat(self._open_session)
             except TepuiError as error:
@@ -211,7 +211,7 @@ class ZnodeStream(Session[ZnodeReplies]):
             self._ask(id)
 
     def _is_needed(self) -> bool:
-        return bool(self._reads or self._subscribers or (self._id and super()._is_needed()))
+        return bool(self._reads or self._subscribers or (self._id and self._has_calls()))
 
     def _awaits_reply(self) -> bool:
         return bool(self._reads) or self._is_waiting()

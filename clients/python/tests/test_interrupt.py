@@ -8,13 +8,19 @@ import unittest
 import uuid
 
 PROGRAM = """
-import asyncio, signal, sys
+import asyncio, selectors, signal, sys
 from tepui_client import Framework, Scheduler, Tree
 signal.signal(signal.SIGINT, signal.default_int_handler)
 name = sys.argv[2]
 
 async def waiting(work):
-    asyncio.get_running_loop().call_soon(lambda: print("waiting", flush=True))
+    select = selectors.DefaultSelector.select
+    def interrupt_when_idle(selector, timeout=None):
+        if timeout != 0:
+            selectors.DefaultSelector.select = select
+            signal.raise_signal(signal.SIGINT)
+        return select(selector, timeout)
+    selectors.DefaultSelector.select = interrupt_when_idle
     await work
 
 async def drain(events):
@@ -24,6 +30,13 @@ async def drain(events):
 async def lock():
     async with Tree() as holder, Tree() as tree, holder.lock("/" + name):
         await waiting(tree.acquire("/" + name))
+
+async def holding():
+    async with Tree(session_timeout=40) as tree, tree.lock("/" + name):
+        # asyncio.run of Python 3.10 does this at Ctrl-C, in any order.
+        for task in asyncio.all_tasks() - {asyncio.current_task()}:
+            task.cancel()
+    await waiting(asyncio.Event().wait())
 
 async def watch():
     async with Tree() as tree:
@@ -50,12 +63,8 @@ class InterruptTest(unittest.TestCase):
     def test_ctrl_c_ends_each_wait(self):
         silent = socket.create_server(("127.0.0.1", 0))
         self.addCleanup(silent.close)
-        for wait in ("lock", "watch", "events", "result", "outage"):
+        for wait in ("lock", "holding", "watch", "events", "result", "outage"):
             command = [sys.executable, "-c", PROGRAM, wait, str(uuid.uuid4()), str(silent.getsockname()[1])]
-            pipes = {"stdout": subprocess.PIPE, "stderr": subprocess.PIPE, "text": True}
-            with self.subTest(wait), subprocess.Popen(command, **pipes) as process:
-                self.addCleanup(process.kill)
-                self.assertEqual(process.stdout.readline(), "waiting\n")
-                process.send_signal(signal.SIGINT)
-                errors = process.communicate()[1]
-                self.assertEqual(process.returncode, -signal.SIGINT, errors)
+            with self.subTest(wait):
+                ended = subprocess.run(command, capture_output=True, text=True, timeout=20)
+                self.assertEqual(ended.returncode, -signal.SIGINT, ended.stderr)

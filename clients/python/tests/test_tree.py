@@ -54,6 +54,14 @@ class TreeTest(ClusterTest):
         await asyncio.gather(self.tree.delete_all(self.path), self.tree.put(f"{self.path}/later", ""))
         self.assertEqual(await self.tree.children(self.path), ["later"])
 
+    async def test_a_release_returns_in_an_outage_after_every_task_was_cancelled(self):
+        proxy, others = await self.proxy(), asyncio.all_tasks()
+        grant = await self.open(masters=proxy.address, session_timeout=4).acquire(self.path)
+        proxy.close()
+        for task in asyncio.all_tasks() - others:
+            task.cancel()
+        await self.soon(grant.release())
+
     async def test_an_open_stream_sets_no_short_timer(self):
         loop = asyncio.get_running_loop()
         with (
