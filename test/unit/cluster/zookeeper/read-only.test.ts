@@ -238,8 +238,10 @@ describe('A member that is cut off while many writes wait in its proposal queue'
   /** Something of the only connection waits. */
   async function untilItWaits(): Promise<void> {
     const waits = (): boolean => {
-      const [one] = Array.from(world.listener.connected()) as unknown as { readonly held: HeldRequests }[];
-      return one !== undefined && one.held.length > 0;
+      const [one] = Array.from(world.listener.connected()) as unknown as {
+        readonly intake: { readonly held: HeldRequests };
+      }[];
+      return one !== undefined && one.intake.held.length > 0;
     };
     await eventually(waits, LIMIT_MS);
   }
