@@ -66,7 +66,10 @@ describe('a snapshot file', () => {
   });
 
   it('is refused wherever it was truncated', async () => {
-    const file = await writeArchive(directory.path, await snapshotOfRecords([record(1, 'a', 'b'), record(2, 'c', 'd')]));
+    const file = await writeArchive(
+      directory.path,
+      await snapshotOfRecords([record(1, 'a', 'b'), record(2, 'c', 'd')]),
+    );
     const whole = readFileSync(file);
     for (let size = 0; size < whole.length; size++) {
       writeFileSync(file, whole.subarray(0, size));
@@ -75,7 +78,10 @@ describe('a snapshot file', () => {
   });
 
   it('is refused whichever byte is wrong', async () => {
-    const file = await writeArchive(directory.path, await snapshotOfRecords([record(1, 'a', 'b'), record(2, 'c', 'd')]));
+    const file = await writeArchive(
+      directory.path,
+      await snapshotOfRecords([record(1, 'a', 'b'), record(2, 'c', 'd')]),
+    );
     const whole = readFileSync(file);
     for (let at = 0; at < whole.length; at++) {
       const bytes = Buffer.from(whole);

@@ -38,7 +38,11 @@ const ACLS: readonly (readonly AclEntry[])[] = [
 const MEMBER = 'm1@0000000000000001' as NodeId;
 
 /** Returns a random command of a ZooKeeper session, for a znode at or below `path`. */
-export function randomCoordinationCommand(random: Random, stateMachine: StateMachine, path: string): PlainCommand {
+export function randomCoordinationCommand(
+  random: Random,
+  stateMachine: StateMachine,
+  path: string,
+): PlainCommand {
   const view = stateMachine.coordination;
   const sessions = view.sessions();
   const arrival = {

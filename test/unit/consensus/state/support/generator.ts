@@ -107,7 +107,8 @@ export class Generator {
     const { alarm } = this.stateMachine;
     // Clear an alarm soon, since it blocks nearly all other commands.
     if (alarm !== null && chance(this.random, 0.5)) return { kind: 'alarm-clear', index: alarm.index + 1 };
-    if (chance(this.random, 0.25)) return randomCoordinationCommand(this.random, this.stateMachine, this.somePath());
+    if (chance(this.random, 0.25))
+      return randomCoordinationCommand(this.random, this.stateMachine, this.somePath());
     const roll = below(this.random, 14);
     if (roll < 1) return this.cluster();
     if (roll < 2) return this.session();

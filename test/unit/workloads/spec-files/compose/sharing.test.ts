@@ -17,7 +17,9 @@ const app = (keys: object, top: object = {}): object => ({
   ...top,
 });
 const specsOf = ({ loaded }: ComposeSpecs): Spec[] => loaded.map(({ spec }) => spec);
-const deployed = (...specs: Spec[]): ComposeAnswers => ({ deployed: new Map(specs.map((one) => [one.name, one])) });
+const deployed = (...specs: Spec[]): ComposeAnswers => ({
+  deployed: new Map(specs.map((one) => [one.name, one])),
+});
 
 describe('a Compose project', () => {
   const scratch = tempDirectory();

@@ -3,7 +3,10 @@ import { loadProjectText } from '../../../../../lib/workloads/spec-files/compose
 import type { Spec } from '../../../../../lib/workloads/spec/index.js';
 import { composeSpecs, type ComposeAnswers } from '../../../../../lib/workloads/spec-files/read/index.js';
 
-function map(keys: Record<string, object>, answers: ComposeAnswers = {}): { specs: Spec[]; warnings: string } {
+function map(
+  keys: Record<string, object>,
+  answers: ComposeAnswers = {},
+): { specs: Spec[]; warnings: string } {
   const services = Object.fromEntries(
     Object.entries(keys).map(([key, one]) => [key, { image: 'app', ...one }]),
   );
