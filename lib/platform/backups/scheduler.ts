@@ -43,7 +43,7 @@ export interface SchedulerParts extends BackupParts {
   readonly random: Random;
   readonly logger: Logger;
   readonly listRegistries: () => Promise<readonly api.RegistryInfo[]>;
-  /** Writes what a rebuild needs into an empty directory. */
+  /** Fills an empty directory with what a rebuild of the cluster needs: the masters' state, keys, settings and stored files. */
   readonly writeClusterFiles: (directory: string) => Promise<unknown>;
 }
 

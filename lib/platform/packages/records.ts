@@ -45,7 +45,7 @@ type Holder = Pick<ListedService, 'name' | 'role' | 'restrictedAuthor'>;
 
 export interface HeldRecord {
   readonly installation: PackageInstallation;
-  /** The service that has the annotation. */
+  /** The service whose spec stores the installation's record, in the annotation `tepui.package`. */
   readonly holder: Holder;
 }
 

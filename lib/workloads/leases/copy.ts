@@ -12,7 +12,7 @@ export interface CopyRenewal {
   readonly lagMs?: number | undefined;
 }
 
-/** The last snapshot that the copy has completely received. */
+/** The age of the last snapshot that the copy has completely received. */
 export interface SnapshotAge {
   readonly ageMs: number;
   /** Whether the age was estimated from the wall clock. */

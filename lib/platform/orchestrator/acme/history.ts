@@ -12,7 +12,7 @@ export interface HostRecord {
   readonly announcedMs: number;
   readonly certificate?: Certificate;
   readonly orders?: OrderHistory;
-  /** The service that last had the name. Release 0.3.0 does not record it. */
+  /** The service that last had the host name, so that another team does not inherit its certificate. 0.3.0 did not record it. */
   readonly holder?: CertificateHolder;
   /** Whether `tepui acme renew` has asked for a new certificate. */
   readonly requested?: boolean;
@@ -29,7 +29,7 @@ export interface Certificate {
   readonly expiresMs: number;
 }
 
-/** A host's orders at one CA. */
+/** The certificate orders for a host name at one CA, which the URL `directory` identifies. */
 export interface OrderHistory {
   readonly directory: string;
   /** The attempts that still count against a rate limit, oldest first. */
@@ -41,7 +41,7 @@ export interface OrderHistory {
 
 export interface OrderAttempt {
   readonly atMs: number;
-  /** The top-level role that the attempt counts against. */
+  /** The top-level role against whose limit of certificate orders the attempt counts. */
   readonly team: string;
   /** Whether the host had no certificate from this CA. */
   readonly isFirst: boolean;

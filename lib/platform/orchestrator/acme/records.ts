@@ -1,4 +1,4 @@
-// The records of the account, the host names, the DNS zones and their TXT records, as JSON. A record and its secret are committed together.
+// Reads and writes ACME's JSON records: the account, the host names, the DNS zones and their TXT records.
 import { utf8Decode, utf8Encode } from '../../../base/primitives/index.js';
 import { SECRETS_NAMESPACE } from '../../../cluster/master/secrets/index.js';
 import { ANY_VERSION, type StateMachine, type RecordWrite } from '../../../consensus/state/index.js';

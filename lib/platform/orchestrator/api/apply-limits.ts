@@ -1,6 +1,6 @@
 import { TepuiError } from '../../../base/primitives/index.js';
 
-/** The most specs in one apply. An update takes up to four records, and one commit takes 10,000. */
+/** The most specs in one apply. It keeps the several records that each spec writes within the limit of one commit. */
 const SPECS_PER_APPLY = 1_000;
 const REMOVALS_PER_APPLY = 2_000;
 const LONGEST_MANAGER = 200;

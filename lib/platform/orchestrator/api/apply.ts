@@ -54,7 +54,7 @@ import { borrowFaults, resizeFaults, volumeFaults } from './volume-faults.js';
 
 interface Submitted extends ExpectedVersion {
   readonly spec: Spec;
-  /** Whether a service or job that exists keeps its manager. */
+  /** Whether an existing service or job keeps its manager (the tool that maintains it), instead of taking this apply's. */
   readonly keepManager?: boolean;
 }
 
@@ -65,9 +65,9 @@ export interface ApplyInput {
   readonly manager: string;
   readonly abandonVolumes?: boolean;
   readonly restrictedLike?: string | undefined;
-  /** The client's id of the call, which is the same in each attempt. */
+  /** The id that the client repeats in each attempt of the call, so that a retry can be told from a new apply. */
   readonly requestId?: string | undefined;
-  /** The version that an undo goes back to. */
+  /** Set if the apply is the check of an undo: the version that the undo goes back to. */
   readonly undoTo?: number;
 }
 
@@ -292,7 +292,7 @@ function planSpec(
     ...(isTakeover && { manager_before: before.manager, manager_after: manager }),
   };
   const warnings = [
-    // A volume's takeover gets no warning: projects that share a volume apply it in turn, and a prune keeps its data.
+    // A shared volume that changes its manager gets no warning: projects apply it in turn, and a prune keeps its data.
     ...(isTakeover && kindOf(spec) !== 'volume' ? [takeoverWarning(before.manager, manager)] : []),
     ...(job?.warnings ?? []),
     ...admissionWarnings(proposal, spec),
@@ -326,7 +326,7 @@ function planSpec(
     before !== null && (keepManager === true || (!isSameVersion && isVolumeEdit(before.spec, spec)));
   const installation = isKept ? before.installation : installationOf(manager);
   const wanted = before === null ? grant : renewedGrant(access, before.grant, grant);
-  // An older leader would run the tasks as the shared `nobody`, or as root.
+  // The spec needs a uid of its own, which a leader of an older release would ignore, using `nobody` or root.
   const isTooEarly =
     mastersBelow(LEVEL_OF.uidOwners) !== null &&
     usesOwnerUid({ spec, grant: isSameVersion ? wanted : grant, installation });

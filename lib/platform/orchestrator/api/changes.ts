@@ -1,4 +1,4 @@
-// The calls that change one service. Each returns the writes for the current state.
+// Plans the API calls that change an existing service, such as scale, restart and undo. Each plan is a list of record writes.
 import { checkIfVisible, checkLaunch } from '../../../protocol/auth/index.js';
 import { TepuiError } from '../../../base/primitives/index.js';
 import { encodeSpec, kindOf, mostInstances, rebalanceObstacle } from '../../../workloads/spec/index.js';
@@ -96,7 +96,7 @@ function scaled(records: ServiceRecords, desired: DesiredService, instances: num
   ];
 }
 
-/** Checks the caller's right to run the `dependsOn` jobs in a restart or an undo. Returns undefined if they need not run again. */
+/** Returns the `dependsOn` jobs that a restart or an undo runs again, if any. Throws unless the caller may run them. */
 function jobsFor(
   { world, access, nowMs }: ApplyContext,
   records: ServiceRecords,

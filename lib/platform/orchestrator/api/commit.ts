@@ -1,4 +1,4 @@
-// Checks and commits the writes of every API call that changes the orchestrator's records.
+// The common path by which the API's handlers check and commit their writes to the orchestrator's records.
 import { randomUUID } from 'node:crypto';
 import { TepuiError, remembered } from '../../../base/primitives/index.js';
 import { quotaOf } from '../../../cluster/master/index.js';
@@ -40,13 +40,13 @@ interface CommitOptions {
   /** Whether to skip the checks of disk quota, because the writes only record volumes that have passed them and are reserved. */
   readonly isDiskReserved?: boolean;
   readonly requestId?: string | undefined;
-  /** Is called before each attempt's commit with the warnings about claims. It may throw to refuse the call. */
+  /** A callback that gets the warnings about conflicting routes, ports and names before each commit. It may throw to refuse. */
   readonly review?: (warnings: readonly api.SpecWarning[]) => void;
 }
 
 /**
- * The queue of calls that rewrite a guard record, as those that claim a port or a name do. They would all conflict, so on one master
- * they take turns. The first entry has the turn, and each of the others waits for its function to be called.
+ * This master's queue of calls that would all conflict with each other, such as those that claim a port or a name, since each
+ * rewrites the same guard record. The first entry has the turn, and each of the others waits for its function to be called.
  */
 const lineOf = remembered<ApiParts, (() => void)[]>(() => []);
 
@@ -154,7 +154,7 @@ function situationOf({ replica, view, clock }: ApiParts, { access }: Caller): Ap
   };
 }
 
-/** The writes with their virtual addresses and service ports, and the guards that must be committed with them. */
+/** Adds virtual addresses and service ports to the writes. `guards` are writes that make concurrent assignments conflict. */
 function withNumbers(
   replica: Replica,
   { world }: ApplyContext,

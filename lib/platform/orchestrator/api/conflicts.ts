@@ -6,7 +6,7 @@ import type { DesiredService } from '../services/records.js';
 import { changeIdOf } from '../services/versions.js';
 import { jsonOf } from './digest.js';
 
-/** The version or change that the sender of a spec has read. */
+/** The version number or change id of the stored spec that a client has read. Its apply fails if they are no longer current. */
 export interface ExpectedVersion {
   readonly expectedVersion?: number | undefined;
   readonly expectedChangeId?: string | undefined;

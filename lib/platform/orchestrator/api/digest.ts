@@ -31,7 +31,7 @@ export const labelRoutesOf = remembered((spec: ServiceSpec): readonly LabelRoute
   labelRoutes(spec).flatMap((one) => one?.routes ?? []),
 );
 
-/** Returns the hash of a version's instances. A restart changes the hash, although the spec stays the same. */
+/** Returns the hash that tells whether instances are up to date with the spec. Each restart (`restart` above 0) changes it. */
 export function hashOf(spec: ServiceSpec, restart: number): string {
   return restart === 0 ? specHash(spec) : `${specHash(spec)}.${restart}`;
 }
@@ -50,7 +50,7 @@ export interface DigestedSpec {
   readonly launchFaults: string[];
   readonly refused: Problem[];
   readonly doubts: Problem[];
-  /** The hash of a service's instances. Empty for a job. */
+  /** The spec's `instanceHash`, which changes whenever the service's instances must be replaced. Empty for a job. */
   readonly hash: string;
 }
 

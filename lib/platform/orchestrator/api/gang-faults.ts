@@ -50,7 +50,10 @@ function lacksNetwork(spec: Spec, agents: readonly EngineAgent[]): boolean {
   return needsIt && agents.length > 0 && agents.every(({ network }) => network === undefined);
 }
 
-/** Returns a gang's size, resources and constraints, or null for other specs. It omits the needs that agents can come to meet. */
+/**
+ * Returns a gang's size, resources and constraints, or null for other specs. Needs that an agent's upgrade or configuration could
+ * meet are left out.
+ */
 function shapeOf(spec: Spec): GangShape | null {
   if (spec.kind !== 'job' || spec.gang === undefined) return null;
   const { role, cpus, memMb, scalars, ports, constraints = [] } = requestOf(spec, UNRESTRICTED);

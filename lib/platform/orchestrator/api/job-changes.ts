@@ -14,7 +14,7 @@ import { workHash } from '../jobs/triggers.js';
 
 export interface JobEffects {
   readonly paused: boolean;
-  /** Whether the update starts a run. */
+  /** Whether applying the changed spec starts a run of a one-off job. */
   readonly runs: boolean;
   readonly warnings: readonly Problem[];
 }

@@ -62,7 +62,7 @@ export async function listServices(
   return { services, index, unchanged, change_token: token };
 }
 
-/** Returns a digest of what can change a list without a new revision: the request, the silent agents, and the listed names. */
+/** Returns a hash of what can change a listing without a new revision: the request, the unresponsive agents, and the names. */
 function changeToken(
   { prefix, details, without_volumes: withoutVolumes = false }: api.ListServicesRequest,
   silent: ReadonlySet<string>,
@@ -73,7 +73,7 @@ function changeToken(
     .digest('base64url');
 }
 
-/** Resolves once one of `owners`, or by default any owner, has changed after the request's index, or once the wait is over. */
+/** Resolves once one of these services or jobs (by default, any) has changed after `after_index`, or the wait is over. */
 export async function awaitChange(
   { replica, view, timers }: ApiParts,
   { after_index: afterIndex, wait_ms: waitMs }: Pick<api.GetServiceRequest, 'after_index' | 'wait_ms'>,

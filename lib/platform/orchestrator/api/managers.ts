@@ -1,4 +1,4 @@
-// The warning about a service or job that an apply takes from another manager.
+// The warning for an apply that takes a service or job from another manager: the tool or set of specs that maintains it.
 import type { Problem } from '../../../workloads/spec/index.js';
 
 function describeManager(manager: string): string {

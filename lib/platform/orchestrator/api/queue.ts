@@ -20,14 +20,14 @@ export function listQueue(world: World, access: Access, name: string): api.ListQ
   return { gangs, length: all.length };
 }
 
-/** Returns the names of the jobs for whose queued gangs resources are withheld from the owner, if the caller may read them. */
+/** Returns the jobs, readable by the caller, whose queued gangs have resources set aside that this service or job waits for. */
 export function keptFor(world: World, access: Access, owner: Owner): string[] {
   return (waitingRecord(world, owner)?.keptFor ?? []).flatMap(
     (job) => readableJob(world, access, job)?.name ?? [],
   );
 }
 
-/** Returns a note that names the jobs for whose gangs resources are withheld from the owner, or no note if there are none. */
+/** Returns the jobs from `keptFor` as one sentence for the user, or an empty list if there are none. */
 export function keptNotes(world: World, access: Access, owner: Owner): string[] {
   const names = keptFor(world, access, owner);
   if (names.length === 0) return [];

@@ -47,7 +47,7 @@ export function referenceFaults(proposal: Proposal): string[] {
   });
 }
 
-/** Returns the identities that a job's parents have once the proposal is stored. The job must have passed `referenceFaults`. */
+/** Returns the role and creation time that each of a job's parents has after the apply. The job must have passed `referenceFaults`. */
 export function parentIdentities({ world, given }: Proposal, spec: Spec, nowMs: number): JobIdentity[] {
   return prerequisitesOf(spec).map((name) => {
     const stored = liveRecord(world, ownerOf('job', name));
@@ -96,7 +96,7 @@ function targetsOf(spec: Spec): Owner[] {
   ];
 }
 
-/** Maps each service or job that one of `specs` refers to onto those of `specs` that refer to it. */
+/** Returns a map from each service or job that `specs` refer to, to the members of `specs` that refer to it. */
 export function dependentsAmong(specs: readonly Spec[]): Map<Owner, Owner[]> {
   const dependents = new Map<Owner, Owner[]>();
   for (const spec of specs) {
@@ -123,7 +123,7 @@ export function withTargets(world: World, writes: readonly Write[]): Write[] {
   return [...writes, ...copies.filter(({ value }) => value !== null)];
 }
 
-/** Returns the owner's main record, or null if it does not exist or is being deleted. */
+/** Returns the main record of a service or job, or null if it does not exist or is being deleted. */
 export function liveRecord(world: World, owner: Owner): Desired<Spec> | null {
   const desired = owner.includes('#') ? undefined : world.record<Desired<Spec>>(owner)?.value;
   return desired === undefined || desired.deleted === true ? null : desired;

@@ -76,8 +76,8 @@ function checkContainer(access: Access, spec: Spec, container: ContainerSpec): L
 }
 
 /**
- * Returns a shared volume's grant, which only records whether its author is restricted. A
- * volume starts no process, so it needs no right to launch.
+ * Returns a shared volume's grant, which only records whether its author may launch as root or privileged. A volume starts no
+ * process, so it needs no right to launch.
  */
 function checkVolume(access: Access, role: string, secrets: readonly string[]): LaunchGrant {
   // A volume is stored as a service's spec, which may name secrets, so check the right to use those.
@@ -87,7 +87,7 @@ function checkVolume(access: Access, role: string, secrets: readonly string[]): 
   return { root: allows(false), privileged: allows(true) };
 }
 
-/** Returns the grant after an apply that only scales or changes nothing. Another principal's apply does not lift the limits. */
+/** Returns the launch limits after an apply that only scales or changes nothing. Another principal's apply lifts no limit. */
 export function renewedGrant(access: Access, before: SpecGrant, own: SpecGrant): SpecGrant {
   return before === UNRESTRICTED || before.principal === access.principal.name ? own : before;
 }

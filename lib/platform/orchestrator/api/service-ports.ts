@@ -23,10 +23,7 @@ import type { Proposal } from './references.js';
 
 /** The range of assigned service ports. It ends where the agents' default ports begin. */
 const RANGE = { first: 10_000, last: 30_999 } as const;
-/**
- * The guard record. Each commit that takes a port of the range rewrites it, so two such
- * commits conflict, and one is planned again.
- */
+/** A record that serves as a lock: each commit that takes a service port rewrites it, so one of two such commits is planned again. */
 const GUARD = { namespace: 'service-ports', key: 'last' } as const;
 
 function isInRange(port: number): boolean {
@@ -60,7 +57,7 @@ const namedPorts = remembered((spec: ServiceSpec): number[] => {
   ].filter((port): port is number => port !== undefined && isInRange(port));
 }, named);
 
-/** Caches the ports that specs name in their labels, before planning compares them with those of all services in one turn. */
+/** Caches the service ports that specs name, without blocking the event loop, since planning compares all of them in one turn. */
 export async function prepareLabels(world: World, given: readonly Spec[]): Promise<void> {
   const services = given.filter((spec) => spec.kind === 'service');
   const read = (specs: readonly ServiceSpec[]): Promise<unknown> =>

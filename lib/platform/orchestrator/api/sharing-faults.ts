@@ -124,8 +124,8 @@ function volumesByTarget(spec: Spec): Map<string, string> {
 }
 
 /**
- * Returns a key for each volume that a service writes to, made of the role, the path and the volume's name. None for an `idle` copy,
- * which is meant to run beside its original.
+ * Returns a key for each shared volume that a service writes to, made of the role, the path and the volume's name. A service with
+ * `idle` has none, since it is meant to run beside the one that it was copied from.
  */
 const writtenPlaces = remembered((spec: Spec): string[] =>
   (spec.kind === 'service' && spec.idle !== true ? [...volumesByTarget(spec)] : [])

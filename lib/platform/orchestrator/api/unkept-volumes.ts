@@ -22,8 +22,8 @@ const LIMITS = { waitMs: 5_000, atOnce: 8 } as const;
 type ReadImage = (spec: Spec) => Promise<readonly string[] | undefined>;
 
 /**
- * Returns a fault for each VOLUME of an image that has no mount, unless the stored service lacked it too. If an image cannot be
- * read, the service gets the problem `unkept-data` later.
+ * Returns a fault for each VOLUME of an image that has no mount, unless the stored service lacked it too. An image that cannot be
+ * read in time passes, and the running service then reports any such path as the problem `unkept-data`.
  */
 export async function unkeptVolumeFaults(
   parts: VolumeParts,

@@ -142,7 +142,7 @@ function creationFaults(world: World, spec: ServiceSpec, removed: readonly Spec[
   ];
 }
 
-/** Returns a fault if the spec drops one of the `held` paths, since a volume is identified by its path. */
+/** Returns a fault if the spec drops the path of an existing volume (`held`), since a volume is identified by its path. */
 function pathFaults(world: World, spec: ServiceSpec, held: readonly string[]): string[] {
   const paths = pathsOf(spec);
   const left = held.filter((path) => !paths.includes(path)).join(', ');

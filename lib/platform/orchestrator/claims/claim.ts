@@ -22,7 +22,7 @@ export type PortUse = 'http' | 'tcp' | 'https';
 
 interface Path {
   readonly text: string;
-  /** The path and each of its parents, longest first and down to the empty path, each shortened by `shortPath`. */
+  /** The path and its parents, longest first and shortened by `shortPath`. They find the routes that this route overlaps. */
   readonly prefixes: readonly string[];
 }
 

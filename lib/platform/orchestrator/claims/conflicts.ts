@@ -1,4 +1,4 @@
-// Finds the stored claims that lose to another claim or take a port of the cluster. `apply` and the doctor warn of them.
+// Finds the routes, ports and names of specs that lose to another spec's, or take a port of the cluster. They become warnings.
 import { toLaunchGrant, type Access } from '../../../protocol/auth/index.js';
 import { eachInSlices } from '../../../base/offload/index.js';
 import type { Replica } from '../../../consensus/replica/index.js';
@@ -13,13 +13,13 @@ import { describeClaim, describeClaimant, remedyFor } from './words.js';
 const MOST_PER_SPEC = 5;
 
 interface Summary {
-  /** The entry under the key that takes precedence, among those of current versions. */
+  /** Among the current versions' claims with one index key, the claim that takes precedence. */
   readonly first: ClaimEntry | undefined;
-  /** By role, an entry under the key that only an earlier version or a deleted service has. */
+  /** For each role, a claim with that key which only an earlier version or a deleted service makes. */
   readonly earlier: ReadonlyMap<string, ClaimEntry>;
 }
 
-/** Returns the conflicts of the services and jobs that the caller may read, or only those of the owner `only`. */
+/** Returns warnings about the claims of the services and jobs that the caller may read, or with `only` of just that one. */
 export async function storedConflicts(
   replica: Replica,
   table: ClaimTable,

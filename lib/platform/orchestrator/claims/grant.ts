@@ -1,4 +1,4 @@
-// Grants the new claims of a commit, or refuses it.
+// Checks whether the caller may make a commit's new claims (of routes, ports and names), and records their order of precedence.
 import type { Access } from '../../../protocol/auth/index.js';
 import { TepuiError } from '../../../base/primitives/index.js';
 import { eachInSlices } from '../../../base/offload/index.js';
@@ -40,7 +40,7 @@ export interface ClaimChange {
 export interface GrantedClaims {
   /** The main records to write, with their `claimOrder`, by record key. */
   readonly claimants: ReadonlyMap<string, SpecClaimant>;
-  /** The write of the guard record, which must be committed with the main records. */
+  /** The write of `GUARD`. Commit it with the main records, so that the commit fails if another claim was added meanwhile. */
   readonly guard: readonly RecordWrite[];
   readonly warnings: readonly api.SpecWarning[];
 }
@@ -139,7 +139,7 @@ async function warningsAfter(
 /** The services and jobs that have claims under one key. */
 interface Holders {
   readonly owners: ReadonlySet<Owner>;
-  /** For each role, an entry of a service or job that the caller may not change. */
+  /** For each role, a claim of a service or job that the caller may not change. Overlapping such a claim is refused. */
   readonly foreign: ReadonlyMap<string, ClaimEntry>;
 }
 

@@ -1,4 +1,4 @@
-// Finds the claims that overlap. Each claim is filed under a few keys, and finds the others by looking up a few keys.
+// Finds the claims (of routes, ports and names) that overlap. Each is indexed under a few keys, and looks up a few to find others.
 import { marathonLabel } from '../../../workloads/dns/index.js';
 import type { SpecClaim, PortUse } from './claim.js';
 

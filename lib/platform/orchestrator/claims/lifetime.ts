@@ -1,4 +1,4 @@
-// Decides how long a claim lasts: while a version that makes it runs, or can come back by an automatic rollback.
+// Decides how long a service keeps a route, port or name: while a version that claims it runs, or can return by a rollback.
 import { CLUSTER_NETWORK } from '../../../protocol/wire/index.js';
 import type { ServiceRecords, ServiceStatusRecord, VersionRecord } from '../services/records.js';
 import { goodVersions, rollbackCandidates, verdictsOf } from '../services/verdicts.js';
@@ -51,7 +51,7 @@ export function withReleasedClaims(records: ServiceRecords, next: ServiceStatusR
   return releasedBelow(records, next) < floor ? { ...next, releasedBelow: floor } : next;
 }
 
-/** Returns the version below which claims are released. A version that has passed its watch ends the claims of those before it. */
+/** Returns the version below which claims are released: the newest that ran well for `update.watchFor`, or 0 if none has. */
 function releasedBelow(records: ServiceRecords, status: ServiceStatusRecord | null): number {
   const verdicts = verdictsOf(records, status);
   const proven = goodVersions(records, status).find(({ hash }) => verdicts[hash] === 'proven');

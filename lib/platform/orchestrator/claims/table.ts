@@ -1,4 +1,4 @@
-// The table of claims: an index of the stored specs, the same on every master.
+// An index of the routes, ports and names that the stored specs claim. Each master builds its own from the replicated state.
 import { eachInSlices, inSlice } from '../../../base/offload/index.js';
 import type { Spec } from '../../../workloads/spec/index.js';
 import type { Desired } from '../engine/core.js';
@@ -74,23 +74,23 @@ export class ClaimIndex {
   }
 }
 
-/** The records that an owner's claims come from. */
+/** The records that the claims of one service or job come from. */
 interface Sources {
   readonly claimant: SpecClaimant;
   readonly versions: readonly VersionRecord[];
 }
 
-/** The claims of all services and jobs. It reads only the owners that have changed, and only when `catchUp` is called. */
+/** The claims of all services and jobs. It rereads only those that have changed, and only when `catchUp` is called. */
 export class ClaimTable {
   readonly index: ClaimIndex = new ClaimIndex();
   private readonly world: () => World;
   private readonly byOwner: Map<Owner, Sources & { entries: readonly ClaimEntry[] }> = new Map();
   private readonly stale: Set<Owner> = new Set();
   private reading: Promise<void> = Promise.resolve();
-  /** The next read, which callers share until it begins. */
+  /** The queued update of the table. Calls of `catchUp` share it until it begins. */
   private nextRead: Promise<void> | undefined;
 
-  /** `world` must call `changed` for each owner that has changed before it returns the state. */
+  /** `world` returns the current state. Before it returns, it must call `changed` for each service or job that has changed. */
   constructor(world: () => World) {
     this.world = world;
   }
@@ -119,7 +119,7 @@ export class ClaimTable {
     return [...this.byOwner.keys()];
   }
 
-  /** Updates one owner's entries. New entries go in before the old ones go out, since checks read the table meanwhile. */
+  /** Updates the claims of one service or job. New entries go in before the old ones go out, since checks run meanwhile. */
   private async read(owner: Owner): Promise<void> {
     const before = this.byOwner.get(owner);
     const after = await inSlice(() => {

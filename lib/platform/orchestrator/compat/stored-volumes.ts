@@ -1,5 +1,5 @@
-// Reads and writes volumes in the form that records have had since release 0.2.0. There, an instance's
-// volumes are in its slot, and a shared volume has the records of a service with one slot and no instance.
+// Reads and writes volumes in the form that records have had since release 0.2.0. An instance's volumes are in its slot (the record
+// of its ordinal's agent and reservation), and a shared volume is stored as a service with one slot and no instance.
 import { remembered } from '../../../base/primitives/index.js';
 import { quantityOf, volumeId } from '../../../base/resources/index.js';
 import { volumeSpecOf, type WorkloadVolumeSpec } from '../../../workloads/spec/index.js';
@@ -18,7 +18,7 @@ export interface Declaration extends WorkloadVolumeSpec {
   readonly needs: ReservationNeeds;
 }
 
-/** Returns the owner, `service/NAME`, whose records hold the volumes of the shared volume or stateful service `name`. */
+/** Returns the key, `service/NAME`, under which the records of the shared volume or stateful service `name` are stored. */
 export function volumeOwner(name: string): Owner {
   return ownerOf('service', name);
 }

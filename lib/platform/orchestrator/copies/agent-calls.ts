@@ -19,7 +19,7 @@ export async function callCopies(
   return answer;
 }
 
-/** Asks each agent of the sets once, and returns a function that gives the reports on one set. */
+/** Asks each reachable agent of these copy sets for its status once. Returns a function that gives the answers for one set. */
 export async function askReports(
   parts: VolumeParts,
   sets: readonly CopySet[],

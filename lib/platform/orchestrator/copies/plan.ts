@@ -1,4 +1,4 @@
-// Builds the plans that tell agents about their copy sets.
+// Builds the plan that tells an agent its copy sets: the groups of volumes that it copies to or from other agents.
 import { createHash } from 'node:crypto';
 import { TepuiError, type AgentId } from '../../../base/primitives/index.js';
 import { changedAgentKey, isRevokedAgent } from '../../../cluster/master/agents/index.js';
@@ -72,7 +72,7 @@ export function peerOf(stateMachine: StateMachine, world: World, agentId: string
 export class CopyPlanFeed {
   private readonly parts: ApiParts;
   private readonly waiting: Map<string, (isChanged: boolean) => void> = new Map();
-  /** The ids of the agents whose last plan had at least one copy set. */
+  /** The agents whose last plan had a copy set. They are woken by changes too, so that they learn when they have none left. */
   private readonly holders: Set<string> = new Set();
   private isFollowing = false;
 

@@ -4,7 +4,7 @@ import type { OrchestratorView } from '../host/view.js';
 import { volumeOwner } from '../compat/stored-volumes.js';
 import { setsUnder, type CopySet } from '../volumes/core/copies/records.js';
 
-/** Finds the copy sets without a look at every service. */
+/** An index of the copy sets (groups of volumes that are replicated together), so that listing them scans no other service. */
 class SetIndex {
   private readonly view: OrchestratorView;
   private readonly homes: Set<Owner> = new Set();

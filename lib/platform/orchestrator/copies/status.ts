@@ -63,7 +63,7 @@ export async function keptWrites(parts: VolumeParts, access: Access): Promise<ap
     .map(entryStatus);
 }
 
-/** The last failover of each set. */
+/** Returns the last failover of each copy set that has had one, with the set's role and the names of its volumes. */
 export function lastFailovers(
   view: OrchestratorView,
 ): (FailoverRecord & { role: string; volumes: string[] })[] {

@@ -26,8 +26,8 @@ import { automaticView, describeMixedModes } from '../volumes/core/copies/leases
 const REASONS_SHOWN = 3;
 
 /**
- * Asks the agents of these volumes' sets for reports. Returns a function that gives a
- * volume's `copies`, or nothing if it has none.
+ * Asks the agents that hold these volumes and their copies for their status. Returns a function that gives a volume's `copies` field
+ * for the API, or an empty object if the volume has no copies.
  */
 export async function readCopies(
   parts: VolumeParts,

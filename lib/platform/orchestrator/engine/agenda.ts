@@ -6,12 +6,12 @@ import type { Owner } from './records.js';
 /** The longest delay of a timer. Timers run on the monotonic clock, so a long one would miss a step of the wall clock. */
 const LONGEST_SLEEP_MS = 60_000;
 
-/** Tracks which services and jobs need a step. An owner becomes due by a change or its own timer, so nothing is scanned. */
+/** Tracks which services and jobs (owners) need a step. Each becomes due by a change or its own timer, so nothing is scanned. */
 export class Agenda {
   private readonly ports: Pick<EnginePorts, 'clock' | 'timers'>;
   private readonly onDue: () => void;
   private readonly due: Set<Owner> = new Set();
-  /** The owners whose last step's effects are still being carried out. */
+  /** The services and jobs whose last step's writes, launches and kills are still under way. They get no new step meanwhile. */
   private readonly busy: Set<Owner> = new Set();
   private readonly alarms: Map<Owner, TimerHandle> = new Map();
   private readonly watchers: Map<string, Set<Owner>> = new Map();
@@ -32,12 +32,12 @@ export class Agenda {
     for (const owner of this.watchers.get(subject) ?? []) this.add(owner);
   }
 
-  /** Whether the owner is neither due for a step nor still carrying out its last one, so that its wants are up to date. */
+  /** Whether the service or job is neither due for a step nor carrying one out, so that its requests for resources are current. */
   isSettled(owner: Owner): boolean {
     return !this.due.has(owner) && !this.busy.has(owner);
   }
 
-  /** Removes and returns due owners that are not busy. Together with the busy ones they number at most `limit`. */
+  /** Removes and returns the services and jobs to step now. Together with the busy ones they number at most `limit`. */
   take(limit: number): Owner[] {
     const taken: Owner[] = [];
     for (const owner of this.due) {

@@ -18,7 +18,6 @@ export function scalarsOf({ cpus, memMb, scalars: others }: Want['request']): Re
   return scalars({ cpus, mem: memMb, ...others });
 }
 
-/** Returns the request's scalars and fixed ports as resources. */
 export function resourcesOf(request: Want['request']): Resources {
   const ports = typeof request.ports === 'object' ? request.ports : [];
   return add(scalarsOf(request), portResources(ports.filter((port) => port !== 0)));
@@ -45,7 +44,6 @@ export function resourceTaker(pool: Resources): PlacementGrant['take'] {
   };
 }
 
-/** Converts resources to the numbers that the placer counts. */
 export function footprintOf(resources: Resources): Pick<PlacedTask, 'cpus' | 'memMb' | 'scalars' | 'ports'> {
   const scalars: Record<string, number> = {};
   for (const [name, milli] of quantitiesByName(resources)) scalars[name] = milli / 1000;

@@ -12,7 +12,7 @@ export interface BalancerFacts {
   readonly revision: number;
   /** The milliseconds into this leader's term at which the load balancer last confirmed its routes, or 0 if it has not yet. */
   readonly heardMs: number;
-  /** Whether `id` is the id of a service's task. */
+  /** Whether the load balancer runs as a service's task, whose id is `id`. It is then not forgotten for being silent. */
   readonly isTask: boolean;
 }
 

@@ -25,26 +25,26 @@ export interface EngineStep {
   readonly writes?: readonly Write[];
   /** The tasks to kill once the writes are committed. A kill may arrive after a change of leader, and must still be right then. */
   readonly kills?: readonly string[];
-  /** The owner's requests for resources. They stay in force until the next step. */
+  /** The requests of this service or job for resources. They stay in force until its next step. */
   readonly wants?: readonly Want[];
-  /** The owner's requests for gangs, in force until the next step. At most one is granted between two steps. */
+  /** The job's requests for gangs, in force until its next step. At most one is granted between two steps. */
   readonly gangs?: readonly GangWant[];
-  /** Whether the step left ended tasks for the next step, so that their updates must not be acknowledged yet. */
+  /** Whether the step left some ended tasks unrecorded. The engine then delays acknowledging their status updates. */
   readonly partial?: boolean;
   readonly wakeAtMs?: number | null;
-  /** What else causes a step of this owner when it changes, besides its own records, tasks and agents. */
+  /** What else causes a step of this service or job when it changes, besides its own records, tasks and agents. */
   readonly watches?: readonly WatchSubject[];
-  /** Whether this step wakes the owners that watch `alerts:OWNER`, where OWNER is the owner that was just stepped. */
+  /** Whether to step the services and jobs that watch `alerts:` plus this one's key, as in `alerts:service/db`. */
   readonly alerts?: boolean;
   /** Whether the core reads `World.capacities`. If so, each later round begins with a survey of the allocator. */
   readonly readsCapacities?: boolean;
-  /** Agents whose usage the engine samples, stepping the owner after each sample. */
+  /** The ids of the agents on which the engine samples tasks' CPU and memory use. Each sample causes a step. */
   readonly measures?: readonly string[];
   /** The calls to make to instances' agents, in force until the next step. `World.delivery` has the result of each. */
   readonly deliveries?: readonly Delivery[];
-  /** The keys of the owner's records that placement leaves out when it counts tasks for constraints and spreads. */
+  /** The keys of the records whose tasks placement leaves out when it counts tasks for constraints and spreads. */
   readonly uncounted?: ReadonlySet<string>;
-  /** Tasks that have failed, or have run well, since the last step. They count once the writes are committed. */
+  /** The agent of each task that has failed, or has run well, since the last step. Placement avoids agents with failures. */
   readonly outcomes?: readonly { readonly agentId: string; readonly ok: boolean }[];
 }
 
@@ -77,7 +77,7 @@ export interface Write {
 
 /** A request of a service or job for resources on one agent. */
 export interface Want {
-  /** The resources and placement rules. The engine sets the placer's `group` to the owner. */
+  /** The resources and placement rules. The engine adds the placer's `id` and `group`. */
   readonly request: Omit<PlacementRequest, 'id' | 'group' | 'role'> & {
     readonly role: string;
     readonly clusterNetwork?: true;
@@ -86,24 +86,24 @@ export interface Want {
     readonly prefer?: NonNullable<ExtendedPlacementRequest['prefer']>;
     /** The host paths, devices and privileges that the agent's configuration must allow. */
     readonly hostAccess?: HostAccess;
-    /** Host ports that are not resources. The record that the grant writes must list them in `RecordClaim.directPorts`. */
+    /** Host ports that are not among the agent's resources. The record that `grant` writes must list them in `directPorts`. */
     readonly directPorts?: readonly api.TaskLaunchDirectPort[];
     /** The lowest protocol level that the agent must have, and the key of the spec that needs it. */
     readonly needs?: { readonly protocol: number; readonly key: string };
   };
-  /** Set if the want uses or makes a reservation: the reserved resources to obtain, besides unreserved ones for `request`. */
+  /** Set to use or make a reservation: the reserved resources to obtain, besides unreserved ones for `request`. */
   readonly reserved?: Resources;
   /** Whether the launch uses up one of a job's limited attempts. An agent with even one recent failure is then a last resort. */
   readonly isRetry?: boolean;
   /** Whether placement ignores the recent failures on each agent. */
   readonly ignoresFailures?: boolean;
-  /** Makes the want optional and limits it to these agents. If none has space, the want does not count as waiting. */
+  /** Makes the request optional and limits it to these agents. If none has space, it is not reported as waiting. */
   readonly optionalOn?: ReadonlySet<string>;
   /** The hash of the spec's version. Spreads count only its instances, so that those about to be replaced do not skew them. */
   readonly hash?: string;
   /** Whether constraints, too, count only the records with this `hash`, because two versions run side by side. */
   readonly amongEquals?: boolean;
-  /** When the run began to wait, if the want is for a job's run with no task yet. It can put the run ahead of later gangs. */
+  /** Only for a job's run with no task yet: when it began to wait. It can go ahead of gangs that were queued later. */
   readonly queuedMs?: number | undefined;
   /**
    * Turns the granted resources into writes and offer operations. It is called at most once, in
@@ -124,7 +124,7 @@ export interface PlacementGrant {
   /** Eight random hexadecimal digits, for ids. */
   readonly unique: string;
   readonly nowMs: number;
-  /** The time allowed for rendering templates, if below the usual limit. A grant that needs more throws DEADLINE. */
+  /** The time allowed for rendering the launch's templates. Rendering that takes longer throws DEADLINE. */
   readonly renderMs?: number;
   /** Takes `wanted` out of the granted resources, and returns those resources with their reservations. */
   take(wanted: Resources): Resources;
@@ -152,9 +152,9 @@ export interface GangWant {
 }
 
 export interface GangGrant {
-  /** The grant of each member, by rank. Ranks on one agent are consecutive. */
+  /** The agent, ports and resources of each member, by rank. Ranks on one agent are consecutive. */
   readonly members: readonly PlacementGrant[];
-  /** An extra port on the agent of rank 0. It is not among that member's `ports`, but the member's `take` can draw it. */
+  /** The port at which the ranks meet (`MASTER_PORT`). It is on rank 0's agent, and rank 0 draws it with `take`, beside its `ports`. */
   readonly masterPort: number;
 }
 
@@ -163,7 +163,7 @@ export type SpecGrant = RestrictedGrant | typeof UNRESTRICTED;
 
 export interface RestrictedGrant extends LaunchGrant {
   readonly principal: string;
-  /** The rights under which the spec's dump runs. Present if the spec has a dump, unless release 0.3.0 stored the spec. */
+  /** The rights under which the spec's backup dump command runs. Absent without a dump, or if release 0.3.0 stored the spec. */
   readonly dumpAuthor?: DumpAuthor;
   /** The hashes of earlier versions that no rollback may deploy. They have more rights than the author, and would get its files. */
   readonly noRollbackTo?: readonly string[];
@@ -205,21 +205,21 @@ export interface Desired<Spec> {
   readonly changeId?: string;
   /** The id that the client gave to the request that set `updatedMs`, if it was an apply. */
   readonly requestId?: string | undefined;
-  /** Marks the owner for deletion. The core stops the tasks, and then deletes the owner's records. */
+  /** Marks the service or job for deletion. Its tasks are stopped, and then its records are deleted. */
   readonly deleted?: true;
 }
 
-/** The record `#waiting`, which the engine keeps for an owner whose wants no agent can meet. */
+/** The record `#waiting`, in which the engine says why the tasks of a service or job cannot be placed or launched. */
 export interface WaitingRecord {
   readonly sinceMs: number;
-  /** What blocks the wants. `room`: a want fits on no agent. `refusal`: a launch was refused. Absent if they only await their turn. */
+  /** What blocks the tasks. `room`: one fits on no agent. `refusal`: a launch was refused. Absent if they only await their turn. */
   readonly obstacle?: 'room' | 'refusal';
   readonly reasons: readonly { readonly reason: string; readonly count: number }[];
-  /** Why each agent refused the first unmet want, as of the last change of `reasons`. */
+  /** Why the agents could not take the first waiting task, as of the last change of `reasons`. */
   readonly refused?: { readonly atMs: number; readonly refusals: readonly AgentRefusal[] };
-  /** The owner's gangs in the queue. */
+  /** The job's gangs that wait in the queue. */
   readonly gangs?: readonly QueueEntry[];
-  /** The jobs for whose queued gangs resources are withheld from this owner. `reasons` names no job, since other teams read it. */
+  /** The jobs whose queued gangs have resources set aside that these tasks wait for. `reasons` names no job: other teams read it. */
   readonly keptFor?: readonly Owner[];
 }
 
@@ -238,7 +238,7 @@ export interface QueueEntry {
 }
 
 export interface AgentRefusal {
-  /** The kind of rule that refuses the want. See `AgentRefusal` in orchestrator.proto. */
+  /** The kind of rule that keeps the task off these agents. See `AgentRefusal` in orchestrator.proto. */
   readonly kind: 'constraint' | 'resource' | 'reservation' | 'quota' | 'closed' | 'other';
   readonly resource?: string | undefined;
   readonly reason: string;
@@ -249,5 +249,5 @@ export interface AgentRefusal {
 
 export const WAITING_PART = 'waiting';
 
-/** What a step can watch: every change of an owner, only its steps with `alerts`, the agents, or the confirmations of load balancers. */
+/** What a step can watch: any change of a service or job, only its steps with `alerts`, agents, or load balancers' confirmations. */
 export type WatchSubject = Owner | `alerts:${Owner}` | 'agents' | 'balancers';

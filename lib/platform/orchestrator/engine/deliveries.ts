@@ -15,9 +15,9 @@ interface Entry {
   isBusy: boolean;
 }
 
-/** Sends the cores' deliveries to agents, and retries each until it succeeds. A new leader sends them all again. */
+/** Makes the calls to agents that steps ask for (deliveries), and retries each until it succeeds. A new leader repeats them all. */
 export class Deliveries {
-  /** The outcome of each instance's last delivery, kept for as long as the owner's steps ask for a delivery. */
+  /** By instance id, the outcome of the last delivery. It is kept for as long as steps ask for a delivery to that instance. */
   private readonly outcomes: Map<string, DeliveryOutcome>;
   private readonly ports: EnginePorts;
   private readonly onOutcome: (owner: Owner) => void;
@@ -32,7 +32,7 @@ export class Deliveries {
     this.onOutcome = onOutcome;
   }
 
-  /** Sets the deliveries that the owner wants, and drops those of its earlier steps. */
+  /** Sets the deliveries that a service or job asks for, and drops those of its earlier steps. */
   want(owner: Owner, deliveries: readonly Delivery[]): void {
     const before = this.entries.get(owner);
     if (before === undefined && deliveries.length === 0) return;

@@ -6,7 +6,7 @@ import type { EncodedWrite, EnginePorts } from './ports.js';
 import { encodeRecord, type Owner } from './records.js';
 
 const RETRY_MS = 1_000;
-/** How long to pause an owner after an ACCEPT with an unknown outcome, since it may still be committed for this long. */
+/** How long to pause a service or job after an ACCEPT with an unknown outcome, which may still be committed for this long. */
 const IN_DOUBT_MS = 30_000;
 
 /** The errors of an ACCEPT that result from a race, and not from a fault in its tasks. */
@@ -26,10 +26,10 @@ export interface LaunchEffect {
 
 export interface EffectsOutcome {
   readonly committed: boolean;
-  /** How long to wait before the owner's next step. */
+  /** How long to wait before the next step of the service or job. */
   readonly pauseMs: number;
   readonly launched: boolean;
-  /** Why the masters refused the owner's launch, and whether other owners had tasks in the same ACCEPT. */
+  /** Why the masters refused the launch, and whether other services or jobs had tasks in the same ACCEPT. */
   readonly refusal: { readonly message: string; readonly shared: boolean } | null;
 }
 

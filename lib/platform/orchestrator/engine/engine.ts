@@ -20,14 +20,14 @@ import { UsageSampler } from './usage.js';
 import { waitingKey, waitingWrites, type WaitingFindings } from './waiting.js';
 import { Mirror, type Changes } from './world.js';
 
-/** The most owners whose effects may be under way at once. */
+/** The most services and jobs whose writes, launches and kills may be under way at once. */
 const BUSY_OWNERS = 256;
-/** An owner whose core threw is tried again after this long. */
+/** The delay before a step that threw, or a failed kill of a task that no record lists, is tried again. */
 const PENALTY_MS = 5_000;
 
 interface Answered {
   readonly obtained: ObtainedLaunch[];
-  /** For each owner, the allocator's reason for each of its tasks that was refused. */
+  /** For each service or job, the allocator's reason for each of its tasks that was refused. */
   readonly refusals: Map<Owner, string[]>;
   /** For each job whose gang got its resources, the number of the run that the gang belongs to. */
   readonly started: Map<Owner, number>;
@@ -35,7 +35,7 @@ interface Answered {
 
 const NOTHING_ASKED: Answered = { obtained: [], refusals: new Map(), started: new Map() };
 
-/** Runs the cores for one term of one leader. It starts nothing before `connected`. */
+/** Steps the services and jobs, places their tasks and carries out the effects, for one leader's term. It waits for `connected`. */
 export class Engine {
   private readonly ports: EnginePorts;
   private readonly cores: Readonly<Partial<Record<OwnerKind, WorkloadCore>>>;
@@ -47,10 +47,10 @@ export class Engine {
   private readonly pauses: LaunchPauses;
   private readonly sampler: UsageSampler;
   private readonly deliveries: Deliveries;
-  /** The terminal status updates of each owner. They are acknowledged only once recorded, so the masters keep the tasks until then. */
+  /** The unacknowledged terminal status updates of each service or job. The masters keep those tasks until a step records them. */
   private readonly updates: Map<Owner, mesos.TaskStatus[]> = new Map();
   private readonly orphans: Set<string> = new Set();
-  /** The owners that were part of a refused ACCEPT. Each gets an ACCEPT of its own, to find the one at fault. */
+  /** The services and jobs that were part of a refused ACCEPT. Each gets an ACCEPT of its own, to find the one at fault. */
   private readonly suspects: Set<Owner> = new Set();
   private isConnected = false;
   /** Whether `connected` was ever called. The stopwatch must not start before that. */
@@ -129,7 +129,7 @@ export class Engine {
     this.isConnected = false;
   }
 
-  /** Notes that the allocator may now grant more than when it was last asked, so that waiting wants are placed again. */
+  /** Notes that the allocator may now grant more than when it was last asked, so that waiting tasks are placed again. */
   stirred(): void {
     this.planner.stirred();
   }
@@ -167,7 +167,7 @@ export class Engine {
     if (this.scheduled) this.ports.timers.soon(() => void this.run());
   }
 
-  /** Steps the due owners and places their wants. It awaits the launches, so that the next round counts their tasks. */
+  /** Steps the due services and jobs, and places their tasks. It awaits the launches, so that the next round counts them. */
   private async round(): Promise<void> {
     const { planner, agenda, world } = this;
     const roles = planner.roles();
@@ -187,7 +187,7 @@ export class Engine {
     await this.perform(plans, planned);
   }
 
-  /** Steps the owner, and returns the effects to carry out, or null if there are none. */
+  /** Steps a service or job, and returns the effects to carry out, or null if there are none. */
   private planStep(owner: Owner): EffectsPlan | null {
     // Forget a deleted owner here and not at its deletion, since a launch may be refused after the deletion.
     if (this.world.record(owner) === null) {
@@ -336,7 +336,7 @@ export class Engine {
     );
   }
 
-  /** Adds the kills of preempted tasks to `plans`, and returns why each owner's unmet wants and gangs wait. */
+  /** Adds the kills of preempted tasks to `plans`. Returns, for each service or job, why its unplaced tasks and gangs wait. */
   private review(
     plans: Map<Owner, EffectsPlan>,
     unmet: readonly UnmetWant[],
@@ -395,7 +395,6 @@ export class Engine {
   }
 }
 
-/** Returns the owner's plan, after adding an empty one if the owner has none. */
 function extend(plans: Map<Owner, EffectsPlan>, owner: Owner): EffectsPlan {
   const plan = plans.get(owner) ?? { writes: [], kills: [], updates: [] };
   plans.set(owner, plan);

@@ -6,16 +6,16 @@ import type { World } from './world.js';
 const FADE_MS = 600_000;
 const AGENTS_KEPT = 32;
 /**
- * The weight of one owner's failure on an agent, by whether it is `confirmed`. All owners avoid the agent once the weights add up to
- * `enough`: after two owners of which one is confirmed, or after any three.
+ * The weight of one service's or job's failure on an agent, by whether it is `confirmed`. All placement avoids the agent once the
+ * weights add up to `enough`: after two services or jobs of which one is confirmed, or after any three.
  */
 const EVIDENCE = { confirmed: 3, unconfirmed: 2, enough: 5 } as const;
-/** On an agent that all owners avoid, the placer adds this many failures to each owner's own. */
+/** How many failures an agent that has reached `EVIDENCE.enough` counts as having, on top of a service's or job's own. */
 const SUSPECT_FAILURES = 2;
 
-/** The record `#failures`, which lists the agents on which an owner's tasks have failed lately. */
+/** The record `#failures`, which lists the agents on which the tasks of a service or job have failed lately. */
 export interface FailuresRecord {
-  /** The version of the owner's spec when the record was written. */
+  /** The spec's version when the record was written. A later version drops the unconfirmed failures. */
   readonly version: number;
   /** One entry for each agent, oldest first. */
   readonly agents: readonly Entry[];
@@ -23,10 +23,10 @@ export interface FailuresRecord {
 
 interface Entry {
   readonly id: string;
-  /** The failures in a row. 0 means that a task ran well on the agent after other owners' tasks had failed there. */
+  /** The failures in a row. 0 means that a task ran well on the agent after other services or jobs had failed there. */
   readonly failures: number;
   readonly atMs: number;
-  /** Whether the owner has since run well on another agent, which shows that its program is not the cause. */
+  /** Whether the service or job has since run well on another agent, which shows that its program is not the cause. */
   readonly confirmed?: true;
 }
 
@@ -36,7 +36,7 @@ export function failuresKey(owner: Owner): string {
 
 export class Failures {
   private readonly world: World;
-  /** The owners whose record may have an entry younger than `FADE_MS`. */
+  /** The services and jobs whose `#failures` may have an entry younger than `FADE_MS`. Only those are searched. */
   private readonly owners: Set<Owner> = new Set();
 
   constructor(world: World) {
@@ -47,7 +47,7 @@ export class Failures {
     this.owners.add(owner);
   }
 
-  /** Returns the writes that record the step's outcomes, and the owner's failures by agent after those writes. */
+  /** Returns the writes that record the step's outcomes, and the service's or job's failures by agent id after those writes. */
   after(
     owner: Owner,
     { outcomes = [], writes = [] }: EngineStep,
@@ -63,7 +63,7 @@ export class Failures {
     return { writes: [{ key, value: entries.length === 0 ? null : { version, agents: entries } }], counts };
   }
 
-  /** Returns the agents on which several owners have failed lately: by agent id, the failures to count there for every owner. */
+  /** Returns, by id, the agents on which several services or jobs have failed lately, with the failures to count for everyone. */
   suspects(nowMs: number): Map<string, number> {
     const suspects = new Map<string, number>();
     for (const [id, weight] of this.evidence(nowMs))
@@ -90,7 +90,7 @@ export class Failures {
     return [...entries.values()].slice(-AGENTS_KEPT);
   }
 
-  /** Returns, for each agent, the total weight of the owners whose tasks have failed there. */
+  /** Returns, by agent id, the summed `EVIDENCE` weights of the services and jobs that have failed there lately. */
   private evidence(nowMs: number, except?: Owner): Map<string, number> {
     const ageOf = ({ atMs }: Entry): number => this.world.ageMs(atMs, nowMs);
     const clearedAgoMs = new Map<string, number>();
@@ -114,7 +114,7 @@ export class Failures {
     return weights;
   }
 
-  /** Returns the owner's recent entries. A new spec may have fixed the program, so it drops the unconfirmed failures. */
+  /** Returns the recent entries of a service or job. Unconfirmed failures of an earlier spec are dropped, as it may be fixed. */
   private entriesOf(owner: Owner, nowMs: number): Entry[] {
     const record = this.world.record<FailuresRecord>(failuresKey(owner))?.value;
     if (record === undefined) return [];

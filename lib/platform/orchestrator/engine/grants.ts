@@ -1,4 +1,4 @@
-// Builds the launches of placed wants. Templates can be slow to render, so each role gets a limited share of the thread's time.
+// Builds the launches of placed tasks. Templates can be slow to render, so each role gets a limited share of the thread's time.
 import { TepuiError, randomHex, errorMessage } from '../../../base/primitives/index.js';
 import { RENDER_LIMIT_MS } from '../../../workloads/spec/index.js';
 import type { PlacementGrant } from './core.js';
@@ -7,11 +7,11 @@ import type { EnginePorts } from './ports.js';
 import type { Owner } from './records.js';
 import type { Stopwatch } from './stopwatch.js';
 
-/** The time that one role's launches may take in a round. An owner that needs more for one launch counts as slow. */
+/** The time that building one role's launches may take in a round. A service or job that needs more for one counts as slow. */
 const ROLE_SLICE_MS = 100;
-/** The time that each launch adds to its role's time slice. Without it, a large round would drop most of its matches. */
+/** The time that each launch adds to `ROLE_SLICE_MS`. Without it, a large round would put off most of its launches. */
 const PER_LAUNCH_MS = 1;
-/** After a slow owner's launch, all slow owners wait for this multiple of the time that the launch took. */
+/** After the launch of a slow service or job, all slow ones wait for this multiple of the time that it took to build. */
 const REST_FACTOR = 9;
 /** The time limit for rendering the templates of a whole gang, whose members cannot be split over rounds. */
 const GANG_RENDER_MS = 5_000;
@@ -19,16 +19,16 @@ const GANG_RENDER_MS = 5_000;
 export interface GrantResults {
   /** The launch of each match. A match that is missing here is placed again in a later round. */
   readonly made: ReadonlyMap<PlacementMatch, BuiltLaunch>;
-  /** For each owner whose launch could not be built, the error message, as when a template fails. */
+  /** For each service or job whose launch could not be built, the error message, as when a template fails. */
   readonly faults: ReadonlyMap<Owner, string>;
-  /** For each owner whose templates are slow to render, how long it must wait for its turn. */
+  /** For each service or job whose templates are slow to render, how long it must wait for its turn. */
   readonly waitsMs: ReadonlyMap<Owner, number>;
 }
 
 export class Granter {
   private readonly ports: Pick<EnginePorts, 'clock' | 'random'>;
   private readonly stopwatch: Stopwatch;
-  /** How long each owner's last launch took to build. */
+  /** How long the last launch of each service or job took to build. The quickest are built first. */
   private readonly costsMs: Map<Owner, number> = new Map();
   private readonly slow: Set<Owner> = new Set();
   private restsUntilMs = 0;
@@ -38,7 +38,7 @@ export class Granter {
     this.stopwatch = stopwatch;
   }
 
-  /** Forgets the cost of the owner's launches. Call it when the owner's spec changes or is deleted. */
+  /** Forgets how long the launches of a service or job took to build. Call it when the spec changes or is deleted. */
   forget(owner: Owner): void {
     this.costsMs.delete(owner);
     this.slow.delete(owner);

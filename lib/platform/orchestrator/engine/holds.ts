@@ -1,7 +1,7 @@
 import type { TimerHandle, Timers } from '../../../base/primitives/index.js';
 import type { Owner } from './records.js';
 
-/** How long a hold lasts. It exceeds the time between two reviews, each of which renews the holds whose victims still run. */
+/** How long a hold lasts. It exceeds the planner's `reviewMs`, the period at which holds are renewed while victims still run. */
 const HOLD_MS = 45_000;
 
 /** Closes an agent to tasks below `priority`. */
@@ -11,8 +11,8 @@ export interface PreemptionHold {
 }
 
 /**
- * Keeps the capacity that a preemption frees for the owner that preempted. Victims end one by one, and their
- * resources are offered some time later, so without a hold their own replacements would often take the capacity.
+ * Keeps the capacity that a preemption frees for the service or job that preempted. Victims end one by one, and their resources are
+ * offered some time later, so without a hold their own replacements would often take the capacity.
  */
 export class PreemptionHolds {
   private readonly timers: Timers;
@@ -35,7 +35,7 @@ export class PreemptionHolds {
     return floors;
   }
 
-  /** Replaces the owner's holds, and restarts their timer. There is one hold for each want that waits for victims. */
+  /** Replaces the holds of a service or job, and restarts their timer. It has one for each task that waits for victims to end. */
   renew(owner: Owner, holds: PreemptionHold[]): void {
     this.byOwner.get(owner)?.expiry.cancel();
     this.byOwner.set(owner, { holds, expiry: this.timers.after(HOLD_MS, () => this.end(owner)) });

@@ -1,4 +1,4 @@
-// Bundles the grants of a round into ACCEPTs.
+// Bundles the launches of one round of placement into ACCEPT calls.
 import type { mesos } from '../../../protocol/wire/index.js';
 import type { LaunchEffect } from './effects.js';
 import type { Owner } from './records.js';
@@ -6,7 +6,7 @@ import type { Owner } from './records.js';
 /** The limits for one ACCEPT. They are the masters', except that `bytes` is half of theirs, since sizes here are estimates. */
 const PER_ACCEPT = { tasks: 500, conversions: 100, bytes: 1 << 20 } as const;
 
-/** A want's operations, and the offers that the allocator made for it. */
+/** The offer operations of one request on one agent, and the offers that the allocator made for them. */
 export interface ObtainedLaunch {
   readonly owner: Owner;
   readonly agentId: string;
@@ -23,7 +23,7 @@ interface Bundle {
   bytes: number;
 }
 
-/** Groups operations into ACCEPTs by agent and role. An owner in `alone` shares no ACCEPT with other owners. */
+/** Groups operations into ACCEPTs by agent and role. A service or job in `alone` shares no ACCEPT with others. */
 export function bundleAccepts(
   obtained: readonly ObtainedLaunch[],
   alone: ReadonlySet<Owner>,

@@ -3,14 +3,14 @@ import type { mesos } from '../../../protocol/wire/index.js';
 import type { GangWant, PlacementGrant, Write } from './core.js';
 import type { Owner } from './records.js';
 
-/** The part of a grant that placement decides. */
+/** The agent, role, ports and resources that placement has chosen for one task or instance. */
 export type PlacementSeat = Omit<PlacementGrant, 'unique' | 'nowMs' | 'renderMs'>;
 
-/** A want or a gang with the agents chosen for it. It is one request to the allocator. */
+/** A task, instance or gang with the agents chosen for it. It is one request to the allocator. */
 export interface PlacementMatch extends ResourceRequest {
   readonly owner: Owner;
   readonly gang?: GangWant;
-  /** Builds the launch by calling the want's `grant`. `complete` adds the fields of a grant that placement does not decide. */
+  /** Builds the writes and offer operations. `complete` adds a random id, the time and a limit for rendering to each placement. */
   make(complete: (seat: PlacementSeat) => PlacementGrant): BuiltLaunch;
 }
 

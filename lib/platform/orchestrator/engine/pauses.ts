@@ -28,14 +28,14 @@ export class LaunchPauses {
     this.paused.set(owner, timer);
   }
 
-  /** Pauses the owner after a refused launch. The pause doubles with each refusal in a row. */
+  /** Pauses a service or job after a refused launch. The pause doubles with each refusal in a row, up to a minute. */
   penalize(owner: Owner): void {
     const forMs = nextBackoffMs(PENALTY, this.penaltiesMs.get(owner));
     this.penaltiesMs.set(owner, forMs);
     this.pause(owner, forMs);
   }
 
-  /** Ends the owner's pause and resets its back-off. Call it when the owner has launched, or its spec has changed. */
+  /** Ends the pause of a service or job, and resets its back-off. Call it after a launch, or a change of the spec. */
   forget(owner: Owner): void {
     this.paused.get(owner)?.cancel();
     this.paused.delete(owner);

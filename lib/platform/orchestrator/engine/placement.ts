@@ -1,4 +1,4 @@
-// Chooses agents for wants from the view of the whole cluster, by way of the SDK's placer.
+// Chooses agents for wants (the requests of services and jobs for resources), with the SDK's placer and a view of all agents.
 import { ORCHESTRATOR_PRINCIPAL } from '../../../base/primitives/index.js';
 import {
   Placer,
@@ -46,27 +46,27 @@ export const PRINCIPAL: string = ORCHESTRATOR_PRINCIPAL;
 export const ROLES_AT_ONCE = 64;
 
 const PER_ROUND = {
-  /** The most grants for one owner. It keeps the owner's writes well within one command of the record store. */
+  /** The most placements for one service or job. It keeps their writes well within one command of the record store. */
   grantsOfOwner: 250,
-  /** The most grants in all, since the master makes them in one turn of its event loop. */
+  /** The most placements in all, since the allocator grants them in one turn of the master's event loop. */
   grants: 1_000,
 } as const;
 
-/** While space is ample, an owner gets this many tasks before the next owner's turn. That saves steps and commits. */
+/** While space is ample, a service or job gets this many tasks before the next one's turn. That saves steps and commits. */
 const TASKS_PER_TURN = 16;
 
 export interface UnmetWant {
   readonly request: WantRequest;
   readonly reason: string;
-  /** The tasks to kill so that the want fits. */
+  /** The ids of the tasks to preempt so that the request fits. */
   readonly victims: readonly string[];
-  /** The agent to hold for the want, if the want may preempt and will fit there. */
+  /** The agent to close to lower priorities until the victims have ended. Null unless the request may preempt and will fit. */
   readonly hold: PreemptionHold | null;
-  /** Set if the want fits once the victims, and the tasks that are stopping, have ended. */
+  /** Set if the request fits once the victims, and the tasks that are stopping, have ended. */
   readonly willFit?: true;
-  /** Returns why the agents refuse the want. It examines some agents again, so call it only to write a record. */
+  /** Returns why the agents cannot take the request. It examines some agents again, so call it only to write a record. */
   readonly explain?: (() => AgentRefusal[]) | undefined;
-  /** The jobs for whose queued gangs resources are withheld from the want. */
+  /** The jobs whose queued gangs have resources set aside that the request could otherwise use. */
   readonly keptFor?: readonly Owner[] | undefined;
 }
 
@@ -74,7 +74,7 @@ export interface WantRequest extends ExtendedPlacementRequest {
   readonly owner: Owner;
   readonly want: Want;
   readonly role: string;
-  /** How many wants the request stands for: 1, except that an owner's last tried want also stands for its untried ones. */
+  /** How many waiting tasks to report for this request: 1, except that the last one tried also stands for the untried ones. */
   readonly count: number;
 }
 
@@ -82,9 +82,9 @@ export interface WantRequest extends ExtendedPlacementRequest {
 export class PlacementRound {
   readonly matches: PlacementMatch[] = [];
   readonly unmet: UnmetWant[] = [];
-  /** Whether the round's limits have left wants untried. */
+  /** Whether the round has left some requests or gangs for later, so that another round must follow. */
   isPartial = false;
-  /** Whether quota keeps a want off some agent. */
+  /** Whether a request exceeds its role's quota. The next round must then try all agents, and not only the changed ones. */
   meetsQuota = false;
   /** The tasks that constraints, spreads and affinities count, including this round's matches. Their resources are given as 0. */
   readonly counted: PlacedTask[] = [];
@@ -94,7 +94,7 @@ export class PlacementRound {
   readonly rule: PlacementRule = (request, { agent }) => this.ruledOut(request as WantRequest, agent.id);
   private readonly cluster: RoundCluster;
   private readonly directPorts: DirectPortUse;
-  /** The roles that have a match. */
+  /** The roles for which this round has placed something, to stay within `ROLES_AT_ONCE`. */
   private readonly roles: Set<string> = new Set();
   private readonly pools: Map<string, Pool | null> = new Map();
 
@@ -118,7 +118,7 @@ export class PlacementRound {
     this.matchGangs();
   }
 
-  /** Returns a check against the keeps that the request must respect, or null if none. `all` adds the keeps that it outranks. */
+  /** Returns a check of what is set aside for gangs and barred to the request, or null. `all` includes gangs that it outranks. */
   barrierFor(request: WantRequest, all = false): KeepBarrier | null {
     if (this.queue === null) return null;
     const { world, nowMs } = this.cluster;
@@ -138,7 +138,7 @@ export class PlacementRound {
     return keeps.length === 0 ? null : new KeepBarrier(claimant, need, keeps);
   }
 
-  /** Returns the pools of these agents, and of the agents that have a task in `counted`. */
+  /** Returns the remaining resources of these agents, and of the agents that have a task in `counted`. */
   poolsOf(agentIds: readonly string[]): Pool[] {
     const ids = new Set(agentIds);
     for (const { agent } of this.counted) ids.add(agent.id);
@@ -160,7 +160,7 @@ export class PlacementRound {
     const placer = new Placer(hosts, { running, rules: [this.rule, quota, kept] });
     const granted = new Map<Owner, number>();
     const { roles } = this;
-    /** Why wants have failed, by `failureKey`. Capacity only shrinks in a round, so an equal want would fail too. */
+    /** Why requests found no agent, by `failureKey`. Capacity only shrinks in a round, so an equal request would fail too. */
     const failed = new Map<string, Pick<UnmetWant, 'reason' | 'keptFor'>>();
     for (let request = turns.next(); request; request = turns.next()) {
       const { owner, role } = request;
@@ -301,8 +301,8 @@ export class PlacementRound {
   }
 
   /**
-   * Returns the wants in the order in which a role serves them: higher priorities, then services before jobs, then wants that name
-   * an agent, and then owners with fewer tasks.
+   * Returns the requests in the order in which a role serves them: higher priorities, then services before jobs, then requests that
+   * name an agent, and then the services or jobs with fewer tasks.
    */
   private requestsOf(demands: readonly OwnerDemand[]): WantRequest[] {
     const { suspects, seed } = this.cluster;
@@ -350,7 +350,7 @@ export class PlacementRound {
     return ranked.sort((a, b) => compare(a.ranks, b.ranks)).map(({ request }) => request);
   }
 
-  /** Whether there are more wants than one round grants, and the free CPUs and memory are at least twice what they need. */
+  /** Whether there are more requests than one round places, and the free CPUs and memory are at least twice what they need. */
   private isAmple(demands: readonly OwnerDemand[]): boolean {
     const { capacities } = this.cluster;
     const wanted = demands.flatMap(({ step }) => step.wants ?? []).map(({ request }) => request);
@@ -370,7 +370,7 @@ export class PlacementRound {
     );
   }
 
-  /** Adds the owner's tasks to `counted`, and returns their number. */
+  /** Adds the tasks of a service or job to `counted`, and returns their number. */
   private countTasks(owner: Owner, uncounted?: ReadonlySet<string>): number {
     const { world } = this.cluster;
     let tasks = 0;
@@ -403,7 +403,7 @@ export class PlacementRound {
   }
 }
 
-/** Whether every agent has the same score for two wants of one owner. */
+/** Whether two requests of one service or job are so alike that the placer can reuse the agents' scores. */
 function areAlike(a: Want, b: Want): boolean {
   return a.request === b.request && a.hash === b.hash && a.isRetry === b.isRetry && a.reserved === b.reserved;
 }

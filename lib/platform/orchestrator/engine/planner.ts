@@ -15,7 +15,7 @@ import type { OwnerDemand } from './round.js';
 import type { Mirror } from './world.js';
 
 const TIMING = {
-  /** How long a want waits before a review preempts for it and records why it waits. Most wants are met sooner. */
+  /** How long a request waits for a review: a round that also preempts, and records why tasks wait. Most are placed sooner. */
   waitLimitMs: 250,
   /** Reviews are at least 1 ms apart for each this many agents, so they take little of the thread's time in a large cluster. */
   reviewedAgentsPerMs: 10,
@@ -25,7 +25,7 @@ const TIMING = {
 
 export interface PlannedRound {
   readonly matches: readonly PlacementMatch[];
-  /** The wants that fit nowhere, or null unless this round is a review. */
+  /** The requests that fit nowhere, or null unless this round is a review, which also preempts and explains waits. */
   readonly unmet: readonly UnmetWant[] | null;
   /** The gangs in the queue. Empty unless this round is a review. */
   readonly queued?: readonly QueuedGang[];
@@ -41,7 +41,7 @@ export interface QueuedGang {
   readonly victims: readonly string[];
 }
 
-/** Collects the owners' wants, and decides when to run a round of placement or a review, which also preempts and explains waits. */
+/** Collects the services' and jobs' requests for resources, and decides when to place them, and when to also preempt (a review). */
 export class Planner {
   readonly holds: PreemptionHolds;
   readonly networkStart: NetworkStart;
@@ -49,11 +49,11 @@ export class Planner {
   private readonly world: Mirror;
   private readonly wake: () => void;
   private readonly capacities: AgentCapacities = new AgentCapacities();
-  /** The last step of each owner that has wants. */
+  /** The last step of each service or job that asks for resources. */
   private readonly demands: Map<Owner, OwnerDemand> = new Map();
-  /** Owners that were stepped since the last placement. */
+  /** The services and jobs whose requests are new since the last round of placement, or were left untried by it. */
   private readonly renewed: Set<Owner> = new Set();
-  /** The owners that had all their requests refused. Asking again before the allocator reports a change would be a busy loop. */
+  /** The services and jobs whose requests the allocator all refused. Asking again before a change would be a busy loop. */
   private readonly refused: Set<Owner> = new Set();
   private reservingGangs: ReadonlySet<string> = new Set();
   private meetsQuota = false;
@@ -76,14 +76,14 @@ export class Planner {
     return this.demands.get(owner);
   }
 
-  /** Returns the roles that have a want or a gang. */
+  /** Returns the roles of the services and jobs that ask for resources. */
   roles(): string[] {
     const roles = new Set<string>();
     for (const { step } of this.demands.values()) for (const role of rolesOf(step)) roles.add(role);
     return [...roles];
   }
 
-  /** Records what the owner's latest step wants. `demand` is null if it wants nothing. */
+  /** Records the resources that the latest step of a service or job asks for. `demand` is null if it asks for none. */
   stepped(owner: Owner, demand: OwnerDemand | null): void {
     // Place again, since resources that were kept for the owner's gangs may now be free for others.
     if (hasGangs(this.demands.get(owner)) && (demand === null || !this.refused.has(owner)))
@@ -100,7 +100,7 @@ export class Planner {
     if (this.demands.size === 0) this.cancelReview();
   }
 
-  /** Removes a granted gang from the owner's demand, so that nothing stays set aside for it even if the next step is late. */
+  /** Drops the request of a gang that got its resources, so that nothing stays set aside for it if the job's next step is late. */
   gangGranted(owner: Owner, gang: GangWant): void {
     const demand = this.demands.get(owner);
     if (demand === undefined) return;
@@ -109,7 +109,7 @@ export class Planner {
     this.stirred();
   }
 
-  /** Notes that a record, task or agent of the owner has changed, so a refused request may be made again. */
+  /** Notes that a record, task or agent of a service or job has changed, so that a refused request may be made again. */
   changed(owner: Owner): void {
     this.refused.delete(owner);
   }
@@ -135,7 +135,7 @@ export class Planner {
     return this.capacities.refresh(this.ports, roles);
   }
 
-  /** Places the wants of the owners whose last step is up to date. Returns null if nothing has changed and no review is due. */
+  /** Places the requests of the services and jobs whose last step is current. Null if nothing has changed and no review is due. */
   plan(
     isSettled: (owner: Owner) => boolean,
     suspects: () => ReadonlyMap<string, number>,

@@ -1,4 +1,4 @@
-// Finds out which unmet wants will fit once tasks have ended: those that are stopping, and victims of a lower priority.
+// Finds out which unplaced requests will fit once tasks have ended: those that are stopping, and victims of a lower priority.
 import { appendAt } from '../../../base/primitives/index.js';
 import { Placer, describeWait, hostsFromCapacity, type PlacedTask } from '../../../client/placement/index.js';
 import {
@@ -34,18 +34,18 @@ interface Unit {
   /** The highest priority among the unit's records. */
   priority: number;
   stopping: boolean;
-  /** Whether any want that needs the unit's resources may kill the unit, even a want without `preempt`. */
+  /** Whether any request that needs these tasks' resources may kill them, even one without `preempt`. */
   readonly givesWay: boolean;
 }
 
-/** The priority of a want that may not preempt. It is below that of every spec, so the want kills no ordinary task. */
+/** The priority of a request that may not preempt. It is below that of every spec, so the request kills no ordinary task. */
 const NOT_PREEMPTING = -1;
-/** The priority of a task with `givesWay`, such as a backup drill. It is the lowest, so any want may kill the task. */
+/** The priority of a task with `givesWay`, such as a backup drill. It is the lowest, so any request may preempt the task. */
 const GIVING_WAY = -2;
 
 type Victim = PlacedTask & { readonly unit: Unit };
 
-/** Returns the round's unmet wants, with their victims and holds. It scans every task, so only reviews call it. */
+/** Returns the round's unplaced requests, each with the tasks to preempt for it. It may scan every task, so call it rarely. */
 export function findVictims(world: Mirror, placement: PlacementRound): UnmetWant[] {
   const preempts = placement.unmet.filter(({ request }) => request.preempt === true);
   const highest = preempts.reduce((most, { request }) => Math.max(most, request.priority ?? 0), -Infinity);
@@ -176,7 +176,7 @@ function asVictim(world: Mirror, { record, tasks, unit }: Tenant, role: string):
   };
 }
 
-/** Returns the placer's group for the owner's victims. The owner's own group has these tasks already, and would count them twice. */
+/** Returns the placer's group for a service's or job's victims. Its usual group has these tasks already, and would count them twice. */
 function victimGroup(owner: Owner): string {
   return `${owner} victim`;
 }

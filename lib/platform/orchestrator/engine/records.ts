@@ -7,7 +7,7 @@ export const NAMESPACE = 'orchestrator';
 
 export type OwnerKind = 'service' | 'job';
 
-/** `service/NAME` or `job/NAME`. It is also the key of the owner's main record. */
+/** Identifies a service or job, which owns records and tasks: `service/NAME` or `job/NAME`. It is also the key of its main record. */
 export type Owner = `${OwnerKind}/${string}`;
 
 /** The protobuf tag of `string json = 1` in `tepui.v1.OrchestratorRecord`. */
@@ -26,7 +26,7 @@ export function splitOwner(owner: Owner): { readonly kind: OwnerKind; readonly n
   return { kind: owner.slice(0, slash) as OwnerKind, name: owner.slice(slash + 1) };
 }
 
-/** The key of one of an owner's further records, such as `service/web#status`. */
+/** Returns the key of a further record of a service or job, such as `service/web#status`. */
 export function partKey(owner: Owner, part: string): string {
   return `${owner}#${part}`;
 }

@@ -8,9 +8,9 @@ import type { Mirror } from './world.js';
 export interface OwnerDemand {
   readonly owner: Owner;
   readonly step: EngineStep;
-  /** How often in a row the owner's tasks have failed on each agent, by agent id. */
+  /** How often in a row the tasks of this service or job have failed on each agent, by agent id. */
   readonly failures: ReadonlyMap<string, number>;
-  /** Whether `step` is out of date. Resources then stay set aside for the owner's gangs, but none of its tasks is launched. */
+  /** Whether `step` is out of date. Resources then stay set aside for the job's gangs, but none of its tasks is launched. */
   readonly isStale?: boolean;
 }
 
@@ -19,7 +19,7 @@ export interface RoundCluster {
   readonly capacities: AgentCapacities;
   /** By agent id, the lowest priority that an agent accepts while it is held for a task that has preempted others there. */
   readonly floors: ReadonlyMap<string, number>;
-  /** The failures that count against each agent for every owner, by agent id. */
+  /** By agent id, the failures that count against the agent for all services and jobs, because several have failed there. */
   readonly suspects: ReadonlyMap<string, number>;
   /** Varies the ports, so that a task that found its port in use gets another the next time. */
   readonly seed: number;

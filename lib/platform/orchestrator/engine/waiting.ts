@@ -1,4 +1,4 @@
-// The record `#waiting`, which says why an owner's wants are not met.
+// Writes the record `#waiting`, which says why the tasks of a service or job are not launched.
 import { isDeepStrictEqual } from 'node:util';
 import { WAITING_PART, type QueueEntry, type WaitingRecord, type Write } from './core.js';
 import type { UnmetWant } from './placement.js';
@@ -8,7 +8,7 @@ import type { World } from './world.js';
 const REASONS_KEPT = 10;
 const GANGS_KEPT = 100;
 
-/** Why one owner's wants and gangs wait, in the form from which its `#waiting` record is written. */
+/** Why the tasks and gangs of one service or job wait, in the form from which its `#waiting` record is written. */
 export interface WaitingFindings {
   /** One reason for each task that waits. */
   readonly reasons: readonly string[];

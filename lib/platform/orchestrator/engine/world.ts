@@ -22,7 +22,7 @@ export interface TaskFacts {
   readonly healthy: boolean | null;
   /** Whether the readiness check passes; null before its first result, and without a check. */
   readonly checkPassed: boolean | null;
-  /** The status that an HTTP readiness check got. */
+  /** The HTTP status code that the last readiness check got. Null without an HTTP check or an answer. */
   readonly checkStatus: number | null;
   /** The names of the ports that its port check has found open. */
   readonly openPorts?: readonly string[];
@@ -138,17 +138,17 @@ export interface DeliveryOutcome {
 export interface RecordClaim {
   /** The record's tasks. The engine kills tasks that no record claims. */
   readonly taskIds?: readonly string[];
-  /** The agent of the record's tasks. A change of the agent steps the owner. Placement counts the record as one task there. */
+  /** The agent of the record's tasks. A change of that agent steps the service or job. Placement counts the record as one task. */
   readonly agentId?: string;
   /** The priority of the record's tasks, which higher priorities may preempt. Without it the tasks are never preempted. */
   readonly priority?: number;
-  /** Whether any want may kill the record's tasks for their resources, even a want that may not preempt. */
+  /** Whether any task that needs the resources may preempt the record's tasks, even one without `preempt`. */
   readonly givesWay?: true;
   /** The host ports that the record's tasks use, and that are not among the agent's resources. */
   readonly directPorts?: readonly api.TaskLaunchDirectPort[];
   /** The hash of the spec's version that the record's tasks run. Placement uses it to spread each version on its own. */
   readonly hash?: string;
-  /** Names the record's gang. An owner's records with the same value are preempted together or not at all. */
+  /** Names the record's gang. A job's records with the same value are preempted together or not at all. */
   readonly gang?: string;
   /** When a job's task was launched. With the job's `timeLimit`, it gives the latest time at which the task ends. */
   readonly atMs?: number;
@@ -184,7 +184,7 @@ export interface World {
   ageMs(stampMs: number, nowMs: number): number;
   /** Returns the record, or null. Its value is the same object until the record changes. */
   record<T extends object>(key: string): StoredRecord<T> | null;
-  /** Returns the owner's records whose key begins with `OWNER#prefix`, in no particular order. */
+  /** Returns the records of a service or job whose key begins with `OWNER#prefix`, in no particular order. */
   parts<T extends object>(owner: Owner, prefix: string): StoredRecord<T>[];
   /** Returns every service and job that has a record. */
   owners(): Owner[];
@@ -213,7 +213,7 @@ export interface Changes {
   readonly historyStart?: number | undefined;
 }
 
-/** A `World` that `Changes` keep current. It also works out which owners each change concerns. */
+/** A `World` that `Changes` keep current. It also works out which services and jobs each change concerns. */
 export class Mirror implements World {
   private readonly records: Map<Owner, Map<string, StoredRecord<RecordClaim>>> = new Map();
   private readonly taskFacts: Map<string, TaskFacts> = new Map();
@@ -234,10 +234,7 @@ export class Mirror implements World {
   historyStart = 0;
   capacities: World['capacities'];
 
-  /**
-   * Applies the changes. Returns the owners whose records, tasks, agents or secrets changed,
-   * and the live tasks that no record claims.
-   */
+  /** Applies the changes. Returns the services and jobs that they concern, and the live tasks that no record lists. */
   apply(changes: Changes): { readonly owners: Set<Owner>; readonly orphans: string[] } {
     const { records, tasks, agents } = changes;
     this.restoredMs = changes.restoredMs ?? this.restoredMs;
@@ -361,7 +358,7 @@ export class Mirror implements World {
     return task.killRequested || !key.startsWith('service/');
   }
 
-  /** Stores the secrets' versions, and returns the owners that use a changed secret in any version of their spec. */
+  /** Stores the secrets' versions, and returns the services and jobs that use a changed secret in any version of their spec. */
   private putSecrets(secrets: NonNullable<Changes['secrets']>): Owner[] {
     const changed = new Set<string>();
     for (const [name, version] of secrets) {

@@ -26,7 +26,7 @@ import type { ForecastWorkload } from './workloads.js';
 const LOST = 'the host is lost';
 const NO_IMAGE = 'the agent does not have the image';
 const OVER_QUOTA = "the role's quota is used up";
-/** Only this many of a demand's first agents are tried by moving other tasks away, since each attempt looks at every agent. */
+/** Moving other tasks away is tried only on this many of the preferred agents, since each attempt looks at every agent. */
 const MOST_FULL_SITES = 16;
 
 export function fitsIn(unused: Resources, { sourceRole }: CapacityDemand, lacking: Resources): boolean {
@@ -45,7 +45,7 @@ export class Forecast {
   /** For each limit, the thousandths that the replacements so far have taken, less what the lost instances give back. */
   private readonly quotaUsed: Map<QuotaSpace, number>;
   private readonly residents: Set<Resident>;
-  /** By owner, the id of the agent with its newest instance, whose network a task with `networkOf` would join. */
+  /** By service or job, the id of the agent with its newest instance, whose network a task with `networkOf` would join. */
   private readonly newest: Map<string, string>;
 
   /** Starts a forecast, or with `before` continues from a copy of that forecast. */
@@ -111,8 +111,8 @@ export class Forecast {
   }
 
   /**
-   * Frees space on an agent for a copy set's services, and returns the instances that must move away, or null if the services do not
-   * fit even so. The lowest priority goes first, and then the largest.
+   * Frees space on an agent for the services that use a group of copied volumes. Returns the instances that must move away, or null
+   * if the services do not fit even so. The lowest priority goes first, and then the largest.
    */
   private makeSpace(demand: CapacityDemand, pool: Pool, lacking: Resources): Resident[] | null {
     const draw = (): ReturnType<typeof take> => take(pool.free(demand.sourceRole), lacking);

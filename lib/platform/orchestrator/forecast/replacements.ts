@@ -1,5 +1,5 @@
-// Places the instances of lost agents on the others, with the engine's placer and its rules. Replacements preempt nothing.
-// The core of volumes asks the same code where the users of a volume can run.
+// Simulates placing the instances of lost agents on the others, with the engine's placer and rules. Replacements preempt nothing.
+// `findCapacity` uses the same simulation to choose the agent for a volume's move or failover.
 import { appendAt } from '../../../base/primitives/index.js';
 import { ownerOf } from '../engine/records.js';
 import { Forecast, groupOf } from './forecast.js';

@@ -13,16 +13,16 @@ export interface QuotaSpace {
   readonly milli: number;
 }
 
-/** The resources that the services which use a copy set still need on each agent that they could go to, in order of preference. */
+/** What the services that use a copy set (a group of replicated volumes) lack on each agent that they could go to, best first. */
 export interface CapacityDemand {
   readonly role: string;
   /** The role whose reservations the services can draw on, or `*` if they need unreserved resources. */
   readonly sourceRole: string;
   readonly priority: number;
   readonly preempt: boolean;
-  /** The names of the services that use the set. */
+  /** The names of the services that use the volumes. */
   readonly users: readonly string[];
-  /** The ordinals of the set's members. The instances of a stateful service may have a set each. */
+  /** The ordinals of the instances whose volumes these are, since each instance of a stateful service may fail over on its own. */
   readonly ordinals?: readonly number[];
   readonly primary: string;
   readonly sites: readonly {
@@ -57,9 +57,9 @@ export interface LossScenario {
 
 export interface FailoverOutcome {
   readonly ordinals: readonly number[];
-  /** Whether the set has agents to fail over to, but its services would fit on none of them. */
+  /** Whether the volumes have agents to fail over to, but their services would fit on none of them. */
   readonly lacksCapacity: boolean;
-  /** The id of the agent on which the set's users would run. */
+  /** The id of the agent on which the volumes' services would run after the failover. */
   readonly capacityOn: string | undefined;
 }
 

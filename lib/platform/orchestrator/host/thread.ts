@@ -36,7 +36,7 @@ export interface Spawned extends WorkerPort<ToMaster, WorkerBatch> {
   terminate(): unknown;
 }
 
-/** Runs `runOrchestrator` in a worker thread. The simulator runs it in its own thread, in virtual time. */
+/** Runs `runOrchestrator` in a worker thread. The simulator replaces this function through `HostParts.spawn`. */
 export function spawnWorker(onFailure: (error: Error) => void): Spawned {
   return new Worker(new URL('../../../../../bin/bundle/orchestrator.js', import.meta.url), {
     workerData: { frameworkId: ORCHESTRATOR_ID },

@@ -16,7 +16,7 @@ export class OrchestratorView {
   private feed: ChangeFeed | null = null;
   /** The state machine that the mirror was read from. A starting master swaps it without a `reset` event, so it is compared. */
   private stateMachine: StateMachine | null = null;
-  /** The revision at which each owner was last seen to change. `latest` is the highest of them. */
+  /** The revision at which each service or job was last seen to change. `latest` is the highest of them. */
   private readonly revisions: Map<Owner, number> = new Map();
   private latest = 0;
   private unreported: Set<Owner> = new Set();
@@ -47,21 +47,21 @@ export class OrchestratorView {
     return this.mirror.size;
   }
 
-  /** Returns a revision at or after the last change of `owner`, or by default of any owner. */
+  /** Returns a revision at or after the last change of this service or job, or by default of any. */
   changedAt(owner?: Owner): number {
     this.catchUp(Infinity);
     return owner === undefined ? this.latest : (this.revisions.get(owner) ?? this.latest);
   }
 
-  /** Returns the owners that have changed, and that have not been reported to the listeners yet. */
+  /** Returns the services and jobs that have changed, and that have not been reported to the listeners yet. */
   pendingOwners(): ReadonlySet<Owner> {
     this.catchUp(Infinity);
     return this.unreported;
   }
 
   /**
-   * Calls `listener`, in a turn of its own, with the owners whose records, tasks or agents
-   * have changed. Returns the function that removes it.
+   * Calls `listener`, in a later turn of the event loop, with the services and jobs whose records, tasks or agents have changed.
+   * Returns the function that removes it.
    */
   listen(listener: (owners: ReadonlySet<Owner>) => void): () => void {
     this.listeners.add(listener);

@@ -1,4 +1,4 @@
-// The operations that users can call on a job. Each changes a draft, and the core does the rest.
+// The operations that users can call on a job. Each only changes the job's records, and the leader's next step acts on them.
 import { UNRESTRICTED, type AuthorGrant } from '../../../protocol/auth/index.js';
 import { TepuiError } from '../../../base/primitives/index.js';
 import { MAX_OPEN_RUNS, type JobDraft } from './draft.js';

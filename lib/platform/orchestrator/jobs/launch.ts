@@ -21,7 +21,7 @@ export class JobLauncher {
   private readonly sharing: LocatedVolumes | VolumeObstacle | null;
   private readonly located: LocatedVolumes | undefined;
   private readonly network: Partial<SharedNetwork> & { readonly obstacle?: string };
-  /** The request of each run, by its number. Wants that share a request object are placed together. */
+  /** The placement request of each run, by its number. A run's tasks share the object, which lets the placer reuse its work. */
   private readonly requests: Map<number, Want['request']> = new Map();
 
   constructor(world: World, job: Desired<JobSpec>, sharing: LocatedVolumes | VolumeObstacle | null) {
@@ -33,7 +33,7 @@ export class JobLauncher {
     this.located = sharing !== null && 'agentId' in sharing ? sharing : undefined;
   }
 
-  /** Returns the want for the next attempt at one index of a run. */
+  /** Returns the request for resources, with its launch, for the next attempt at one task index of a run. */
   want(run: RunRecord, index: number, failures: number): Want {
     const request = this.requests.get(run.number) ?? this.request(run);
     this.requests.set(run.number, request);
@@ -189,7 +189,7 @@ function withArguments(spec: JobSpec, text: string): JobSpec {
   return { ...spec, command: [...spec.command, ...words] };
 }
 
-/** Returns a run's grant: that of its job, narrowed by the grant of a caller who gave the run arguments. */
+/** Returns what a run's tasks may launch: what the job's author may, narrowed to the rights of a caller who gave arguments. */
 function runGrant({ grant }: Desired<JobSpec>, run: RunRecord): AuthorGrant {
   return run.grant === undefined ? grant : intersectGrants(toLaunchGrant(grant), run.grant);
 }

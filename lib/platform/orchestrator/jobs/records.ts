@@ -31,7 +31,7 @@ export interface JobState {
   readonly clockBehind?: { readonly regainedMs: number | null } | undefined;
   /** The time of the last restore of the masters' state that this job has dealt with, so that it does so only once. */
   readonly restoredMs?: number;
-  /** How many runs have ended. */
+  /** How many runs have ended. It gives each ended run its `endOrder`. */
   readonly ended?: number;
   readonly retries?: number;
   /** The number and the latest time of the failed runs that children treated as successes, under `startChildrenOnFailure`. */
@@ -42,7 +42,7 @@ export interface JobState {
 export interface ScheduleState {
   readonly text: string;
   readonly timeZone: string;
-  /** When the schedule was set. */
+  /** When the schedule was set. An ISO 8601 interval without a start counts from this time. */
   readonly anchorMs: number;
   readonly nextMs: number | null;
   readonly paused: boolean;
@@ -94,7 +94,7 @@ export interface RunRecord {
   readonly count: number;
   /** The text that is appended to the command. */
   readonly arguments: string;
-  /** The grant of a restricted caller who gave `arguments`, and the version of the job that they were authorized for. */
+  /** What a restricted caller who gave `arguments` may launch, and the version of the job that they were authorized for. */
   readonly grant?: LaunchGrant & { readonly version: number };
   /** The service and version whose deployment started the run. */
   readonly service?: {
@@ -104,7 +104,7 @@ export interface RunRecord {
     readonly appliedMs?: number;
     readonly work?: string;
   };
-  /** The job's version, and the time, when the run was opened. Absent from records that an earlier release wrote. */
+  /** The job's version when the run was opened, which was at `openedMs`. Both are absent from an earlier release's records. */
   readonly version?: number;
   readonly openedMs?: number;
   /** The job's version from which the first task was made. The later tasks of an array run the same program. */
@@ -184,7 +184,7 @@ interface GangPhase {
   readonly sinceMs: number;
 }
 
-/** A gang that waits in the queue or has ended. It has no tasks, unless a grant has just recorded them. */
+/** A gang that waits in the queue or has ended. It has no tasks, except from its placement until the job's next step. */
 interface GangIdle extends GangPhase {
   readonly phase: 'queued' | 'ended';
   /** How long after `sinceMs` the gang may ask for resources. */

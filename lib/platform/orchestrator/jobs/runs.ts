@@ -84,7 +84,7 @@ export class RunProgress {
     return members;
   }
 
-  /** Adds wants for the open runs' next tasks. Unless overlap is allowed, only the oldest open run may start. */
+  /** Requests resources for the open runs' next tasks. Unless overlap is allowed, only the oldest open run may start. */
   ask(tasksByRun: ReadonlyMap<number, readonly JobTaskRecord[]>): void {
     const { spec, nowMs } = this.draft;
     const sharing = locateShared(this.world, spec);

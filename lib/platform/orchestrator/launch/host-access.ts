@@ -50,7 +50,7 @@ function containerAccess(container: ContainerSpec, byAdmin: boolean): HostAccess
   return isEmptyAccess(access) ? undefined : access;
 }
 
-/** Returns the spec's direct ports: fixed host ports that no agent has among its resources. Only unrestricted specs get them. */
+/** Returns the spec's direct ports: fixed host ports that no agent has among its resources. Only an admin's spec gets them. */
 export function findDirectPorts(world: World, spec: Spec, grant: AuthorGrant): api.TaskLaunchDirectPort[] {
   if (grant !== UNRESTRICTED || !mayUseUnofferedHostPort(spec)) return [];
   const agents = world.agents();

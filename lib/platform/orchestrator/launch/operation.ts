@@ -41,10 +41,10 @@ export interface LaunchIdentity extends TaskLaunchFacts {
   readonly id: string;
   /** Further environment variables. The spec's own variables override them. */
   readonly env?: Readonly<Record<string, string>>;
-  /** The identity of a stateful instance or of a gang's rank. Its ports replace those of the grant. */
+  /** The ordinal, name and address of a stateful instance or a gang's rank. Its ports replace those that placement chose. */
   readonly self?: Peer;
   readonly peers?: readonly Peer[];
-  /** The extra port of a gang, which the task of rank 0 holds. */
+  /** The port on rank 0's host at which a gang's ranks meet (`MASTER_PORT`). It is among the resources of rank 0's task. */
   readonly masterPort?: number;
   /** The endpoints of each lookup, by its name in the spec's `lookups`. */
   readonly lookups?: Readonly<Record<string, readonly LookupEndpoint[]>>;

@@ -32,10 +32,7 @@ export interface TaskLaunchFacts {
   /** The id of the instance whose network namespace the task joins. */
   readonly networkOf?: string | undefined;
   readonly isDrill?: boolean;
-  /**
-   * The main container's ports without a route, which the agent checks for loopback-only
-   * listeners. Needs `PROTOCOL_OF.portChecks`.
-   */
+  /** The main container's ports without a route. The agent reports those that listen only on loopback (`PROTOCOL_OF.portChecks`). */
   readonly unroutedPorts?: readonly string[] | undefined;
   /** The main container's readiness check on its ports. Only agents from `PROTOCOL_OF.portChecks` on understand it. */
   readonly portCheck?: PortCheck | undefined;

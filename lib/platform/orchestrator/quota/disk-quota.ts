@@ -25,7 +25,10 @@ export interface Limit {
   readonly mb: number;
 }
 
-/** Throws QUOTA_EXCEEDED if the writes take a role with copies beyond its disk limit. Returns the guard write to commit with them. */
+/**
+ * Throws QUOTA_EXCEEDED if the writes take a role that has volumes with copies beyond its disk limit. Returns the write of `GUARD`
+ * to commit with them, if they take more disk.
+ */
 export function checkDiskOfWrites(
   stateMachine: StateMachine,
   world: World,
@@ -90,7 +93,7 @@ const countsOf = remembered<OrchestratorView, { revision: number; byRole: Map<st
   byRole: new Map(),
 }));
 
-/** Returns `unreservedDiskMb` from a cache, for the allocator, which asks before each offer. */
+/** Returns `unreservedDiskMb` from a cache, which lasts until a service or job changes. */
 export function cachedUnreservedDiskMb(view: OrchestratorView, role: string): number {
   const counts = countsOf(view);
   if (counts.revision !== view.changedAt()) counts.byRole.clear();

@@ -50,7 +50,7 @@ export class CommitDraft {
   readonly nowMs: number;
   /** The ids of the tasks that the draft changes or deletes. */
   readonly touched: Set<string> = new Set();
-  /** The ids of the tasks that the draft puts in the queue: new ones, and failed ones that were submitted again. */
+  /** The ids of the tasks that the draft queues: new ones, and failed ones with a derived id, resubmitted with other limits. */
   readonly enqueued: Set<string> = new Set();
   /** How many tasks the draft adds, and how much of the memory budget they need. */
   readonly added: { tasks: number; bytes: number } = { tasks: 0, bytes: 0 };

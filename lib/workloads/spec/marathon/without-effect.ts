@@ -1,4 +1,7 @@
-/** Fields of apps and pods that are accepted, but have little or no effect. */
+/**
+ * Checks the fields of Marathon's apps and pods that Tepui does not support in full. Most only get a warning, but the IPC mode
+ * `SHARE_PARENT` is refused, and `shmSize` is passed on for a container with an image.
+ */
 import { z } from 'zod';
 import type { KeyPath } from '../../../base/documents/index.js';
 import type { MarathonNotes, secrets } from './common.js';

@@ -30,7 +30,7 @@ const MEGABYTE = 2 ** 20;
 const MIN_MEMORY_MB = 32;
 const SHARES_PER_CPU = 1024;
 const SHARES_PER_REVOCABLE_CPU = 10;
-/** The CPUs that the load balancer's weight stands for: four times the host's, and at least the weight of an agent's thread. */
+/** A load balancer's container gets the CPU weight of a task with this many CPUs, so that it stays fast on a busy host. */
 const BALANCER_CPUS = Math.max(10, 4 * availableParallelism());
 /**
  * Extra pids for the OCI runtime, which runs in the container's outer cgroup: once for the program, and once per check

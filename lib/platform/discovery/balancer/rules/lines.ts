@@ -60,7 +60,10 @@ function rateLines({ id, requests, seconds }: NonNullable<BackendPolicy['rate']>
   ];
 }
 
-/** Returns the lines that handle a request which `admissionLines` has let in: passwords, redirects, cookies and headers. */
+/**
+ * Returns the HAProxy lines for a request that `admissionLines` has let in: CORS preflights, passwords, redirects, path stripping,
+ * cookies, headers, compression and the server's timeout. There are none for a TCP backend.
+ */
 export function handlingLines({ mode, policy }: Backend): string[] {
   if (policy === undefined || mode === 'tcp') return [];
   const { headers = {}, compress, timeout_ms } = policy;

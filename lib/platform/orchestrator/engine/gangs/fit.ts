@@ -15,7 +15,7 @@ interface Scored extends Opening {
 }
 
 export interface GangFit {
-  /** The number of members on each site, or null unless all members fit. Rank 0 is on the first site. */
+  /** The number of members on each agent, by its index, or null unless all members fit. Rank 0 is on the first agent. */
   readonly seats: Seats | null;
   readonly fitting: number;
   /** How many members there is space for on all suitable agents, ignoring `within` and the constraints that count tasks. */
@@ -71,7 +71,7 @@ function affinities(world: World, { sites, shape }: GangProspect): (at: number) 
   return (at) => tests.reduce((sum, test) => sum + test(at), 0);
 }
 
-/** Returns the agent id of each of the owner's instances or tasks. */
+/** Returns the agent id of each instance or task of a service or job. */
 function agentsOf(world: World, owner: Owner): string[] {
   return world.parts<RecordClaim>(owner, '').flatMap(({ value: { agentId, taskIds } }) => {
     if (taskIds === undefined) return agentId ?? [];

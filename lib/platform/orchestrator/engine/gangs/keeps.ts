@@ -18,9 +18,9 @@ export interface GangKeep {
   readonly queuedMs: number;
   readonly need: MemberNeed;
   readonly count: number;
-  /** The members on each agent whose resources are withheld from other work of the gang's own role. */
+  /** By agent id, for how many members resources are withheld from other work of the gang's own role. */
   readonly places: Places;
-  /** The subset of `places` that other roles and frameworks must leave free too. */
+  /** The part of `places` that other roles and frameworks must leave free too. */
   readonly shared: Places;
   /** A task that will have ended by this time can be placed on the kept resources. */
   readonly backfillUntilMs: number;
@@ -28,7 +28,7 @@ export interface GangKeep {
   readonly isStalled: boolean;
   /** Whether the gang kills tasks for these places. The victims' replacements must then not take the places. */
   readonly preempts: boolean;
-  /** Whether the gang kept nothing in the last round, so that other roles have not yet had a turn beside it. */
+  /** Whether the last round set nothing aside for the gang. Roles that are not behind in fair share may then still go first. */
   readonly isNew: boolean;
 }
 
@@ -92,9 +92,9 @@ export function placesAgainst(
   return owed && !keep.preempts ? NOWHERE : keep.shared;
 }
 
-/** Checks whether one want would take resources or quota that are set aside for queued gangs. */
+/** Checks whether one task would take resources or quota that are set aside for queued gangs. */
 export class KeepBarrier {
-  /** The jobs whose gangs have blocked the want so far, on an agent or through quota. */
+  /** The jobs whose gangs have blocked the task so far, on an agent or through quota. */
   readonly met: Set<Owner> = new Set();
   private readonly need: MemberNeed;
   private readonly kept: readonly { readonly keep: GangKeep; readonly places: Places }[];
@@ -104,7 +104,7 @@ export class KeepBarrier {
     this.kept = keeps.map((keep) => ({ keep, places: placesAgainst(claimant, keep) }));
   }
 
-  /** Whether the want would fit into what is free on the agent, but not beside what is kept there. */
+  /** Whether the task would fit into what is free on the agent, but not beside what is set aside for gangs there. */
   bars(agentId: string, free: (name: string) => number): boolean {
     if (!this.covers(agentId)) return false;
     const here = this.kept.filter(({ places }) => places.has(agentId));
@@ -126,7 +126,7 @@ export class KeepBarrier {
     return this.kept.some(({ places }) => places.has(agentId));
   }
 
-  /** Whether the role's quota limit allows the want alone, but not together with the role's gangs. Backfilling jobs are not exempt. */
+  /** Whether the role's quota limit allows the task alone, but not together with the role's gangs. Backfilling jobs are not exempt. */
   barsQuota(role: string, allowances: ReadonlyMap<string, RoleAllowance>): boolean {
     const own = this.kept.map(({ keep }) => keep).filter(({ request }) => request.role === role);
     const isBarred = [...this.need].some(([name, wanted]) => {

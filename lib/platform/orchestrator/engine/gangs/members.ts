@@ -7,7 +7,7 @@ import type { Pool } from '../capacities.js';
 import type { GangDecision } from './queue.js';
 import { usableAmount, needOf } from './sites.js';
 
-/** Takes the gang's resources out of the pools. Returns null, and takes nothing, if an earlier task of this round has used some. */
+/** Takes the gang's resources from the chosen agents. Returns null, and takes nothing, if this round's tasks have left too few. */
 export function matchGang(
   { owner, role, want, places }: GangDecision,
   poolOf: (agentId: string) => Pool,

@@ -5,7 +5,7 @@ import { openingsOn, packGang, type Opening, type Seats, type GangShape } from '
 import { usableAmount, slotsIn, type MemberNeed, type Sites, type Supply } from './sites.js';
 import type { TasksBySite } from './tenants.js';
 
-/** A gang, with the resources left for it on each site. An amount is negative where gangs ahead keep more than is free. */
+/** A gang, with the resources left for it on each site (agent). An amount is negative where gangs ahead keep more than is free. */
 export interface GangProspect {
   readonly sites: Sites;
   readonly shape: GangShape;
@@ -15,7 +15,7 @@ export interface GangProspect {
 }
 
 export interface GangTarget {
-  /** The number of members on each site, ordered by when the site's first slot becomes free. */
+  /** The number of members on each agent, by its index, ordered by when the agent first has space for one. */
   readonly seats: Seats;
   /** The latest time at which a task that the gang waits for reaches its time limit. Tasks without a limit do not count. */
   readonly knownMs: number;
@@ -32,7 +32,7 @@ interface Leaver {
   amountOf(name: string): number;
 }
 
-/** Space for members on one site that becomes free once some of the site's tasks have ended. */
+/** Space for members on one agent that becomes free once some of the agent's tasks have ended. */
 interface Later extends Opening, Omit<Leaver, 'amountOf'> {
   readonly knownMs: number;
   /** The fraction, from 0 to 1, of the first member's resources that tasks without a time limit still hold. */
@@ -45,10 +45,10 @@ export class GangOutlook {
   private readonly tenancy: TasksBySite;
   private readonly capacities: AgentCapacities;
   private readonly nowMs: number;
-  /** The resources in use on each site, except by services that keep running. */
+  /** The resources that are expected to come free on each agent: all that are in use, except by services that keep running. */
   private readonly leaving: Supply;
 
-  /** `tenancy` lists, by site, the running tasks that are expected to end. */
+  /** `tenancy` lists, for each agent, the running tasks that are expected to end. */
   constructor(sites: Sites, tenancy: TasksBySite, { world, capacities, nowMs }: RoundCluster) {
     this.world = world;
     this.sites = sites;
@@ -122,7 +122,7 @@ export class GangOutlook {
     return leavers.sort(byEnd);
   }
 
-  /** Returns how much of the resource other frameworks use on the site. */
+  /** Returns how much of the resource other frameworks use on the agent with the index `at`. */
   private foreign(at: number, role: string, name: string): number {
     const { id, resources } = this.sites.facts[at]!;
     const space = this.capacities.of(id);
@@ -133,7 +133,7 @@ export class GangOutlook {
   }
 }
 
-/** Returns the space that opens on a site as its tasks end. `free` has the free amount of each resource in `need`, and is modified. */
+/** Returns the space that opens on an agent as its tasks end. It modifies `free`, the free amount of each resource in `need`. */
 function laterOn(at: number, need: MemberNeed, free: number[], leavers: readonly Leaver[]): Later[] {
   const [names, amounts] = [[...need.keys()], [...need.values()]];
   const openings: Later[] = [];
@@ -159,7 +159,7 @@ function byEnd(a: Omit<Leaver, 'amountOf'>, b: Omit<Leaver, 'amountOf'>): number
   return Number(a.isOld) - Number(b.isOld) || (a.endsMs === b.endsMs ? 0 : a.endsMs - b.endsMs);
 }
 
-/** Orders openings by when they become free. Kept slots take only tasks with a time limit, so the choice stays stable. */
+/** Orders openings by when they become free, and then by how little of them is held by tasks without a time limit. */
 function bySoonest(a: Later, b: Later): number {
   return byEnd(a, b) || a.missing - b.missing;
 }

@@ -14,7 +14,7 @@ type Agent = HostCapacity['agent'];
 
 export type GangShape = Pick<GangWant, 'request' | 'count' | 'within'>;
 
-/** Space for `slots` members on the site with the index `at`. A site may have several openings, which are filled in order. */
+/** Space for `slots` members on the agent with the index `at`. An agent may have several openings, which are filled in order. */
 export interface Opening {
   readonly at: number;
   readonly slots: number;
@@ -22,7 +22,7 @@ export interface Opening {
   readonly isLastResort?: boolean;
 }
 
-/** The number of members on each site, by the site's index. */
+/** The number of a gang's members on each agent, by the agent's index in `Sites`. */
 export type Seats = ReadonlyMap<number, number>;
 
 export interface GangPacking<O extends Opening> {
@@ -67,7 +67,7 @@ export function packGang<O extends Opening>(
   return { whole, fitting };
 }
 
-/** Returns an opening for each of these sites that has space. `amountOf` returns a resource's free amount on each site. */
+/** Returns an opening for each agent in `suited` that has space. `amountOf` returns a resource's free amount on each agent. */
 export function openingsOn(
   suited: readonly number[],
   need: MemberNeed,
@@ -84,7 +84,7 @@ export function openingsOn(
   return openings;
 }
 
-/** Works like `packGang`, but also finds an extra port for rank 0, whose site comes first in each packing's seats. */
+/** Works like `packGang`, but also needs a free port for `MASTER_PORT` on rank 0's agent, which comes first in the seats. */
 export function packWithMasterPort<O extends Opening>(
   sites: Sites,
   shape: GangShape,
@@ -129,7 +129,7 @@ function domainsOf<O extends Opening>(
   return domains.values();
 }
 
-/** Assigns members to the openings in order. Without a spread that takes one pass; with one, each pass allows more neighbours. */
+/** Assigns members to the openings in order. With a spread it makes several passes, each allowing more tasks in one domain. */
 function fill<O extends Opening>(
   { agents }: Sites,
   { request: { constraints = [], spread = [] }, count }: GangShape,

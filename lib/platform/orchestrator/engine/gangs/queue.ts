@@ -19,7 +19,7 @@ const RULES = {
   reservingGangs: { most: 8, fewest: 2, timesAgents: 16_000 },
   /** The most gangs for which one round looks for victims. */
   preemptors: 8,
-  /** The longest time limit that may backfill while the gang waits for a task without one. */
+  /** While a gang waits for a task without a time limit, jobs with a limit up to this may run on its resources (backfill). */
   backfillMs: 600_000,
   /** A task counts as long-running ("old") after this long, or after half of the gang's wait if that is more. */
   oldMs: 300_000,
@@ -38,7 +38,7 @@ export interface GangDecision extends GangCandidate {
   readonly places: Places | null;
   /** The ids of the tasks to preempt for the gang. */
   readonly victims: readonly string[];
-  /** Builds the gang's entry for `#waiting`. It scans the agents again, so only reviews call it. */
+  /** Builds the gang's entry for `#waiting`. It scans the agents again, so call it only to write that record. */
   readonly entry: (position: number) => QueueEntry;
 }
 
@@ -50,9 +50,9 @@ export function gangKey({ owner, want }: GangCandidate): string {
 export class GangQueueRound {
   /** One decision for each gang, in the order of the queue. */
   readonly decisions: GangDecision[] = [];
-  /** The resources kept for gangs. A gang that fits also has a keep, until it has obtained its resources. */
+  /** The resources set aside for each gang, including a gang that fits now but has not obtained them yet. */
   readonly keeps: GangKeep[] = [];
-  /** The `gangKey` of each gang that has a keep. */
+  /** The `gangKey` of each gang with resources set aside. The next round reads it to tell which gangs are new to that. */
   readonly reservingGangs: Set<string> = new Set();
   private readonly cluster: RoundCluster;
   private readonly sites: Sites;
@@ -324,7 +324,7 @@ export class GangQueueRound {
     return (this.known = { tenancy, outlook: new GangOutlook(this.sites, tenancy, this.cluster) });
   }
 
-  /** Returns all tasks by site. It reads every task, so only gangs that preempt call it. */
+  /** Returns all tasks, grouped by agent. It reads every task, so it is called only for gangs that preempt. */
   private allTenants(): TasksBySite {
     const { world, nowMs } = this.cluster;
     return (this.everyone ??= groupTasksBySite(world, world.tasks(), this.sites, nowMs));

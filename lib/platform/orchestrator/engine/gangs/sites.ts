@@ -19,11 +19,11 @@ const FIXED_PORT = 'port ';
 /** What one member needs, by name: thousandths of each scalar, the number of `ports`, and 1 for a fixed port such as `port 80`. */
 export type MemberNeed = ReadonlyMap<string, number>;
 
-/** Returns the amount of the named resource that is available to the role on each site, by the site's index. */
+/** Returns the amount of the named resource that is available to the role on each agent, by the agent's index. */
 export type Supply = (role: string, name: string) => Float64Array;
 
 export interface SuitedSites {
-  /** The indexes of the sites that could take a member. */
+  /** The indexes of the agents that could take a member. */
   readonly sites: readonly number[];
   /** How many agents each reason rules out. */
   readonly excluded: ReadonlyMap<string, number>;
@@ -78,7 +78,7 @@ export class Sites {
   private readonly reservedRoles: string[];
   private readonly suits: Map<string, SuitedSites> = new Map();
 
-  /** `closed` returns why a site accepts no task of a priority, or null if it accepts one. */
+  /** `closed` returns why the agent with the index `at` accepts no task of a priority, or null if it accepts one. */
   constructor(facts: readonly EngineAgent[], closed: Sites['closed'] = () => null) {
     this.facts = facts;
     this.agents = facts.map(placerFacts);
@@ -108,7 +108,7 @@ export class Sites {
     };
   }
 
-  /** Returns the sites that could take a member if nothing else ran on them, and why the others could not. */
+  /** Returns the agents that accept tasks and meet the request's rules, whatever they have free, and why the others do not. */
   suitedTo(request: Want['request'], within: string | undefined): SuitedSites {
     const { constraints = [], priority = 0, agentId, needs, clusterNetwork } = request;
     const key = JSON.stringify([constraints, priority, agentId, needs, clusterNetwork, within]);

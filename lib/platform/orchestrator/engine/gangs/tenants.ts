@@ -29,14 +29,14 @@ export interface TasksBySite {
   readonly units: readonly PreemptionUnit[];
 }
 
-/** For how long a task of the owner may hold its resources; Infinity without a time limit. */
+/** Returns for how long a task of this job may hold its resources. Infinity for a service, or without a time limit. */
 export function longestRunMs(world: World, owner: Owner): number {
   const spec = world.record<Desired<Spec>>(owner)?.value.spec;
   if (spec?.kind !== 'job' || spec.timeLimit === undefined) return Infinity;
   return (spec.timeLimit + spec.stopGrace) * 1000;
 }
 
-/** Counts the job tasks on these sites that are below `priority`, but cannot be preempted because they have no retry left. */
+/** Counts the job tasks on these agents that are below `priority`, but cannot be preempted because they have no retry left. */
 export function countLastAttempts(
   world: World,
   { bySite }: TasksBySite,

@@ -7,8 +7,8 @@ import { victimRank, type TasksBySite, type PreemptionUnit } from './tenants.js'
 import type { Owner } from '../records.js';
 
 /**
- * How often the gang may fail to fit without a victim before such trials stop, since each scans all agents with space. After that,
- * only victims that free no slot are spared.
+ * Bounds the failed attempts in `spare` to fit the gang without one of its victims, since each scans all agents with space. After
+ * that, only victims that make space for no member are spared.
  */
 const FAILED_SEATINGS = 20;
 
@@ -18,7 +18,7 @@ export interface Eviction {
   readonly victims: readonly PreemptionUnit[];
 }
 
-/** Space for members on one site that is free once `units` have been killed. */
+/** Space for members on one agent that is free once `units` have been killed. */
 interface Cleared extends Opening {
   readonly units: readonly PreemptionUnit[];
   readonly rank: number;

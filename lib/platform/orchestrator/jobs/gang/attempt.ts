@@ -183,7 +183,7 @@ export class GangAttempt {
   }
 }
 
-/** Returns a reason to stop waiting for unreachable ranks. Null unless the attempt is stopping and no retry could run beside them. */
+/** Returns a reason to stop waiting for unreachable ranks, or null. Only a stopping attempt that completed or never began has one. */
 function waiver(state: GangPlaced | GangStopping): string | null {
   if (state.phase !== 'stopping') return null;
   return state.wasReleased && state.cause.kind !== 'completion' ? null : state.cause.message;

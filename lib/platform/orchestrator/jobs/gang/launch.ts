@@ -7,7 +7,7 @@ import { mpiSeat } from './mpi.js';
 import { GangRoster } from './peers.js';
 import type { GangRun, GangMember } from './state.js';
 
-/** Returns the want for a gang's next attempt. Agents only prepare its tasks, which start once `releaseDeliveries` releases them. */
+/** Returns the request for a gang's next attempt. Agents only prepare its tasks, which `releaseDeliveries` later starts. */
 export function gangWant(launcher: JobLauncher, run: GangRun, gang: GangSpec): GangWant {
   const request = launcher.request(run);
   return {

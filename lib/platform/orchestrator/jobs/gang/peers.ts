@@ -47,7 +47,6 @@ export class GangRoster {
     return { self: { ...this.peers[rank]!, ports }, peers: this.peers, masterPort };
   }
 
-  /** The spec with the command of this rank. */
   specOf(rank: number): JobSpec {
     const { gang } = this.spec;
     const command = rank === 0 ? gang?.rankZeroCommand : gang?.mpi ? servingCommand(this.spec) : undefined;

@@ -14,7 +14,7 @@ export interface RankSeat {
   readonly mpi?: { readonly port: number; readonly slots: number };
 }
 
-/** The record of a rank. It stays until the attempt is over, but claims its task only until the task has ended. */
+/** The record of a rank. It stays until the attempt is over, but lists its task in `taskIds` only until the task has ended. */
 export interface GangMember extends JobTaskRecord {
   /** The run's number as a string. The engine preempts all records with the same value together. */
   readonly gang: string;
