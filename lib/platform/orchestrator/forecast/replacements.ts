@@ -1,5 +1,5 @@
 // Simulates placing the instances of lost agents on the others, with the engine's placer and rules. Replacements preempt nothing.
-// `findCapacity` uses the same simulation to choose the agent for a volume's move or failover.
+// `findCapacity` uses the same simulation to find an agent for the services of a volume with copies.
 import { appendAt } from '../../../base/primitives/index.js';
 import { ownerOf } from '../engine/records.js';
 import { Forecast, groupOf } from './forecast.js';

@@ -65,10 +65,10 @@ interface SetFacts {
   /** The id of the agent that a failover would choose. Null if the failover would be refused. */
   readonly failoverTo: string | null;
   readonly failsOverByItself: boolean;
-  /** Whether the masters have lost the primary, but a copy still renews its lease. No automatic failover begins while that lasts. */
+  /** Whether the masters have lost the volume's agent, but a copy still renews its lease, which holds off an automatic failover. */
   readonly isRenewedByCopies?: boolean;
   readonly isConfirmed: boolean;
-  /** The age of the copy that could take over, if a restore that still waits for an agent blocks the failover. */
+  /** Set if a restore that waits for an agent blocks the failover: the age of the copy that could otherwise take over. */
   readonly blockedCopyAgeMs?: number | undefined;
   /** After a failover to an agent without room for the users: the agent to which the volumes move once its copy is current. */
   readonly movesOnTo?: NamedAgent | undefined;

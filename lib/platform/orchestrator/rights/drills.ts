@@ -17,8 +17,8 @@ import { authorPermissions } from './dumps.js';
 import { reachFinder } from './reach.js';
 
 /**
- * Returns a drill's grant: what the authors of both the command and the service may launch.
- * Ask before each drill, since the service may have changed.
+ * Returns what a drill's task may launch: only what the authors of both the command and the service may. Call it before each drill,
+ * since the service may have changed.
  */
 export function drillGrant(world: World, holder: string, service: string, job: JobSpec): SpecGrant {
   const ofCommand = new ServiceRecords(world, holder).desired()!.grant;

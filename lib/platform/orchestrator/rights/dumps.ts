@@ -57,8 +57,8 @@ export function checkDumpRights(proposal: Proposal): void {
 }
 
 /**
- * Throws unless the caller may run the dump in a service's tasks. It skips what this apply
- * replaces or only a rollback would start; `checkDump` decides later.
+ * Throws unless the caller may run the dump in a service's tasks. It skips the tasks that this apply replaces, or that only a
+ * rollback would start, since `checkDump` checks the task again before each dump.
  */
 function checkMayExec({ access, given, removed }: Proposal, volume: Spec, host: Reached): void {
   const { owner, source, version, uses } = host;
@@ -85,7 +85,7 @@ function ownGrant(author: Pick<Access, 'allows' | 'uidOwnerIn'>, uses: readonly 
   return combinedGrant(uses.map((use) => launchGrant(author, use)));
 }
 
-/** Whether a command in the running task has no more rights than in a task that an author with the grant `own` had launched. */
+/** Whether a command in the running task has no more rights than in a task launched by an author with the limits `own`. */
 function isWithin(
   { imageOnly, grant }: TaskRights,
   { user, uidOwner }: LaunchRights,
@@ -170,9 +170,9 @@ function storedPermissions({ principal, rules, uidOwner }: DumpAuthor): Permissi
 }
 
 /**
- * Returns whether a dump may run in an instance. Ask before each dump, since the instance's spec may
- * have been applied after the dump's. A dump is an exec, so its author needs `task.exec`, unless it
- * could write the command into the service's spec and the command would have the same rights there.
+ * Returns whether a dump may run in an instance. Call it before each dump, since the instance's spec may have been applied after the
+ * dump's. A dump is an exec, so its author needs `task.exec`, unless that author could write the command into the service's spec and
+ * the command would have the same rights there.
  */
 export function checkDump(
   world: World,

@@ -19,7 +19,7 @@ import { commandsName, dumpAuthorOf, dumpsOf } from './dumps.js';
 
 type Granted = Pick<Desired<Spec>, 'spec' | 'grant'>;
 
-/** The grant of the caller as the spec's author. Throws unless the caller may apply the spec. */
+/** Returns the limits on what the caller may launch, to store with the spec. Throws unless the caller may apply the spec. */
 export function callerGrant(
   world: World,
   access: Access,

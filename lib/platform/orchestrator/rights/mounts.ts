@@ -9,7 +9,7 @@ import { mountedHolders, writtenHolders } from '../volumes/holders.js';
 import { isVolumeEdit } from './grants.js';
 import { checkReach, reachFinder, type VolumeHolder } from './reach.js';
 
-/** Throws unless a caller who changes a spec that writes to a volume could launch the volume's other users. */
+/** Throws unless a caller who changes a spec that writes to a volume could launch the other tasks that mount that volume. */
 export function checkWritableMounts({ world, access, given, removed }: Proposal): void {
   let find: ReturnType<typeof reachFinder> | undefined;
   const replaced = new Set([...given.keys(), ...removed]);

@@ -36,7 +36,7 @@ export function checkMayRestoreOwnFiles(world: World, access: Access, files: rea
   }
 }
 
-/** Returns the version that the owner had at that time. The oldest version that is kept stands for those before it. */
+/** Returns the version that a service had at that time, or its oldest kept one. A job has only its current version. */
 function versionAt(world: World, owner: Owner, atMs: number): GrantedSpec | undefined {
   const desired = world.record<Desired<Spec>>(owner)!.value;
   const { spec, createdMs } = desired;

@@ -1,5 +1,5 @@
-// A dump, an import, a restore and a writable mount put code or files into tasks that someone else may have specified.
-// They share one question: could their author have launched those tasks?
+// A dump, an import, a restore and a writable mount put code or files into tasks that someone else may have specified. This file
+// finds those tasks, and checks that the caller could have launched them.
 import { checkLaunch, mayLaunch, type Access, type LaunchRights } from '../../../protocol/auth/index.js';
 import { TepuiError, index } from '../../../base/primitives/index.js';
 import { usesSecret, type Spec } from '../../../workloads/spec/index.js';
@@ -84,7 +84,7 @@ export function reachFinder(world: World): (holder: VolumeHolder) => Reached[] {
   ];
 }
 
-/** The tasks that have the secret or whose routes use it, now or without a further apply. */
+/** Returns the tasks that get the secret or whose routes use it: those that run, and those that may start without a new apply. */
 export function secretReaders(world: World, secret: string): Reached[] {
   return world.owners().flatMap((owner): Reached[] => {
     const desired = world.record<Desired<Spec>>(owner)?.value;

@@ -26,7 +26,7 @@ export interface TaskRights extends AuthorizedLaunch {
   readonly inImage?: boolean | undefined;
 }
 
-/** Returns the rights that a task would be launched with, for a container with these needs and the author's grant. */
+/** Returns the rights that a task would be launched with, given its container's needs and what the spec's author may launch. */
 export function plannedRights(
   { role, user, uidOwner, privileged, imageOnly }: LaunchRights,
   given: AuthorGrant,
@@ -41,10 +41,7 @@ export function plannedRights(
   };
 }
 
-/**
- * Returns the rights that a task was launched with, which it keeps whatever grant its
- * service has got since. Null for an unknown task.
- */
+/** Returns the rights that a task was launched with, which it keeps whoever applies its service later. Null for an unknown task. */
 export function launchedRights(stateMachine: StateMachine, taskId: string): TaskRights | null {
   const task = stateMachine.tasks.get(ORCHESTRATOR_ID, taskId as TaskId);
   if (task === null) return null;

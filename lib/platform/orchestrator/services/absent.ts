@@ -26,7 +26,7 @@ export function placesAtStart(
   return { placed: before.count, vacant: Math.max(0, missing), lost: [] };
 }
 
-/** Returns the deployment with the instances that autoscaling has added counted as vacant, so it does not fail if they fit nowhere. */
+/** Returns the deployment with autoscaling's new instances counted as `vacant`, so that it does not fail if they fit nowhere. */
 export function withAutoscaledPlaces(
   { deployment, autoscale }: ServiceStatusRecord,
   next: Scaling | null,

@@ -72,7 +72,7 @@ function withinLimits({ min, max }: NonNullable<ServiceSpec['autoscale']>, count
   return Math.min(max, Math.max(min, count));
 }
 
-/** Adds the needed number of instances to the rolling maximum, largest and oldest first. A steady need causes no commit. */
+/** Adds the needed number of instances to the recent needs, listed largest and oldest first. A steady need changes nothing. */
 function withNeed(low: Scaling['low'], needed: number, nowMs: number): LowNeed[] {
   const needs = low === null ? [] : [{ sinceMs: low.sinceMs, count: low.count }, ...(low.lower ?? [])];
   const sinceMs = needs.find(({ count }) => count <= needed)?.sinceMs ?? nowMs;

@@ -5,7 +5,7 @@ import { placerFacts } from '../engine/placement.js';
 import type { World } from '../engine/world.js';
 import type { ServiceMember } from './pass.js';
 
-/** Sorts members by falling `worth`. Ties are ordered so that every prefix of the list is spread as evenly as possible. */
+/** Sorts instances by falling `worth`. Ties are ordered so that every prefix of the list is spread as evenly as possible. */
 export function inKeepingOrder(
   world: World,
   spec: ServiceSpec,

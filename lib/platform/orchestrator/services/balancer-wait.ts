@@ -33,7 +33,7 @@ export function holdKills(pass: Pass): boolean {
   return isShown;
 }
 
-/** Returns null while waiting for load balancers to confirm the routes to `available`, and then up to three hosts that never did. */
+/** Returns null while load balancers have yet to confirm the routes to `available`. After that, up to three hosts that never did. */
 export function awaitRoutes(
   pass: Pass,
   available: readonly ServiceMember[],

@@ -9,7 +9,7 @@ import { withVerdict } from './verdicts.js';
 /** Task states that do not count against a version, since the cluster kept its program from running. */
 const NOT_ITS_FAULT: ReadonlySet<string> = new Set(['TASK_DROPPED', 'TASK_LOST', 'TASK_UNKNOWN']);
 
-/** A failure of an instance that was ready for this long is blamed on the version in full, and not on the agent. */
+/** A failure after the instance was ready for this long always counts against the version, since its agent is not to blame. */
 const STARTED_MS = 5_000;
 
 export function withFailures(

@@ -43,7 +43,7 @@ import { waitsForUnreachableWriter, stopsBeforeSuccessor } from '../../../worklo
 
 const NOTES_KEPT = 20;
 
-/** Runs one step of a service. This is the `WorkloadCore` of services. */
+/** Runs one step of a service: compares its records with its tasks, and returns what to write, launch and kill. */
 export function stepService(name: string, world: World, nowMs: number): EngineStep {
   const pass = new Pass(name, world, nowMs);
   const step = runPass(pass);
@@ -166,7 +166,7 @@ function counted(pass: Pass, desired: DesiredService, status: ServiceStatusRecor
   return { ...status, deployment, autoscale: scaling, count: scaling?.count ?? count };
 }
 
-/** Stops the instances, releases their reservations, and then deletes the service's records, except those of kept volumes. */
+/** Removes a service: stops its instances, releases their reservations, and then deletes its records, except for kept volumes. */
 function remove(pass: Pass, desired: DesiredService | null): EngineStep {
   const { records } = pass;
   setNotes(pass, []);

@@ -9,7 +9,7 @@ import type { ServiceMember } from './pass.js';
 
 export interface Relief {
   readonly member: ServiceMember;
-  /** The agents that have at least two instances fewer than the member's agent. They may lack space. */
+  /** The agents to move to: those with at least two instances fewer than the present agent. They may lack space. */
   readonly agentIds: ReadonlySet<string>;
   /** How many agents suit the service. */
   readonly agents: number;
@@ -21,7 +21,7 @@ export function crowding(members: readonly ServiceMember[]): number {
   return [...counts.values()].reduce((sum, count) => sum + (count * (count - 1)) / 2, 0);
 }
 
-/** Returns the newest instance on the most crowded agent from which one can move, with its targets. All members' agents must exist. */
+/** Returns the newest instance on the most crowded agent that can lose one, and where it could go. All their agents must exist. */
 export function findRelief(
   world: World,
   spec: ServiceSpec,
@@ -53,8 +53,8 @@ function suitedAgents(world: World, spec: ServiceSpec): EngineAgent[] {
 }
 
 /**
- * Returns a test of whether a move keeps the instances at least as even over racks, zones
- * and the like, and within their `CLUSTER`.
+ * Returns a test of whether a move keeps the instances at least as evenly spread over racks, zones and the like, and changes no
+ * field of a `CLUSTER` constraint.
  */
 function spreadTest(
   { constraints, spread }: ServiceSpec,

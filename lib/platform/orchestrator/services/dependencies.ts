@@ -18,7 +18,7 @@ import { awaitImports } from './shared-volumes.js';
 
 /** The most entries in the status's `prepared`, the versions whose jobs have run. It exceeds the versions that a service keeps. */
 const PREPARED_KEPT = 30;
-/** A deployment that waits for more services than this is stepped for every change of only one, and for trouble in the others. */
+/** A deployment that waits for more dependencies than this follows only one, and is woken by the others only if they need attention. */
 const MOST_FOLLOWED = 8;
 
 /** Starts a blocked deployment once its dependencies are met, and fails it if one cannot be. */
@@ -139,8 +139,8 @@ function awaitServices(
 }
 
 /**
- * Returns the first pending name in the order of a binary search, which changes only a few
- * times as the services deploy one by one.
+ * Chooses the pending dependency to follow: the first in the order of a binary search, which changes only a few times as the
+ * services deploy one by one.
  */
 function bisect(names: readonly string[], pending: ReadonlySet<string>): string | undefined {
   if (names.length === 0) return undefined;

@@ -29,7 +29,7 @@ const COUNTED_PULL_ATTEMPTS = 3;
 
 type Stall = Pick<Deployment, 'progressMs' | 'stalledMs'>;
 
-/** Returns the status with a deployment of the current version, starting one if there is none. */
+/** Returns the status with a deployment of the current version and number of instances, starting one if there is none. */
 export function beginDeployment(
   pass: Pass,
   desired: DesiredService,

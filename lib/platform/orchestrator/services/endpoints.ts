@@ -16,8 +16,8 @@ export interface FoundEndpoints {
 }
 
 /**
- * Returns the endpoints of a lookup, in the same order on every master. They are those of the
- * ready instances, or of all placed instances if the service's instances keep their addresses.
+ * Returns the endpoints of a lookup, in the same order on every master. They are those of the ready instances, or of all placed
+ * instances if the looked-up service's instances keep their addresses.
  */
 export function findEndpoints(
   world: World,

@@ -5,7 +5,7 @@ import { isActive } from './pass.js';
 import type { Instance, VersionRecord } from './records.js';
 import type { Rollout } from './rollout.js';
 
-/** Returns the kept host names in use by staying instances and this step's launches, each as the version's hash and `nameIndex`. */
+/** Returns the host names that staying instances and this step's launches have taken, each as the version's hash and `nameIndex`. */
 const takenNames = remembered((rollout: Rollout): Set<string> => {
   const staying = rollout.pass.members.filter(
     (one) => isActive(one) && one.instance.replacedMs === undefined && !rollout.isEvicted(one),

@@ -1,4 +1,4 @@
-// Tracks a service's inputs: its `lookups` endpoints and secret versions. A change is "adopted" once it has lasted for a while.
+// Tracks a service's inputs: its lookups' endpoints and secret versions. A lasting change is "adopted": passed on to the instances.
 import { createHash } from 'node:crypto';
 import { isDeepStrictEqual } from 'node:util';
 import { exactBackoffMs } from '../../../base/primitives/index.js';
@@ -33,7 +33,7 @@ const STARTING_MS = 10_000;
 
 const NO_VALUES: InputValues = { endpoints: [], secrets: [] };
 
-/** The inputs of one service during one step. */
+/** The endpoints and secret versions that one service's instances should have, as one step sees them. */
 export class Inputs {
   /** Whether this step has adopted values that may fix failing instances, so that their back-off should end. */
   isRepair = false;

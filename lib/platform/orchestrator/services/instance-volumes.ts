@@ -1,4 +1,4 @@
-// Adapts a stateful instance to the core of volumes: what to reserve for it, and when it may stop for a move.
+// Tells the code in volumes/core what to reserve for a stateful instance, and when the instance may stop for a move.
 import type { ServiceSpec } from '../../../workloads/spec/index.js';
 import type { Want } from '../engine/core.js';
 import { demandOf, requestOf, storedGrant } from '../launch/index.js';
@@ -27,8 +27,8 @@ function needsOf({ world }: Pass, spec: ServiceSpec): ReservationNeeds {
 }
 
 /**
- * Returns a want for what the ordinal's reservation lacks, or null. A new reservation goes
- * to the agent of the spec's shared volumes.
+ * Returns a request for the resources that the ordinal's reservation lacks, or null. A new reservation goes to the agent of the
+ * spec's shared volumes, if it has any.
  */
 export function reservationWant(
   pass: Pass,

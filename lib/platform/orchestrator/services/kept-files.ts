@@ -68,7 +68,7 @@ export function takeFiles(
   return kept?.filesId ?? id;
 }
 
-/** Makes one want for each set of kept files prefer the agent that has them. Failures there are ignored if the files ran well. */
+/** Makes one request for each set of kept files prefer the agent that has them. If they ran well, recent failures are ignored. */
 export function nearKeptFiles({ status }: Rollout, { hash }: VersionRecord, wants: readonly Want[]): Want[] {
   const kept = (status.keptFiles ?? []).filter((one) => isSameSpec(one.hash, hash));
   return wants.map((want, i) => {

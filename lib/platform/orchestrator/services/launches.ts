@@ -24,7 +24,7 @@ import type { Rollout } from './rollout.js';
 import { locateNetwork } from './shared-network.js';
 import { volumesForLaunch } from './shared-volumes.js';
 
-/** Returns a want for one more instance of a stateless service, on any agent or on `agentId`. */
+/** Returns the request for resources, with its launch, for one more instance of a stateless service, on `agentId` if given. */
 export function instanceWant(
   rollout: Rollout,
   version: VersionRecord,

@@ -11,7 +11,7 @@ export interface ServiceMember extends Condition {
   instance: Instance;
 }
 
-/** Collects the writes, kills and wants of one step of one service. */
+/** Collects the writes, kills and requests for resources (wants) of one step of one service. */
 export class Pass {
   readonly world: World;
   readonly nowMs: number;
@@ -26,7 +26,7 @@ export class Pass {
   readonly outcomes: NonNullable<EngineStep['outcomes']>[number][] = [];
   /** The service's instances, oldest first. */
   members: ServiceMember[];
-  /** The instances at the start of the step, including those that the step forgets. */
+  /** The instances at the start of the step, including those whose records the step deletes. */
   readonly found: readonly ServiceMember[];
   private readonly writes: Map<string, object | null> = new Map();
   private wakeAtMs = Infinity;

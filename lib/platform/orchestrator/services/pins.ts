@@ -76,8 +76,8 @@ export class PinGate {
   }
 
   /**
-   * Returns the wants that may launch. Until a version is pinned, all its wants are placed but only the first grant launches, since
-   * some may fit nowhere. While that instance starts, none is returned.
+   * Returns the requests that may launch. Until a version is pinned, all are placed, since some may fit nowhere, but only the first
+   * to get resources launches. While that instance starts, none is returned.
    */
   admit(version: VersionRecord, wants: readonly Want[]): readonly Want[] {
     if (wants.length === 0) return wants;

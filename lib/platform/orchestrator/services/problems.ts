@@ -233,7 +233,7 @@ function unreachable(world: World, { spec }: ProblemEvidence, instances: Instanc
   return [problem('unreachable', message, [start, otherwise], 'tepui agents')];
 }
 
-/** Returns two remedies for the first instance's agent: start it, or remove it. */
+/** Returns two remedies for the first instance's agent: start it, or remove it if its host is gone. */
 function agentOptions(world: World, [first]: Instances): [start: RemedyOption, remove: RemedyOption] {
   const agent = { id: first!.agent_id, name: agentName(world, first!.agent_id) || first!.host };
   return [

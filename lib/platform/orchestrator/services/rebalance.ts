@@ -8,7 +8,7 @@ import type { Rebalancing } from './records.js';
 import type { Rollout } from './rollout.js';
 
 const TIMING = {
-  /** The wait before each move. It doubles with each move that had no lasting effect. */
+  /** The wait before an automatic move. It doubles with each move that had no lasting effect. */
   waitMs: 30_000,
   mostDoublings: 6,
   /** An earlier move no longer counts after this long. */
@@ -38,7 +38,7 @@ export function settleMove(rollout: Rollout, current: readonly ServiceMember[]):
   return current.filter(isActive);
 }
 
-/** Adds the want for the next rebalancing move when it is due. Returns the new value of the status's `rebalancing`. */
+/** Requests the extra instance for the next rebalancing move when that is due. Returns the status's new `rebalancing`. */
 export function stepRebalancing(rollout: Rollout): Rebalancing | undefined {
   const { desired, spec, status } = rollout;
   const state = status.rebalancing ?? {};

@@ -1,4 +1,4 @@
-// The records of a service. The API writes the main record and the versions; the core writes the rest.
+// The records of a service. The API writes the main record and the versions, and the leader's steps write most of the rest.
 import type { Desired, SpecGrant } from '../engine/core.js';
 import { ownerOf, partKey, type Owner } from '../engine/records.js';
 import type { World } from '../engine/world.js';
@@ -17,7 +17,7 @@ export interface VersionRecord {
   readonly version: number;
   /** A hash of the spec and of `restart`. Instances record it, and those with another hash are replaced. */
   readonly hash: string;
-  /** The version at which the service was last restarted; 0 if never. */
+  /** The version at which the service was last restarted, or 0. It is part of `hash`, so a restart replaces the instances. */
   readonly restart: number;
   readonly cause: 'apply' | 'restart' | 'undo' | 'rollback';
   readonly versionMs: number;
@@ -52,12 +52,12 @@ export interface DesiredService extends Desired<ServiceSpec>, VersionRecord {
   readonly jobs?: readonly (JobIdentity & { readonly name: string })[] | undefined;
   /** The earlier numbers of instances of this version, reset when an apply with an expected version scales it. Absent until scaled. */
   readonly scaledFrom?: readonly ServiceSpec['instances'][];
-  /** The number of instances before the last scaling of this version. */
+  /** The number of instances before the last scaling of this version, so that clients can be shown what changed. */
   readonly instancesBefore?: ServiceSpec['instances'];
   readonly rollback?: {
     readonly of: number;
     readonly reason: string;
-    /** Whether the restored spec has been applied since. Only the timeline then shows the rollback. */
+    /** Whether a user has since applied the restored spec. The service's status then no longer reports the rollback. */
     readonly accepted?: boolean;
   };
 }
@@ -86,14 +86,14 @@ export interface Instance {
   readonly filesId?: string;
   /** With `keepHostname`, the number from which the container's host name is derived. */
   readonly nameIndex?: number;
-  /** The label of a stateful instance's reservation. */
+  /** The label of the reservation that a stateful instance runs on. It differs from its slot's once the ordinal is replaced. */
   readonly reservation?: string;
   readonly shares?: readonly Share[];
-  /** The network shares that the instance writes to, and its devices. Absent if there are none. */
+  /** The network shares that the instance writes to, and its devices, which a successor may have to wait for. Absent if none. */
   readonly exclusive?: readonly string[];
   /** The service and id of the instance whose network namespace this one has joined. */
   readonly networkOf?: { readonly service: string; readonly id: string };
-  /** The protocol level of a stateful instance's agent at the launch. Absent from records that an earlier release wrote. */
+  /** The agent's protocol level at a stateful instance's launch, to warn of volumes that old agents left unmounted. May be absent. */
   readonly agentProtocol?: number;
   /** When the instance first passed its checks. */
   readonly readyMs?: number;
@@ -101,13 +101,13 @@ export interface Instance {
   readonly recoveredMs?: number | null;
   /** When the instance began to count as available, after passing its checks for long enough. Removed when it fails them. */
   readonly steadyMs?: number | undefined;
-  /** How many restarts in place by the agent the core has counted so far. */
+  /** How many of the agent's restarts in place have been counted as failures, so that none counts twice. */
   readonly restarts?: number;
   /** The failures in a row of this instance and those that it replaces. A minute of readiness resets the count. */
   readonly streak?: number | undefined;
   /** The failures in a row of the stopped or moved instance that this one replaces. This one's first failure continues the count. */
   readonly inheritedStreak?: number | undefined;
-  /** How long the instance was ready before the last failure of its `streak`. */
+  /** How long the instance was ready before its last failure. In a crash loop it must stay up twice as long to be available. */
   readonly lastUpMs?: number | undefined;
   /** Whether the instance replaces one that failed. */
   readonly retried?: true;
@@ -125,13 +125,13 @@ export interface Instance {
   /** When the instance was asked to move, to free resources after a volume's failover. `stayedMs` is when it gave up doing so. */
   readonly yieldsMs?: number | undefined;
   readonly stayedMs?: number | undefined;
-  /** The digests of the instance's endpoints and secrets. Absent if its version follows no lookup and no secret. */
+  /** Digests of the endpoints and secrets that the instance has, to tell when it is outdated. Absent if it follows none. */
   readonly inputs?: InputDigests | undefined;
   /** When the instance, while ready, was sent changed files and a signal. Removed once it has stayed ready with them. */
   readonly signalledMs?: number | undefined;
   /** When the instance is to be killed. Once this is set, the instance has left discovery for good. */
   readonly killAtMs?: number;
-  /** When `killAtMs` was set. Absent from records that an earlier release wrote. */
+  /** When the instance was told to stop, which begins its drain delay. Absent from records that an earlier release wrote. */
   readonly stoppedMs?: number;
   /** When the load balancers had confirmed the instance's stop, or were no longer awaited. The drain delay counts from then. */
   readonly unroutedMs?: number;
@@ -169,7 +169,7 @@ export interface InputsRecord {
 export interface Retry {
   readonly id: string;
   readonly hash: string;
-  /** The ordinal, or the agent of a per-agent service. Null if instances are interchangeable. */
+  /** Where the successor must run: the ordinal, or the agent's id for a per-agent service. Null if instances are interchangeable. */
   readonly place: number | string | null;
   readonly streak: number;
   readonly lastUpMs: number;
@@ -183,7 +183,7 @@ export interface Retry {
   readonly limits?: readonly { readonly from: string; readonly limitMb: number }[];
 }
 
-/** `#slot/ORDINAL`: where a stateful instance lives. It is written before the reservation is made. */
+/** `#slot/ORDINAL`: the agent and reservation of a stateful instance or a shared volume. It is written before reserving. */
 export interface Slot {
   readonly ordinal: number;
   readonly reservation: string;
@@ -202,13 +202,13 @@ export interface Slot {
   readonly addedMs?: number;
   /** The last restore from the trash, for the timeline. */
   readonly fromTrash?: { readonly atMs: number; readonly volumes: readonly string[] };
-  /** The record key of the copy set that the slot last joined. It may have left since, so look the set up with `copySetOf`. */
+  /** The key of the copy set (volumes replicated together) that the slot last joined. It may have left, so use `copySetOf`. */
   readonly copySet?: string;
-  /** Present if the slot holds a shared volume, with that volume's size limit. Only `compat/stored-volumes.ts` reads it. */
+  /** Present if the slot holds a shared volume, with the size limit that the volume's users are launched with. */
   readonly shared?: { readonly limitMb?: number | undefined } | undefined;
 }
 
-/** `#release/LABEL`: a reservation whose volumes are to be deleted as soon as its agent offers them. */
+/** `#release/LABEL`: a reservation that is no longer needed. Its volumes are deleted once no task uses them, unless `hold` is set. */
 export interface ReleaseRecord extends Pick<Slot, 'reservation' | 'role' | 'agentId'> {
   /**
    * Keeps the volumes from being deleted. `abandoned`: they are the target of a move that was given
@@ -234,7 +234,7 @@ export interface Deployment {
   readonly stalledMs?: number;
   /** When the pull of a new instance's image last made progress, which counts like a rise of `best`. */
   readonly pulledMs?: number;
-  /** The id of the agent that pulled the new images before the old instance was stopped. */
+  /** The agent that pulled the new images before the old instance stopped. A service's only instance then prefers that agent. */
   readonly pulledOn?: string;
   /** Whether the deployment waited for instances at its last step, so that its deadline runs. Absent in older releases' records. */
   readonly awaitsInstances?: boolean;
@@ -315,7 +315,7 @@ export interface KeptFiles extends Pick<Instance, 'agentId' | 'hash' | 'ordinal'
 /** The digest of each image, by the image's name in the spec. */
 export type Digests = Readonly<Record<string, string>>;
 
-/** `#status`: the core's state for a service, including its deployment, back-off and autoscaling. */
+/** `#status`: what the leader keeps about a service between steps, including its deployment, back-off and autoscaling. */
 export interface ServiceStatusRecord {
   readonly deployment: Deployment;
   /** The last version whose deployment completed. */
@@ -328,7 +328,7 @@ export interface ServiceStatusRecord {
   readonly releasedBelow?: number;
   /** By a version's hash, the digest to which each of its image tags is pinned. */
   readonly pins?: Readonly<Record<string, Digests>> | undefined;
-  /** The routed ports on which all instances of the version `hash` listened, and the longest time that one took to become ready. */
+  /** The routed ports on which all instances of version `hash` listened, and their slowest start. The next version is held to them. */
   readonly listening?:
     { readonly hash: string; readonly ports: readonly string[]; readonly startSeconds: number } | undefined;
   /** The files of ended instances that wait for a successor. See `kept-files.ts`. */
@@ -337,7 +337,7 @@ export interface ServiceStatusRecord {
   readonly standbys?: readonly string[] | undefined;
   /** How often instances have failed since the current hash was applied. */
   readonly restarts?: number;
-  /** By agent id, when a failure on that agent last counted against a version. */
+  /** By agent id, when a failure there last counted against a version, so that launches which fail together there count once. */
   readonly blamedMs?: Readonly<Record<string, number>>;
   readonly prerequisites?: Prerequisites;
   /** The `codeHash` of each version for which the jobs of `dependsOn` have succeeded, the newest first. */
@@ -353,7 +353,7 @@ export interface ServiceStatusRecord {
   readonly lastFailure: LastInstanceFailure | null;
   readonly autoscale: Scaling | null;
   readonly rebalancing?: Rebalancing | undefined;
-  /** The digest of the endpoints and secrets with which a ready instance was last signalled. */
+  /** The digest of the values last signalled to a ready instance. If instances then fail, the others do not get that signal. */
   readonly signalled?: string | undefined;
   /** For a shared volume: whether it is being moved, or waits for something other than capacity on an agent. */
   readonly volumeWaits?: true | undefined;
@@ -367,7 +367,7 @@ export interface Prerequisites {
   readonly version: number;
   /** The version's hash without the part that a restart changes. A version with the same value takes over `runs`. */
   readonly hash: string;
-  /** The version that each dependency had when the wait began. */
+  /** The version that each dependency had when the wait began, to notice a rollback since then. */
   readonly services: readonly (readonly [name: string, version: number])[];
   readonly runs: readonly RequiredRun[];
   /** The service, among the dependencies or theirs, that waits to be promoted. */
@@ -380,7 +380,7 @@ export interface RequiredRun {
   readonly createdMs: number;
   readonly number: number;
   readonly state: 'open' | 'succeeded' | 'failed';
-  /** Since when the run has waited for an agent, or for another run. */
+  /** Since when the run has waited for an agent or for another run. The deployment fails if that exceeds its deadline. */
   readonly idleMs?: number | undefined;
 }
 
@@ -393,14 +393,14 @@ export interface Rebalancing {
   readonly due?: { readonly sinceMs: number; readonly agents: number };
   /** Whether the move in `last` waits for its new instance to be placed. */
   readonly placing?: true;
-  /** The time, the crowding and the number of suitable agents at the last move. `setbacks` counts earlier moves that did not help. */
+  /** The time, pairs of instances on one agent, and suitable agents at the last move. `setbacks` counts moves that did not help. */
   readonly last?:
     | { readonly atMs: number; readonly crowding: number; readonly agents: number; readonly setbacks: number }
     | undefined;
 }
 
 export interface VersionWatch {
-  /** When the deployment completed, or when an instance last failed. */
+  /** When the watch period began: when the deployment completed, or when an instance last failed. */
   readonly sinceMs: number;
   readonly failures: number;
   /** Since when the version's instances have been running with none of them ready. */

@@ -19,8 +19,8 @@ export const PLACEMENT_MS = 3_000;
 /** An instance on a stopping host waits this long for a slow replacement. It must still leave the routes before its agent stops it. */
 const SHUTDOWN_WAIT_MS = 10_000;
 /**
- * An instance that is asked to move for a volume's users gives up after `stuck` if its replacement fails or fits nowhere, and after
- * `slow` in any case. It is not asked again for `rest`.
+ * The limits for an instance that must make space for a failed-over volume's users. It stays after `stuck` if its replacement fails
+ * or fits nowhere, and after `slow` in any case. It is not asked again for `rest`.
  */
 const YIELD_MS = { stuck: 15_000, slow: 600_000, rest: 3_600_000 } as const;
 
@@ -100,8 +100,8 @@ function isInDoubt(rollout: Rollout, member: ServiceMember): boolean {
 }
 
 /**
- * Returns the members beyond `keep`, in stopping order: those that serve nobody, versions
- * that never ran well, then the most crowded.
+ * Returns the instances beyond `keep`, in stopping order: those that serve nobody, versions that never ran well, then those on the
+ * most crowded agents.
  */
 function surplus(rollout: Rollout, members: readonly ServiceMember[], keep: number): ServiceMember[] {
   if (members.length <= keep) return [];
@@ -156,7 +156,7 @@ function headroom(rollout: Rollout): number {
   return count + surge - present.length;
 }
 
-/** Adds wants for `vacant` missing instances of the version, but at most `most`, and none whose back-off still runs. */
+/** Requests `vacant` missing instances of the version, but at most `most`, and none whose back-off still runs. */
 function spawn(rollout: Rollout, version: VersionRecord, vacant: number, most: number): void {
   const { pass, retries, fallback, pins } = rollout;
   if (rollout.obstacleTo(version) !== null) return;

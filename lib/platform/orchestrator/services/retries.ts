@@ -17,7 +17,7 @@ const MOVE_AFTER = 3;
  */
 const RENEW_AFTER = 5;
 
-/** Returns the want for one instance, whose record gets the fields in `more`. */
+/** Returns the request for resources, with its launch, for one instance. The instance's record gets the fields in `more`. */
 export type InstanceLauncher = (more: Partial<Instance>) => Want;
 
 /** The back-off records of one step. A record that no missing instance uses loses its delay, and is deleted once none is missing. */
@@ -47,14 +47,15 @@ export class Retries {
     return [...this.claimed].some(({ final, stopped }) => !final && !stopped);
   }
 
-  /** How many places stay vacant, because their instances have used up their restarts. */
+  /** How many instances stay missing, because they have used up their restarts. */
   get givenUp(): number {
     return [...this.claimed].filter(({ final }) => final).length;
   }
 
   /**
-   * Returns a want for each of `vacant` missing instances whose back-off is over, those without a failure first. The last of those
-   * inherit the failure counts of `leaving`, so that each count is passed on only once over several steps.
+   * Returns a request for each of `vacant` missing instances whose back-off is over. Those that replace no failed instance come
+   * first, and the last of them inherit the failure counts of `leaving`, so that each count is passed on only once over several
+   * steps.
    */
   wants(
     hash: string,

@@ -27,7 +27,7 @@ export class Rollout {
   readonly spec: ServiceSpec;
   readonly status: ServiceStatusRecord;
   readonly count: number;
-  /** The last deployed version, if it runs the instances that the current version may not have yet, as beside canaries. Else null. */
+  /** The last deployed version, while it must supply the instances that the current one may not, as beside canaries. Else null. */
   readonly fallback: VersionRecord | null;
   /** How many instances of the current version may run. */
   readonly quota: number;
@@ -99,10 +99,7 @@ export class Rollout {
     return maxSurgeCount === 'auto' ? shareOf(maxSurge, this.count) : maxSurgeCount;
   }
 
-  /**
-   * Whether a failed later version may have migrated the data that `previous` would get, and
-   * `autoRollback` does not allow going back.
-   */
+  /** Whether `previous` must not start, because a failed later version may have migrated its data and `autoRollback` is off. */
   private mayFindNewerData(previous: VersionRecord | null): boolean {
     if (previous === null || this.spec.update.autoRollback) return false;
     if (!writesSharedVolume(previous.spec) && writtenShares(previous.spec).length === 0) return false;
@@ -177,9 +174,9 @@ export class Rollout {
   }
 
   /**
-   * Stops the members that get no traffic, and up to `allowance` members that serve, but at most `limit`
-   * in all. A member that gets traffic but is not available uses none of the allowance, and is spared
-   * while the allowance is negative. A member that `mayStop` holds back still uses its turn.
+   * Stops the instances that get no traffic, and up to `allowance` that serve, but at most `limit` in all. One that gets traffic but
+   * is not available uses none of the allowance, and is spared while the allowance is negative. One that `mayStop` holds back counts
+   * as stopped.
    */
   stopWithin(
     members: readonly ServiceMember[],

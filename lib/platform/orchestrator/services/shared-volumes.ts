@@ -25,7 +25,7 @@ export function stopDisplaced(rollout: Rollout): void {
   }
 }
 
-/** Whether the instance may still write to a volume that its successor would get. Such an instance is never given up. */
+/** Whether the instance may still write to a shared volume that its successor would get. Its record must then be kept. */
 export function mayStillWrite(world: World, { shares = [] }: Instance): boolean {
   return shares.some(
     ({ from, reservation, writes }) =>

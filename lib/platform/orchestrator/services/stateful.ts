@@ -40,7 +40,8 @@ export function stepStateful(rollout: Rollout): void {
     pass.uncounted.add(records.keyOf('instance', id));
     members.set(ordinal, member);
     if (slots.get(ordinal)?.reservation === reservation) continue;
-    // The ordinal is being replaced. A user who asks for that while the agent is unreachable declares the instance dead.
+    // The ordinal has lost this reservation, as when a user replaces it, so stop the instance. An unreachable instance is declared
+    // dead instead, unless it may still write to a shared volume: then it is stopped, and its record stays until it has ended.
     if (member.phase === 'unreachable' && !mayStillWrite(world, member.instance)) pass.forget(member);
     else rollout.stop(member);
   }
@@ -110,7 +111,7 @@ function scaleDown(rollout: Rollout): void {
       rollout.stop(member);
 }
 
-/** Whether the ordinal's reservation has all that the current spec needs. If not, adds a want for the rest. */
+/** Whether the ordinal's reservation is usable and has all that the current spec needs. It requests what is missing, if it can. */
 function prepare({ pass, spec, status }: Rollout, { ordinal, slot }: OrdinalSeat): boolean {
   const fault = instanceFault(pass, spec, slot);
   const want = fault === null ? reservationWant(pass, spec, ordinal, slot) : null;
@@ -167,7 +168,7 @@ function start(rollout: Rollout, slot: Slot): void {
       pass.wants.push(
         ...rollout.pins.admit(version, rollout.retries.wants(version.hash, slot.ordinal, 1, launch)),
       );
-    // Ask for the earlier version's needs only if the current spec needs nothing, since an ordinal gets one want in a step.
+    // Request the earlier version's resources only if the current spec lacks none, since an ordinal gets one request in a step.
     else if (reservationWant(pass, desired.spec, slot.ordinal, slot) === null) pass.wants.push(missing);
   }
 }
@@ -182,7 +183,7 @@ function peerOf({ world, records }: Pass, spec: ServiceSpec, slot: Slot): Peer {
   };
 }
 
-/** Returns the ordinals that have a slot, with the addresses at which an instance on `agent` reaches them. */
+/** Returns the ordinals that have been placed, with the addresses at which an instance on `agent` reaches them. */
 export function peersOf({ pass, count }: Rollout, spec: ServiceSpec, agent: EngineAgent): Peer[] {
   return pass.records
     .slots()

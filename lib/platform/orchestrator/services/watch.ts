@@ -5,7 +5,7 @@ import type { ServiceStatusRecord } from './records.js';
 import type { Rollout } from './rollout.js';
 import { withVerdict } from './verdicts.js';
 
-/** Returns the status with the just deployed version as `stable`, and its watch begun. With no instances, a new one is not marked. */
+/** Returns the status with the deployed version as `stable`, and its watch begun. A new version with 0 instances gets neither. */
 export function beginWatch(
   { pass, desired, count }: Rollout,
   status: ServiceStatusRecord,

@@ -15,8 +15,8 @@ import { awaitedWriters } from './resized-writers.js';
 import { declarationOf, sharedVolume } from '../compat/stored-volumes.js';
 
 /**
- * Runs one step of an owner `service/NAME`, which is a service or a shared volume. The core
- * of services deletes a removed volume's records.
+ * Runs one step of `service/NAME`, which is a service or a shared volume, and then of its copy sets. A removed volume is stepped as
+ * a service, which deletes its records.
  */
 export function stepServiceOrVolume(name: string, world: World, nowMs: number): EngineStep {
   const step = withCopySets(name, world, nowMs, stepOwner(name, world, nowMs));

@@ -70,7 +70,7 @@ export function volumeAt(
 
 export interface VolumeTenant {
   readonly service: string;
-  /** The slot that has the reservation, or null once the reservation is released. */
+  /** The record of the instance or shared volume that has the reservation, or null once the reservation is released. */
   readonly slot: Slot | null;
 }
 

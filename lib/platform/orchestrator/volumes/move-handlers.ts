@@ -1,4 +1,4 @@
-// The calls that begin, cancel and list moves. A call only writes records, and the core of volumes then does the work.
+// The API calls that begin, cancel and list moves and adoptions of volumes. The leader carries out what they record.
 import { randomUUID } from 'node:crypto';
 import type { Access } from '../../../protocol/auth/index.js';
 import { TepuiError, type AgentId } from '../../../base/primitives/index.js';

@@ -53,7 +53,7 @@ function idPrefix(id: string): string | undefined {
   return /^(.+)\.[0-9a-f]+-\w+$/.exec(id)?.[1];
 }
 
-/** Returns the volumes that the slot had on its agent. That works for a removed agent too, whose record keeps its resources. */
+/** Returns the volumes of the slot's reservation on its agent. That works for a removed agent too, whose record keeps its resources. */
 function formerVolumes(
   stateMachine: StateMachine,
   slot: Slot,
@@ -108,7 +108,7 @@ export async function listOrphans(
   return { orphans, unanswered: access.allows('agent.read') ? unanswered : [] };
 }
 
-/** Returns the orphans on hosts whose earlier agent was removed, so that the doctor need not ask every agent. */
+/** Returns the orphaned volumes on hosts whose earlier agent was removed. It asks only the agents on those hosts. */
 export async function returnedOrphans(
   parts: VolumeParts,
   access: Access,

@@ -8,7 +8,7 @@ import type { WorkloadVolume } from './volume.js';
 /** The largest size of a volume, as for every size in a spec. */
 const LARGEST_MB = 1e9;
 
-/** Returns the writes that change only a volume's size in the stored spec, which keeps its manager and its grant. */
+/** Returns the writes that change only a volume's size in the stored spec, which keeps its manager and its author's limits. */
 export function resizeWrites(
   situation: ApplyContext,
   [{ name, holder, path, role, isShared }, ...others]: readonly [WorkloadVolume, ...WorkloadVolume[]],

@@ -1,4 +1,4 @@
-// A running instance that must be killed before the files of a volume can be replaced.
+// Finds the running instances that must be killed before the files of a volume can be replaced.
 import { TepuiError } from '../../../base/primitives/index.js';
 import { agentName } from '../../../consensus/state/index.js';
 import { splitOwner } from '../engine/records.js';

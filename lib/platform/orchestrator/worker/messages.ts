@@ -1,4 +1,4 @@
-// What a master and its orchestrator thread say to each other.
+// The messages between a master and its orchestrator thread.
 import type { ErrorCode } from '../../../base/primitives/index.js';
 import type { RequestAnswer, ResourceRequest, Survey } from '../../../base/resources/index.js';
 import type { SchedulerReply, SchedulerRequest, agent, api } from '../../../protocol/wire/index.js';

@@ -1,5 +1,5 @@
-// Updates what a volume's backup record says about its archive. The record changes with
-// faults and base backups, and not with each file.
+// Updates what a volume's backup record says about its continuous archive, such as a database's log. The record changes with faults
+// and base backups, and not with each file.
 import { isDeepStrictEqual } from 'node:util';
 import type { RecoveryGap, IdleMark } from '../../../../workloads/restic/index.js';
 import type { api } from '../../../../protocol/wire/index.js';

@@ -11,14 +11,14 @@ export interface DrillRecord {
   readonly role: string;
   /** The backup storage that the results are for. They are ignored once another storage is configured. */
   readonly location: string;
-  /** When the leader first saw the volume with `backup.verify` and a backup, or got the first request. */
+  /** When the first drill became due: when the leader first saw `backup.verify` and a backup, or got the first request. */
   readonly sinceMs: number;
   readonly requested?: true | undefined;
   readonly running?: { readonly requested?: true | undefined } | undefined;
   /** Set only in the write that ends an attempt, so that this write becomes an event. */
   readonly hasJustEnded?: true | undefined;
   readonly proof?: (Proof & { readonly atMs: number }) | undefined;
-  /** The last failure since `proof`, and the number of such failures. */
+  /** The last failed drill since the last one that passed (`proof`), and the number of such failures. */
   readonly failure?: (Failure & { readonly atMs: number; readonly count: number }) | undefined;
   /** The times of the backups that passed a drill before and after the last failed drills. Backups between them are in doubt. */
   readonly failedBetweenMs?: readonly [number, number];

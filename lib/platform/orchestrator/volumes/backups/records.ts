@@ -33,7 +33,7 @@ export interface BackupSettings {
 export interface BackupHistory {
   readonly name: string;
   readonly role: string;
-  /** When the leader first saw the volume, state or repository. */
+  /** When the leader first saw the volume, state or repository. The first run is scheduled from this time. */
   readonly sinceMs: number;
   /** Whether the volume's last spec had `backup: false`. The setting still applies once no spec declares the volume. */
   readonly optedOut?: true | undefined;
@@ -48,7 +48,7 @@ export interface BackupHistory {
 }
 
 export interface ArchiveHistory {
-  /** Until when the database had committed nothing after its last archived file, as its agent last reported before it was lost. */
+  /** The lost agent's last report that the database had committed nothing after its last archived file, and until when that held. */
   readonly idle?: IdleMark | undefined;
   readonly sinceMs: number;
   /** The stream and id of the task's last request for a base backup that was acted on, so that no request counts twice. */
@@ -63,7 +63,7 @@ interface Failure {
   readonly message: string;
   /** Whether a user cancelled the last attempt. The next one then waits for the schedule. */
   readonly cancelled?: true;
-  /** Since when each attempt has found the repository locked. */
+  /** Since when every attempt has found the repository locked. Maintenance shows as postponed until such a lock could expire. */
   readonly lockedSinceMs?: number;
 }
 
@@ -78,7 +78,7 @@ export interface Running {
 export interface Completed {
   readonly startedMs: number;
   readonly bytes: number;
-  /** For a backup of the cluster's state: a digest of the versions of its secrets and specs. */
+  /** For a backup of the cluster's state: a digest of its secrets' and specs' versions, to tell whether they have changed since. */
   readonly digest?: string;
   /** Whether the volume had no files, so that the repository has no snapshot of this run. */
   readonly empty?: true | undefined;

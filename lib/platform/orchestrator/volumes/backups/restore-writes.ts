@@ -53,7 +53,7 @@ export function restoreWrites(
   units: readonly RestoreUnit[],
   options: VolumeRestoreOptions,
 ): Write[] {
-  // Rewrite the slot even if it is unchanged, so that this commit conflicts with the slot's removal.
+  // Rewrite the volumes' `#slot` record even if it is unchanged, so that this commit conflicts with their removal.
   return plannedMoves(world, units, options).flatMap(({ holder, slot, move }) => [
     slotWrite(holder.name, slot),
     moveWrite(holder.name, move),

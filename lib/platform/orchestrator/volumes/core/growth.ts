@@ -23,7 +23,7 @@ function lacking(spec: ReservedSizes, volume: ParsedResource): number {
   return Math.max(0, Math.round((wanted?.size ?? 0) * 1000) - quantityOf([volume], 'disk'));
 }
 
-/** The disk space that the volumes lack. */
+/** Returns the disk space that must be added for the volumes to reach the spec's sizes. */
 export function spaceToGrow(spec: ReservedSizes, volumes: Resources): Resources {
   return scalars({ disk: volumes.reduce((sum, one) => sum + lacking(spec, one), 0) / 1000 });
 }

@@ -14,7 +14,7 @@ export function concernsVolumes({ key }: Write): boolean {
   return VOLUME_RECORD.test(key);
 }
 
-/** Throws if the writes break a rule that protects volumes' data, such as deleting a reservation that a slot still names. */
+/** Throws if the writes break a rule that protects volumes' data, such as releasing a reservation that an instance still has. */
 export function assertInvariants(world: World, writes: readonly Write[]): void {
   const after = (key: string): Partial<Slot & CopySet> =>
     (writes.findLast((one) => one.key === key) ?? world.record(key))?.value ?? {};

@@ -9,7 +9,7 @@ import { companionsOf, instancesAmong, liveSpec } from './users.js';
 
 type Group = Pick<VolumeMove, 'group' | 'groupInstances'>;
 
-/** Returns the volumes and instances that must leave the agent together with the slot of the volume or service `name`. */
+/** Returns the shared volumes and stateful instances that must leave the agent together with this volume or instance of `name`. */
 export function groupOf(world: World, name: string, { role, agentId }: Slot): Group {
   const first = sharedVolume(world, name)?.name ?? liveSpec(world, volumeOwner(name))?.sharedVolumes[0]?.from;
   if (first === undefined) return {};
@@ -31,7 +31,7 @@ export function otherGroupHolders(
   return all.filter((one) => one.name !== name || one.ordinal !== ordinal);
 }
 
-/** Returns the other moves of the group, and watches their owners. A move is undefined if it was given up and forgotten. */
+/** Returns the moves that go together with `own`, and watches them for changes. One that was deleted or replaced is undefined. */
 export function otherGroupMoves(pass: Pass, own: VolumeMove): [name: string, move: VolumeMove | undefined][] {
   return otherGroupHolders(pass.records.name, own).map((holder) => {
     if (holder.name !== pass.records.name) pass.watches.push(volumeOwner(holder.name));

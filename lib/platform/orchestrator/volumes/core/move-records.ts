@@ -1,7 +1,7 @@
 import type { StoredBackup } from '../../../../workloads/restic/index.js';
 import type { ReleaseRecord, Slot } from '../../services/records.js';
 
-/** The last operation on the volumes of a stateful instance, or on a shared volume. `compat/stored-volumes.ts` reads and writes its record. */
+/** The last operation on the volumes of a stateful instance, or on a shared volume. It is stored as `#move/ORDINAL`. */
 export type VolumeMove = TransferMove | Adoption | RestoreMove | ConversionMove | SwitchMove;
 
 /** The states that all kinds of move share. From `copying` on, the users have stopped. */
@@ -29,7 +29,7 @@ export interface VolumeOperation<State = SharedState> {
 
 /** A move that reserves new volumes, into which the leader's volume driver then puts the files. */
 interface Filling<State = SharedState> extends VolumeOperation<State> {
-  /** The agent of `target`. The engine reads this field, and steps the owner when that agent changes. */
+  /** The agent of `target`, repeated here so that the engine steps the service or volume when that agent changes. */
   readonly agentId?: string | undefined;
   readonly volumes?: readonly MovedVolume[] | undefined;
   readonly copiedBytes?: number;
@@ -62,7 +62,7 @@ export interface ConversionMove extends VolumeOperation {
   readonly previous: VolumeMove | undefined;
 }
 
-/** A member's part in the switch of the copy set that has the key `set`. */
+/** One instance's or shared volume's part in switching to a copy. `set` is the key of the copy set's record. */
 export interface SwitchMove extends VolumeOperation {
   readonly kind: 'switch';
   readonly set: string;
@@ -76,7 +76,7 @@ export interface Restore {
    */
   readonly sources: readonly RestoreSource[];
   readonly isShared: boolean;
-  /** Whether the restore is in place, so that `target` is the slot itself. */
+  /** Whether the files are restored into the existing volumes, so that `target` is the present reservation. */
   readonly inPlace: boolean;
   /** Whether the files keep their set-id bits and capabilities. */
   readonly privileged: boolean;
@@ -108,8 +108,8 @@ export interface RestoreSource {
 }
 
 /**
- * The `agentId` of a slot that a restore has made for volumes that did not exist. The slot
- * keeps users from getting empty volumes meanwhile.
+ * The `agentId` in the `#slot` record that a restore writes for volumes that did not exist. That record keeps services from getting
+ * empty volumes meanwhile.
  */
 export const NO_AGENT = '';
 

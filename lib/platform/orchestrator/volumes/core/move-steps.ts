@@ -17,7 +17,7 @@ export interface Mover {
   readonly needs: ReservationNeeds;
   /** Returns what the service's notes call the moved instance or volume. */
   subject(move: VolumeMove): string;
-  /** Returns `want` with the further requirements that the new agent must meet. */
+  /** Returns the request for the new reservation, with the further requirements that the new agent must meet. */
   choose(want: Want, move: VolumeMove): Want;
   /** Whether a task may still have the old copy mounted. */
   isUsed(move: VolumeMove): boolean;
@@ -62,7 +62,7 @@ export function abandonMove(pass: Pass, move: FillingMove, why: string): VolumeM
   return endedMove(move, 'failed', why);
 }
 
-/** Adds the want that reserves a move's target. In a group, the first volume chooses the agent and the others wait for that choice. */
+/** Requests the reservation that a move goes to. In a group, the first volume chooses the agent and the others wait for that. */
 export function wantTarget(pass: Pass, mover: Mover, move: FillingMove, slot: Slot): void {
   const want = targetWant(pass, mover.needs, move, slot);
   const first = leadingMove(pass, move);
@@ -71,7 +71,7 @@ export function wantTarget(pass: Pass, mover: Mover, move: FillingMove, slot: Sl
     pass.wants.push({ ...want, request: { ...want.request, agentId: first.target.agentId } });
 }
 
-/** Returns the want that makes the move's new reservation, with every volume that the slot has. */
+/** Returns the request for the move's new reservation, with a volume for each one that is moved or restored. */
 function targetWant(pass: Pass, needs: ReservationNeeds, move: FillingMove, slot: Slot): Want {
   const { world, records } = pass;
   // Use the spec's size if it is larger, so that a volume which lacked the space to grow gets its full size.

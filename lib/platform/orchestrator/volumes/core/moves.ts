@@ -1,4 +1,4 @@
-// Moves the volumes of a stateful instance or a shared volume. The old copy stays valid until one commit rewrites the slot.
+// Moves the volumes of a stateful instance or a shared volume. The old files stay valid until one commit points `#slot` to the new.
 import type { Pass } from '../../services/pass.js';
 import type { Slot } from '../../services/records.js';
 import {
@@ -29,7 +29,7 @@ export interface Moves {
   readonly moving: Set<number>;
   /** The ordinals whose instances must not start, because their move has reached `stopping` or has just ended. */
   readonly held: Set<number>;
-  /** Whether a slot was rewritten. Nothing else may then write slots in this step. */
+  /** Whether a move has finished, and so rewritten a `#slot` record. Nothing else may then write those records in this step. */
   switched: boolean;
 }
 
@@ -120,7 +120,7 @@ function faultOf(pass: Pass, move: TransferMove | Adoption, slot: Slot, mover: M
   return isCopying && mover.isUsed(move) ? 'a task used the volume during the copy' : null;
 }
 
-/** Points the slot to the new copy, and releases the old one. Both commit with the move's record, so an earlier cancellation wins. */
+/** Points `#slot` to the new volumes, and releases the old. Both commit with the move's record, so an earlier cancellation wins. */
 function switchOver(pass: Pass, move: TransferMove | Adoption, slot: Slot): VolumeMove {
   const { name } = pass.records;
   const hold = move.kind === 'adoption' || move.xattrsVerified === true ? undefined : 'kept';

@@ -23,8 +23,8 @@ export function valueConstraints({ constraints }: Pick<Spec, 'constraints'>): Sp
 }
 
 /**
- * Returns a shared volume's want, extended so that its agent also suits the given volumes and users. The want still reserves only
- * the volume's own space.
+ * Returns a shared volume's request, extended so that its agent also has space for `volumes` and suits the specs in `users`. It
+ * still reserves only the volume's own space.
  */
 export function withCapacityFor(
   world: World,

@@ -111,7 +111,10 @@ export function portsOf(
   return Object.fromEntries(entries);
 }
 
-/** Returns a want that makes a new slot, or adds what is needed to a slot's reservation. Null if nothing is missing. */
+/**
+ * Returns a request that reserves what an ordinal lacks, and writes its slot: a new one if `before` is null. Null if it lacks
+ * nothing.
+ */
 export function reserveWant(
   world: World,
   records: ServiceRecords,
@@ -167,8 +170,8 @@ export function reserveWant(
 }
 
 /**
- * Returns a want that grows volumes into their reserved space, for volumes that no launch
- * will grow. Null if they have their sizes.
+ * Returns a request that grows volumes into their reserved space, for volumes that no launch will grow. Null if they have their
+ * sizes.
  */
 export function growthWant(world: World, sizes: ReservedSizes, place: ReleaseRecord): Want | null {
   const { all, volumes } = holdingOf(world, place);
@@ -176,7 +179,7 @@ export function growthWant(world: World, sizes: ReservedSizes, place: ReleaseRec
   return operations.length === 0 ? null : operationsWant(place, all, operations);
 }
 
-/** Returns a want that runs operations on resources which are already reserved. */
+/** Returns a request to the engine that runs offer operations on resources which are already reserved. */
 export function operationsWant(
   { role, agentId }: ReleaseRecord,
   held: Resources,
@@ -186,7 +189,7 @@ export function operationsWant(
   return { request, reserved: held, grant: () => ({ writes: [], operations }) };
 }
 
-/** Returns a want that releases a reservation, with or without its volumes. Null if there is nothing to release. */
+/** Returns a request that unreserves a reservation, and with `withVolumes` destroys its volumes. Null if there is nothing to do. */
 export function releaseWant(world: World, slot: ReleaseRecord, withVolumes: boolean): Want | null {
   const { volumes: all, plain } = holdingOf(world, slot);
   const volumes = withVolumes ? all : [];

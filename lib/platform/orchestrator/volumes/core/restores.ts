@@ -42,8 +42,8 @@ export function stepRestore(
 }
 
 /**
- * Returns the mover for volumes without a spec. Volumes recovered from an archive get an agent that could run their original
- * service, since they are about to be used the same way.
+ * Returns how to place and stop volumes that no spec asks for. Those recovered from an archive get an agent that could run their
+ * original service, since they are about to be used the same way.
  */
 function moverWithoutSpec(pass: Pass, { from, to, restore }: RestoreMove): Mover {
   const mover = sharedMover(pass, diskNeeds(from.role, [], restore.isShared));

@@ -1,4 +1,4 @@
-// Decides which slots stay, describes what is wrong with one, and releases the reservations that nothing needs.
+// Decides which slots (the records of volumes' agents and reservations) stay, says what is wrong with one, and frees unused ones.
 import { takesTasks, type StoredRecord, type World } from '../../engine/world.js';
 import type { Pass } from '../../services/pass.js';
 import type { Slot } from '../../services/records.js';

@@ -1,4 +1,4 @@
-// The core of shared volumes: it places, grows, moves and releases them. Their users only ask `lookup.ts` where they are.
+// One step of a shared volume: it places, grows, moves and releases the volume.
 import { quantityOf } from '../../../../base/resources/index.js';
 import { ownerOf } from '../../engine/records.js';
 import { takesTasks } from '../../engine/world.js';
@@ -49,8 +49,8 @@ function wait(pass: Pass, note: string): Progress {
 }
 
 /**
- * Adds the want that places a new volume. It goes to the agent of a volume or stateful instance that it is mounted with. If none is
- * placed yet, the first volume by name chooses the agent for all.
+ * Requests the reservation for a new volume. It goes to the agent of a volume or stateful instance that it is mounted with. If none
+ * is placed yet, the first volume by name chooses the agent for all.
  */
 function place(pass: Pass, volume: Declaration): Progress {
   const { world, records } = pass;

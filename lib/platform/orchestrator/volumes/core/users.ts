@@ -1,4 +1,4 @@
-// Finds the users of shared volumes. These functions scan every service and job, so the cores call them only while something changes.
+// Finds the services, jobs and tasks that mount shared volumes. Most of these functions scan every service and job.
 import { index } from '../../../../base/primitives/index.js';
 import type { Spec } from '../../../../workloads/spec/index.js';
 import type { Desired } from '../../engine/core.js';
@@ -65,7 +65,7 @@ export function companionsOf(world: World, name: string, role: string): { volume
   return { volumes: [...volumes], users: [...users] };
 }
 
-/** Returns the instances of the stateful services among `specs` that have a slot in their spec's role. */
+/** Returns the placed instances of the stateful services among `specs`, without those whose reservation is in another role. */
 export function instancesAmong(world: World, specs: readonly Spec[]): { holder: HolderRef; slot: Slot }[] {
   return specs.flatMap((spec) => {
     const { name, role } = spec;

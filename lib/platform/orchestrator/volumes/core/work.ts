@@ -1,4 +1,4 @@
-// Lists the calls to agents that volumes' records need from the driver, and says how a failure changes a move.
+// Lists the work, such as copying files, that volumes' records need from the leader's driver, and says how a failure changes a move.
 import { takesTasks, type World } from '../../engine/world.js';
 import { ServiceRecords, type ReleaseRecord } from '../../services/records.js';
 import { isStaleMove, movesOf } from '../../compat/stored-volumes.js';

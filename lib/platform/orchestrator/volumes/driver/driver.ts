@@ -25,15 +25,12 @@ const LEASE_POLL_MS = 500;
  */
 const MOST_AT_ONCE = { transfer: 8, inspect: 8, discard: 8, call: 32, restore: Infinity } as const;
 
-/**
- * Runs on the leader: does the work that the core of volumes asks for, and passes it the
- * agents' reports. It has no timer while idle.
- */
+/** Runs on the leader: makes the calls to agents that volumes' records need, and records their reports. It has no timer while idle. */
 export class VolumeDriver {
   private readonly parts: DriverParts;
   private readonly logger: Logger;
   private readonly running: Map<string, VolumeWork['kind']> = new Map();
-  /** The owners that had work at their last review. */
+  /** The services and shared volumes that had work at their last review. The next poll reviews them again. */
   private readonly again: Set<Owner> = new Set();
   /** The timer of each poll, by its interval. An entry stays until its poll has ended. */
   private readonly timers: Map<number, TimerHandle> = new Map();
@@ -145,7 +142,7 @@ export class VolumeDriver {
   }
 
   /**
-   * Asks the agents about the sets, and commits the writes that `step` returns. Reports are dropped if the leader's term or the
+   * Asks the agents about the copy sets, and commits the writes that `step` returns. Reports are dropped if the leader's term or the
    * set's record has changed meanwhile, or the state was restored.
    */
   private async decide(sets: CopySet[], step: (set: CopySet, reports: Reports) => Write[]): Promise<void> {

@@ -46,7 +46,7 @@ export class LeaderTerm {
     return kind === 'leading' && term === this.term && !this.isStopped();
   }
 
-  /** Returns the leader's view of a set's lease. A restore of the state resets all leases. */
+  /** Returns the leader's view of the lease under which a copy set's primary may write. A restore of the state resets all leases. */
   leaseOf({ id }: CopySet): LeaderLease {
     const history = this.parts.view.world().historyStart;
     if (this.leases?.history !== history)
@@ -60,10 +60,7 @@ export class LeaderTerm {
     if (this.leases !== undefined) this.leases.bySet = bySet;
   }
 
-  /**
-   * Commits writes that the core has made in this turn of the event loop. Fails with
-   * BAD_VERSION if one of the records changes first.
-   */
+  /** Commits writes that were planned in this turn of the event loop. Fails with BAD_VERSION if one of the records changes first. */
   async write(writes: readonly Write[]): Promise<void> {
     const world = this.parts.view.world();
     assertInvariants(world, writes);
@@ -79,7 +76,7 @@ export class LeaderTerm {
     if (writes.length > 0) await commit(parts.replica, { kind: 'records-write', term, writes });
   }
 
-  /** Returns the move's current record, or null once the core no longer wants this leader to fill its target. */
+  /** Returns the move's current record, or null once this leader is no longer to put files into the move's target. */
   current<Kind extends FillingMove>(name: string, { id, kind, ordinal, target }: Kind): Kind | null {
     const world = this.parts.view.world();
     const move = lastMoveOf(world, { name, ordinal });

@@ -41,7 +41,7 @@ export async function renewLeases(leaderTerm: LeaderTerm | null, question: Uint8
   return LEASE_GRANTS.encode({ grants: (await Promise.all(grants)).flat() });
 }
 
-/** Renews the lease of one set. Returns the grant, or an empty list for a refusal. */
+/** Renews the lease of one copy set. Returns the lease's terms, or an empty list for a refusal. */
 async function renew(leaderTerm: LeaderTerm, key: string, request: LeaderRenewal): Promise<api.LeaseGrant[]> {
   const { replica, view, clock } = leaderTerm.parts;
   const world = view.world();

@@ -69,7 +69,7 @@ function findObstacle(
     : null;
 }
 
-/** Whether the current spec asks for the entry's shared volume or instance, so that the core creates its volume. */
+/** Whether the current spec asks for the entry's shared volume or instance, so that the leader is about to create its volume. */
 export function isBeingPlaced(world: World, { home, role }: TrashedFiles): boolean {
   const desired = home && new ServiceRecords(world, home.service).desired();
   if (!desired || desired.deleted === true || desired.spec.role !== role) return false;
@@ -77,7 +77,7 @@ export function isBeingPlaced(world: World, { home, role }: TrashedFiles): boole
 }
 
 /**
- * Creates the empty volume and its slot. Their names derive from the entry's id, so a repeat
+ * Creates the empty volume, and its `#slot` record unless it is a framework's. Their names derive from the entry's id, so a repeat
  * continues where an interrupted call stopped.
  */
 export async function recreate(parts: VolumeParts, caller: Caller, entry: TrashedFiles): Promise<void> {

@@ -84,7 +84,7 @@ async function findEntries(
   return [...entries.values()].filter(({ isRestored }) => !isRestored);
 }
 
-/** Waits up to 5 s for the volumes that the core is about to create in place of the entries, as just after an apply. */
+/** Waits up to 5 s for the volumes that the leader is about to create in place of the entries, as just after an apply. */
 async function awaitSuccessors(parts: VolumeParts, entries: readonly TrashedFiles[]): Promise<void> {
   const { clock, timers, view } = parts;
   const untilMs = clock.monotonicMs() + LIMITS.placementMs;

@@ -177,7 +177,10 @@ export type Dependency = Section<{ restart: boolean }> & {
 export type ComposePort = Section<{
   name: string;
   host_ip: string;
-  /** The host port, or a range such as `8000-8010` from which one is taken. If absent, any free port is used. */
+  /**
+   * The port to publish, or a range such as `8000-8010` from which one is taken. If absent, Tepui chooses a port on the load
+   * balancer, but does not publish a port that would bypass it (UDP, or `mode: host`).
+   */
   published: string;
   app_protocol: string;
 }> & {

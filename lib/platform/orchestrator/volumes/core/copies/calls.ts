@@ -1,4 +1,4 @@
-// The calls that the leader must make to agents for a copy set, and how their answers change the set.
+// The calls that the leader must make to agents for a copy set (volumes replicated together), and how the answers change its record.
 import type { api } from '../../../../../protocol/wire/index.js';
 import { isHeard, type World } from '../../../engine/world.js';
 import { agentName } from '../../../services/problems.js';
@@ -55,7 +55,7 @@ function changeCalls(world: World, set: CopySet): DueCall[] {
   return change.phase === 'promoting' ? [{ ...common, verb: 'PROMOTE', snapshot: change.snapshot }] : [];
 }
 
-/** Returns the set after an agent has answered that the call is `done`. */
+/** Returns the copy set's next record after an agent has answered that the call is `done`. */
 export function afterAnswer(
   world: World,
   set: CopySet,
@@ -81,7 +81,7 @@ export function afterAnswer(
   return withSwitch(set, { phase: 'fenced', sinceMs: nowMs, lossMs, snapshot: snapshotId(found) });
 }
 
-/** Returns the set after an agent has refused the call. Do not use it for a call that was lost on its way. */
+/** Returns the copy set's next record after an agent has refused the call. Do not use it for a call that was lost on its way. */
 export function afterRefusal(set: CopySet, { verb }: DueCall, message: string, nowMs: number): CopySet {
   const { change } = set;
   if (verb === 'DROP' || change === undefined) return set;

@@ -26,8 +26,8 @@ import { copyOn, placeOf, setWrite, type CopySet } from './records.js';
 import { MOVE_RETRY_MS, beginMove, readyCopies } from './switches.js';
 
 /**
- * Returns the resources that the set's services would need after a failover, on each agent with a copy that can take over. If there
- * is such a copy, it adds the agents that could get a new one.
+ * Returns what the services that use the copy set would lack after a failover, on each agent with a copy that can take over. If
+ * there is such a copy, it adds the agents that could get a new one.
  */
 export function failoverDemand(world: World, set: CopySet): CapacityDemand {
   const copies = promotableCopies(world, set).map(({ agentId }) => agentId);
@@ -81,8 +81,8 @@ function capacityDemand(world: World, set: CopySet, agentIds: readonly string[])
 }
 
 /**
- * Returns the agents among `agentIds` on which the set's services fit now. If there are none, returns at most one agent on which
- * they would fit once other tasks have left.
+ * Returns the agents among `agentIds` on which the services that use the copy set fit now. If there are none, returns at most one
+ * agent on which they would fit once other tasks have left.
  */
 export function capacitiesAmong(
   world: World,
@@ -109,15 +109,15 @@ export function capacitiesAmong(
 }
 
 /**
- * Finds capacity for a set's users after a failover. Replicas on the new primary are asked
- * to make way. If that is not enough, the set moves on to a copy whose agent has capacity.
+ * Returns the writes that find space for a copy set's services after a failover. Other services' instances are asked to leave the
+ * new primary. If that would not be enough, the volumes move on to a copy whose agent has space.
  */
 export function findCapacityForUsers(pass: Pass, set: CopySet): Write[] {
   const { world, nowMs } = pass;
   if (set.awaitsUsers !== true || !takesTasks(world.agent(set.primary))) return [];
   const { sites, users } = capacityDemand(world, set, [set.primary]);
   if (sites[0]!.lacking.length === 0) return [setWrite({ ...set, awaitsUsers: undefined })];
-  // Poll for a while after the failover, since a user that begins to wait causes no step of this owner.
+  // Poll for a while after the failover, since a service that begins to wait for an agent causes no step of the copy set.
   if (!pass.hasAged(set.lastFailover!.atMs, MOVE_RETRY_MS)) pass.stepAgainIn(1_000);
   const waits = users.some((name) => launchObstacle(new Pass(name, world, nowMs)) === 'room');
   if (!waits || !world.capacities?.of(set.primary) || set.members.some((one) => isMoving(world, one)))

@@ -30,7 +30,7 @@ import {
 /** The wait before a failed conversion is retried. It is long because each attempt restarts the users. */
 const RETRY_MS = 3_600_000;
 
-/** Returns the writes that create a copy set for the slot. None if a volume mounted with the slot's has a set, which it will join. */
+/** Returns the writes that create a copy set for a slot's volumes. None if a volume mounted with them has a set, which they join. */
 export function createSet(pass: Pass, slot: Slot): Write[] {
   const { world, records, nowMs } = pass;
   const { role, ordinal, reservation, agentId: primary } = slot;
@@ -55,7 +55,7 @@ export function createSet(pass: Pass, slot: Slot): Write[] {
   return members.length === 0 ? [] : beginConversion(world, { ...set, count }, members, nowMs);
 }
 
-/** Returns the writes that adapt a set's members and number of copies to the specs. The set must have no change under way. */
+/** Returns the writes that adapt a copy set's volumes and number of copies to the specs. The set must have no change under way. */
 export function followSpecs(pass: Pass, set: CopySet): Write[] {
   const { world, nowMs } = pass;
   const { failure } = set;

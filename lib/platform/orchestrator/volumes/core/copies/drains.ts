@@ -21,8 +21,8 @@ export function leaveDrainedAgent(pass: Pass, set: CopySet): Write[] {
 }
 
 /**
- * Whether a drain of the primary must wait for the set to leave. The answer is needed before
- * any drain, since a drain may end at once.
+ * Whether a drain of the copy set's primary agent would have to wait for the volumes to switch to a copy. It also answers before a
+ * drain begins, since a drain may end at once.
  */
 export function holdsDrain(world: World, set: CopySet): boolean {
   const primary = world.agent(set.primary);
@@ -34,7 +34,7 @@ export function holdsDrain(world: World, set: CopySet): boolean {
   return !hasFailed && readyCopies(world, set).length > 0;
 }
 
-/** Moves a set off a host that shuts down, to a copy where its users fit now. There is no time for replicas to make way. */
+/** Moves a copy set off a host that shuts down, to a copy where its services fit now. There is no time to move other tasks away. */
 function leaveStoppingHost(pass: Pass, set: CopySet): Write[] {
   const { world, nowMs } = pass;
   const targets = shutdownTargets(world, set);
@@ -48,8 +48,8 @@ function leaveStoppingHost(pass: Pass, set: CopySet): Write[] {
 }
 
 /**
- * Returns the agents to which a set with automatic failover may move when its host shuts down. The set gets one attempt, and another
- * if its target has begun to shut down too.
+ * Returns the agents to which a copy set with automatic failover may move when its host shuts down. The set gets one attempt, and
+ * another if its target has begun to shut down too.
  */
 function shutdownTargets(world: World, set: CopySet): string[] {
   const { inShutdown, to } = set.failure ?? {};

@@ -1,5 +1,5 @@
-// A change of a copy set gives each member a move. The member's own step takes that move as
-// far as `copying`, which means that its users have stopped. The set's step does the rest.
+// A change of a copy set gives each member (a stateful instance or a shared volume) a move. The member's own step takes that move as
+// far as `copying`, which means that the tasks that use it have stopped. The set's step does the rest.
 import type { Want, Write } from '../../../engine/core.js';
 import { ownerOfKey } from '../../../engine/records.js';
 import type { World } from '../../../engine/world.js';
@@ -23,7 +23,7 @@ export function isMoving(world: World, holder: HolderRef): boolean {
   return isUnderWay(lastMoveOf(world, holder));
 }
 
-/** Returns the writes that store the set with its new change, and give each of `members` a move for that change. */
+/** Returns the writes that store a copy set with its new `change`, and give each of `members` a move record for that change. */
 export function beginChange(
   world: World,
   set: CopySet,
@@ -63,7 +63,7 @@ export function haveUsersStopped(world: World, set: CopySet): boolean {
   return movesIn(world, set).every(({ move }) => move.state === 'copying');
 }
 
-/** Advances a member's move as far as stopping its users. `mover` is null if no spec asks for the volumes. */
+/** Advances a volume's part in a copy set's change, until its tasks have stopped. `mover` is null if no spec asks for it. */
 export function stepMemberMove(
   pass: Pass,
   mover: Mover | null,
@@ -105,7 +105,7 @@ function makeSpace(pass: Pass, mover: Mover | null, move: VolumeMove, target: Sl
   return move;
 }
 
-/** Returns a want that takes nothing, and is granted only if the users of a shared volume fit on the target's agent. */
+/** Returns a request that reserves nothing, and succeeds only if a shared volume's services and jobs fit on the target's agent. */
 function capacityCheck(
   world: World,
   mover: Mover,

@@ -63,7 +63,7 @@ export function memberAt(world: World, { name, ordinal }: HolderRef, slot: Slot)
   };
 }
 
-/** Returns the members without those that were removed, replaced, or restored on another agent. */
+/** Returns a copy set's instances and shared volumes, without those that were removed, replaced, or restored on another agent. */
 export function presentMembers(world: World, members: readonly SetMember[]): SetMember[] {
   return members.filter((one) => slotOf(world, one)?.reservation === one.reservation);
 }
@@ -74,9 +74,9 @@ export function directoryNames(members: readonly SetMember[]): string[] {
 }
 
 /**
- * Returns the members that the set should have, and its number of copies. A member stays while it or
- * a volume that is mounted with it asks for copies, so a set never splits. When two sets come to be
- * mounted together, the members of the one with the higher id leave it, and then join the other.
+ * Returns the instances and shared volumes that a copy set should have, and its number of copies. A member stays while it or a
+ * volume that is mounted with it asks for copies, so a set never splits. When two sets come to be mounted together, the members of
+ * the one with the higher id leave it, and then join the other.
  */
 export function wantedMembers(
   world: World,
@@ -105,7 +105,7 @@ export function wantedMembers(
   return { members: directoryNames(sorted).length === 0 ? [] : sorted, count };
 }
 
-/** Whether the slot is about to join a set, so that a task which started now would have to stop again. */
+/** Whether the slot's volumes are about to be converted for copies, so that a task which started now would have to stop again. */
 export function awaitsSet(world: World, name: string, slot: Slot): boolean {
   if ((askedCopies(world, name, slot.role) ?? 1) === 1 || claimingSet(world, slot) !== null) return false;
   return whyNoCopies(world.agent(slot.agentId)) === null && holdingOf(world, slot).volumes.length > 0;

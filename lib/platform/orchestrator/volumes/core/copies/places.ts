@@ -31,7 +31,7 @@ import {
   type SetMember,
 } from './records.js';
 
-/** Returns a test that says why an agent could not become the set's primary, or null if it could. */
+/** Returns a test that says why an agent could not hold a copy set's volumes and run their services, or null if it could. */
 export function agentTest(world: World, set: CopySet): (agentId: string) => string | null {
   const tests = specsOf(world, set).map((spec) => specTest(world, spec));
   return (agentId) => {
@@ -53,7 +53,7 @@ function specTest(world: World, spec: Spec): (agent: EngineAgent) => string | nu
   };
 }
 
-/** Returns the agents that are neither the set's primary nor have a copy of it. */
+/** Returns the agents that have neither the copy set's writable volumes nor a copy of them. */
 export function otherAgents(world: World, { primary, copies }: CopySet): EngineAgent[] {
   return world.agents().filter(({ id }) => id !== primary && !copies.some(({ agentId }) => agentId === id));
 }
@@ -65,7 +65,7 @@ export function toPlace(
   return { name, ordinal, reservation, role, agentId, host, ip, ports };
 }
 
-/** Whether the copy has reserved a volume on its agent for every volume of the set's present members. */
+/** Whether the copy's agent has reserved a volume for every volume that the copy set still has. */
 export function hasPlaces(world: World, set: CopySet, copy: CopyRecord | undefined): boolean {
   return presentMembers(world, set.members).every((member) => {
     const place = placeOf(copy, member);
@@ -96,8 +96,8 @@ export function diskMbOf(world: World, holder: HolderRef, spec: ReservedSizes | 
 }
 
 /**
- * Returns a want that gives a copy the members' current volumes and sizes, or releases what
- * it reserved as a primary. Null if neither is needed.
+ * Returns a request that gives a copy's reservations the current volumes and sizes, or releases the CPUs, memory and ports that its
+ * agent reserved as the primary. Null if neither is needed.
  */
 export function adjustmentWant(world: World, set: CopySet, copy: CopyRecord): Want | null {
   const [want] = [
@@ -120,7 +120,7 @@ function needsOf(world: World, { role }: CopySet, member: SetMember): Reservatio
   return diskNeeds(role, sizes, volumes[0]?.isShared === true);
 }
 
-/** Returns one want for the disk that a copy lacks for all members, or null if it lacks none. Without `copy`, it is for a new copy. */
+/** Returns one request for all the disk that a copy lacks, or null if it lacks none. Without `copy`, it is for a new copy. */
 export function diskWant(world: World, set: CopySet, copy: CopyRecord | undefined): Want | null {
   const parts = presentMembers(world, set.members).map((member) => {
     const place = placeOf(copy, member);

@@ -6,10 +6,10 @@ import type { World } from '../../../engine/world.js';
 import type { Slot } from '../../../services/records.js';
 import type { HolderRef } from '../../volume.js';
 
-/** The record `service/HOME#copies/ID`, where HOME is the field `home`. */
+/** A group of volumes that are replicated and fail over together. Its key is `service/HOME#copies/ID`, with `home` as HOME. */
 export interface CopySet {
   readonly id: string;
-  /** The service or shared volume whose steps include this set. It may have left the set, or have been deleted. */
+  /** The service or shared volume under which this record is stored and stepped. It may have left the set, or have been deleted. */
   readonly home: string;
   readonly role: string;
   /** How many agents should have the data, including the primary. */
@@ -21,7 +21,7 @@ export interface CopySet {
   readonly members: readonly SetMember[];
   readonly copies: readonly CopyRecord[];
   readonly change?: CopySetConversion | Switch | undefined;
-  /** Why and when the last conversion or switch was given up. Absent if it succeeded. */
+  /** Why and when the last `change` was given up. It delays the next attempt, and is absent after a success. */
   readonly failure?: CopySetFailure | undefined;
   /** The ids of the primaries that the last failovers replaced. Their trash may have writes that the copy lacked. */
   readonly failedPrimaries?: readonly string[];
@@ -31,7 +31,7 @@ export interface CopySet {
   /** Why there is no automatic failover, although the primary is silent. */
   readonly declined?: DeclineReason | undefined;
   readonly lastFailover?: FailoverRecord;
-  /** Whether some users have not yet had their resources since the last failover. */
+  /** Whether some services still lack their resources since the last failover. Space is then made for them, or the volumes move on. */
   readonly awaitsUsers?: true | undefined;
 }
 
@@ -46,7 +46,7 @@ export interface FailoverRecord {
 }
 
 export interface SetMember extends HolderRef {
-  /** The label of the reservation of the member's slot on the primary. */
+  /** The label of the member's reservation on the primary. Once its slot has another label, the member is no longer in the set. */
   readonly reservation: string;
   /** The member's own volumes. Empty for a stateful instance that only mounts shared volumes. */
   readonly volumes: readonly { readonly path: string; readonly id: string }[];
@@ -54,17 +54,17 @@ export interface SetMember extends HolderRef {
 
 export interface CopyRecord {
   readonly agentId: string;
-  /** The disk reservation for each member on the copy's agent. When the copy becomes the primary, these become the members' slots. */
+  /** The disk reserved on the copy's agent for each member. When the copy becomes the primary, the members use these reservations. */
   readonly places: readonly CopyPlace[];
-  /** Whether the agent's last report showed a recent snapshot of this epoch, with every member. */
+  /** Whether the agent's last report showed a recent snapshot of all volumes from the present primary. A planned move needs that. */
   readonly isCurrent?: boolean;
   /** Whether the copy is not current, and its agent reports a fault of its own, such as a full disk. */
   readonly isFaulty?: boolean;
-  /** Since when the copy's agent has been silent, draining, faulty, unsuitable for the users, or short of disk for the copy. */
+  /** Since when the copy's agent has been silent, draining, faulty, unsuitable or short of disk. If that lasts, the copy is replaced. */
   readonly awayMs?: number | undefined;
   /** Whether the copy is a failed primary that has been away since the failover. It is replaced without waiting for a reboot. */
   readonly hasFailed?: true | undefined;
-  /** Since when the copy's agent has lacked the resources to run the services that use the set. */
+  /** Since when the copy's agent has lacked the resources to run the volumes' services. If that lasts, a better agent is sought. */
   readonly crampedMs?: number | undefined;
   /** The stage of the copy's removal. `retired`: its agent must delete it. `dropped`: it is deleted, and `places` can be released. */
   readonly end?: 'retired' | 'dropped';
@@ -99,7 +99,7 @@ export interface Switch {
   readonly sinceMs: number;
   /** The id of the agent that becomes the primary. Absent until a move has chosen its copy. */
   readonly to?: string | undefined;
-  /** The epoch that the set will have after the switch. */
+  /** The epoch that the set will have after the switch. A copy that is fenced with it refuses the old primary's lower epoch. */
   readonly epoch: number;
   /** The oldest snapshot that may be promoted. */
   readonly snapshot?: SnapshotId | undefined;
@@ -125,11 +125,11 @@ export interface CopySetFailure {
   readonly atMs: number;
   /** The members that the set would have had if the conversion had succeeded. Absent for a failed switch. */
   readonly members?: readonly SetMember[];
-  /** Whether the primary was being drained. */
+  /** Whether the primary was being drained. The drain then no longer waits for these volumes, and the move is retried later. */
   readonly inDrain?: boolean;
   /** Whether the primary's host was shutting down. The failure is then forgotten when the host returns. */
   readonly inShutdown?: boolean;
-  /** The agent that the failed switch was to go to. */
+  /** The agent that the failed switch was to go to. The next switch prefers another. */
   readonly to?: string | undefined;
 }
 
@@ -145,7 +145,7 @@ export function setsUnder(world: World, owner: Owner): CopySet[] {
   return world.parts<CopySet>(owner, 'copies/').map(({ value }) => value);
 }
 
-/** Returns the set's members, and those that are joining it or have failed to join it. */
+/** Returns the copy set's instances and shared volumes, with those that are joining it or have failed to join it. */
 export function claimedMembers({ members, change, failure }: CopySet): SetMember[] {
   const all = [
     ...members,
@@ -161,7 +161,7 @@ export function claimingSet(world: World, slot: Slot | null): CopySet | null {
   return set && claimedMembers(set).some((one) => one.reservation === slot?.reservation) ? set : null;
 }
 
-/** Returns the copy set whose subvolume has the slot's volumes, or null. */
+/** Returns the copy set in which the slot's volumes are replicated now, or null. */
 export function copySetOf(world: World, slot: Slot | null): CopySet | null {
   const set = claimingSet(world, slot);
   return set?.members.some((one) => one.reservation === slot?.reservation) ? set : null;

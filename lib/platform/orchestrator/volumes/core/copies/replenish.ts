@@ -1,4 +1,4 @@
-// Keeps the number of a set's copies. A copy is retired only when enough others are current.
+// Keeps each copy set at its number of copies. A copy is retired only when enough others are current.
 import { contains } from '../../../../../base/resources/index.js';
 import { scalarsOf } from '../../../engine/amounts.js';
 import type { Want, Write } from '../../../engine/core.js';
@@ -24,7 +24,7 @@ const REPLACE_AFTER_MS = 300_000;
 /** The longest time between two steps of a copy set. It needs a timer, since a new user of its volumes causes no step. */
 export const REVIEW_MS = 5_000;
 
-/** Takes the next step towards the wanted number of copies. It adds at most one want, since each want writes the set's record. */
+/** Takes the next step towards the number of copies. It makes at most one request for disk, since each rewrites the set's record. */
 export function replenish(pass: Pass, set: CopySet): Write[] {
   const { world } = pass;
   for (const step of [releaseUnused, noteAbsences, retireSurplus]) {
@@ -38,14 +38,14 @@ export function replenish(pass: Pass, set: CopySet): Write[] {
       takesTasks(world.agent(copy.agentId)) ? adjustmentWant(world, set, copy) : null,
     ),
   ].filter((one) => one !== null);
-  // The wants take turns, so that one which fits nowhere does not block the others.
+  // The requests take turns, so that one which fits nowhere does not block the others.
   if (wants.length > 0) pass.wants.push(wants[Math.floor(pass.nowMs / REVIEW_MS) % wants.length]!);
   return [];
 }
 
 /**
- * Returns a want for a new copy, or null: for a move's target, for a missing copy, or in
- * place of one whose agent lacks capacity for the users.
+ * Returns a request for a new copy's disk, or null. It is for a move's target, for a missing copy, or to replace a copy whose agent
+ * could not run the volumes' services.
  */
 function newCopyWant(pass: Pass, set: CopySet): Want | null {
   const { world } = pass;
@@ -148,8 +148,8 @@ function retireSurplus({ world }: Pass, set: CopySet): Write[] {
 }
 
 /**
- * Returns `keepsFiles` for a copy of a set whose volumes are all gone. It may be the only
- * data, unless the primary answers and has given up its members.
+ * Returns what to do with the files of a copy whose volumes are all gone (`keepsFiles`). They may be the only data, so they are kept
+ * or trashed, unless the primary answers and the volumes have left the set.
  */
 function keptFiles(world: World, set: CopySet, { places }: CopyRecord): CopyRecord['keepsFiles'] {
   if (isHeard(world.agent(set.primary))) return set.members.length === 0 ? undefined : 'in-trash';

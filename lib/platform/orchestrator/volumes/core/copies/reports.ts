@@ -1,4 +1,5 @@
-// Reads from the agents' reports which copies of a set are current, and after a restore of the masters' state, which is primary.
+// Reads from the agents' reports which copies of a copy set are current, and after a restore of the masters' state, which is
+// primary.
 import { isSealed, type ShutdownNotice } from '../../../../../workloads/leases/index.js';
 import type { api } from '../../../../../protocol/wire/index.js';
 import type { Write } from '../../../engine/core.js';
@@ -19,7 +20,7 @@ import { commitSwitch } from './switches.js';
 /** A copy whose snapshot is older than this counts as lagging. */
 export const LAG_MS = 60_000;
 
-/** A set's status on each agent that has answered, by agent id. The status is null if the agent does not have the set. */
+/** A copy set's status on each agent that has answered, by agent id. The status is null if the agent does not have the set. */
 export type Reports = ReadonlyMap<string, api.CopySetStatus | null>;
 
 export function compareSnapshots(a: SnapshotId, b: SnapshotId): number {
@@ -39,7 +40,7 @@ export function isSealedCopy(
   return status?.snapshot?.epoch === set.epoch && isSealed(recorded, shutdownNotice(status));
 }
 
-/** Returns a copy's snapshot if it has every member. A snapshot that the primary sealed at its shutdown has the age 0. */
+/** Returns a copy's snapshot if it has all of the set's volumes. The final one that the primary sent at its shutdown has the age 0. */
 export function usableSnapshot(
   world: World,
   set: CopySet,
@@ -55,7 +56,7 @@ export function usableSnapshot(
     : status.snapshot;
 }
 
-/** Returns the newest copy that has every member and could become the primary. With `to`, only that agent's copy is considered. */
+/** Returns the newest copy that has all volumes and could become the primary. With `to`, only that agent's copy is considered. */
 export function bestCopy(
   world: World,
   set: CopySet,
@@ -71,8 +72,8 @@ export function bestCopy(
 }
 
 /**
- * Returns the agents to ask about a set: its primary and those with a copy. While the set is unconfirmed after a restore of the
- * masters' state, the primary is in doubt, so it returns every agent that has reported a `copyHost`.
+ * Returns the agents to ask about a copy set: its primary and those with a copy. After a restore of the masters' state the primary
+ * is in doubt, so until it is confirmed this returns every agent that has reported a `copyHost`.
  */
 export function reportingAgents(world: World, set: CopySet): string[] {
   if (isConfirmed(world, set)) return [set.primary, ...liveCopies(set).map(({ agentId }) => agentId)];

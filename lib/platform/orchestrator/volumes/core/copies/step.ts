@@ -1,4 +1,4 @@
-// The core of copy sets. It runs after the step of the service that stores a set, and may write every member's slot and move.
+// Steps copy sets: groups of volumes that are replicated together. Each runs after the step of the service or volume that stores it.
 import type { EngineStep, Write } from '../../../engine/core.js';
 import { ownerOf } from '../../../engine/records.js';
 import type { World } from '../../../engine/world.js';
@@ -15,8 +15,8 @@ import { findCapacityForUsers } from './capacity.js';
 import { stepSwitch } from './switches.js';
 
 /**
- * Adds the work on the owner's copy sets to the step `own`. Both write slots and moves, so the sets are skipped if `own` has writes.
- * Those writes cause another step.
+ * Adds the work on the copy sets stored under `name` to `own`, the step of that service or shared volume. Both write `#slot` and
+ * `#move` records, so the sets are skipped if `own` has writes. Those writes cause another step.
  */
 export function withCopySets(name: string, world: World, nowMs: number, own: EngineStep): EngineStep {
   if (own.writes?.length) return own;

@@ -31,14 +31,14 @@ export const MOVE_RETRY_MS = 120_000;
 /** What a failover adds to the epoch after a restore of the masters' state, to exceed every epoch that the restore has erased. */
 const EPOCH_LEAP = 1_000_000;
 
-/** The parameters of a new switch. For a failover, `snapshot` is the snapshot whose loss of later writes was accepted. */
+/** The parameters of a new switch. For a failover, `snapshot` is the oldest that may be promoted, as the user accepted its loss. */
 export interface SwitchOrder extends Pick<Switch, 'id' | 'to' | 'snapshot' | 'awaitsLease' | 'seeksRoom'> {
   readonly nowMs: number;
 }
 
 /**
- * Returns the writes that begin a planned move. The set must have no change, and its members
- * no move. If `to` has no copy, it gets one first.
+ * Returns the writes that begin a planned move of a copy set. No other change or move of its volumes may be under way. If the agent
+ * `to` has no copy, it gets one first.
  */
 export function beginMove(world: World, before: CopySet, { nowMs, ...order }: SwitchOrder): Write[] {
   const change: Switch = {
