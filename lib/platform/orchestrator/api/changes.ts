@@ -257,7 +257,7 @@ export function killWrites(
   if (request.scale && spec.stateful)
     invalid('a stateful service shrinks from its highest ordinal; scale it instead');
   if (request.replace && slot !== undefined) {
-    // Check the slot's role too, since the volumes may be those of an earlier service of this name.
+    // Check the volumes' role too, since they may be those of an earlier service of this name.
     access.check('service.write', { role: slot.role, name: records.name });
     return releaseWrites(records, slot);
   }

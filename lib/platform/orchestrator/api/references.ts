@@ -63,12 +63,12 @@ export function hasReference(world: World, stored: Desired<Spec> | null, name: s
   return spec.kind === 'service' || followedParent(world, { ...stored, spec }, name) !== null;
 }
 
-/** For each array of names that `prerequisitesOf` has returned, the same entries as owners, such as `service/db`. */
+/** For each array of names that `prerequisitesOf` has returned, the same entries as record keys, such as `service/db`. */
 const preparedOwners = new WeakMap<readonly string[], readonly Owner[]>();
 
 /**
  * Fills `preparedOwners` before planning, without blocking the event loop. One apply can have 200,000 references, and planning is
- * fast only if equal owners share one string.
+ * fast only if equal keys share one string.
  */
 export async function prepareReferences(specs: readonly Spec[]): Promise<void> {
   const known = { service: new Map<string, Owner>(), job: new Map<string, Owner>() };

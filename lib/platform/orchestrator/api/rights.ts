@@ -92,14 +92,14 @@ export function renewedGrant(access: Access, before: SpecGrant, own: SpecGrant):
   return before === UNRESTRICTED || before.principal === access.principal.name ? own : before;
 }
 
-/** Returns the grant of an earlier version that an undo brings back. Its code is still its author's, so it keeps that author's uid. */
+/** Returns the launch limits for a version that an undo brings back: both its author's and the caller's, with the author's uid. */
 export function undoneGrant(before: SpecGrant, own: SpecGrant): SpecGrant {
   const grant = narrowedGrant(before, own);
   if (grant === UNRESTRICTED || before === UNRESTRICTED || before.uidOwner === undefined) return grant;
   return { ...grant, uidOwner: before.uidOwner };
 }
 
-/** Returns the grant for what both the author of a spec and the caller may launch. */
+/** Returns the launch limits that allow only what both the author of a spec and the caller may launch. */
 export function narrowedGrant(before: SpecGrant, own: SpecGrant): SpecGrant {
   if (before === UNRESTRICTED) return own;
   if (own === UNRESTRICTED) return before;

@@ -17,7 +17,7 @@ export function claimingVersions(records: ServiceRecords): VersionRecord[] {
   // A service that leaves the cluster network keeps its last aliases for as long as it has instances in that network.
   if (instances.some((one) => one.clusterNetwork))
     newest.push(versions.find(({ spec }) => spec.network === CLUSTER_NETWORK));
-  // The core may be starting instances of any version that its status does not show yet.
+  // The leader may be starting instances of any version that the service's status does not show yet.
   const lastSeen = status?.deployment.version ?? 0;
   return versions.filter(
     (one) => one.version >= lastSeen || one.version === status?.stable?.version || newest.includes(one),

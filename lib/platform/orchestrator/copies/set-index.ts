@@ -22,7 +22,7 @@ class SetIndex {
       .sort((a, b) => (a.id < b.id ? -1 : 1));
   }
 
-  /** Calls `listener` when a set or one of its members may have changed. Returns the function that removes the listener. */
+  /** Calls `listener` when a copy set or one of its volumes may have changed. Returns the function that removes the listener. */
   listen(listener: () => void): () => void {
     this.listeners.add(listener);
     return () => this.listeners.delete(listener);

@@ -1,4 +1,4 @@
-// The interface between the engine and the cores of services and jobs.
+// The interface between the engine and the cores: the pure functions that decide each step of a service or job.
 import type {
   LaunchGrant,
   ApiIdentity,
@@ -36,7 +36,7 @@ export interface EngineStep {
   readonly watches?: readonly WatchSubject[];
   /** Whether to step the services and jobs that watch `alerts:` plus this one's key, as in `alerts:service/db`. */
   readonly alerts?: boolean;
-  /** Whether the core reads `World.capacities`. If so, each later round begins with a survey of the allocator. */
+  /** Whether the step reads `World.capacities`. If so, the engine refreshes them from the allocator before each later round. */
   readonly readsCapacities?: boolean;
   /** The ids of the agents on which the engine samples tasks' CPU and memory use. Each sample causes a step. */
   readonly measures?: readonly string[];

@@ -34,8 +34,8 @@ export interface EffectsOutcome {
 }
 
 /**
- * Commits each plan's writes, then sends its launches, kills and acknowledgements, and calls `done` once for each plan. Every
- * owner in `launches` must have a plan. `versionOf` returns a record's version as of the steps, or 0 if there is no record.
+ * Commits each plan's writes, then sends its launches, kills and acknowledgements, and calls `done` once for each plan. Each service
+ * or job in `launches` needs a plan. `versionOf` returns a record's version as of the steps, or 0 without a record.
  */
 export function carryOut(
   ports: EnginePorts,

@@ -93,7 +93,7 @@ export class Engine {
         this.planner.agentChanged(id);
     }
     this.planner.networkStart.note(changes.agents);
-    // Changes of `#waiting` and `#failures`, which the engine writes itself, cause no step of a core.
+    // Changes of `#waiting` and `#failures`, which the engine writes itself, cause no step of the service or job.
     const isOwn = ([key]: Changes['records'][number]): boolean =>
       key === waitingKey(ownerOfKey(key)) || key === failuresKey(ownerOfKey(key));
     this.world.apply({ records: changes.records.filter(isOwn), tasks: [], agents: [] });
@@ -189,7 +189,7 @@ export class Engine {
 
   /** Steps a service or job, and returns the effects to carry out, or null if there are none. */
   private planStep(owner: Owner): EffectsPlan | null {
-    // Forget a deleted owner here and not at its deletion, since a launch may be refused after the deletion.
+    // Forget a deleted service or job here and not at its deletion, since a launch may be refused after the deletion.
     if (this.world.record(owner) === null) {
       this.suspects.delete(owner);
       this.pauses.forget(owner);

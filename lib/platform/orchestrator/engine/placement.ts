@@ -316,7 +316,7 @@ export class PlacementRound {
       const shun = new Map([...avoid].map(([id, count]) => [id, count + 1]));
       const isJob = splitOwner(owner).kind === 'job';
       const { wants = [] } = step;
-      // Try all wants that name an agent, beyond the limit too. Otherwise those that cannot be met would block the rest.
+      // Try all requests that name an agent, beyond the limit too. Otherwise those that cannot be met would block the rest.
       const tried = wants.filter(
         ({ request }, i) => i < PER_ROUND.grantsOfOwner || request.agentId !== undefined,
       );
@@ -417,7 +417,7 @@ function failureKey(request: WantRequest): string {
   return `${reserved === undefined}${ofHost}${needs?.key}${clusterNetwork}${queuedMs}${placementKey(request)}`;
 }
 
-/** Returns the role whose reservations the request can draw on. A want with `reserved` gets `*`: only unreserved resources. */
+/** Returns the role whose reservations the request can draw on, or `*` (unreserved only) if it uses or makes its own reservation. */
 export function sourceRole({ want, role }: WantRequest): string {
   return want.reserved === undefined ? role : '*';
 }

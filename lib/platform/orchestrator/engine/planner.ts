@@ -85,7 +85,7 @@ export class Planner {
 
   /** Records the resources that the latest step of a service or job asks for. `demand` is null if it asks for none. */
   stepped(owner: Owner, demand: OwnerDemand | null): void {
-    // Place again, since resources that were kept for the owner's gangs may now be free for others.
+    // Place again, since resources that were set aside for this job's gangs may now be free for others.
     if (hasGangs(this.demands.get(owner)) && (demand === null || !this.refused.has(owner)))
       this.isStirred = true;
     if (demand !== null) {
@@ -154,7 +154,7 @@ export class Planner {
     this.isStirred = false;
     const changed = capacities.takeChanged();
     if (isReview) this.reviewIn(TIMING.reviewMs);
-    // Wants that fitted nowhere can fit only where something has changed, unless quota or the allocator held them up.
+    // Requests that fitted nowhere can fit only where something has changed, unless quota or the allocator held them up.
     const isQueued = this.reservingGangs.size > 0 || surveyed.some(hasGangs);
     const isStuck = !isRenewed && !isReview && !isQueued && !this.meetsQuota && this.refused.size === 0;
     this.refused.clear();
@@ -186,7 +186,7 @@ export class Planner {
     if (queue !== null) this.reservingGangs = queue.reservingGangs;
     this.meetsQuota = placement.meetsQuota;
     if (placement.isPartial) for (const { owner } of demands) this.renewed.add(owner);
-    // The resources of a match that is not launched after all may be enough for an unmet want.
+    // Look again soon: a placed task may not be launched after all, and its resources may be enough for one that waits.
     const isWaiting = placement.unmet.length > 0 || queue?.decisions.some(({ places }) => places === null);
     if (isWaiting && (!isReview || matches.length > 0)) this.reviewSoon();
     return {

@@ -51,7 +51,7 @@ export function findVictims(world: Mirror, placement: PlacementRound): UnmetWant
   const highest = preempts.reduce((most, { request }) => Math.max(most, request.priority ?? 0), -Infinity);
   const tenants = placement.unmet.length === 0 ? [] : tenantsBelow(world, highest);
   if (tenants.length === 0) return placement.unmet;
-  // The wants of one batch see the same free resources and the same possible victims.
+  // The requests of one batch see the same free resources and the same possible victims.
   const batches = new Map<string, UnmetWant[]>();
   for (const one of placement.unmet) {
     const key = `${one.request.role} ${sourceRole(one.request)} ${isAtLimit(placement, one)}`;
@@ -102,7 +102,7 @@ function freeCapacityFor(
     barrier = placement.barrierFor(request);
     if (barrier?.barsQuota(role, allowances)) return unmet;
     const { preempt = false, priority = 0 } = request;
-    // A want that may not preempt can only wait for the tasks that are stopping, and kill those that give way.
+    // A request that may not preempt can only wait for the tasks that are stopping, and kill those with `givesWay`.
     const choice = placer.place({
       ...request,
       spares: victimGroup(request.owner),

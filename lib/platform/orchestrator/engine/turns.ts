@@ -1,4 +1,4 @@
-// The order in which wants are placed, which decides who gets what is scarce.
+// The order in which roles' requests for resources are placed, which decides who gets what is scarce.
 import {
   isUnreservedScalar,
   type Resources,
@@ -67,7 +67,7 @@ export class RoleTurns<R extends { readonly role: string }> {
     return this.queues.get(role)!.allowances;
   }
 
-  /** Charges a grant to the role's share and allowances. The allocator checks the effect on other roles, and refuses any excess. */
+  /** Charges placed resources to the role's share and quota. The allocator checks the effect on other roles, and refuses any excess. */
   count(role: string, resources: Resources): void {
     const { path, allowances } = this.queues.get(role)!;
     for (const resource of resources) {

@@ -1,4 +1,4 @@
-// What the cores and the views know of the cluster: a copy of the part of the replicated state that concerns them.
+// The copy of the replicated state that steps and the API read: the orchestrator's records and tasks, and the agents.
 import { index, unindex, type ErrorCode, type HostAccess } from '../../../base/primitives/index.js';
 import type { AgentCapacity, Resources } from '../../../base/resources/index.js';
 import { acmeSecrets, secretReferences, type Spec } from '../../../workloads/spec/index.js';

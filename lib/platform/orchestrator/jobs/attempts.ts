@@ -104,7 +104,7 @@ export function killCause(world: World, { agentId, hostname }: JobTaskRecord, ta
   return task.killRequested ? 'the task was killed or preempted' : task.message || task.state;
 }
 
-/** Returns the time, by the clock as it is set now, at which `durationMs` will have passed since the core wrote `stampMs`. */
+/** Returns the time, by the clock as it is set now, at which `durationMs` will have passed since the stored time `stampMs`. */
 export function endOfDuration(world: World, stampMs: number, durationMs: number, nowMs: number): number {
   return nowMs - world.ageMs(stampMs, nowMs) + durationMs;
 }

@@ -173,7 +173,7 @@ export class JobDraft {
     }
   }
 
-  /** Returns the draft's writes. Every change also writes `#state`, whose version thus orders the changes of the core and the API. */
+  /** Returns the draft's writes. Every change also writes `#state`, so that a step and an API call cannot both commit from one state. */
   writes(): Write[] {
     if (this.changed.size === 0 && JSON.stringify(this.current) === JSON.stringify(this.stored)) return [];
     return [

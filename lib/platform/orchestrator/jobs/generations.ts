@@ -139,8 +139,8 @@ export function currentGeneration(
 }
 
 /**
- * Returns the generation of a scheduled run. Jobs with the same schedule share it as an
- * ancestor, with its slots as that ancestor's runs.
+ * Returns the generation of a scheduled run. Jobs with the same schedule share it as an ancestor, whose runs are the schedule's due
+ * times.
  */
 export function slotGeneration({ text, timeZone, anchorMs }: ScheduleState, slotMs: number): Generation {
   const startsAtAnchor = isIsoSchedule(text) && text.includes('//');

@@ -105,7 +105,7 @@ function vacanciesOf(draft: JobDraft): number {
 function followSchedule(draft: JobDraft): void {
   const { spec, nowMs } = draft;
   const schedule = scheduleOf(draft);
-  // A schedule that was just set or resumed begins at the clock's present time, so note the slots before that as skipped.
+  // A schedule that was just set or resumed begins at the present time, so note its earlier due times as skipped.
   if (schedule !== null && schedule !== draft.state.schedule && !schedule.paused)
     notePassedOverSlots(
       draft,

@@ -26,7 +26,7 @@ export interface TaskLaunchFacts {
   readonly copySets?: readonly api.TaskLaunchCopySetEpoch[] | undefined;
   /** Whether the agent only prepares the task, and starts it after `releaseTask`. */
   readonly held?: boolean | undefined;
-  /** The port of the MPI launcher for this rank. It is among the task's resources. */
+  /** The port on which this rank's MPI launcher takes connections from the other ranks. It is among the task's resources. */
   readonly launcherPort?: number | undefined;
   readonly directPorts?: readonly api.TaskLaunchDirectPort[];
   /** The id of the instance whose network namespace the task joins. */

@@ -17,7 +17,7 @@ import {
 import { isHostFileUri, secretName } from '../../../protocol/wire/index.js';
 import { sharePasswords } from './shares.js';
 
-/** Returns the launch rights that each container of a spec needs, whatever its grant allows. A shared volume has no container. */
+/** Returns the launch rights that each container of a spec needs, whatever its author may do. A shared volume has no container. */
 export function usedRights(spec: Spec, uidOwner?: string): LaunchRights[] {
   if (kindOf(spec) === 'volume') return [];
   const uses = containersOf(spec).map((one) => containerRights(spec.role, one, uidOwner));
@@ -33,8 +33,8 @@ export function apiIdentityOf({ api }: Spec): ApiIdentity | undefined {
 }
 
 /**
- * Whether the grant's author could launch containers with these rights. A grant lists no
- * users or secrets, so those are not checked.
+ * Whether an author with the limits in `grant` could launch containers with these rights. A grant lists no allowed users or secrets,
+ * so those are not checked.
  */
 export function grantCovers(grant: LaunchGrant, uses: readonly LaunchRights[]): boolean {
   return uses.every((use) => {

@@ -1,4 +1,4 @@
-// Answers questions about a deployment's progress with its `dependsOn`, for the API and the cores of services and jobs.
+// Answers questions about a deployment's progress with its `dependsOn`, for the API and for the steps of services and jobs.
 import { ownerOf, partKey } from '../engine/records.js';
 import type { World } from '../engine/world.js';
 import type { DesiredService, ServiceStatusRecord } from './records.js';

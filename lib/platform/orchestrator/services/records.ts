@@ -21,7 +21,7 @@ export interface VersionRecord {
   readonly restart: number;
   readonly cause: 'apply' | 'restart' | 'undo' | 'rollback';
   readonly versionMs: number;
-  /** The number of instances that the version began with. Present once the version was scaled. */
+  /** The number of instances that the version began with, for the list of versions. Present once the version was scaled. */
   readonly firstInstances?: ServiceSpec['instances'] | undefined;
   /** Only in an earlier version: principals without the rights to launch it that could since change its volumes or secrets. */
   readonly exposedTo?: readonly string[] | undefined;
@@ -200,7 +200,7 @@ export interface Slot {
   readonly used?: readonly string[] | undefined;
   /** When this instance was added to an already deployed service. Its volumes have no data from before then. */
   readonly addedMs?: number;
-  /** The last restore from the trash, for the timeline. */
+  /** The time and the volumes' names of the last restore from the trash. The timeline makes an event of it. */
   readonly fromTrash?: { readonly atMs: number; readonly volumes: readonly string[] };
   /** The key of the copy set (volumes replicated together) that the slot last joined. It may have left, so use `copySetOf`. */
   readonly copySet?: string;

@@ -134,7 +134,7 @@ function stoppingView(instances: readonly api.InstanceStatus[]): Partial<api.Dep
   return { state: isOver ? 'complete' : 'running', message: '', awaits_promotion_of: '' };
 }
 
-/** Shows a cancelled deployment as failed at once, so that clients need not wait for the core to end it. */
+/** Shows a cancelled deployment as failed at once, so that clients need not wait for the leader to end it. */
 function cancelledView(
   desired: DesiredService,
   status: ServiceStatusRecord | null,

@@ -187,7 +187,7 @@ function findSubject(world: World, access: Access, { name, ordinal }: api.MoveIn
   const slot = records.slots().find((one) => one.ordinal === ordinal);
   if (slot === undefined)
     throw new TepuiError('UNKNOWN_VOLUME', `service ${records.name} has no instance ${ordinal} on any agent`);
-  // Check the slot's role too, since the volumes may be those of an earlier service of this name.
+  // Check the volumes' role too, since they may be those of an earlier service of this name.
   if (slot.role !== desired.spec.role) access.check('service.write', { role: slot.role, name: records.name });
   const volume = sharedVolume(world, records.name);
   const title = volume === null ? `instance ${ordinal}` : `the volume ${volume.name}`;

@@ -4,7 +4,7 @@ import type { TaskAttempt, GangState, RunRecord, JobTaskRecord } from '../record
 
 export type GangRun = RunRecord & { readonly gang: GangState };
 
-/** The address and ports that a rank got at its placement. */
+/** The address and ports that a rank got at its placement. `masterPort` is `MASTER_PORT`, where the ranks meet on rank 0's host. */
 export interface RankSeat {
   /** The IP address of the rank's agent. */
   readonly ip: string;

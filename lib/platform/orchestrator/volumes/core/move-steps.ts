@@ -43,7 +43,7 @@ export function movedVolumesOf({ world }: Pass, place: ReleaseRecord): MovedVolu
   }));
 }
 
-/** Returns the slot with the reservation, agent and ports of the second slot. */
+/** Returns an instance's or shared volume's `slot` record, pointed at the reservation, agent and ports of a move's target. */
 export function switchedTo(slot: Slot, { reservation, agentId, host, ip, ports }: Slot): Slot {
   return { ...slot, reservation, agentId, host, ip, ports };
 }

@@ -63,7 +63,7 @@ export function holdingOf(world: World, { agentId, reservation }: ReleaseRecord)
   };
 }
 
-/** For each path, the sizes in MB of the slots' volumes, whether or not an instance uses them. */
+/** Returns, by path, the size in MB of the volume in each of these reservations, whether or not an instance uses it. */
 export function volumeSizes(world: World, slots: readonly Slot[]): Map<string, number[]> {
   const labels = new Set(slots.map(({ reservation }) => reservation));
   const sizes = new Map<string, number[]>();

@@ -32,7 +32,7 @@ function hasRestore(world: World, name: string, { ordinal }: Pick<Slot, 'ordinal
   return isRestoring(lastMoveOf(world, { name, ordinal }));
 }
 
-/** Returns the slots that stay, and deletes those whose reservation was never made. */
+/** Returns the service's `#slot` records that stay, and deletes those whose reservation was never made. */
 export function keptSlots(pass: Pass): Slot[] {
   return pass.records.slots().filter((slot) => {
     if (isKept(pass, slot)) return true;
@@ -63,9 +63,9 @@ export function slotFault(world: World, slot: Slot, role: string, name: string):
 }
 
 /**
- * Releases the reservations that no instance needs: those of ordinals from `count` on, except for their volumes,
- * and everything in a release record. It runs for every service, since volumes outlive their service. Placement
- * still counts the slots below `returning`, because their instances will start where those slots are.
+ * Releases the reservations that no instance needs: those of ordinals from `count` on, except for their volumes, and those in
+ * `#release` records, with their volumes unless on `hold`. It runs for every service, since volumes outlive their service. Placement
+ * still counts the ordinals below `returning`, because their instances will start there again.
  */
 export function releaseUnused(pass: Pass, count: number, returning: number = count): void {
   const { world, records } = pass;
@@ -99,8 +99,8 @@ export function releaseUnused(pass: Pass, count: number, returning: number = cou
 }
 
 /**
- * Whether to keep the slot of a stopped instance whose agent was removed. Without the slot,
- * it would silently start again with empty volumes.
+ * Whether to keep the `#slot` record of a stopped instance whose agent was removed. Without that record, the instance would silently
+ * start again with empty volumes.
  */
 function awaitsAdoption(
   { world, records }: Pass,

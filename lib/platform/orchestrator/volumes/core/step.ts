@@ -73,7 +73,7 @@ function place(pass: Pass, volume: Declaration): Progress {
   return 'proceeds';
 }
 
-/** Records in the slot what the volume's users need for a launch: its path, its size limit, and whether it was used before. */
+/** Records in `#slot` what tasks need to mount the volume: its path, its size limit, and whether it was used before. */
 function publish(pass: Pass, { name, path, unlimited }: Declaration, slot: Slot): void {
   const held = holdingOf(pass.world, slot).volumes.filter((one) => volumePath(one) === path);
   const value = readySlot(pass.records, slot, {

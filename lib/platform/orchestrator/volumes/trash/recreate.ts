@@ -92,7 +92,7 @@ export async function recreate(parts: VolumeParts, caller: Caller, entry: Trashe
   const disk = former.traits!.disk!;
   const persistence = { ...disk.persistence!, id: `${label}-${isShared ? SHARED_VOLUME_SUFFIX : 0}` };
   const [volume] = withReservation([withTraits(former, { disk: { ...disk, persistence } })], place);
-  // Create the volume first, since the core drops a slot that holds nothing. The slot must follow even if the client has left.
+  // Create the volume first, since the leader drops a `#slot` that holds nothing. The record must follow even if the client left.
   await createVolume(parts, caller.access, entry, agentId as AgentId, volume!);
   await commitWrites(
     parts,

@@ -82,7 +82,7 @@ export function promotableCopies(world: World, set: CopySet): CopyRecord[] {
   );
 }
 
-/** Returns the agents that could take a further copy of the set. Their free disk is not checked. */
+/** Returns the agents that could take a further copy of the volumes. Their free disk is not checked. */
 export function candidatesFor(world: World, set: CopySet): EngineAgent[] {
   const suits = agentTest(world, set);
   return otherAgents(world, set).filter((one) => takesTasks(one) && suits(one.id) === null);

@@ -17,7 +17,7 @@ export interface CopySet {
   readonly epoch: number;
   /** The id of the agent that has the writable volumes. */
   readonly primary: string;
-  /** The stateful instances and shared volumes whose files the primary keeps in the set's subvolume. */
+  /** The stateful instances and shared volumes in the set. The primary keeps their files in one subvolume, to snapshot them at once. */
   readonly members: readonly SetMember[];
   readonly copies: readonly CopyRecord[];
   readonly change?: CopySetConversion | Switch | undefined;
@@ -79,7 +79,7 @@ export interface CopyPlace extends Slot {
   readonly name: string;
 }
 
-/** A change in which the primary moves volumes into or out of the set's subvolume. Each affected member has a move with this id. */
+/** A change in which the primary moves volumes into or out of the replicated subvolume. Each has a move with this id. */
 export interface CopySetConversion {
   readonly kind: 'conversion';
   readonly id: string;

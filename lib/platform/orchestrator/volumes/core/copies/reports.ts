@@ -101,7 +101,7 @@ export function afterReports(world: World, set: CopySet, reports: Reports, nowMs
  */
 function confirm(world: World, set: CopySet, reports: Reports, nowMs: number): Write[] {
   const change = switchOf(set);
-  // Wait until the core has given up a switch that is not promoting yet.
+  // Wait until the copy set's next step has given up a switch that is not promoting yet.
   if (change !== undefined && change.phase !== 'promoting') return [];
   const known = [...reports].flatMap(([agentId, status]) => (status === null ? [] : { agentId, ...status }));
   const epoch = Math.max(set.epoch, ...known.map((one) => one.epoch));
