@@ -1,7 +1,7 @@
 // Tags: slow
 import assert from 'node:assert/strict';
 import { X509Certificate, createPrivateKey } from 'node:crypto';
-import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { chmodSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { create } from 'tar';
 import { Operator } from '../../../lib/client/index.js';
@@ -190,6 +190,8 @@ services:
   });
 
   it("run a service's job before it starts, with the address of a service above it", async () => {
+    // On a root agent, the package's tasks run as a user of their own.
+    chmodSync(dir.path, 0o777);
     const log = path.join(dir.path, 'order');
     const yaml = `
 services:
