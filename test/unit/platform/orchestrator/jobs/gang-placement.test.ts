@@ -2,8 +2,10 @@ import assert from 'node:assert/strict';
 import { stateOf } from '../../../../../lib/platform/orchestrator/jobs/records.js';
 import type { AgentId } from '../../../../../lib/base/primitives/index.js';
 import type { GangMember } from '../../../../../lib/platform/orchestrator/jobs/gang/state.js';
+import { Sites } from '../../../../../lib/platform/orchestrator/engine/gangs/sites.js';
 import { quota, setQuota } from '../../../cluster/master/allocator/quota-support.js';
 import { agent, clusterOf, gang, job, queueOf } from '../support/gangs.js';
+import { AGENT } from './rig.js';
 
 describe('the placement of a gang', () => {
   it('packs consecutive ranks onto few agents that can hold a task, with a port of its own for rank 0', async () => {
@@ -38,6 +40,21 @@ describe('the placement of a gang', () => {
     assert.equal(await agentsFor(4, { spread: ['rack'] }), 'aabb');
     assert.equal(await agentsFor(4, { affinity: ['rack IS r2'] }), 'bbbc');
     assert.equal(await agentsFor(2, { gpus: 1 }), 'cc');
+  });
+
+  it('does not take the agents that suit another gang with other host paths', () => {
+    const allowing = (...hostPaths: string[]) => ({
+      hostPaths,
+      readOnlyHostPaths: [],
+      allowedCapabilities: [],
+      allowPrivileged: false,
+      devices: [],
+      shareTypes: [],
+    });
+    const sites = new Sites([{ ...AGENT, hostAccess: allowing('/srv') }]);
+    const suited = (path: string): readonly number[] =>
+      sites.suitedTo({ role: '*', cpus: 1, memMb: 32, hostAccess: allowing(path) }, undefined).sites;
+    assert.deepEqual([suited('/srv'), suited('/opt')], [[0], []]);
   });
 
   it('keeps nothing on a draining agent, and starts on one that joins', async () => {
