@@ -1,4 +1,5 @@
-// Deletes an ACME certificate when another team claims its host name. It outlasts its service only for that service's team.
+// Deletes a leftover ACME certificate when another team claims its host name. Only the team that ordered a certificate
+// may reuse it.
 import type { Access } from '../../../protocol/auth/index.js';
 import { ACME_CERTIFICATES, acmeSecret } from '../../../workloads/spec/ingress/index.js';
 import { hostWrite, readHost, secretDeletion, withoutCertificate, type HostRecord } from '../acme/index.js';
@@ -36,7 +37,10 @@ function usesAcme(claim: SpecClaim): boolean {
   return claim.kind === 'certificate' && claim.secret === ACME_CERTIFICATES;
 }
 
-/** Whether a live service still uses ACME for the host. The claimant may change that service, so it may take over the certificate. */
+/**
+ * Whether a service that is not deleted still uses ACME for the claim's host. Its certificate is then no leftover, and
+ * is kept.
+ */
 function isServed(table: ClaimTable, claim: SpecClaim): boolean {
   return rivalKeysOf(claim).some((key) =>
     [...table.index.at(key)].some((other) => usesAcme(other.claim) && other.claimant.deleted !== true),
@@ -45,6 +49,6 @@ function isServed(table: ClaimTable, claim: SpecClaim): boolean {
 
 function isOwn({ holder, orders }: HostRecord, role: string, access: Access): boolean {
   if (holder !== undefined) return holder.role === role && access.allows('service.write', holder);
-  // Release 0.3.0 recorded only the top-level role of each order.
+  // A record from release 0.3.0 has no `holder`, so compare with the top-level role that its last order recorded.
   return orders?.attempts.at(-1)?.team === role;
 }

@@ -12,12 +12,14 @@ export function claimingVersions(records: ServiceRecords): VersionRecord[] {
   const fallbacks = goodVersions(records, status).filter(({ version }) => version >= floor);
   const targets = records.slots().flatMap(({ target }) => target ?? []);
   const hashes = new Set([...instances, ...targets, ...fallbacks].map(({ hash }) => hash));
-  // Routes change without a restart, so an instance has the routes of the newest version with its hash.
+  // Take the newest version of each hash, since routes change without a restart and instances follow the newest.
   const newest = [...hashes].map((hash) => versions.find((one) => one.hash === hash));
-  // A service that leaves the cluster network keeps its last aliases for as long as it has instances in that network.
+  // While instances remain in the cluster network, also keep the newest version in that network, since its aliases
+  // still resolve.
   if (instances.some((one) => one.clusterNetwork))
     newest.push(versions.find(({ spec }) => spec.network === CLUSTER_NETWORK));
-  // The leader may be starting instances of any version that the service's status does not show yet.
+  // Also keep every version from the status's deployment on, since the leader may be starting instances that are not
+  // recorded yet.
   const lastSeen = status?.deployment.version ?? 0;
   return versions.filter(
     (one) => one.version >= lastSeen || one.version === status?.stable?.version || newest.includes(one),

@@ -37,7 +37,10 @@ export class Agenda {
     return !this.due.has(owner) && !this.busy.has(owner);
   }
 
-  /** Removes and returns the services and jobs to step now. Together with the busy ones they number at most `limit`. */
+  /**
+   * Removes and returns the services and jobs to step now. It takes at most `limit`, less those whose last step is
+   * still under way.
+   */
   take(limit: number): Owner[] {
     const taken: Owner[] = [];
     for (const owner of this.due) {

@@ -27,7 +27,10 @@ export class AgentCapacities {
   private sortedIds: string[] | null = null;
   private changed: Set<string> = new Set();
 
-  /** Fetches the changes from the allocator. Returns false while the allocator is inactive; it wakes the engine later. */
+  /**
+   * Fetches the changes from the allocator. Returns false if the allocator is inactive; the allocator wakes the engine
+   * once it is active.
+   */
   async refresh(ports: Pick<EnginePorts, 'survey'>, roles: readonly string[]): Promise<boolean> {
     for (;;) {
       const survey = await ports.survey(roles);

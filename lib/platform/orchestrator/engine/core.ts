@@ -13,10 +13,10 @@ import type { Owner } from './records.js';
 import type { EngineAgent, World } from './world.js';
 
 /**
- * A pure function that works out what one service or job (the owner) needs next. It keeps no state, so a new
- * leader continues where the last one stopped. The engine calls it when a record, task or agent of the owner has
- * changed, also by the core's own writes, and never while the last step's effects are under way. So a task that
- * a record claims and the world lacks was never launched and never will be, unless an earlier step saw it end.
+ * A pure function that works out what one service or job needs next. It keeps no state, so a new leader continues where
+ * the last one stopped. The engine calls it after a change of the service's or job's records, tasks or agents, but
+ * never while the last step's effects are under way. So if a record lists a task that the world lacks, that task has
+ * either ended earlier or will never be launched.
  */
 export type WorkloadCore = (name: string, world: World, nowMs: number) => EngineStep;
 
@@ -34,7 +34,10 @@ export interface EngineStep {
   readonly wakeAtMs?: number | null;
   /** What else causes a step of this service or job when it changes, besides its own records, tasks and agents. */
   readonly watches?: readonly WatchSubject[];
-  /** Whether to step the services and jobs that watch `alerts:` plus this one's key, as in `alerts:service/db`. */
+  /**
+   * Whether to wake the services and jobs that watch only this one's alerts, through a subject such as
+   * `alerts:service/db`.
+   */
   readonly alerts?: boolean;
   /** Whether the step reads `World.capacities`. If so, the engine refreshes them from the allocator before each later round. */
   readonly readsCapacities?: boolean;
@@ -49,8 +52,8 @@ export interface EngineStep {
 }
 
 /**
- * A call to the agent of an instance or task. It brings new files, probes ports, pulls the
- * images of a successor, or releases a held task. The agent may receive it more than once.
+ * A call to the agent of an instance or task. It rewrites files, probes ports, pulls the images of a successor, or
+ * starts a prepared task. The agent may receive it more than once.
  */
 export interface Delivery {
   readonly instanceId: string;
@@ -91,7 +94,10 @@ export interface Want {
     /** The lowest protocol level that the agent must have, and the key of the spec that needs it. */
     readonly needs?: { readonly protocol: number; readonly key: string };
   };
-  /** Set to use or make a reservation: the reserved resources to obtain, besides unreserved ones for `request`. */
+  /**
+   * The reserved resources to obtain, besides the unreserved ones for `request`. Present, though possibly empty, if the
+   * launch uses or makes a reservation.
+   */
   readonly reserved?: Resources;
   /** Whether the launch uses up one of a job's limited attempts. An agent with even one recent failure is then a last resort. */
   readonly isRetry?: boolean;
@@ -99,11 +105,17 @@ export interface Want {
   readonly ignoresFailures?: boolean;
   /** Makes the request optional and limits it to these agents. If none has space, it is not reported as waiting. */
   readonly optionalOn?: ReadonlySet<string>;
-  /** The hash of the spec's version. Spreads count only its instances, so that those about to be replaced do not skew them. */
+  /**
+   * The hash of the version to launch. Spreads count only instances with this hash, so that those about to be replaced
+   * do not skew them.
+   */
   readonly hash?: string;
   /** Whether constraints, too, count only the records with this `hash`, because two versions run side by side. */
   readonly amongEquals?: boolean;
-  /** Only for a job's run with no task yet: when it began to wait. It can go ahead of gangs that were queued later. */
+  /**
+   * When a job's run began to wait, so that it can go ahead of gangs that were queued later. Absent for a service, and
+   * once the run has started.
+   */
   readonly queuedMs?: number | undefined;
   /**
    * Turns the granted resources into writes and offer operations. It is called at most once, in
@@ -154,7 +166,10 @@ export interface GangWant {
 export interface GangGrant {
   /** The agent, ports and resources of each member, by rank. Ranks on one agent are consecutive. */
   readonly members: readonly PlacementGrant[];
-  /** The port at which the ranks meet (`MASTER_PORT`). It is on rank 0's agent, and rank 0 draws it with `take`, beside its `ports`. */
+  /**
+   * The port at which the ranks meet (`MASTER_PORT`). It is on rank 0's agent, and is among rank 0's granted resources
+   * but not in its `ports`.
+   */
   readonly masterPort: number;
 }
 
@@ -165,7 +180,10 @@ export interface RestrictedGrant extends LaunchGrant {
   readonly principal: string;
   /** The rights under which the spec's backup dump command runs. Absent without a dump, or if release 0.3.0 stored the spec. */
   readonly dumpAuthor?: DumpAuthor;
-  /** The hashes of earlier versions that no rollback may deploy. They have more rights than the author, and would get its files. */
+  /**
+   * The hashes of earlier versions that no rollback may deploy. They have more rights than this spec's author, and
+   * would get the files that this spec's tasks wrote.
+   */
   readonly noRollbackTo?: readonly string[];
 }
 
@@ -175,7 +193,10 @@ export interface DumpAuthor {
   readonly rules: readonly AuthorizationRule[];
   /** Whose uid the author's tasks get: its team in the volume's role, or its principal. Absent if stored by 0.5.0 or earlier. */
   readonly uidOwner?: string | undefined;
-  /** The API identities (the spec key `api`) of the volume's users, limited to those whose rights the author had too. */
+  /**
+   * The API identities (the spec key `api`) of the tasks that mount the volume. It lists only identities whose rights
+   * the author had too.
+   */
   readonly apis?: readonly ApiIdentity[];
 }
 
@@ -189,9 +210,15 @@ export interface Readable {
 export interface Desired<Spec> {
   readonly spec: Spec;
   readonly grant: SpecGrant;
-  /** Whether containers run without no_new_privs. Specs stored by release 0.2.0 or earlier lack this field, and keep no_new_privs. */
+  /**
+   * Whether containers run without no_new_privs. Specs stored by release 0.2.0 or earlier lack this field, and keep
+   * no_new_privs.
+   */
   readonly mayGainPrivileges?: true | undefined;
-  /** The package installation whose uid the tasks get. Absent if release 0.5.0 or an earlier one stored the spec. */
+  /**
+   * The package installation whose uid the tasks get. Absent if the spec is no package's, or if release 0.5.0 or an
+   * earlier one stored it.
+   */
   readonly installation?: string | undefined;
   /** The services that the spec's `lookups` may read. */
   readonly readable?: readonly Readable[] | undefined;
@@ -212,14 +239,20 @@ export interface Desired<Spec> {
 /** The record `#waiting`, in which the engine says why the tasks of a service or job cannot be placed or launched. */
 export interface WaitingRecord {
   readonly sinceMs: number;
-  /** What blocks the tasks. `room`: one fits on no agent. `refusal`: a launch was refused. Absent if they only await their turn. */
+  /**
+   * What blocks the tasks. `room`: a task fits on no agent. `refusal`: a launch was refused. Absent for other waits, as
+   * for stopping tasks or in the queue of gangs.
+   */
   readonly obstacle?: 'room' | 'refusal';
   readonly reasons: readonly { readonly reason: string; readonly count: number }[];
   /** Why the agents could not take the first waiting task, as of the last change of `reasons`. */
   readonly refused?: { readonly atMs: number; readonly refusals: readonly AgentRefusal[] };
   /** The job's gangs that wait in the queue. */
   readonly gangs?: readonly QueueEntry[];
-  /** The jobs whose queued gangs have resources set aside that these tasks wait for. `reasons` names no job: other teams read it. */
+  /**
+   * The jobs whose queued gangs hold back resources that these tasks wait for. They are kept out of `reasons`, which
+   * other teams can read.
+   */
   readonly keptFor?: readonly Owner[];
 }
 
@@ -249,5 +282,8 @@ export interface AgentRefusal {
 
 export const WAITING_PART = 'waiting';
 
-/** What a step can watch: any change of a service or job, only its steps with `alerts`, agents, or load balancers' confirmations. */
+/**
+ * What a step can watch: any change of a service or job, only those of its steps that set `alerts`, any change of an
+ * agent, or the load balancers' confirmations.
+ */
 export type WatchSubject = Owner | `alerts:${Owner}` | 'agents' | 'balancers';

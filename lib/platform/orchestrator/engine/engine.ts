@@ -35,7 +35,10 @@ interface Answered {
 
 const NOTHING_ASKED: Answered = { obtained: [], refusals: new Map(), started: new Map() };
 
-/** Steps the services and jobs, places their tasks and carries out the effects, for one leader's term. It waits for `connected`. */
+/**
+ * Steps the services and jobs, places their tasks and carries out the effects, for one leader's term. It runs no step
+ * until `connected` is called.
+ */
 export class Engine {
   private readonly ports: EnginePorts;
   private readonly cores: Readonly<Partial<Record<OwnerKind, WorkloadCore>>>;
@@ -93,7 +96,7 @@ export class Engine {
         this.planner.agentChanged(id);
     }
     this.planner.networkStart.note(changes.agents);
-    // Changes of `#waiting` and `#failures`, which the engine writes itself, cause no step of the service or job.
+    // Apply changes of `#waiting` and `#failures` separately, so that these writes of the engine's own cause no step.
     const isOwn = ([key]: Changes['records'][number]): boolean =>
       key === waitingKey(ownerOfKey(key)) || key === failuresKey(ownerOfKey(key));
     this.world.apply({ records: changes.records.filter(isOwn), tasks: [], agents: [] });

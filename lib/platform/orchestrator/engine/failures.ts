@@ -6,11 +6,12 @@ import type { World } from './world.js';
 const FADE_MS = 600_000;
 const AGENTS_KEPT = 32;
 /**
- * The weight of one service's or job's failure on an agent, by whether it is `confirmed`. All placement avoids the agent once the
- * weights add up to `enough`: after two services or jobs of which one is confirmed, or after any three.
+ * The weights of failures on an agent. Each service or job that failed there adds `confirmed` if it has since run well
+ * elsewhere, and otherwise `unconfirmed`. Once the sum reaches `enough`, placement avoids the agent for all services
+ * and jobs.
  */
 const EVIDENCE = { confirmed: 3, unconfirmed: 2, enough: 5 } as const;
-/** How many failures an agent that has reached `EVIDENCE.enough` counts as having, on top of a service's or job's own. */
+/** The failures that placement adds to an agent for every service and job, once several of them have failed there. */
 const SUSPECT_FAILURES = 2;
 
 /** The record `#failures`, which lists the agents on which the tasks of a service or job have failed lately. */
@@ -63,7 +64,10 @@ export class Failures {
     return { writes: [{ key, value: entries.length === 0 ? null : { version, agents: entries } }], counts };
   }
 
-  /** Returns, by id, the agents on which several services or jobs have failed lately, with the failures to count for everyone. */
+  /**
+   * Returns the agents on which several services or jobs have failed lately. It maps each agent's id to the failures
+   * that placement adds for it.
+   */
   suspects(nowMs: number): Map<string, number> {
     const suspects = new Map<string, number>();
     for (const [id, weight] of this.evidence(nowMs))
@@ -99,7 +103,8 @@ export class Failures {
       const entries = this.entriesOf(owner, nowMs);
       if (entries.length === 0) this.owners.delete(owner);
       const failed = entries.filter(({ failures }) => failures > 0);
-      // A program that has failed on several agents, and has not run well since, says nothing about any of them.
+      // Count only confirmed failures, or a program's only one. A program that fails on several agents and runs well on
+      // none says nothing about them.
       if (owner !== except)
         evidence.push(...failed.filter(({ confirmed }) => confirmed ?? failed.length === 1));
       for (const entry of entries.filter(({ failures }) => failures === 0))

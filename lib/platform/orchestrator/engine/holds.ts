@@ -1,7 +1,10 @@
 import type { TimerHandle, Timers } from '../../../base/primitives/index.js';
 import type { Owner } from './records.js';
 
-/** How long a hold lasts. It exceeds the planner's `reviewMs`, the period at which holds are renewed while victims still run. */
+/**
+ * How long an agent stays reserved for a task that has preempted others. It exceeds the planner's `reviewMs`, the
+ * period at which such holds are renewed.
+ */
 const HOLD_MS = 45_000;
 
 /** Closes an agent to tasks below `priority`. */
@@ -35,7 +38,10 @@ export class PreemptionHolds {
     return floors;
   }
 
-  /** Replaces the holds of a service or job, and restarts their timer. It has one for each task that waits for victims to end. */
+  /**
+   * Replaces the holds of a service or job, and restarts their timer. `holds` has one entry for each task that waits
+   * for victims to end.
+   */
   renew(owner: Owner, holds: PreemptionHold[]): void {
     this.byOwner.get(owner)?.expiry.cancel();
     this.byOwner.set(owner, { holds, expiry: this.timers.after(HOLD_MS, () => this.end(owner)) });

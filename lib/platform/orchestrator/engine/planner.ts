@@ -53,7 +53,10 @@ export class Planner {
   private readonly demands: Map<Owner, OwnerDemand> = new Map();
   /** The services and jobs whose requests are new since the last round of placement, or were left untried by it. */
   private readonly renewed: Set<Owner> = new Set();
-  /** The services and jobs whose requests the allocator all refused. Asking again before a change would be a busy loop. */
+  /**
+   * The services and jobs for which the allocator refused every request. They are not retried until something changes,
+   * which would be a busy loop.
+   */
   private readonly refused: Set<Owner> = new Set();
   private reservingGangs: ReadonlySet<string> = new Set();
   private meetsQuota = false;
@@ -135,7 +138,10 @@ export class Planner {
     return this.capacities.refresh(this.ports, roles);
   }
 
-  /** Places the requests of the services and jobs whose last step is current. Null if nothing has changed and no review is due. */
+  /**
+   * Runs a round of placement for the services and jobs whose last step is current. Returns null if nothing has changed
+   * and no review is due.
+   */
   plan(
     isSettled: (owner: Owner) => boolean,
     suspects: () => ReadonlyMap<string, number>,
@@ -154,7 +160,8 @@ export class Planner {
     this.isStirred = false;
     const changed = capacities.takeChanged();
     if (isReview) this.reviewIn(TIMING.reviewMs);
-    // Requests that fitted nowhere can fit only where something has changed, unless quota or the allocator held them up.
+    // If only requests that already fitted nowhere are waiting, try just the changed agents first. That is not enough
+    // if quota, the allocator or a gang held them up.
     const isQueued = this.reservingGangs.size > 0 || surveyed.some(hasGangs);
     const isStuck = !isRenewed && !isReview && !isQueued && !this.meetsQuota && this.refused.size === 0;
     this.refused.clear();

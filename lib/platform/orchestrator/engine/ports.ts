@@ -35,6 +35,9 @@ export interface EnginePorts {
   ): Promise<readonly RequestAnswer[]>;
   rewrite(agentId: string, call: api.RewriteCall): Promise<Pick<api.AgentReply, 'busy'>>;
   containers(agentId: string): Promise<readonly agent.ResponseGetContainersContainer[]>;
-  /** Returns the reservations on unreachable agents, and their users' resources. The engine cannot read volumes' records itself. */
+  /**
+   * Returns the resources that are reserved on unreachable agents, or held by tasks that use a volume there. It is a
+   * port because the engine cannot read volumes' records.
+   */
   readonly findStranded: (world: World) => StrandedResources[];
 }

@@ -51,7 +51,8 @@ export function findVictims(world: Mirror, placement: PlacementRound): UnmetWant
   const highest = preempts.reduce((most, { request }) => Math.max(most, request.priority ?? 0), -Infinity);
   const tenants = placement.unmet.length === 0 ? [] : tenantsBelow(world, highest);
   if (tenants.length === 0) return placement.unmet;
-  // The requests of one batch see the same free resources and the same possible victims.
+  // Group the requests that see the same free resources and the same possible victims, so that each group needs one
+  // placer.
   const batches = new Map<string, UnmetWant[]>();
   for (const one of placement.unmet) {
     const key = `${one.request.role} ${sourceRole(one.request)} ${isAtLimit(placement, one)}`;
@@ -78,7 +79,8 @@ function freeCapacityFor(
   const { role } = batch[0]!.request;
   const source = sourceRole(batch[0]!.request);
   const allowances = placement.turns.allowances(role);
-  // A role at its quota limit gains nothing from the end of another role's task.
+  // If the role is at its quota limit, consider only its own tasks, since it gains nothing from the end of another
+  // role's.
   const tenants = isAtLimit(placement, batch[0]!) ? all.filter(({ tasks }) => tasks[0]!.role === role) : all;
   let barrier: KeepBarrier | null = null;
   const newPlacer = (): Placer => {
@@ -102,7 +104,8 @@ function freeCapacityFor(
     barrier = placement.barrierFor(request);
     if (barrier?.barsQuota(role, allowances)) return unmet;
     const { preempt = false, priority = 0 } = request;
-    // A request that may not preempt can only wait for the tasks that are stopping, and kill those with `givesWay`.
+    // Give a request that may not preempt a very low priority, so that it only waits for stopping tasks and kills those
+    // with `givesWay`.
     const choice = placer.place({
       ...request,
       spares: victimGroup(request.owner),
@@ -176,7 +179,10 @@ function asVictim(world: Mirror, { record, tasks, unit }: Tenant, role: string):
   };
 }
 
-/** Returns the placer's group for a service's or job's victims. Its usual group has these tasks already, and would count them twice. */
+/**
+ * Returns the name of the placer's group for a service's or job's possible victims. They need their own group, since
+ * the usual one already counts them.
+ */
 function victimGroup(owner: Owner): string {
   return `${owner} victim`;
 }

@@ -7,7 +7,7 @@ const READINGS_KEPT = 100;
 
 /** A stretch of this leader's term without a step of the wall clock. Its bounds are on the monotonic clock. */
 interface Stretch {
-  /** The wall clock minus the monotonic one. */
+  /** The wall clock's time minus the monotonic clock's time during the stretch. */
   readonly offsetMs: number;
   readonly fromMs: number;
   toMs: number;
@@ -42,7 +42,7 @@ export class Stopwatch {
       // Remember the monotonic time of each existing timestamp, since the stepped clock may show the same times again.
       const stamps = [...this.storedStamps(), ...this.recent];
       this.known = new Map(stamps.map((stampMs) => [stampMs, this.monotonicMsOf(stampMs, monotonicMs)]));
-      // The step came at some time since the last reading, so that time belongs to both stretches.
+      // The clock stepped at some time since the last reading, so let both stretches cover that interval.
       last.toMs = monotonicMs;
       this.stretches.push({ offsetMs, fromMs: this.readAtMs, toMs: Infinity });
       if (this.stretches.length > STRETCHES_KEPT) this.stretches.splice(1, 1);
@@ -81,7 +81,8 @@ export class Stopwatch {
       const atMs = stampMs - offsetMs;
       return atMs >= fromMs - STEP_MS && atMs <= Math.min(toMs, monotonicNowMs) + STEP_MS;
     });
-    // A timestamp from no stretch was written by an earlier leader, so it predates this term whatever that leader's clock said.
+    // A timestamp that fits no stretch was written by an earlier leader, so date it before this term, whatever that
+    // leader's clock said.
     return own === undefined
       ? Math.min(first.fromMs, stampMs - Math.min(first.offsetMs, current.offsetMs))
       : stampMs - own.offsetMs;

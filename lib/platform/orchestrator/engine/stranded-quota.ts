@@ -25,7 +25,10 @@ export class StrandedQuota {
     this.find = find;
   }
 
-  /** Returns how much more quota allows the role, less what is stranded under the role's nearest limit of each resource. */
+  /**
+   * Returns, by resource name, how much more the role's quota allows, less the stranded resources that count against
+   * its nearest limit.
+   */
   allowances({ allowances, limits = [] }: RoleShare): Map<string, RoleAllowance> {
     const result = new Map(allowances);
     for (const [name, allowance] of allowances) {

@@ -41,7 +41,10 @@ export interface TaskFacts {
   readonly unkeptVolumes?: readonly string[];
   /** The image's environment variables that the task's port variables override. */
   readonly replacedVariables?: readonly string[];
-  /** Set while the agent downloads the task's image or files, as `message` describes. Above 0, it made progress at `stateMs`. */
+  /**
+   * Set while the agent downloads the task's image or files. A value above 0 means that the download made progress at
+   * `stateMs`.
+   */
   readonly pullSteps?: number;
   readonly architectureWarning?: string;
   /** Set while the task is ready to start, but its agent waits for the orchestrator to release it. `address` is known by then. */
@@ -53,7 +56,7 @@ export interface RestartFacts {
   readonly count: number;
   /** While the process backs off, the time of its next start, by the agent's clock. */
   readonly dueMs?: number;
-  /** Whether the process has not been started again yet. */
+  /** Whether the process has exited and is yet to be started again. */
   readonly down: boolean;
   /** How the process last ended. */
   readonly message: string;
@@ -165,8 +168,9 @@ export interface StoredRecord<T = object> {
 
 export interface World {
   /**
-   * When a snapshot of the masters' state was last restored. After an offline restore or a lossy recovery the true time is unknown:
-   * the value is then far in the future, and stands for the moment at which it is first seen.
+   * When a snapshot of the masters' state was last restored, or undefined if never. After an offline restore or a lossy
+   * recovery the time is unknown. The value is then far in the future, and readers use the moment at which they first
+   * see it.
    */
   readonly restoredMs: number | undefined;
   /** The first revision after the last restore or recovery. A record with a lower version may have lost later writes. */
@@ -177,9 +181,9 @@ export interface World {
   /** Returns how long this leader's orchestrator has been running. In the API's views of the world it returns Infinity. */
   ledMs(nowMs: number): number;
   /**
-   * Returns how long ago the orchestrator wrote the timestamp `stampMs`, even if the wall clock has
-   * stepped since. An earlier leader's timestamps are only as good as its clock. Do not use it for the
-   * times of tasks: those never go back, so they stay ahead after a clock that was ahead is corrected.
+   * Returns how long ago the orchestrator wrote the timestamp `stampMs`, even if the wall clock has stepped since. An
+   * earlier leader's timestamps are only as good as its clock. Do not use it for tasks' timestamps, which stay in the
+   * future after a fast clock is set back.
    */
   ageMs(stampMs: number, nowMs: number): number;
   /** Returns the record, or null. Its value is the same object until the record changes. */
@@ -197,7 +201,10 @@ export interface World {
   usage(id: string): TaskUsageSample | null;
   /** Returns how the instance's last delivery ended. Null if the last step asked for none, or the agent is still working on it. */
   delivery(instanceId: string): DeliveryOutcome | null;
-  /** Describes for whom this leader preempted the task, as in `a job of priority 90`. It omits the name, since other teams read it. */
+  /**
+   * Describes the service or job for which this leader preempted the task, as in `a job of priority 90`. It omits the
+   * name, since other teams read the text.
+   */
   preemptor?(taskId: string): string | undefined;
   /** Returns a number that changes each time the secret is set, but not when keys are rotated. Null if there is no such secret. */
   secretVersion(name: string): number | null;

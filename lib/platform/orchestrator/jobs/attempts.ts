@@ -35,7 +35,7 @@ export function attemptVerdict(
     how: Pick<TaskAttempt, 'exitStatus' | 'reason'> = {},
   ): AttemptVerdict => {
     const attempt = { taskId: taskIds[0]!, index, attempt: failures + 1, agentId, hostname, startedMs: atMs };
-    // Cap the time at now, since tasks' times stay ahead after a clock that was ahead is corrected.
+    // Cap the time at now, since a task's timestamps can be in the future after a fast clock was set back.
     const endedMs = task?.terminal === true ? Math.min(task.stateMs, nowMs) : nowMs;
     return {
       kind: 'ended',

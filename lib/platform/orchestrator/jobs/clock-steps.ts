@@ -1,9 +1,12 @@
-// A slot is a time at which a job's schedule is due. The schedule never goes back, so no slot runs twice. If a clock that was ahead
-// is corrected, the slots that were skipped on the way have not run, and this file runs them when their times really come.
+// Runs a job's scheduled times (slots) that were skipped because the clock was wrongly ahead. Once the clock is set
+// back, those times come again. The schedule itself never goes back, so no slot runs twice.
 import type { NextSlot } from '../../../workloads/spec/index.js';
 import type { JobDraft } from './draft.js';
 
-/** A clock that is less than this behind the schedule has only drifted. It is also how late a skipped slot may start. */
+/**
+ * A clock that is behind the schedule by less than this has only drifted. A skipped scheduled time may also start this
+ * late.
+ */
 const TOLERANCE_MS = 10_000;
 
 /** Notes that the scheduled times after `afterMs` and up to `untilMs` were skipped, so that they can run if the clock goes back. */

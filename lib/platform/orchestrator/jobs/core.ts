@@ -13,8 +13,8 @@ import { followRestore, nextSlotMs, openDueRuns } from './triggers.js';
 const DELETED_PER_STEP = 200;
 
 /**
- * Runs one step of a job. Each scheduled time starts one run at most, because one write both opens the run and advances the
- * schedule, and a task is recorded before it is launched. Only the current leader can commit either.
+ * Runs one step of a job. No scheduled time starts two runs, because one commit both opens the run and advances the
+ * schedule.
  */
 export const stepJob: WorkloadCore = (name, world, nowMs) => {
   const desired = desiredOf(world, name);
@@ -54,7 +54,10 @@ export const stepJob: WorkloadCore = (name, world, nowMs) => {
   };
 };
 
-/** Deletes a job's records. `#state` goes after the runs that it numbered, since the job may be applied again between two steps. */
+/**
+ * Deletes a job's records, a batch in each step. `#state` and the main record go last, so that a job that is applied
+ * again meanwhile does not reuse the numbers of remaining runs.
+ */
 function erase(name: string, world: World): EngineStep {
   const owner = ownerOf('job', name);
   const last = [stateKey(name), owner].filter((key) => world.record(key) !== null);

@@ -1,5 +1,6 @@
-// Which successes of a job's parents belong together. Each run knows the runs that it descends from: its lineage.
-// Successes are of one generation if their lineages name the same run of every ancestor that they share.
+// Decides which successful runs of a job's parents belong together, and so start one run of the job. Each run records
+// the runs that it descends from (its lineage). Runs are of one generation if their lineages agree on every ancestor
+// job that they share.
 import { isIsoSchedule, isOneOff, lastSlot, parseSchedule } from '../../../workloads/spec/index.js';
 import {
   followedParent,
@@ -18,7 +19,7 @@ import {
 
 /** A job remembers this many successes, or `history` if that is more, so that its children can wait for slower parents. */
 const SUCCESSES_KEPT = 100;
-/** These bound the size of a run's record, the size of `#successes`, and the time of a step. */
+/** The most ancestors in a run's record. The next two limits bound the size of `#successes` and the time of a step. */
 const ANCESTORS_PER_RUN = 500;
 const ANCESTORS_KEPT = 2_000;
 const COMPARISONS_PER_STEP = 1_000_000;
@@ -39,7 +40,8 @@ export function parentsOf(records: JobRecordSource, job: DesiredJob, state: JobS
     const desired = followedParent(records, job, name);
     if (desired === null) return { name, desired, actedOn: stored.get(name) ?? '', fresh: [] };
     const all = knownSuccesses(records, name);
-    // A new child waits for the parent's next success, unless the parent is a one-off job, which will have no other.
+    // Make a new child wait for the parent's next success. A one-off parent will have no other, so use its last success
+    // if the child has not succeeded since.
     const isChange =
       isOneOff(desired.spec) && passedRuns(stateOf(records, name)).lastMs > (state.lastSuccessMs ?? 0);
     const actedOn = stored.get(name) ?? (all[0] === undefined || isChange ? '' : successId(desired, all[0]));
@@ -56,7 +58,10 @@ export function successId({ createdMs }: DesiredJob, { ordinal }: Success): stri
   return `${createdMs} ${ordinal}`;
 }
 
-/** Returns a job's successes, the newest first. A leader of an earlier release only counts them, so the last may have no lineage. */
+/**
+ * Returns a job's successes, the newest first. If a leader of an earlier release has counted successes without storing
+ * them, it returns only the latest, without a lineage.
+ */
 function knownSuccesses(records: JobRecordSource, name: string): readonly Success[] {
   const { count, lastMs } = passedRuns(stateOf(records, name));
   const kept = successesOf(records, name);
@@ -93,7 +98,8 @@ export function chooseGeneration(parents: readonly ParentJob[]): Success[] | nul
       );
       const rest = choose(narrowed);
       if (rest !== null) return [one, ...rest];
-      // This success ruled nothing out, so the other parents disagree among themselves, and no older success can help.
+      // Give up if this success ruled nothing out: the other parents then disagree among themselves, and no older
+      // success can help.
       if (narrowed.every(({ length }, i) => length === others[i]!.length)) break;
     }
     return null;
@@ -108,7 +114,7 @@ function compare([, createdA, runA]: Ancestor, [, createdB, runB]: Ancestor): nu
 /** Returns the generation of a run that follows these successes. Where their lineages disagree, the newer ancestor counts. */
 export function generationAfter(successes: readonly Generation[]): Generation {
   const ancestors = new Map<string, Ancestor>();
-  // The nearest ancestors come first, since the rest may be cut off.
+  // Put the nearest ancestors first, since the list may be cut off.
   const nearest = successes.flatMap(({ lineage }) => [...lineage.entries()]).sort(([a], [b]) => a - b);
   for (const [, one] of nearest)
     if (compare(one, ancestors.get(one[0]) ?? one) >= 0) ancestors.set(one[0], one);
@@ -139,8 +145,8 @@ export function currentGeneration(
 }
 
 /**
- * Returns the generation of a scheduled run. Jobs with the same schedule share it as an ancestor, whose runs are the schedule's due
- * times.
+ * Returns the generation of a scheduled run. The schedule counts as the run's ancestor, so that runs of different jobs
+ * for the same schedule and time belong together.
  */
 export function slotGeneration({ text, timeZone, anchorMs }: ScheduleState, slotMs: number): Generation {
   const startsAtAnchor = isIsoSchedule(text) && text.includes('//');

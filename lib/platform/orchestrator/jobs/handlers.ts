@@ -84,7 +84,7 @@ export function jobsHandlers(parts: ApiParts): Handlers<JobsMethods> {
         );
       const number = await change(caller, name, (draft) => {
         checkApiRights(caller.access, draft.spec);
-        // Arguments reach a shell, so the caller needs the same rights as for changing the command.
+        // Arguments reach a shell, so require the same rights for them as for changing the command.
         const grant = args === '' ? UNRESTRICTED : checkRun(caller.access, draft.spec);
         return mark_succeeded ? markSucceeded(draft) : startRun(draft, args, grant);
       });

@@ -103,7 +103,8 @@ export class JobLauncher {
         shares: this.located.shares,
         uses: grantedRights({ ...this.job, grant: runGrant(this.job, run) }),
       }),
-      // Only a task with a retry left may be preempted, since only then has the job said that the task may run again.
+      // Give the task a priority, which lets it be preempted, only if it has a retry left. Only then does the job allow
+      // it to run again.
       ...(retries < spec.retries ? { priority: spec.priority } : {}),
       ...(this.job.drill && { priority: 0, givesWay: true }),
     };

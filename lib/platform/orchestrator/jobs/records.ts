@@ -15,9 +15,15 @@ export interface JobState {
   readonly lastSlotMs: number;
   /** For each parent, its name and the `successId` of its last success that this job has acted on. */
   readonly parents: readonly (readonly [name: string, success: string])[];
-  /** For a one-off job, the hash of the spec's keys (`workHash`) when it was last started. A different hash starts it again. */
+  /**
+   * For a one-off job, the `workHash` of the spec that was last started, or null before the first start. A different
+   * hash starts the job again.
+   */
   readonly onceHash: string | null;
-  /** Set by `pause` and `resume`. It overrides the spec's `paused` until the spec says the same. */
+  /**
+   * The pause as set by `pause` or `resume`, which overrides the spec's `paused`. Null if the spec decides, as it does
+   * again once both agree.
+   */
   readonly paused: boolean | null;
   readonly successes: number;
   readonly failures: number;
@@ -96,7 +102,7 @@ export interface RunRecord {
   readonly arguments: string;
   /** What a restricted caller who gave `arguments` may launch, and the version of the job that they were authorized for. */
   readonly grant?: LaunchGrant & { readonly version: number };
-  /** The service and version whose deployment started the run. */
+  /** The service and version whose deployment started the run. Absent for runs with another trigger. */
   readonly service?: {
     readonly name: string;
     readonly version: number;
@@ -107,7 +113,10 @@ export interface RunRecord {
   /** The job's version when the run was opened, which was at `openedMs`. Both are absent from an earlier release's records. */
   readonly version?: number;
   readonly openedMs?: number;
-  /** The job's version from which the first task was made. The later tasks of an array run the same program. */
+  /**
+   * The job's version from which the run's first task was made. The run's later tasks get the program of that version
+   * too.
+   */
   readonly startedVersion?: number | undefined;
   /** The value of `JobState.ended` after this run ended. Unlike `endedMs`, it orders runs whatever the clock did. */
   readonly endOrder?: number;
@@ -164,13 +173,16 @@ export interface JobTaskRecord {
   readonly failedMs?: number;
   /** When the task was first seen unreachable. Absent again once it returns. */
   readonly lostMs?: number | undefined;
-  /** Whether the masters have known the task. If they then forget it, it is lost, and must not be taken for one that never started. */
+  /**
+   * Whether the task has appeared in the masters' state. If it then disappears, it was lost, and must not be taken for
+   * one that never started.
+   */
   readonly launched: boolean;
   readonly timedOut: boolean;
   readonly shares?: readonly Share[];
   /** Only with `shares`: the rights that the task was launched with, for later access checks. Release 0.3.0 did not record them. */
   readonly uses?: readonly LaunchRights[];
-  /** Why no task could be made from the spec. */
+  /** Set if no task could be made from the spec, to the error message. The attempt then fails. */
   readonly fault?: string;
   /** The priority for preemption. Absent for a task that may not be preempted. */
   readonly priority?: number;
@@ -219,7 +231,10 @@ export type GangCause =
       /** The agent that the failure counts against. */
       readonly agentId?: string | undefined;
     }
-  /** These causes use no retry: an outside `interruption`, the gang's `completion`, or a `request` to stop the run. */
+  /**
+   * Causes that use up no retry: an `interruption` that is not the program's fault, the gang's `completion`, or a
+   * `request` to stop the run.
+   */
   | { readonly kind: 'interruption' | 'completion' | 'request'; readonly message: string };
 
 /** The role and creation time that a job had when the author of another spec was allowed to refer to it. */
@@ -231,7 +246,10 @@ export interface JobIdentity {
 export interface DesiredJob extends Desired<JobSpec> {
   /** The identity of each parent, in the order of `spec.parents`. Absent from records that an earlier release wrote. */
   readonly parents?: readonly JobIdentity[];
-  /** The `workHash` of a one-off job that was applied with a service that depends on it. Only that deployment then starts the job. */
+  /**
+   * Set, to the job's `workHash`, if a one-off job was applied together with a service that depends on it. That
+   * service's deployment then starts the job, which does not start by itself.
+   */
   readonly leftToService?: string | undefined;
   /** Set for the job of a backup's drill. Only the leader sets it. */
   readonly drill?: DrillScope;

@@ -71,8 +71,8 @@ export class RunProgress {
   }
 
   /**
-   * Steps a gang's run, and returns its ranks' records, or null if the run was closed. It also returns records that this step
-   * deletes, so that no new attempt is requested yet.
+   * Steps a gang's run. Returns its ranks' records, or null if the run was closed. The result includes records that
+   * this step deletes, so that no new attempt is requested yet.
    */
   private settleGang(run: GangRun): JobTaskRecord[] | null {
     const members = tasksOf<GangMember>(this.world, this.draft.name, run.number);
@@ -84,7 +84,10 @@ export class RunProgress {
     return members;
   }
 
-  /** Requests resources for the open runs' next tasks. Unless overlap is allowed, only the oldest open run may start. */
+  /**
+   * Requests resources for the open runs' next tasks. Unless `overlap` is `allow`, a run starts only once it is the
+   * oldest open run.
+   */
   ask(tasksByRun: ReadonlyMap<number, readonly JobTaskRecord[]>): void {
     const { spec, nowMs } = this.draft;
     const sharing = locateShared(this.world, spec);

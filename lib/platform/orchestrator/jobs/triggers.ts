@@ -27,7 +27,10 @@ import {
 
 /** The most missed times of a schedule that are counted, since computing each takes 0.1 ms. */
 const SLOTS_COUNTED = 1000;
-/** An interval that starts at most this long ago still gets its first run, since clients write the present time as its start. */
+/**
+ * An ISO 8601 schedule whose start is at most this far in the past still gets its first run, since clients write the
+ * present time as the start.
+ */
 const START_TOLERANCE_MS = 60_000;
 export const SUPERSEDED = 'a later run was due as well';
 export const RESTORED = 'it may have run before a snapshot was restored';
@@ -64,14 +67,15 @@ export function openDueRuns(draft: JobDraft, records: JobRecordSource): void {
 }
 
 /**
- * After a restore of the masters' state, stops the runs that were due and still have tasks to start, and records the due times as
- * missed. They may have run after the snapshot was taken.
+ * After a restore of the masters' state, stops the runs that were due and still have tasks to start, and records the
+ * scheduled times up to the restore as missed. That work may have been done after the snapshot was taken, and must not
+ * be repeated.
  */
 export function followRestore(draft: JobDraft, world: World): void {
   const { restoredMs } = world;
   if (restoredMs === undefined || restoredMs === draft.state.restoredMs) return;
   draft.set({ restoredMs });
-  // Cap the time at now, since the state machine's time stays ahead after a clock that was ahead is corrected.
+  // Cap the time at now, since the state machine's time can be in the future after a fast clock was set back.
   const untilMs = Math.min(restoredMs, draft.nowMs);
   const withTasksToStart = draft.openRuns().filter(({ trigger, number, dueMs, count, succeeded, failed }) => {
     const live = tasksOf(world, draft.name, number).filter(({ taskIds, launched }) =>
@@ -91,7 +95,10 @@ export function followRestore(draft: JobDraft, world: World): void {
   draft.set({ lastSlotMs: lastDueMs, schedule: { ...schedule, nextMs: next(lastDueMs) } });
 }
 
-/** Returns when the schedule is next due, or null. A job with too many open runs gets null, since it is stepped when one ends. */
+/**
+ * Returns when the schedule is next due. Returns null if the job has no further time or is paused, and while it has too
+ * many open runs: it is stepped anyway when one ends.
+ */
 export function nextSlotMs(draft: JobDraft): number | null {
   const { schedule, clockBehind } = draft.state;
   if (schedule === null || schedule.paused || vacanciesOf(draft) === 0) return null;

@@ -1,5 +1,5 @@
-// Who may name an image of the cluster's registry, an archive or an upload in a spec. What a stored spec names is open to
-// whoever may write that spec, so a team can change what an admin or an earlier release has stored for it.
+// Decides who may name an image of the cluster's registry, an archive or an upload in a spec. A caller who may write a
+// stored spec may also use what that spec names, so a team can change a spec that an admin has stored for it.
 import { SELF, type LaunchRights } from '../../../protocol/auth/index.js';
 import { TepuiError } from '../../../base/primitives/index.js';
 import {

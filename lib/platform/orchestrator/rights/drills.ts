@@ -1,4 +1,5 @@
-// A drill runs `backup.verify` with the image, user and secrets of a service that someone else may have specified.
+// Decides the rights of a drill, which tests a restored backup by running `backup.verify`. The command runs with the
+// image, user and secrets of a service that someone else may have specified.
 import {
   UNRESTRICTED,
   intersectGrants,
@@ -35,7 +36,7 @@ export function drillGrant(world: World, holder: string, service: string, job: J
       'BACKUP_FAILED',
       `the author of \`backup.verify\` has fewer rights than the service ${service} uses. Apply the volume again as someone who could launch that service`,
     );
-  // The restored files belong to the service's user, so the author's own uid does not apply.
+  // Drop the author's own uid, since the restored files belong to the service's user.
   const { uidOwner: _, ...ofAuthor } = launchGrant(author, usedRights(job, uidOwnerOf(desired))[0]!);
   return { ...intersectGrants(ofAuthor, toLaunchGrant(ofService)), principal: dumpAuthor.principal };
 }

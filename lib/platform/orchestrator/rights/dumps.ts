@@ -31,7 +31,10 @@ import { isOfPackage } from './packages.js';
 import { checkReach, instanceRights, launchedVersion, reachFinder, type Reached } from './reach.js';
 import { plannedRights, serviceTaskTarget, type TaskRights } from './task-targets.js';
 
-/** Whether a dump may run. With `without-root` it may, unless the agent finds that the task's user is root under another name. */
+/**
+ * Whether a dump command may run in a task. `without-root` allows it unless the agent finds that the task's user is
+ * root under another name.
+ */
 export type DumpVerdict = 'allowed' | 'without-root' | 'refused';
 
 /** Throws unless a caller who sets a dump may write and launch the services in which it may run, and may run commands there. */
@@ -51,14 +54,14 @@ export function checkDumpRights(proposal: Proposal): void {
     checkReach(access, hosts, `the ${commandsName(spec)} of ${spec.name}`);
     for (const host of new Set(hosts.map((one) => one.owner)))
       access.check('service.write', { role: spec.role, name: splitOwner(host).name });
-    // Only dumps need the right to exec. A drill runs as a job of its own, with the limits of its author.
+    // Check the right to exec only for dumps. A drill runs as a job of its own, with the limits of its author.
     for (const host of hostsOf(dumps.filter(({ key }) => key === 'dump'))) checkMayExec(proposal, spec, host);
   }
 }
 
 /**
- * Throws unless the caller may run the dump in a service's tasks. It skips the tasks that this apply replaces, or that only a
- * rollback would start, since `checkDump` checks the task again before each dump.
+ * Throws unless the caller may run the dump command in a service's tasks. It skips tasks that this apply replaces, and
+ * tasks that only a rollback would start. `checkDump` checks those before each dump.
  */
 function checkMayExec({ access, given, removed }: Proposal, volume: Spec, host: Reached): void {
   const { owner, source, version, uses } = host;
@@ -85,7 +88,10 @@ function ownGrant(author: Pick<Access, 'allows' | 'uidOwnerIn'>, uses: readonly 
   return combinedGrant(uses.map((use) => launchGrant(author, use)));
 }
 
-/** Whether a command in the running task has no more rights than in a task launched by an author with the limits `own`. */
+/**
+ * Whether a command run inside the task gains no rights beyond `own`, the limits on what the command's author may
+ * launch.
+ */
 function isWithin(
   { imageOnly, grant }: TaskRights,
   { user, uidOwner }: LaunchRights,
@@ -97,8 +103,8 @@ function isWithin(
 }
 
 /**
- * Returns the caller's rights, to store with a dump. A custom authorizer has no rules to store, so rules are derived from its
- * answers about the volume's users.
+ * Returns the caller's rights, to be stored with a dump command and checked before each dump. A custom authorizer has
+ * no rules to store, so rules are derived by asking it about each task that mounts the volume.
  */
 export function dumpAuthorOf(
   world: World,
@@ -125,7 +131,8 @@ export function dumpAuthorOf(
   };
   const { name: principal } = access.principal;
   const uidOwner = access.uidOwnerIn(spec.role) ?? `principal:${principal}`;
-  // Look for the users' API tokens only if some spec has `api`, since finding a volume's users reads every service.
+  // Collect the API tokens of the tasks that mount the volume. Skip that if no spec has `api`, since it reads every
+  // service.
   const hasTokens = appliedWith.some(({ api }) => api) || hasApiUsers(world);
   const apis = hasTokens ? launchable().flatMap(({ api }) => api ?? []) : [];
   const distinct = [...new Map(apis.map((api) => [JSON.stringify(api), api])).values()];
@@ -142,8 +149,8 @@ function hasApiUsers(world: World): boolean {
 }
 
 /**
- * Returns the permissions of a dump's author. The stored rules say nothing of tokens, so a
- * task with a token needs an entry in `apis`.
+ * Returns the permissions of a dump's author, from the stored rules. A task with an API token is allowed only if
+ * `author.apis` lists that token's identity.
  */
 export function authorPermissions(author: DumpAuthor): Pick<Access, 'allows' | 'uidOwnerIn'> {
   const permissions = storedPermissions(author);
@@ -170,9 +177,9 @@ function storedPermissions({ principal, rules, uidOwner }: DumpAuthor): Permissi
 }
 
 /**
- * Returns whether a dump may run in an instance. Call it before each dump, since the instance's spec may have been applied after the
- * dump's. A dump is an exec, so its author needs `task.exec`, unless that author could write the command into the service's spec and
- * the command would have the same rights there.
+ * Returns whether a dump command may run in an instance. Its author must be able to launch the instance. The author
+ * also needs `task.exec`, unless writing the command into the service's spec would give the same rights. Call it before
+ * each dump, since the service may have changed since the dump was set.
  */
 export function checkDump(
   world: World,
@@ -197,7 +204,8 @@ export function checkDump(
   if (!mayLaunch(author, uses)) return 'refused';
   const applied = launched?.grant ?? UNRESTRICTED;
   if (applied !== UNRESTRICTED && applied.principal === principal && hasLimitsOf(applied)) return 'allowed';
-  // Treat no rule for `service.write` as allowed, since neither release 0.4.0 nor a custom authorizer stores one.
+  // If the stored rules have none for `service.write`, assume that it is allowed: neither release 0.4.0 nor a custom
+  // authorizer stores one.
   const mayWrite =
     !author.allows('service.write') ||
     author.allows('service.write', {
@@ -211,7 +219,10 @@ export function checkDump(
   return mayExecAsRoot(author, target) ? 'allowed' : 'without-root';
 }
 
-/** Whether a dump of release 0.3.0 may run in the version. That release stored no rules, so only the two grants can be compared. */
+/**
+ * Whether a dump that release 0.3.0 stored may run in the `launched` version. That release stored no rules, so this
+ * compares the grants of the dump's author and of the version.
+ */
 function releasedGrantCovers(author: RestrictedGrant, launched: VersionRecord | undefined): boolean {
   if (launched === undefined || launched.grant === UNRESTRICTED) return false;
   const { principal, root, privileged } = launched.grant;
@@ -236,7 +247,10 @@ export function dumpsOf(
   );
 }
 
-/** Returns the word for the spec's backup commands in messages: `dump` if it has one, and otherwise `drill`. */
+/**
+ * Returns the word for the spec's backup commands in messages: `dump` if the spec has a dump command, and otherwise
+ * `drill`.
+ */
 export function commandsName(spec: Spec): string {
   const volumes = spec.kind === 'service' ? spec.volumes : [];
   return volumes.some(({ backup }) => backup && backup.dump !== undefined) ? 'dump' : 'drill';

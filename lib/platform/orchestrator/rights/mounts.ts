@@ -9,7 +9,10 @@ import { mountedHolders, writtenHolders } from '../volumes/holders.js';
 import { isVolumeEdit } from './grants.js';
 import { checkReach, reachFinder, type VolumeHolder } from './reach.js';
 
-/** Throws unless a caller who changes a spec that writes to a volume could launch the other tasks that mount that volume. */
+/**
+ * Checks each changed spec that writes to a volume. Throws unless the caller could also launch the volume's other
+ * users, since what the spec writes reaches them.
+ */
 export function checkWritableMounts({ world, access, given, removed }: Proposal): void {
   let find: ReturnType<typeof reachFinder> | undefined;
   const replaced = new Set([...given.keys(), ...removed]);
@@ -31,21 +34,27 @@ export function checkWritableMounts({ world, access, given, removed }: Proposal)
   }
 }
 
-/** Returns the volumes that the spec's tasks write to. None if their program stays the same, or if the caller is an admin. */
+/**
+ * Returns the volumes that the spec's tasks write to. Returns none if the change leaves the tasks' program the same, or
+ * if the caller may launch privileged root tasks.
+ */
 export function newlyWritten(
   { world, access }: Pick<Proposal, 'world' | 'access'>,
   spec: Spec,
 ): VolumeHolder[] {
   const { kind, role } = spec;
   const written = writtenHolders(spec);
-  // A caller who may be root on the hosts reaches every task anyway.
+  // Skip a caller who may be root on the hosts, since that caller can reach every task anyway.
   if (written.length === 0 || access.allows('task.launch', { role, user: 'root', privileged: true }))
     return [];
   const before = liveRecord(world, ownerOf(kind, spec.name))?.spec;
   return before !== undefined && hasSameCode(before, spec) ? [] : written.map((name) => ({ name, role }));
 }
 
-/** Returns a warning if a new mount would make `checkWritableMounts` refuse the author of another spec that writes to the volume. */
+/**
+ * Returns a warning if the spec newly mounts a volume that another author's spec writes to, and uses rights that this
+ * author lacks. `checkWritableMounts` would then refuse that author's changes.
+ */
 export function lockoutWarning(
   { world, access, given }: Proposal,
   spec: Spec,

@@ -16,8 +16,8 @@ import type { VolumeHolder } from './reach.js';
 const KEPT = 2;
 
 /**
- * Returns the writes that mark earlier versions as exposed, for a call that lets the caller
- * write to these volumes. Each replaces the write in `planned` with its key.
+ * Returns the writes that mark earlier versions as exposed, because the caller gets to write to volumes that they
+ * mount. Where `planned` has a write with the same key, the returned write replaces it.
  */
 export function volumeExposureWrites(
   world: World,
@@ -59,8 +59,8 @@ function exposureWrites(
 }
 
 /**
- * Throws if another principal may have tampered with the version. A caller who may launch
- * the version by now trusts its own changes.
+ * Throws if the version is marked as exposed to a principal other than the caller, who may have tampered with its
+ * volumes or secrets.
  */
 export function checkNotExposed(access: Access, records: ServiceRecords, target: VersionRecord): void {
   const others = exposedTo(records.versions(), target).filter((one) => one !== access.principal.name);

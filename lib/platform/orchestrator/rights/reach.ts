@@ -17,12 +17,18 @@ import {
 import { rollbackCandidates, verdictsOf } from '../services/verdicts.js';
 import { mountedHolders } from '../volumes/holders.js';
 
-/** The tasks of one spec or instance that mount a volume or read a secret, now or without a further apply. */
+/**
+ * A group of tasks that mount a volume or read a secret. `source` says which: those of the current `spec`, a running
+ * `task`, or those that a `rollback` would start.
+ */
 export interface Reached {
   readonly owner: Owner;
   readonly source: 'spec' | 'task' | 'rollback';
   readonly uses: readonly LaunchRights[];
-  /** The service's version, for its current spec or a task. Absent if that version is no longer kept. */
+  /**
+   * The service's version that the tasks run. Absent for a job, a rollback, a secret's readers, and a version that is
+   * no longer kept.
+   */
   readonly version?: VersionRecord | undefined;
 }
 
@@ -38,7 +44,10 @@ const SOURCES = {
   rollback: 'the version that a rollback would give the',
 };
 
-/** Reads every service and job once, and returns a function that gives the tasks which mount a volume, or could after a rollback. */
+/**
+ * Reads every service and job once, and returns a function that finds a volume's users: the tasks that mount it now, or
+ * would after a rollback.
+ */
 export function reachFinder(world: World): (holder: VolumeHolder) => Reached[] {
   const byHolder = new Map<string, Set<Reached>>();
   const byReservation = new Map<string, Set<Reached>>();
@@ -84,7 +93,7 @@ export function reachFinder(world: World): (holder: VolumeHolder) => Reached[] {
   ];
 }
 
-/** Returns the tasks that get the secret or whose routes use it: those that run, and those that may start without a new apply. */
+/** Returns the users of a secret: the specs, running instances and possible rollbacks whose tasks or routes get it. */
 export function secretReaders(world: World, secret: string): Reached[] {
   return world.owners().flatMap((owner): Reached[] => {
     const desired = world.record<Desired<Spec>>(owner)?.value;

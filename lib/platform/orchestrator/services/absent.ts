@@ -26,7 +26,10 @@ export function placesAtStart(
   return { placed: before.count, vacant: Math.max(0, missing), lost: [] };
 }
 
-/** Returns the deployment with autoscaling's new instances counted as `vacant`, so that it does not fail if they fit nowhere. */
+/**
+ * Returns the deployment with autoscaling's change added to `vacant`, the number of instances that may stay missing. So
+ * the deployment does not fail if the added instances fit nowhere.
+ */
 export function withAutoscaledPlaces(
   { deployment, autoscale }: ServiceStatusRecord,
   next: Scaling | null,
@@ -38,7 +41,10 @@ export function withAutoscaledPlaces(
   return { ...deployment, placed: placed + Math.max(0, added), vacant: Math.max(0, vacant + added) };
 }
 
-/** Returns the deployment's `placed`, `vacant` and `lost`, updated for new instances and for agents that are lost or draining. */
+/**
+ * Returns the deployment's counts of instances, brought up to date: the most that were placed at once (`placed`), those
+ * missing since it began (`vacant`), and those on lost or draining agents (`lost`).
+ */
 export function placesNow(pass: Pass, deployment: Deployment, count: number): Places {
   const { hash, placed = 0, lost = [] } = deployment;
   const { world, members, found } = pass;
@@ -79,7 +85,10 @@ function sum(lost: Places['lost']): number {
   return lost.reduce((all, [, places]) => all + places, 0);
 }
 
-/** Counts the instances on each agent. Of several versions on one agent only the most numerous counts, as one replaces the other. */
+/**
+ * Counts the instances on each agent. If an agent has several versions, only the version with the most instances there
+ * counts, since one version replaces the other.
+ */
 function placesOf(members: readonly ServiceMember[]): Places['lost'] {
   const [counts, places] = [new Map<string, number>(), new Map<string, number>()];
   for (const { instance } of members) {
@@ -114,7 +123,8 @@ function absentReplicas(pass: Pass, deployment: Deployment, count: number): numb
   // If some instances were never placed at all, excuse none: the deployment must fail, whatever else is lost.
   if (placed < count) return 0;
   const current = pass.members.filter((one) => one.instance.hash === deployment.hash && isActive(one));
-  // Whether a lost instance fits elsewhere is known only after `replaceAfter`. While old instances run, do not excuse it sooner.
+  // Until `replaceAfter` has passed, nobody knows whether a lost instance fits elsewhere. So let such an instance be
+  // missing only if no instance of an old version is left.
   const awaited = hasOld(pass, deployment)
     ? []
     : current.filter((one) => isAwaited(one) && one.instance.readyMs !== undefined);
@@ -131,7 +141,7 @@ function hasOld({ members }: Pass, { hash }: Deployment): boolean {
   return members.some((one) => one.instance.hash !== hash && isPresent(one));
 }
 
-/** Whether a new instance is unreachable but will be replaced. The deployment's deadline is paused meanwhile. */
+/** Whether an instance of the deployment's version is unreachable and will be replaced. The deadline pauses meanwhile. */
 export function awaitsReplacement({ members }: Pass, spec: ServiceSpec, { hash }: Deployment): boolean {
   if (!hasReplicas(spec) || unreachablePolicy(spec).replaceAfter === 'never') return false;
   return members.some((one) => one.instance.hash === hash && isAwaited(one));

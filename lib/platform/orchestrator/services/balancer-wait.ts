@@ -33,7 +33,10 @@ export function holdKills(pass: Pass): boolean {
   return isShown;
 }
 
-/** Returns null while load balancers have yet to confirm the routes to `available`. After that, up to three hosts that never did. */
+/**
+ * Returns null while a load balancer has yet to confirm the routes to the `available` instances. Once the wait is over,
+ * it returns up to three hosts whose load balancers never confirmed.
+ */
 export function awaitRoutes(
   pass: Pass,
   available: readonly ServiceMember[],
@@ -46,7 +49,10 @@ export function awaitRoutes(
   return hostNames(pass.world, behind(pass, storedRevision(pass.world, keys)));
 }
 
-/** Checks whether the load balancers have confirmed these records. `brief` and `shown` both mean waiting; `shown` adds a note. */
+/**
+ * Returns `over` once the load balancers have confirmed the records with these keys, or the wait has timed out. Until
+ * then it returns `brief`, or `shown` if the wait is long enough to appear in the service's notes.
+ */
 function awaitBalancers(pass: Pass, keys: readonly string[], sinceMs: number): 'over' | 'brief' | 'shown' {
   const { world, nowMs } = pass;
   const isUncommitted = keys.some((key) => pass.isWritten(key));

@@ -9,7 +9,7 @@ import { withVerdict } from './verdicts.js';
 /** Task states that do not count against a version, since the cluster kept its program from running. */
 const NOT_ITS_FAULT: ReadonlySet<string> = new Set(['TASK_DROPPED', 'TASK_LOST', 'TASK_UNKNOWN']);
 
-/** A failure after the instance was ready for this long always counts against the version, since its agent is not to blame. */
+/** An instance that fails after being ready for this long had started well, so its agent is not suspected. */
 const STARTED_MS = 5_000;
 
 export function withFailures(
@@ -45,8 +45,9 @@ export function withFailures(
 }
 
 /**
- * Returns how many times a failure counts against the version. The agent may be what is broken, so if instances can run elsewhere,
- * the first launches that fail together on one agent count once. The first retry is free too, since it may still be placed there.
+ * Returns how many times a failure counts against the version: usually `times`, and 0 if the cluster or the host was at
+ * fault. If the instance could run elsewhere, its agent may be what is broken. So first launches that fail together on
+ * one agent count once, and a first retry that fails on an agent which was already blamed does not count.
  */
 function timesBlamed(
   pass: Pass,

@@ -3,7 +3,11 @@ import type { Instance } from './records.js';
 
 /** The state of an instance, as derived from its tasks. */
 export interface Condition {
-  /** `ended` includes an instance that was never launched. `starting` includes one that waits for its agent to restart it. */
+  /**
+   * `starting` includes an instance that waits for its agent to restart it. `ending` means that a task has ended or is
+   * being killed while the instance still has a live task. `ended` means that it has none, also if it was never
+   * launched.
+   */
   readonly phase: 'starting' | 'running' | 'unreachable' | 'ending' | 'ended';
   readonly tasks: readonly TaskFacts[];
   /** Whether the instance runs, and passes its health and readiness checks. */
@@ -18,7 +22,7 @@ export function conditionOf(world: World, instance: Instance): Condition {
   const all = instance.taskIds.map((id) => world.task(id));
   const tasks = all.filter((task) => task !== null);
   const live = tasks.filter(({ terminal }) => !terminal);
-  // A sidecar may exit with 0 without ending its pod.
+  // Find the tasks whose end also ends the instance. A sidecar that exits with 0 is not among them.
   const ended = tasks.filter((task) => task.terminal && (task === all[0] || task.state !== 'TASK_FINISHED'));
   const culprit = ended.find(({ state }) => state !== 'TASK_KILLED') ?? ended[0] ?? null;
   const restarts = tasks.reduce((sum, task) => sum + (task.restarts?.count ?? 0), 0);
@@ -36,7 +40,8 @@ export function conditionOf(world: World, instance: Instance): Condition {
     return failing('ending');
   if (live.some((task) => task.state !== 'TASK_RUNNING' || task.restarts?.down === true))
     return failing('starting');
-  // Checks have no result for a moment after the agent restarts, so an instance that passed before keeps passing.
+  // Health checks have no result for a moment after the agent restarts, so count a missing result as passing if the
+  // instance passed before.
   const passedBefore =
     instance.readyMs !== undefined && instance.recoveredMs !== null && restarts <= (instance.restarts ?? 0);
   const passing = all.every(

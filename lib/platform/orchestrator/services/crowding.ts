@@ -21,7 +21,10 @@ export function crowding(members: readonly ServiceMember[]): number {
   return [...counts.values()].reduce((sum, count) => sum + (count * (count - 1)) / 2, 0);
 }
 
-/** Returns the newest instance on the most crowded agent that can lose one, and where it could go. All their agents must exist. */
+/**
+ * Returns an instance to move, and the agents that it could go to, or null if no move helps. It picks the newest
+ * instance on the most crowded agent that allows a move. The agents of all `members` must exist.
+ */
 export function findRelief(
   world: World,
   spec: ServiceSpec,

@@ -18,7 +18,10 @@ import { awaitImports } from './shared-volumes.js';
 
 /** The most entries in the status's `prepared`, the versions whose jobs have run. It exceeds the versions that a service keeps. */
 const PREPARED_KEPT = 30;
-/** A deployment that waits for more dependencies than this follows only one, and is woken by the others only if they need attention. */
+/**
+ * With more pending dependencies than this, a deployment watches only one closely. The others wake it only if they
+ * fail, stop or await a promotion.
+ */
 const MOST_FOLLOWED = 8;
 
 /** Starts a blocked deployment once its dependencies are met, and fails it if one cannot be. */
@@ -30,7 +33,7 @@ export function stepDependencies(
   const status = resumed(pass, desired, before);
   const { deployment } = status;
   if (!isHeld(deployment)) return cleared(desired, status);
-  // The jobs of a version that is applied to a stopped service run when it is started.
+  // Run no jobs for a failed deployment or a stopped service. A stopped service's jobs run when it is started.
   if (deployment.state === 'failed' || desired.stopped !== undefined) return status;
   // A rollback, or a return to the last deployed version, does not wait for any dependency.
   const goesBack = desired.cause === 'rollback' || desired.hash === status.stable?.hash;
@@ -76,7 +79,10 @@ function cleared({ spec, hash }: DesiredService, status: ServiceStatusRecord): S
   return { ...rest, prepared: [...new Set([codeHash(hash), ...prepared])].slice(0, PREPARED_KEPT) };
 }
 
-/** Returns the progress of the current version's `dependsOn`. A version that only restarts the spec takes over the job runs. */
+/**
+ * Returns the stored progress of `dependsOn` if it is for the current version, and otherwise a new record. A version
+ * that only restarts the same spec keeps the earlier job runs.
+ */
 function prerequisitesFor(
   { world }: Pass,
   { spec, version, hash }: DesiredService,
@@ -108,7 +114,7 @@ function awaitServices(
     const [desired, status] = [other.desired(), other.status()];
     const current = desired !== null && isDeploymentOf(status?.deployment, desired) ? status : null;
     const fault = dependencyFault(name, desired, current, sinceVersion);
-    // An undo is how people get out of trouble, so a dependency in trouble does not stop it.
+    // Ignore a faulty dependency during an undo, since users undo a version to get out of trouble.
     if (fault !== null && cause === 'undo') continue;
     if (fault !== null && spec.update.autoResume) {
       follow(name);

@@ -56,7 +56,7 @@ export function beginDeployment(
     ...placesAtStart(pass, desired, before),
     ...((before?.count === 0 || (last?.state === 'blocked' && last.fromZero)) && { fromZero: true }),
   };
-  // A failed deployment stays failed if only the number of instances has changed.
+  // Keep a failed deployment failed if only the number of instances has changed.
   const deployment = last?.version === version && last.state === 'failed' ? { ...last, instances } : fresh;
   const empty = { stable: null, count: 0, backoff: null, lastFailure: null, autoscale: null, notes: [] };
   const kept = new Set(pass.records.versions().map((one) => one.hash));
@@ -198,8 +198,8 @@ function underWay(
   if (deployment.state === 'failed') return rolledBack(rollout, status);
   const goal = Math.min(rollout.quota, count - absent);
   const hasPassed = hasRun && available >= goal;
-  // The deadline pauses while the deployment only waits for a promotion, stopping instances,
-  // a load balancer, a pull or `replaceAfter`.
+  // Pause the deadline (`isAhead`) while the deployment only waits for a promotion, stopping instances, a load
+  // balancer, a pull or `replaceAfter`.
   const pull = rollout.pull.state;
   const isAhead =
     awaitsBalancer ||
@@ -209,7 +209,8 @@ function underWay(
   const pulledMs = lastPullProgressMs(rollout);
   const hasPulled = pulledMs > 0 && pulledMs !== deployment.pulledMs;
   const { deadline } = spec.update;
-  // A deployment that keeps entering and leaving `awaiting-promotion` must not get a new deadline each time.
+  // Detect a deployment that keeps entering and leaving `awaiting-promotion`, so that it does not get a new deadline
+  // each time.
   const isFlapping =
     deployment.state === 'awaiting-promotion' &&
     pass.world.ageMs(deployment.progressMs, nowMs) < (2 * deadline * 1000) / DEADLINE_PARTS;
@@ -223,7 +224,8 @@ function underWay(
   const delay = isLate ? `no progress for ${deadline} s: ${counts}` : closedPortsFault(rollout);
   if (crashes !== null || delay !== null) {
     const reason = crashes ?? [delay, ...pass.notes.slice(0, 1)].join('; ');
-    // Do not mark the last deployed version as failed if it merely ran out of time, or has already passed its watch.
+    // Mark the version as failed, unless it is the last deployed one and merely ran out of time or has already passed
+    // its watch period.
     const isKnown = status.stable?.hash === desired.hash;
     const isExcused = isKnown && (crashes === null || status.verdicts?.[desired.hash] === 'proven');
     const checked = isExcused ? status : withVerdict(status, desired.hash, 'failed');

@@ -14,7 +14,11 @@ const RANK = { none: 0, pulled: 1, unanswered: 2, pulling: 3, failed: 4 } as con
 /** The image pulls that one step asks for before it stops old instances. They are not stored: a new leader simply asks again. */
 export class EarlyPull {
   readonly deliveries: Delivery[] = [];
-  /** The combined state of the pulls. It is `pulling` until the agent answers. The agent gives up a pull that makes no progress. */
+  /**
+   * The state of the step's pulls, or the worst if there are several. `none`: no pull was asked for. `pulling`: the
+   * agent has not answered yet. `unanswered`: the request ended in an error that is not the image's fault, and is
+   * repeated. `pulled`: the agent has the images. `failed`: the agent could not pull an image.
+   */
   state:
     | { readonly kind: 'none' | 'pulling' | 'unanswered' }
     | { readonly kind: 'pulled'; readonly agentId: string }
@@ -29,7 +33,10 @@ export class EarlyPull {
     this.status = status;
   }
 
-  /** Asks the agent of an old instance to pull the new version's images. Returns whether the instance may stop now. */
+  /**
+   * Returns whether an old instance may stop now. If its agent should first pull the new version's images, this asks
+   * for the pull and returns false until it is done.
+   */
   pullBeside({ instance, passing }: ServiceMember): boolean {
     const { pass, desired, status } = this;
     const { agentId, taskIds } = instance;

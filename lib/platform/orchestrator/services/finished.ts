@@ -34,7 +34,10 @@ export function withFinished(
     .reduce<ServiceStatusRecord>(withoutReturnTo, status);
 }
 
-/** Returns the status without a way back to this version. Neither a rollback nor a waiting later version may repeat finished work. */
+/**
+ * Returns the status with the version no longer marked as good or `stable`. A rollback or a fallback to that version
+ * would repeat work that has finished.
+ */
 function withoutReturnTo(status: ServiceStatusRecord, hash: string): ServiceStatusRecord {
   const unproven = withVerdict(status, hash, undefined);
   return status.stable?.hash === hash ? { ...unproven, stable: null, watch: undefined } : unproven;

@@ -20,7 +20,7 @@ export function followedLookups(spec: ServiceSpec): Map<string, FollowedLookup> 
   const mentions = templates.flatMap((text) => [...text.matchAll(MENTION)]);
   return new Map(
     Object.entries(spec.lookups).map(([name, lookup]) => {
-      // A mention without a name, as in `lookups[key]`, may mean any lookup.
+      // Count a mention without a name, as in `lookups[key]`, as a mention of every lookup.
       const own = mentions.filter(([, named = name]) => named === name);
       const isSingle = own.length > 0 && own.every(([, , field]) => field !== undefined);
       const { service, port = '', optional } = lookup;

@@ -29,7 +29,7 @@ export function giveUpLost(rollout: Rollout, active: readonly ServiceMember[]): 
 function isReplaceable({ pass, spec }: Rollout, { phase, instance }: ServiceMember): boolean {
   const { replaceAfter, replaceWhenGone = false } = unreachablePolicy(spec);
   const { lostMs, goneMs, replacedMs, shares, agentId } = instance;
-  // An instance with a shared volume is never replaced, since its replacement would need the same agent.
+  // Never replace an instance with a shared volume, since its replacement would need the same agent.
   if (phase !== 'unreachable' || replaceAfter === 'never' || shares !== undefined) return false;
   if (replacedMs !== undefined) return true;
   if (lostMs !== undefined && pass.hasLasted(lostMs, replaceAfter * 1000)) return true;

@@ -13,7 +13,10 @@ const takenNames = remembered((rollout: Rollout): Set<string> => {
   return new Set(staying.map(({ instance }) => `${instance.hash} ${instance.nameIndex}`));
 });
 
-/** Takes a host name for a new instance: its ordinal's, or the first free one in this version. Null if the spec keeps none. */
+/**
+ * Assigns a new instance the host name of its ordinal, or else the first name that is free in its version. Returns null
+ * if the spec keeps no host names.
+ */
 export function takeHostName(
   rollout: Rollout,
   { spec, hash }: VersionRecord,

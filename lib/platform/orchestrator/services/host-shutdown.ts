@@ -20,7 +20,10 @@ export function isServedElsewhere(world: World, records: ServiceRecords, spec: S
   return instancesInTraffic(world, records).some((instance) => !isOnStoppingHost(world, { instance }));
 }
 
-/** Stops the `members` on hosts that shut down, after `waitMs` for a replacement. It stops none unless the service runs elsewhere. */
+/**
+ * Stops those `members` whose hosts are shutting down, after giving a replacement `waitMs` to start. It stops none
+ * unless the service also runs on another host.
+ */
 export function leaveStoppingHosts(
   rollout: Rollout,
   members: readonly ServiceMember[],

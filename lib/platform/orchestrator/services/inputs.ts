@@ -49,7 +49,10 @@ export class Inputs {
     this.desired = desired;
   }
 
-  /** Adopts the cluster's current endpoints and secret versions if that is due, and writes `#inputs` if it changes. */
+  /**
+   * Adopts the cluster's current endpoints and secret versions as those that instances should have, once a change has
+   * lasted long enough. It stores them in the record `#inputs`.
+   */
   follow(): this {
     const { pass } = this;
     const { records } = pass;
@@ -227,8 +230,8 @@ export class Inputs {
 }
 
 /**
- * Returns the known endpoint if it still exists, or else the first. A stateful service
- * always gives its first ordinal, which may be its primary.
+ * Returns a list of at most one endpoint: `known` if it still exists, or else the first. For a stateful service it is
+ * always the first ordinal, which may be the primary.
  */
 function keptOrFirst(
   all: readonly LookupEndpoint[],

@@ -62,7 +62,10 @@ export function instanceFault(pass: Pass, spec: ServiceSpec, slot: Slot | null):
   return null;
 }
 
-/** Returns how many ordinals run, or will run once the service is started. Infinity if it is scaled to 0, since any may return. */
+/**
+ * Returns the number of instances that the service has, or will have once it is started. Returns Infinity if it is
+ * scaled to 0, since any ordinal may return.
+ */
 export function returningCount({ count, desired, status }: Rollout): number {
   return count || countToResume(desired, status) || Infinity;
 }
@@ -72,7 +75,8 @@ export function instanceMover(rollout: Rollout): Mover {
   return {
     needs: needsOf(pass, spec),
     subject: ({ ordinal }) => `instance ${ordinal}`,
-    // In a rebuild, volumes left by a scale-down ignore constraints such as UNIQUE, so the rebuild need not wait for another host.
+    // When a cluster's rebuild restores a volume that a scale-down left behind, drop constraints such as UNIQUE, so
+    // that the rebuild need not wait for another host.
     choose: (want, move) =>
       isRestore(move) && move.restore.retries && move.ordinal >= returningCount(rollout)
         ? { ...want, request: { ...want.request, constraints: valueConstraints(spec) } }
@@ -91,7 +95,7 @@ function stopInstance(rollout: Rollout, move: VolumeMove): VolumeMove {
   if (member === undefined) return { ...move, state: 'copying', message: '' };
   const obstacle = isActive(member) ? whyNotStop(rollout.pass, move) : null;
   if (obstacle !== null) return { ...move, state: 'waiting', message: obstacle };
-  // The disruption budget does not apply to a move with shared volumes, which stops all their users at once.
+  // Wait for the disruption budget, unless the move includes shared volumes: such a move stops all their users at once.
   if (isActive(member) && move.group === undefined && !mayStop(rollout, member))
     return { ...move, state: 'waiting', message: 'waits for the disruption budget (maxUnavailable)' };
   rollout.stop(member);
@@ -100,7 +104,7 @@ function stopInstance(rollout: Rollout, move: VolumeMove): VolumeMove {
 
 function mayStop(rollout: Rollout, member: ServiceMember): boolean {
   const { pass, count, spec } = rollout;
-  // The budget does not apply, since the instance stops with its host anyway.
+  // Ignore the disruption budget if the host is shutting down, since the instance stops anyway.
   if (pass.world.agent(member.instance.agentId)?.shutdown) return true;
   const others = pass.members.filter((one) => one !== member && rollout.isAvailable(one));
   return !member.passing || others.length >= count - spec.maxUnavailable;

@@ -35,7 +35,10 @@ export function withKeptFiles(
   return { ...status, keptFiles: keptFiles.length === 0 ? undefined : keptFiles };
 }
 
-/** Returns the files that an ended instance leaves to its successor. None if they filled the disk, since they would do so again. */
+/**
+ * Returns the files that an ended instance leaves to its successor. An instance that exceeded its disk limit leaves
+ * none, since its files would make the successor exceed it too.
+ */
 function filesLeftBy({
   instance: { filesId, agentId, hash, ordinal, readyMs },
   tasks,
@@ -68,7 +71,10 @@ export function takeFiles(
   return kept?.filesId ?? id;
 }
 
-/** Makes one request for each set of kept files prefer the agent that has them. If they ran well, recent failures are ignored. */
+/**
+ * Makes the requests prefer the agents that have kept files, one request for each set of files. If the last instance
+ * with those files became ready, the request also ignores that agent's recent failures.
+ */
 export function nearKeptFiles({ status }: Rollout, { hash }: VersionRecord, wants: readonly Want[]): Want[] {
   const kept = (status.keptFiles ?? []).filter((one) => isSameSpec(one.hash, hash));
   return wants.map((want, i) => {

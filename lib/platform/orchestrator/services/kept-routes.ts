@@ -19,7 +19,7 @@ export function withGuardedRoutes(earlier: ServiceSpec, current: ServiceSpec): S
     const { lb: own, ...bare } = port;
     const lb = successors.get(port)?.lb;
     if (lb === undefined) return bare;
-    // `http2` and `clientAddress` depend on what the instances speak, so they come from the earlier spec.
+    // Take `http2` and `clientAddress` from the earlier spec, since they depend on what its instances speak.
     const { http2: _, clientAddress: __, ...route } = lb;
     const { http2, clientAddress } = own?.mode === lb.mode ? own : { http2: lb.http2, clientAddress: false };
     return { ...bare, lb: { ...route, ...(http2 && { http2 }), ...(clientAddress && { clientAddress }) } };

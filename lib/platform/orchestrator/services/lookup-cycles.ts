@@ -20,7 +20,10 @@ export function restartTriggers(spec: ServiceSpec): string[] {
   return Object.values(spec.lookups ?? {}).map(({ service }) => service);
 }
 
-/** Returns the first service that `name` points to and from which a path leads back to `name`, or undefined if there is no cycle. */
+/**
+ * Returns the direct dependency of the service `name` through which a cycle leads back to `name`, or undefined if there
+ * is none.
+ */
 export type CycleFinder = (name: string) => string | undefined;
 
 /** Returns a `CycleFinder` that follows each edge once, however many services it is asked about. */

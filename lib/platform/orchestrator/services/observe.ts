@@ -78,7 +78,8 @@ function ended(pass: Pass, member: ServiceMember): FailedInstance | null {
   if (hasFinished(pass, member)) return null;
   if (culprit === null || instance.killAtMs !== undefined || BLAMELESS.has(culprit.state)) return null;
   if (endedWithHost(culprit)) return null;
-  // A kill by an operator, a drain or a preemption is no failure. A kill for a failed health check has no kill request.
+  // Do not count a requested kill, as by an operator, a drain or a preemption, as a failure, unless the task was
+  // unhealthy.
   if (culprit.killRequested && culprit.state === 'TASK_KILLED' && culprit.healthy !== false) return null;
   const { id: taskId, agentId, state, message, stateMs } = culprit;
   const timeMs = Math.min(stateMs, pass.nowMs);

@@ -3,7 +3,7 @@ import { isHeard, type World } from '../engine/world.js';
 import { conditionOf, type Condition } from './condition.js';
 import { ServiceRecords, type Instance } from './records.js';
 
-/** The most writes in one step, so that a commit stays small. Further changes of instances wait for the next step. */
+/** After this many writes, a step leaves further changes of instances to the next step, so that its commit stays small. */
 const WRITES_PER_STEP = 500;
 
 /** An instance's record together with the state derived from its tasks, during one step. */
@@ -59,7 +59,10 @@ export class Pass {
     return this.isOver(leftMs);
   }
 
-  /** Works like `hasAged`, for a duration that must never end early: only the time that this leader has seen counts. */
+  /**
+   * Whether `durationMs` have passed since `stampMs`, counting only the time under this leader, so that the wait never
+   * ends early. If not, it schedules a step for that time.
+   */
   hasLasted(stampMs: number, durationMs: number): boolean {
     return this.hasAged(stampMs, durationMs) && this.isOver(durationMs - this.world.ledMs(this.nowMs));
   }
@@ -124,7 +127,7 @@ export class Pass {
     if (killAtMs === undefined || this.held.has(id)) return false;
     const drainMs = (this.records.desired()?.spec.drainDelay ?? 0) * 1000;
     const sinceMs = stoppedMs ?? killAtMs - drainMs;
-    // An instance without traffic may become ready before its stop is committed, so wait for the step after that commit.
+    // Do not kill until the stop is committed, since the instance may still become ready and get traffic before then.
     const stored = this.world.record<Instance>(this.records.keyOf('instance', id))?.value;
     if (drainMs > 0 && stored?.killAtMs === undefined) return false;
     const delayMs = killAtMs - sinceMs || (passing ? drainMs : 0);
@@ -144,7 +147,10 @@ export function isActive({ instance, phase }: ServiceMember): boolean {
   return instance.killAtMs === undefined && phase !== 'ending' && phase !== 'ended';
 }
 
-/** Whether the instance stays on its draining agent until the volumes have left. A leader of 0.4.0 never clears `deferredMs`. */
+/**
+ * Whether the instance waits on its draining agent for the volumes to leave first. It also checks `evictedMs`, since a
+ * leader of release 0.4.0 never clears `deferredMs`.
+ */
 export function isDeferred({ deferredMs, evictedMs }: Instance): boolean {
   return deferredMs !== undefined && evictedMs === undefined;
 }

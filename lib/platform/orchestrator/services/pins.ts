@@ -35,7 +35,8 @@ export function withPins(
   const active = pass.members.filter(isActive);
   const { hash } = desired;
   if (before?.deployment.hash !== hash && !active.some(({ instance }) => instance.hash === hash)) {
-    // An apply does not reuse the pins of a spec that failed, since the user may have pushed a fixed image. A rollback or undo does.
+    // Choose the version's first pins. An apply reuses only the pins of versions that ran well, since the user may have
+    // pushed a fixed image. A rollback or an undo keeps the version's old pins.
     const earlier = ranWell(status.verdicts?.[hash]) ? pins.get(hash) : undefined;
     if (desired.cause === 'apply' || !pins.has(hash))
       pins.set(hash, inherited(desired.spec, { ...earlier, ...pins.get(status.stable?.hash ?? '') }));
@@ -67,7 +68,10 @@ function inherited(spec: ServiceSpec, known: Digests): Digests {
 export class PinGate {
   private readonly pass: Pass;
   private readonly status: ServiceStatusRecord;
-  /** By a version's hash, how many launches this step allows: any (`open`), none (`closed`), `one`, or one that is already `taken`. */
+  /**
+   * By a version's hash, the launches that this step allows: any (`open`), none (`closed`), a single one (`one`), or no
+   * more because that single launch has happened (`taken`).
+   */
   private readonly states: Map<string, 'open' | 'closed' | 'one' | 'taken'> = new Map();
 
   constructor(pass: Pass, status: ServiceStatusRecord) {
@@ -76,8 +80,8 @@ export class PinGate {
   }
 
   /**
-   * Returns the requests that may launch. Until a version is pinned, all are placed, since some may fit nowhere, but only the first
-   * to get resources launches. While that instance starts, none is returned.
+   * Returns the requests that may go on to placement: all, if the version's images are pinned. Before that, only the
+   * first request to get resources launches, and none is returned while that instance starts.
    */
   admit(version: VersionRecord, wants: readonly Want[]): readonly Want[] {
     if (wants.length === 0) return wants;
@@ -104,7 +108,8 @@ export class PinGate {
     if (JSON.stringify(pins) !== JSON.stringify(stored)) return 'closed';
     if (tags.every((image) => Object.hasOwn(pins, image))) return 'open';
     const own = pass.members.filter((one) => one.instance.hash === hash && isActive(one));
-    // An instance has started without reporting a digest, on an older agent or before an upgrade, so no pin will come.
+    // Allow all launches if an instance has started without reporting a digest, as on an older agent, since no pin will
+    // come.
     if (own.some(({ phase, restarts }) => phase === 'running' || restarts > 0)) return 'open';
     const first = own.find((one) => one.phase === 'starting' && pass.isHeardFrom(one));
     if (first === undefined) return 'one';

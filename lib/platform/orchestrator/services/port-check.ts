@@ -14,8 +14,8 @@ import type { Rollout } from './rollout.js';
 /** A closed port appears in the service's notes only after this long, since most programs listen by then. */
 const QUIET_MS = 10_000;
 /**
- * The seconds for which an update may leave the service down: `factor` times the working version's start time (`unknownStart` if
- * that was not measured), and at least `least`.
+ * How many seconds an update may leave the service down: `factor` times the time that the last deployed version took to
+ * start, and at least `least`. `unknownStart` is assumed if that time was not measured.
  */
 const DOWNTIME = { least: 60, factor: 3, unknownStart: 60 } as const;
 
@@ -103,7 +103,8 @@ export function closedPortsFault(rollout: Rollout): string | null {
   const { stable, listening, deployment } = status;
   if (stable === null || rollout.ranWell(desired.hash) || spec.update.deadline !== DEFAULT_DEADLINE)
     return null;
-  // The instance may be migrating its data, which a rollback must not interrupt early.
+  // Do not fail early if an instance passes its checks, or if a rollback could interrupt a migration of the service's
+  // data.
   const hasData = spec.stateful || writesSharedVolume(spec) || writtenShares(spec).length > 0;
   if ((hasData && spec.update.autoRollback) || pass.members.some((one) => one.passing)) return null;
   const start = listening?.hash === stable.hash ? listening.startSeconds : DOWNTIME.unknownStart;
@@ -111,7 +112,7 @@ export function closedPortsFault(rollout: Rollout): string | null {
   const isOverdue = (member: ServiceMember): boolean => {
     const { portCheck, checks, launchedMs, readyMs } = member.instance;
     if (portCheck === undefined || readyMs !== undefined || member.phase !== 'running') return false;
-    // The image's HEALTHCHECK may say that the program is still starting.
+    // Keep waiting until the image's HEALTHCHECK passes, since the program may still be starting.
     if (checks[0]!.health && member.tasks[0]?.healthy !== true) return false;
     const sinceMs = Math.max(launchedMs, deployment.pulledMs ?? 0);
     return rollout.isCurrent(member) && pass.isHeardFrom(member) && pass.hasLasted(sinceMs, seconds * 1000);

@@ -37,7 +37,7 @@ export function serviceProblems(world: World, evidence: ProblemEvidence): Diagno
     failedDeployment(evidence),
     exited(evidence),
     crashes({ ...evidence, retries: evidence.retries.filter(({ final }) => !final) }, staying),
-    // Unreachable instances are no problem of this service once they are replaced.
+    // Report unreachable instances only while too few are ready, since they do no harm once they are replaced.
     ready < desired ? unreachable(world, evidence, inState('unreachable')) : [],
     unknown(world, inState('unknown')),
     unready(world, inState('running'), evidence),
@@ -256,7 +256,7 @@ function unknown(world: World, instances: Instances): DiagnosedProblem[] {
 
 function unready(world: World, running: Instances, { spec, status }: ProblemEvidence): DiagnosedProblem[] {
   const sick = running.filter(({ healthy }) => healthy === false);
-  // The idle side of a blue/green deployment passes its checks, and still is not ready.
+  // Do not report the idle side of a blue/green deployment, which passes its checks but is not shown as ready.
   const mayBeIdle = spec.update.strategy === 'blue-green' && status.deployment?.state !== 'complete';
   const pending = running.filter(
     (one) => !one.ready && one.healthy !== false && !(mayBeIdle && one.ready_ms > 0),
@@ -330,7 +330,7 @@ function drains(world: World, evidence: ProblemEvidence, staying: Instances): Di
     if (one.state === 'unreachable' || agent?.mode !== 'draining' || agent.shutdown !== undefined) continue;
     appendAt(held, one.agent_id, one);
   }
-  // A per-agent instance only waits for the other services, which report their own obstacles.
+  // Report nothing for a per-agent service. It only waits for the other services, which report their own obstacles.
   if (held.size === 0 || evidence.spec.instances === 'per-agent') return [];
   const copied = copiedVolumeOf(world, evidence.spec, [...held.keys()][0]!);
   const [cause, remedy] =

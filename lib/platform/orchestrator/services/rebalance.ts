@@ -13,7 +13,10 @@ const TIMING = {
   mostDoublings: 6,
   /** An earlier move no longer counts after this long. */
   memoryMs: 3_600_000,
-  /** How long a move waits for its new instance to be placed. `startingMs` is its time to become ready if the spec has no deadline. */
+  /**
+   * How long a move waits for its new instance to be placed. `startingMs` is how long that instance may take to become
+   * ready if the spec has no deadline.
+   */
   placingMs: 10_000,
   startingMs: 600_000,
 } as const;
@@ -33,7 +36,8 @@ export function settleMove(rollout: Rollout, current: readonly ServiceMember[]):
     return others;
   }
   pass.update(added, { relieves: undefined });
-  // Stop the moved instance if all others serve. If not, the new one counts as an ordinary instance, and the least useful stops.
+  // Stop the instance that the move replaces if all old instances serve. Otherwise keep both, and let the usual removal
+  // of surplus instances choose.
   if (isOnTop && others.every((one) => rollout.isServing(one))) rollout.stop(relieved);
   return current.filter(isActive);
 }
@@ -78,7 +82,8 @@ function waiting({ pass }: Rollout, state: Rebalancing, { agents }: Relief, pair
   const { nowMs, world } = pass;
   const { requested, last, fault, due } = state;
   const isRecent = last?.agents === agents && world.ageMs(last.atMs, nowMs) < TIMING.memoryMs;
-  // A setback means that the last move found no space, its instance failed, or its host was lost again.
+  // The last move was a setback if the instances are as crowded as before it. Setbacks lengthen the wait for the next
+  // move.
   const isSetback = isRecent && pairs >= last.crowding;
   if (requested && isSetback) return givenUp(state, 'the new instance did not become ready');
   const setbacks = (isRecent ? last.setbacks : 0) + Number(isSetback);

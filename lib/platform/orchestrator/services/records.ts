@@ -17,13 +17,19 @@ export interface VersionRecord {
   readonly version: number;
   /** A hash of the spec and of `restart`. Instances record it, and those with another hash are replaced. */
   readonly hash: string;
-  /** The version at which the service was last restarted, or 0. It is part of `hash`, so a restart replaces the instances. */
+  /**
+   * The number of the version that the service's last restart created, or 0. It is part of `hash`, so a restart
+   * replaces the instances.
+   */
   readonly restart: number;
   readonly cause: 'apply' | 'restart' | 'undo' | 'rollback';
   readonly versionMs: number;
-  /** The number of instances that the version began with, for the list of versions. Present once the version was scaled. */
+  /** The number of instances that the version began with, for the version history. Absent until the version is scaled. */
   readonly firstInstances?: ServiceSpec['instances'] | undefined;
-  /** Only in an earlier version: principals without the rights to launch it that could since change its volumes or secrets. */
+  /**
+   * The principals that could not launch this version, but could change its volumes or secrets after it was replaced.
+   * Absent in the current version.
+   */
   readonly exposedTo?: readonly string[] | undefined;
 }
 
@@ -50,7 +56,10 @@ export interface DesiredService extends Desired<ServiceSpec>, VersionRecord {
   readonly after?: readonly Owner[] | undefined;
   /** The identity of each job in `dependsOn` when the service was applied. A job that no longer matches is not run. */
   readonly jobs?: readonly (JobIdentity & { readonly name: string })[] | undefined;
-  /** The earlier numbers of instances of this version, reset when an apply with an expected version scales it. Absent until scaled. */
+  /**
+   * The numbers of instances that this version had before each scaling. A conditional apply that scales the service
+   * empties the list. Absent until the version is scaled.
+   */
   readonly scaledFrom?: readonly ServiceSpec['instances'][];
   /** The number of instances before the last scaling of this version, so that clients can be shown what changed. */
   readonly instancesBefore?: ServiceSpec['instances'];
@@ -93,7 +102,10 @@ export interface Instance {
   readonly exclusive?: readonly string[];
   /** The service and id of the instance whose network namespace this one has joined. */
   readonly networkOf?: { readonly service: string; readonly id: string };
-  /** The agent's protocol level at a stateful instance's launch, to warn of volumes that old agents left unmounted. May be absent. */
+  /**
+   * The agent's protocol level when a stateful instance was launched. It is used to warn of volumes that old agents
+   * left unmounted.
+   */
   readonly agentProtocol?: number;
   /** When the instance first passed its checks. */
   readonly readyMs?: number;
@@ -111,7 +123,10 @@ export interface Instance {
   readonly lastUpMs?: number | undefined;
   /** Whether the instance replaces one that failed. */
   readonly retried?: true;
-  /** When a task was first seen unreachable. `replacedMs` is when a replacement was allowed. Both are removed when it returns. */
+  /**
+   * When one of the instance's tasks was first seen unreachable. `replacedMs` is when a replacement was allowed. Both
+   * are removed if the instance returns.
+   */
   readonly lostMs?: number | undefined;
   readonly replacedMs?: number | undefined;
   /** The id of the instance that this one replaces in a rebalancing. Both run until this one is available. */
@@ -122,7 +137,10 @@ export interface Instance {
   readonly deferredMs?: number | undefined;
   /** When the instance began to leave its draining agent. */
   readonly evictedMs?: number | undefined;
-  /** When the instance was asked to move, to free resources after a volume's failover. `stayedMs` is when it gave up doing so. */
+  /**
+   * When the instance was asked to move, to free resources for the users of a failed-over volume. `stayedMs` is when
+   * that move was given up.
+   */
   readonly yieldsMs?: number | undefined;
   readonly stayedMs?: number | undefined;
   /** Digests of the endpoints and secrets that the instance has, to tell when it is outdated. Absent if it follows none. */
@@ -169,7 +187,10 @@ export interface InputsRecord {
 export interface Retry {
   readonly id: string;
   readonly hash: string;
-  /** Where the successor must run: the ordinal, or the agent's id for a per-agent service. Null if instances are interchangeable. */
+  /**
+   * What the successor takes over: the ordinal of a stateful instance, or the agent's id for a per-agent service. Null
+   * if instances are interchangeable.
+   */
   readonly place: number | string | null;
   readonly streak: number;
   readonly lastUpMs: number;
@@ -211,10 +232,8 @@ export interface Slot {
 /** `#release/LABEL`: a reservation that is no longer needed. Its volumes are deleted once no task uses them, unless `hold` is set. */
 export interface ReleaseRecord extends Pick<Slot, 'reservation' | 'role' | 'agentId'> {
   /**
-   * Keeps the volumes from being deleted. `abandoned`: they are the target of a move that was given
-   * up, and after a restore may be the only copy, so they stay until their agent reports them empty.
-   * `kept`: the agent has found files, or they are the source of a move that could not verify
-   * extended attributes, or a backup was restored elsewhere while their agent was silent.
+   * Why the volumes are not deleted yet. `abandoned`: they were the target of a move that was given up, and stay until
+   * their agent reports them empty. `kept`: they may hold data that exists nowhere else.
    */
   readonly hold?: 'abandoned' | 'kept' | undefined;
 }
@@ -223,7 +242,10 @@ export interface Deployment {
   readonly version: number;
   readonly hash: string;
   readonly instances: ServiceSpec['instances'];
-  /** The deployment's state. `blocked` means that it waits for a dependency or for the import of a volume. */
+  /**
+   * The deployment's state. It is `blocked` while it waits for a dependency or a volume's import, and
+   * `awaiting-promotion` while ready canaries or a blue/green deployment's new instances wait for a user.
+   */
   readonly state: 'blocked' | 'running' | 'awaiting-promotion' | 'complete' | 'failed';
   readonly message: string;
   readonly startedMs: number;
@@ -232,7 +254,7 @@ export interface Deployment {
   readonly best: number;
   readonly progressMs: number;
   readonly stalledMs?: number;
-  /** When the pull of a new instance's image last made progress, which counts like a rise of `best`. */
+  /** When the pull of a new instance's image last made progress. Such progress restarts the deployment's deadline. */
   readonly pulledMs?: number;
   /** The agent that pulled the new images before the old instance stopped. A service's only instance then prefers that agent. */
   readonly pulledOn?: string;
@@ -247,7 +269,10 @@ export interface Deployment {
   readonly resumes?: true | undefined;
   /** Whether the deployment began with no instances. The old version then does not start while the new one waits for `dependsOn`. */
   readonly fromZero?: true | undefined;
-  /** The most instances that the service has had placed at once. `vacant` is how many have been missing since the deployment began. */
+  /**
+   * The most instances that the service has had placed at once. `vacant` is how many instances were already missing
+   * when the deployment began or were added by autoscaling, and are still missing.
+   */
   readonly placed?: number;
   readonly vacant?: number;
   /** For each agent that is lost or draining, how many instances it had. It is stored because their records may be deleted. */
@@ -272,14 +297,17 @@ export function isDeploymentOf(deployment: Deployment | undefined, desired: Desi
   return deployment?.version === desired.version && deployment.instances === wantedInstances(desired);
 }
 
-/** Whether the deployment waits for instances. Release 5dbb4db2 lacks the field, but set a message only during such a wait. */
+/**
+ * Whether the deployment waits for instances. Records from before the field `awaitsInstances` existed have a message
+ * only during such a wait, so the message decides for them.
+ */
 export function awaitsInstances(deployment: Deployment): boolean {
   return (
     deployment.state !== 'awaiting-promotion' && (deployment.awaitsInstances ?? deployment.message !== '')
   );
 }
 
-/** Whether no instance of the deployment's version may start. */
+/** Whether the deployment may start no instance, because it is blocked or failed before it began. */
 export function isHeld({ state, unmet }: Deployment): boolean {
   return state === 'blocked' || (state === 'failed' && unmet === true);
 }
@@ -290,7 +318,10 @@ export function retriedDeployment(deployment: Deployment, nowMs: number): Deploy
   return { ...deployment, ...cleared, state: 'blocked', startedMs: nowMs };
 }
 
-/** How a version has fared. `deployed`: its deployment completed, and it has not failed since. `proven`: it also passed its watch. */
+/**
+ * How a version has fared. `deployed`: its deployment completed. `proven`: it also passed the watch period that
+ * follows. `failed`: it failed its deployment or that watch period.
+ */
 export type VersionVerdict = 'deployed' | 'proven' | 'failed';
 
 export interface LastInstanceFailure {
@@ -328,7 +359,10 @@ export interface ServiceStatusRecord {
   readonly releasedBelow?: number;
   /** By a version's hash, the digest to which each of its image tags is pinned. */
   readonly pins?: Readonly<Record<string, Digests>> | undefined;
-  /** The routed ports on which all instances of version `hash` listened, and their slowest start. The next version is held to them. */
+  /**
+   * The routed ports on which all instances of the version `hash` listened, and the longest time that one took to
+   * start. The next version must listen on the same ports.
+   */
   readonly listening?:
     { readonly hash: string; readonly ports: readonly string[]; readonly startSeconds: number } | undefined;
   /** The files of ended instances that wait for a successor. See `kept-files.ts`. */
@@ -353,7 +387,10 @@ export interface ServiceStatusRecord {
   readonly lastFailure: LastInstanceFailure | null;
   readonly autoscale: Scaling | null;
   readonly rebalancing?: Rebalancing | undefined;
-  /** The digest of the values last signalled to a ready instance. If instances then fail, the others do not get that signal. */
+  /**
+   * The digest of the endpoints and secrets that were last signalled to a ready instance. If instances then fail, the
+   * signal is withheld from the others.
+   */
   readonly signalled?: string | undefined;
   /** For a shared volume: whether it is being moved, or waits for something other than capacity on an agent. */
   readonly volumeWaits?: true | undefined;
@@ -363,7 +400,10 @@ export interface ServiceStatusRecord {
 
 /** The progress of a deployment's `dependsOn`. It is part of `#status` while no instance of the current version may start. */
 export interface Prerequisites {
-  /** The version of the service that waits. An apply sets it to 0 to have the dependencies checked anew. */
+  /**
+   * The version of the waiting service that this progress is for. An apply sets it to 0 to have the dependencies
+   * checked anew.
+   */
   readonly version: number;
   /** The version's hash without the part that a restart changes. A version with the same value takes over `runs`. */
   readonly hash: string;
@@ -393,7 +433,10 @@ export interface Rebalancing {
   readonly due?: { readonly sinceMs: number; readonly agents: number };
   /** Whether the move in `last` waits for its new instance to be placed. */
   readonly placing?: true;
-  /** The time, pairs of instances on one agent, and suitable agents at the last move. `setbacks` counts moves that did not help. */
+  /**
+   * The last move: its time, the number of pairs of instances that shared an agent (`crowding`), the number of suitable
+   * agents, and how many recent moves did not help (`setbacks`).
+   */
   readonly last?:
     | { readonly atMs: number; readonly crowding: number; readonly agents: number; readonly setbacks: number }
     | undefined;
@@ -412,7 +455,10 @@ export interface Scaling {
   readonly from: number;
   readonly count: number;
   readonly changedMs: number;
-  /** Present while the load needs fewer instances. `lower` has the later, smaller needs; release 0.2.0 ignores and drops it. */
+  /**
+   * The largest number of instances that was needed since the load fell below `count`, or null if it has not. `lower`
+   * has the later, smaller needs.
+   */
   readonly low: (LowNeed & { readonly lower?: readonly LowNeed[] }) | null;
 }
 

@@ -1,5 +1,5 @@
-// Runs the jobs of a service's `dependsOn`, one after another. A run is opened by the commit that notes it in the
-// service's status, so no leader opens it twice.
+// Runs the jobs of a service's `dependsOn`, one after another. One commit both creates a run and notes it in the
+// service's status, so no leader creates it twice.
 import { errorStreamFlag } from '../../../workloads/display/index.js';
 import { requiredJobs } from '../../../workloads/spec/index.js';
 import { WAITING_PART, type WaitingRecord } from '../engine/core.js';
@@ -59,7 +59,8 @@ function advanceJob(
     return [failure(`job ${name} is not the job that the service was applied with; ${RETRY}`), before];
   const { createdMs } = job;
   const earlier = before?.createdMs === createdMs ? before : undefined;
-  // Another service's run that this one shares is stopped if that service's deployment moves on first. A new run is then needed.
+  // Whether the run was opened by another service and stopped before it began, because that service's deployment moved
+  // on. This service then needs a new run.
   const isWithdrawn = ({ number }: RequiredRun): boolean => {
     const run = pass.world.record<RunRecord>(runKey(name, number))?.value;
     return (
@@ -99,7 +100,10 @@ function sharedRun(
   );
 }
 
-/** Returns a manual or one-off run that began after the failed run and has not failed. The deployment's retry takes its result. */
+/**
+ * Returns the job's latest manual or one-off run, if it began after the run `failed` and has not failed or been
+ * stopped. A retried deployment uses that run instead of starting another.
+ */
 function repairOf({ world }: Pass, { spec, version }: DesiredJob, failed: number): RunRecord | undefined {
   const run = runsOf(world, spec.name).findLast(({ trigger }) => trigger === 'manual' || trigger === 'once');
   const counts = run !== undefined && run.number > failed && run.version === version && run.stop === null;
@@ -122,7 +126,7 @@ function followRun(pass: Pass, { spec }: DesiredService, noted: RequiredRun): [O
   const waiting = world.record<WaitingRecord>(partKey(ownerOf('job', job), WAITING_PART))?.value.reasons[0];
   const isLive = tasksOf(world, job, number).some(({ taskIds }) => taskIds.length > 0);
   const message = `waiting for ${title}`;
-  // The deadline does not apply to a job that is working. Its own `timeLimit` and `retries` bound it.
+  // Wait without a deadline for a job that is working, since its own `timeLimit` and `retries` bound it.
   if (isLive || (run.startedMs !== null && waiting === undefined))
     return [
       { message, fails: false },

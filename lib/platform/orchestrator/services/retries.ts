@@ -20,7 +20,10 @@ const RENEW_AFTER = 5;
 /** Returns the request for resources, with its launch, for one instance. The instance's record gets the fields in `more`. */
 export type InstanceLauncher = (more: Partial<Instance>) => Want;
 
-/** The back-off records of one step. A record that no missing instance uses loses its delay, and is deleted once none is missing. */
+/**
+ * Manages the back-off records of a service's failed instances during one step, and launches their successors when they
+ * are due.
+ */
 export class Retries {
   private readonly pass: Pass;
   private readonly all: Retry[];
@@ -53,9 +56,9 @@ export class Retries {
   }
 
   /**
-   * Returns a request for each of `vacant` missing instances whose back-off is over. Those that replace no failed instance come
-   * first, and the last of them inherit the failure counts of `leaving`, so that each count is passed on only once over several
-   * steps.
+   * Returns launch requests for `vacant` missing instances, less those whose back-off still runs. New instances that
+   * replace no failed one inherit the failure counts of the `leaving` instances. Those requests are ordered so that a
+   * count is passed on only once, even if placement takes several steps.
    */
   wants(
     hash: string,

@@ -17,7 +17,10 @@ import type { Retries } from './retries.js';
 import { locateNetwork, networkOwners } from './shared-network.js';
 import { ranWell } from './verdicts.js';
 
-/** The shortest drain delay of an instance with traffic. It is above 0, since 0 marks an instance that had no traffic. */
+/**
+ * The drain delay of an instance that had traffic but must stop at once. It is above 0, since 0 marks an instance that
+ * had no traffic.
+ */
 const LEAST_DRAIN_SECONDS = 0.001;
 
 /** The targets and budgets of one step of a service: how many instances of which version may run, and how many may stop. */
@@ -27,11 +30,14 @@ export class Rollout {
   readonly spec: ServiceSpec;
   readonly status: ServiceStatusRecord;
   readonly count: number;
-  /** The last deployed version, while it must supply the instances that the current one may not, as beside canaries. Else null. */
+  /**
+   * The last deployed version, if it must supply instances because the current version is held back or runs only as
+   * canaries or idle. Otherwise null.
+   */
   readonly fallback: VersionRecord | null;
   /** How many instances of the current version may run. */
   readonly quota: number;
-  /** Whether the deployment awaits a promotion, as a canary or the idle side of blue/green does. */
+  /** Whether the new version needs a promotion before it takes over, as with canaries or blue/green. */
   readonly gated: boolean;
   /** How many missing instances the deployment does not wait for, because their agents are lost and they fit nowhere else. */
   readonly absent: number;
@@ -166,17 +172,17 @@ export class Rollout {
     const { world, members } = this.pass;
     const isStopping = ({ instance }: ServiceMember): boolean =>
       Boolean(world.agent(instance.agentId)?.shutdown);
-    // If all serving instances are on stopping hosts, clients have nowhere else to go. A
-    // delay would only lengthen the pause for the volumes' move.
+    // Skip the drain delay if all ready instances are on hosts that shut down. Clients have nowhere else to go, so the
+    // delay would only lengthen the downtime.
     const isUrgent = isStopping(member) && members.every((one) => !one.passing || isStopping(one));
     const delay = Math.max(this.spec.drainDelay, own?.spec.drainDelay ?? 0);
     this.pass.stop(member, isUrgent ? Math.min(delay, LEAST_DRAIN_SECONDS) : delay);
   }
 
   /**
-   * Stops the instances that get no traffic, and up to `allowance` that serve, but at most `limit` in all. One that gets traffic but
-   * is not available uses none of the allowance, and is spared while the allowance is negative. One that `mayStop` holds back counts
-   * as stopped.
+   * Stops `members` in order, at most `limit` in all. A serving instance uses up one of `allowance`. One that gets
+   * traffic but is not available yet costs nothing, but is spared while the allowance is negative. One without traffic
+   * needs no allowance. An instance that `mayStop` holds back still counts against both limits.
    */
   stopWithin(
     members: readonly ServiceMember[],

@@ -17,7 +17,10 @@ export interface RouteCheck {
 
 const PASSED: RouteCheck = { deliveries: [], isPending: false };
 
-/** Probes an instance after ports were newly routed. One routed port must accept a connection: a new one, if a route was moved. */
+/**
+ * Checks that a running instance listens after a change that only routes more ports. One routed port must accept a
+ * connection. If a port also lost its route, only the newly routed ports count.
+ */
 export function checkRoutes(rollout: Rollout): RouteCheck {
   const { pass, spec, desired, status } = rollout;
   const { stable, deployment } = status;

@@ -30,7 +30,8 @@ export function stepSignals(rollout: Rollout): { deliveries: Delivery[]; signall
     const isHeard = pass.isHeardFrom(member);
     if (given!.signal === null) {
       if (isHeard) deliveries.push(...deliver(rollout, member, version, digest));
-      // An instance whose agent cannot write the files does not hold up the next wave.
+      // Count the instance as on trial, which holds up the next wave, unless its agent is silent or cannot write the
+      // files.
       onTrial += Number(
         isHeard && signalledMs !== undefined && !pass.world.delivery(member.instance.id)?.fault,
       );
@@ -55,7 +56,8 @@ export function stepSignals(rollout: Rollout): { deliveries: Delivery[]; signall
     )
       continue;
     if (!passing && !pass.hasAged(instance.launchedMs, START_MS)) continue;
-    // An instance without traffic needs no wave: a signal harms no client, and it may be waiting for just these files.
+    // Make only ready instances wait for their wave. A signal to an unready one harms no client, and it may be waiting
+    // for these files.
     if (passing && allowance-- <= 0) {
       waiting++;
       continue;

@@ -45,7 +45,7 @@ export function chooseStandbys(
   const qualifies = (agent: EngineAgent): boolean => !occupied.has(agent.id) && couldRun(agent);
   const chosen = (status.standbys ?? []).filter((id) => {
     const agent = pass.world.agent(id);
-    // Keep a disconnected standby, since its agent is usually just restarting.
+    // Keep the earlier standbys that still qualify, even disconnected ones, since those are usually just restarting.
     return agent !== null && (takesTasks(agent) || agent.status === 'disconnected') && qualifies(agent);
   });
   if (chosen.length < STANDBYS) {

@@ -15,7 +15,7 @@ export function hasStartedFor(
   const records = new ServiceRecords(world, name);
   const [desired, status] = [records.desired(), records.status()];
   if (desired === null || desired.deleted === true || desired.stopped !== undefined) return false;
-  // A start is not enough if the service needs a promotion, or if a rollback has replaced the version that was meant.
+  // Do not count a start if the service needs a promotion, or if a rollback has replaced the version that was meant.
   if (desired.spec.update.strategy !== 'rolling' || desired.cause === 'rollback') return false;
   if (!isDeploymentOf(status?.deployment, desired)) return false;
   const failure = status?.lastFailure;

@@ -8,7 +8,10 @@ import { ranWell } from './verdicts.js';
 
 /** How long an instance must be ready, with and without a check. Without one, only time shows that a program has started. */
 const TRIAL_MS = { checked: 1_000, unchecked: 5_000 } as const;
-/** The shorter time to be ready for a version that ran well. It applies while no other instance stops in favour of the new one. */
+/**
+ * The shorter trial for an instance of a version that ran well. It applies unless another instance is to stop in its
+ * favour.
+ */
 const SHORT_TRIAL_MS = { checked: 0, unchecked: 1_000 } as const;
 
 /** Sets `steadyMs` on the instances that have been ready for long enough to count as available. */
@@ -23,7 +26,7 @@ export function markSteady(
     ({ instance }) => (instance.evictedMs ?? instance.yieldsMs ?? instance.relieves) !== undefined,
   );
   const hasOld = active.some((one) => one.instance.hash !== deployment.hash || inputs.isStale(one));
-  // The image may turn out to have no HEALTHCHECK, in which case the check passes at once.
+  // Do not rely on an image check without a command: if the image has no HEALTHCHECK, that check passes at once.
   const mayPassAtOnce = spec.imageCheck !== undefined && spec.imageCheck.command === undefined;
   const trialMs = ({ instance }: ServiceMember): number => {
     const { hash, checks, recoveredMs, streak = 0, lastUpMs = 0 } = instance;
@@ -33,8 +36,8 @@ export function markSteady(
       checks.some(({ health, ready }) => (health && !mayPassAtOnce) || ready !== false);
     const kind = isChecked ? 'checked' : 'unchecked';
     const isCurrent = hash === deployment.hash;
-    // A recovered instance gets the full trial, since an agent that returns shows its tasks'
-    // last known state until it has reported on them.
+    // Give an instance that has failed or recovered the full trial. An agent that returns shows its tasks' last known
+    // state at first, which may be outdated.
     const isUnbroken = streak === 0 && recoveredMs === undefined;
     const isShort = ranWell(verdicts?.[hash]) && isUnbroken && !isMoving && !(isCurrent && hasOld);
     const usualMs = (isShort ? SHORT_TRIAL_MS : TRIAL_MS)[kind];

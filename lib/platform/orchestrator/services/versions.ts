@@ -137,7 +137,7 @@ export function rescaled(
   };
 }
 
-/** Returns an id that differs after every change of the spec, scaling included. */
+/** Returns the id of the service's latest change: the stored `changeId`, or else one made of the name and the version. */
 export function changeIdOf({ changeId, spec, version }: DesiredService): string {
   return changeId ?? `${spec.name.replaceAll('/', '_')}.${version}`;
 }

@@ -108,7 +108,8 @@ export function serviceView(
   const problems = serviceProblems(world, {
     spec,
     status: facts,
-    // Ignore retries once all instances are up, since a leader of 5dbb4db2 fills their places without deleting the records.
+    // Ignore retries once all instances are up, since a leader of an earlier release replaces failed instances without
+    // deleting those records.
     retries: count > facts.updated ? records.failedPlaces() : [],
   });
   const { progressMs = 0, stalledMs = 0 } = status?.deployment ?? {};
@@ -315,7 +316,8 @@ function instanceView(
     ready_ms: instance.readyMs ?? 0,
     message: tasks[0]?.message ?? '',
     restarts,
-    // A replacement that is still starting has not failed.
+    // Show inherited failures only once the instance is ready, so that a replacement which is still starting does not
+    // look failed.
     failures_in_a_row: passing ? failuresInARow(instance) : (instance.streak ?? 0),
   };
 }

@@ -5,7 +5,10 @@ import type { Owner } from '../records.js';
 import { portResources } from '../amounts.js';
 import { scalarsFor, type MemberNeed } from './sites.js';
 
-/** Reasons for a wait. They name no job, since other teams read them. */
+/**
+ * The reasons shown to a task that waits because resources or quota are kept for a gang. They name no job, since other
+ * teams read them.
+ */
 export const KEPT = 'kept for a gang in the queue';
 export const QUOTA_KEPT = 'the quota of its role is kept for a gang in the queue';
 
@@ -28,7 +31,10 @@ export interface GangKeep {
   readonly isStalled: boolean;
   /** Whether the gang kills tasks for these places. The victims' replacements must then not take the places. */
   readonly preempts: boolean;
-  /** Whether the last round set nothing aside for the gang. Roles that are not behind in fair share may then still go first. */
+  /**
+   * Whether nothing was set aside for the gang in the last round. Tasks of other roles may then still go first, unless
+   * fair share puts their role behind the gang's.
+   */
   readonly isNew: boolean;
 }
 
@@ -55,8 +61,8 @@ export function isOwed(need: MemberNeed, allowances: ReadonlyMap<string, RoleAll
 }
 
 /**
- * Returns the priority for comparing different roles. It is capped at the default unless the spec has `preempt`, since that needs a
- * permission and a high priority does not.
+ * Returns the priority by which requests of different roles are compared. Without `preempt` it is capped at the
+ * default, since anyone may set a high priority, whereas `preempt` needs a permission.
  */
 export function priorityAmongRoles({
   priority = 0,
@@ -74,7 +80,7 @@ export function outranks(claimant: KeepClaimant, keep: GangKeep): boolean {
       : priorityAmongRoles(claimant) - priorityAmongRoles(keep.request);
   if (lead > 0) return true;
   if (keep.preempts && lead < 0) return false;
-  // A run that has waited longer than the gang keeps its turn, unless priority or fair share puts it behind.
+  // Let a job's run that has waited longer than the gang go first, unless priority or fair share puts it behind.
   const isOlder = (claimant.queuedMs ?? Infinity) < keep.queuedMs;
   if (claimant.role !== role)
     return claimant.isService || claimant.isOwed || ((isOlder || keep.isNew) && !claimant.isBehind(role));
@@ -126,7 +132,10 @@ export class KeepBarrier {
     return this.kept.some(({ places }) => places.has(agentId));
   }
 
-  /** Whether the role's quota limit allows the task alone, but not together with the role's gangs. Backfilling jobs are not exempt. */
+  /**
+   * Whether the role's quota limit allows the task alone, but not together with the role's queued gangs. This also
+   * holds back short jobs that may otherwise use kept resources.
+   */
   barsQuota(role: string, allowances: ReadonlyMap<string, RoleAllowance>): boolean {
     const own = this.kept.map(({ keep }) => keep).filter(({ request }) => request.role === role);
     const isBarred = [...this.need].some(([name, wanted]) => {

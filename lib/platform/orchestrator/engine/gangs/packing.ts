@@ -84,7 +84,10 @@ export function openingsOn(
   return openings;
 }
 
-/** Works like `packGang`, but also needs a free port for `MASTER_PORT` on rank 0's agent, which comes first in the seats. */
+/**
+ * Packs the gang like `packGang`, but also requires a free port for `MASTER_PORT` on rank 0's agent. That agent comes
+ * first in the result's `seats`.
+ */
 export function packWithMasterPort<O extends Opening>(
   sites: Sites,
   shape: GangShape,
@@ -152,7 +155,10 @@ function fill<O extends Opening>(
   const taken = new Int32Array(openings.length);
   const seats = new Map<number, number>();
   let seated = 0;
-  /** Assigns members to openings whose spread domains have at most `neighbours` tasks. Returns the next limit, or Infinity if done. */
+  /**
+   * Makes one pass over the openings, and fills those whose spread domains have at most `neighbours` tasks. Returns the
+   * limit for the next pass, or Infinity if none is needed.
+   */
   const pass = (neighbours: number, withLastResorts: boolean): number => {
     const before = seated;
     let next = Infinity;

@@ -15,7 +15,10 @@ import { countLastAttempts, longestRunMs, groupTasksBySite, type TasksBySite } f
 import { evictionFor } from './victims.js';
 
 const RULES = {
-  /** How many waiting gangs may keep resources at once. Each costs a pass over the jobs' tasks, so a large cluster allows fewer. */
+  /**
+   * How many waiting gangs may keep resources at once: `timesAgents` divided by the number of agents, but from `fewest`
+   * to `most`. Each such gang costs a pass over the jobs' tasks.
+   */
   reservingGangs: { most: 8, fewest: 2, timesAgents: 16_000 },
   /** The most gangs for which one round looks for victims. */
   preemptors: 8,
@@ -52,7 +55,7 @@ export class GangQueueRound {
   readonly decisions: GangDecision[] = [];
   /** The resources set aside for each gang, including a gang that fits now but has not obtained them yet. */
   readonly keeps: GangKeep[] = [];
-  /** The `gangKey` of each gang with resources set aside. The next round reads it to tell which gangs are new to that. */
+  /** The `gangKey` of each gang with resources set aside. The next round uses it to set `GangKeep.isNew`. */
   readonly reservingGangs: Set<string> = new Set();
   private readonly cluster: RoundCluster;
   private readonly sites: Sites;
@@ -60,7 +63,10 @@ export class GangQueueRound {
   private readonly turns: RoleTurns<GangCandidate>;
   private readonly fitted: Set<GangKeep> = new Set();
   private readonly evicted: Set<string> = new Set();
-  /** By member request and `within`, the size of the smallest gang that found no places to keep. Larger ones are then skipped. */
+  /**
+   * For each kind of member (its request and `within`), the size of the smallest gang that will not fit even once tasks
+   * end. Gangs of at least that size skip the search.
+   */
   private readonly hopeless: Map<string, number> = new Map();
   private readonly foundNoVictims: Set<GangCandidate> = new Set();
   private preemptors = 0;
@@ -169,7 +175,8 @@ export class GangQueueRound {
       return {
         queueState: beyondQuota === null ? { kind: 'behind' } : { kind: 'quota', reason: beyondQuota },
       };
-    // A gang may run briefly on other gangs' places, but not keep them, so treat this gang as never ending.
+    // Treat this gang as never ending here. A short gang may run on resources that are kept for others, but must not
+    // keep them for itself.
     const prospect = this.prospectOf(gang, Infinity);
     const victims = want.request.preempt === true ? this.preempt(gang, prospect) : null;
     if (victims !== null) return { queueState: { kind: 'preempts' }, victims };
@@ -253,7 +260,7 @@ export class GangQueueRound {
     const { sites } = this;
     const need = needOf(want.request);
     const claimant = { role, endsMs, isOwed: isOwed(need, this.turns.allowances(role)) };
-    // Two gangs never keep the same resources, and never start on them.
+    // Subtract what the gangs ahead keep or start on, so that two gangs never get the same resources.
     const ahead = this.keeps.map((keep) => ({
       need: keep.need,
       places: this.fitted.has(keep) ? keep.places : placesAgainst(claimant, keep),

@@ -10,7 +10,7 @@ export interface PreemptionUnit {
   readonly key: string;
   readonly owner: Owner;
   readonly tasks: TaskFacts[];
-  /** The highest priority of the tasks, or Infinity if they are never preempted. */
+  /** The highest priority among the tasks, or Infinity if one of them may not be preempted. */
   priority: number;
   isStopping: boolean;
 }

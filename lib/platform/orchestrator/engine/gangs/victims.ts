@@ -7,8 +7,8 @@ import { victimRank, type TasksBySite, type PreemptionUnit } from './tenants.js'
 import type { Owner } from '../records.js';
 
 /**
- * Bounds the failed attempts in `spare` to fit the gang without one of its victims, since each scans all agents with space. After
- * that, only victims that make space for no member are spared.
+ * How often `spare` may try in vain to fit the gang without one of its victims, since each try scans many agents. After
+ * that, it spares only victims whose end makes space for no member.
  */
 const FAILED_SEATINGS = 20;
 
@@ -92,8 +92,8 @@ function clearedOn(
 }
 
 /**
- * Drops from `victims` those that the gang can do without, the most important first, and returns the gang's seats. Some are needless
- * because a killed gang frees other agents too.
+ * Removes from `victims` the tasks that need not be killed, trying the most important first. Returns the number of
+ * members on each agent, or null if the gang does not fit.
  */
 function spare(prospect: GangProspect, tenancy: TasksBySite, victims: Set<PreemptionUnit>): Seats | null {
   const { sites, suited, shape } = prospect;

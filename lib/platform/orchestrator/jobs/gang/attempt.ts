@@ -183,13 +183,19 @@ export class GangAttempt {
   }
 }
 
-/** Returns a reason to stop waiting for unreachable ranks, or null. Only a stopping attempt that completed or never began has one. */
+/**
+ * Returns the stop's message if the attempt need not wait for unreachable ranks, and otherwise null. That holds for a
+ * stopping attempt whose commands never started, or whose work is complete.
+ */
 function waiver(state: GangPlaced | GangStopping): string | null {
   if (state.phase !== 'stopping') return null;
   return state.wasReleased && state.cause.kind !== 'completion' ? null : state.cause.message;
 }
 
-/** Returns a rank's ended attempt as `failed` if that rank caused the gang to stop, and otherwise as `stopped`, however it exited. */
+/**
+ * Returns a rank's ended attempt as `failed` if that rank's failure stopped the gang. Any other rank counts as
+ * `stopped`, however it exited.
+ */
 function blame(attempt: TaskAttempt, cause: GangCause): TaskAttempt {
   if (cause.kind !== 'failure') return { ...attempt, outcome: 'stopped', message: cause.message };
   return cause.rank === attempt.index

@@ -54,7 +54,10 @@ export class GangRoster {
   }
 }
 
-/** Returns a rank as its peers reach it. A task in a container network has no DNS name, so its address is also its `host`. */
+/**
+ * Returns the name, address and ports at which the other ranks reach a rank. A task in a container network has no DNS
+ * name, so its `host` is its IP address.
+ */
 function reachableRank(spec: JobSpec, { index, taskIds, ended, hostname, seat, address }: GangMember): Peer {
   const name = ended?.taskId ?? taskIds[0] ?? '';
   if (address === undefined) return { ordinal: index, name, host: hostname, ip: seat.ip, ports: seat.ports };

@@ -8,8 +8,8 @@ import { GangRoster } from './peers.js';
 import type { GangMember } from './state.js';
 
 /**
- * Returns the agent calls that start a gang's prepared tasks. They are sent without waiting for the step's commit, so the phase
- * `running` must be stored already.
+ * Returns the agent calls that start a gang's prepared tasks. The calls do not wait for the step's commit, so call this
+ * only once the phase `running` is stored.
  */
 export function releaseDeliveries(world: World, job: DesiredJob, members: readonly GangMember[]): Delivery[] {
   let roster: GangRoster | undefined;

@@ -13,7 +13,7 @@ export function gangStatus(
   withRanks: boolean,
 ): api.JobGang {
   const { gang } = run;
-  // A queued gang that has task records counts as placed, although its stored phase changes only in the job's next step.
+  // Show a queued gang that has task records as placed, since its stored phase changes only in the job's next step.
   const isIdle = 'ranks' in gang && members.length === 0;
   const isPlaced = 'ranks' in gang && !isIdle;
   const ranks = isIdle ? gang.ranks.map(endedTask) : members.flatMap((one) => rankTask(world, run, one));
