@@ -25,7 +25,7 @@ export function admissionWarnings(proposal: Proposal, spec: Spec): Problem[] {
         : `${entry} has the role ${client.role}, and cannot connect; add that to allowFrom.roles`;
     const inGroup = readable(proposal, kind, `${groupOf(spec.name)}/${name}`);
     if (inGroup !== undefined) return `there is no ${kind} ${name}; write the whole name, ${inGroup.name}`;
-    // A missing job is no fault, since a job may exist only while it runs.
+    // Do not warn of a missing job, since a job may exist only while it runs.
     return kind === 'job' ? undefined : `there is no service ${name} that you may read; check its spelling`;
   };
   return services.flatMap((entry, i) => {

@@ -67,7 +67,7 @@ export interface ApplyInput {
   readonly restrictedLike?: string | undefined;
   /** The id that the client repeats in each attempt of the call, so that a retry can be told from a new apply. */
   readonly requestId?: string | undefined;
-  /** Set if the apply is the check of an undo: the version that the undo goes back to. */
+  /** The version that an undo goes back to. Set only when an undo runs this apply to check the spec. */
   readonly undoTo?: number;
 }
 
@@ -148,7 +148,8 @@ export function planApply(situation: ApplyContext, sent: ApplyInput): PlannedCha
     [...given.values()].flatMap((spec) => (spec.kind === 'service' ? jobsRunFor(world, spec) : [])),
   );
   faults.push(
-    // Chronos stores a job whatever its agents allow, so its jobs skip this check.
+    // Skip the check of host access for jobs from the Chronos API, since Chronos stores a job whatever its agents
+    // allow.
     ...(sent.manager === 'chronos' ? [] : hostAccessFaults(world, agents, grants)),
     ...referenceFaults(proposal),
     ...borrowFaults(proposal),
@@ -279,7 +280,7 @@ function planSpec(
   const records = new ServiceRecords(world, name);
   const isSameVersion = before !== null && (before_json === after_json || isScaling(before.spec, spec));
   const retry = spec.kind === 'service' && isSameVersion ? retryWrites(records, nowMs) : [];
-  // An undo authorizes its jobs separately, and only if they will run.
+  // Authorize the `dependsOn` jobs only if this apply may run them. An undo authorizes its jobs separately.
   const mayRunJobs = spec.kind === 'service' && undoTo === undefined && (!isSameVersion || retry.length > 0);
   const jobs = mayRunJobs ? authorizeJobs(proposal, spec, nowMs) : undefined;
   const isTakeover = before !== null && before.manager !== manager;
@@ -292,7 +293,8 @@ function planSpec(
     ...(isTakeover && { manager_before: before.manager, manager_after: manager }),
   };
   const warnings = [
-    // A shared volume that changes its manager gets no warning: projects apply it in turn, and a prune keeps its data.
+    // Warn of a change of manager, except for a shared volume: several projects may apply it in turn, and a prune keeps
+    // its data.
     ...(isTakeover && kindOf(spec) !== 'volume' ? [takeoverWarning(before.manager, manager)] : []),
     ...(job?.warnings ?? []),
     ...admissionWarnings(proposal, spec),
@@ -326,7 +328,8 @@ function planSpec(
     before !== null && (keepManager === true || (!isSameVersion && isVolumeEdit(before.spec, spec)));
   const installation = isKept ? before.installation : installationOf(manager);
   const wanted = before === null ? grant : renewedGrant(access, before.grant, grant);
-  // The spec needs a uid of its own, which a leader of an older release would ignore, using `nobody` or root.
+  // Find out whether the spec needs a uid of its own while a master is too old for that. As the leader, it would run
+  // the tasks as `nobody` or root.
   const isTooEarly =
     mastersBelow(LEVEL_OF.uidOwners) !== null &&
     usesOwnerUid({ spec, grant: isSameVersion ? wanted : grant, installation });
@@ -342,7 +345,7 @@ function planSpec(
       ? { grant: before.grant, installation: before.installation }
       : { grant: wanted, installation };
   const readable = readableAfter(proposal, spec);
-  // Applying the spec that a rollback has restored accepts that rollback.
+  // If the current version came from a rollback, mark that rollback as accepted, so that the status stops reporting it.
   const rollback = kind === 'service' ? records.desired()?.rollback : undefined;
   const accepted = rollback !== undefined &&
     rollback.accepted !== true && { rollback: { ...rollback, accepted: true } };

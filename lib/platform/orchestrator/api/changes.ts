@@ -82,7 +82,7 @@ function scaled(records: ServiceRecords, desired: DesiredService, instances: num
     invalid(
       `service ${name} scales itself from ${autoscale.min} to ${autoscale.max} instances; change autoscale in its spec`,
     );
-  // The rest of the spec is not validated again: it may be one that only an earlier release accepted.
+  // Validate only the number, since the rest of the spec may be one that only an earlier release accepted.
   const most = mostInstances(desired.spec);
   if (instances > most) invalid(`service ${name}: instances: must be at most ${most}`);
   const spec = { ...desired.spec, instances };
@@ -153,7 +153,8 @@ export function undoWrites(situation: ApplyContext, request: api.UndoServiceRequ
     next.grant,
     callerGrant(situation.world, situation.access, next.spec, [next.spec]),
   );
-  // The caller must be allowed to launch as the agent's user if the version did, since it would not work under the caller's own uid.
+  // If the version runs as the agent's own user, require the caller's right to that user, since the version would not
+  // work under the caller's uid.
   for (const one of grantedRights(target))
     if (one.user === '' && one.uidOwner === undefined) checkLaunch(situation.access, one);
   checkNotExposed(situation.access, records, target);

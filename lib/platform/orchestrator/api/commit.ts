@@ -37,7 +37,10 @@ const LINE_LIMIT = 2_500;
 interface CommitOptions {
   /** Whether to make every check, but commit nothing. */
   readonly dryRun?: boolean;
-  /** Whether to skip the checks of disk quota, because the writes only record volumes that have passed them and are reserved. */
+  /**
+   * Whether to skip the checks of disk quota, because the writes only record volumes that were checked and reserved
+   * earlier.
+   */
   readonly isDiskReserved?: boolean;
   readonly requestId?: string | undefined;
   /** A callback that gets the warnings about conflicting routes, ports and names before each commit. It may throw to refuse. */
@@ -45,8 +48,8 @@ interface CommitOptions {
 }
 
 /**
- * This master's queue of calls that would all conflict with each other, such as those that claim a port or a name, since each
- * rewrites the same guard record. The first entry has the turn, and each of the others waits for its function to be called.
+ * This master's queue of calls that rewrite a guard record, as when they claim a port or a name. They run one at a
+ * time, since they would all conflict. The first entry has the turn, and calling an entry's function gives it the turn.
  */
 const lineOf = remembered<ApiParts, (() => void)[]>(() => []);
 
@@ -127,8 +130,8 @@ export async function commitWrites(
 }
 
 /**
- * Throws if the client has left. It may have repeated the call at another master and gone
- * on, and this call would undo its later changes.
+ * Throws if the client has disconnected. The client may have repeated the call at another master and made further
+ * changes, which this call would undo.
  */
 function checkPresent({ isGone }: Caller): void {
   if (isGone?.() === true) throw new TepuiError('DEADLINE', 'the client left before its change was made');

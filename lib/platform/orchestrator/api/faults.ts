@@ -31,7 +31,7 @@ const SAMPLE_AGENT: EngineAgent = {
   mode: 'active',
 };
 
-/** Returns the faults of a spec, given its stored version and the agents. Each reads `KEY: cause`, as those of `launchFaults` do. */
+/** Returns the faults of a spec, given the stored spec (`before`) and the agents. Each fault has the form `KEY: cause`. */
 export function faultsOf(spec: Spec, before: Spec | null, agents: readonly EngineAgent[]): string[] {
   const changes = spec.kind === 'service' && before?.kind === 'service' ? changeFaults(spec, before) : [];
   return [...changes, ...(waitsForAgent(spec) ? [] : sizeProblems(spec, before, agents).map(keyed))];

@@ -63,7 +63,10 @@ export async function readApplication(
   return application;
 }
 
-/** Refuses a caller without the spec's role early, so that it causes no work. Planning checks all rights again, on the valid spec. */
+/**
+ * Throws if the caller may not write the spec's name in its role. This early check spares the work of validation;
+ * planning checks all rights again.
+ */
 function checkRole(access: Access, text: string): void {
   const identity = parseSpecIdentity(text);
   if (identity === null) return;

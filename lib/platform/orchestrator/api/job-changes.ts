@@ -38,8 +38,8 @@ export function leftToService(
 }
 
 /**
- * Returns whether an apply leaves the job paused or starts a run. `replaced` is the stored
- * job, or null unless the apply updates one.
+ * Returns whether an apply leaves the job paused, whether it starts a run, and any warnings. `replaced` is the stored
+ * job if the apply changes one, and otherwise null.
  */
 export function jobEffects(
   world: World,
@@ -61,8 +61,8 @@ export function jobEffects(
 }
 
 /**
- * Returns a fault if the spec drops a job's schedule or parents, which would make it run at once when the user probably wants it to
- * stop. Chronos's `R0/` is already one-off.
+ * Returns a fault if the spec drops a job's schedule or parents. The job would become one-off and run at once, when the
+ * user probably wants it to stop. Dropping a schedule that begins with `R0/` is allowed.
  */
 export function lostTriggerFaults(world: World, spec: JobSpec, before: Desired<Spec> | null): string[] {
   if (before?.spec.kind !== 'job' || !isOneOff(spec)) return [];

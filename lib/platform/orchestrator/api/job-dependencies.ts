@@ -80,7 +80,10 @@ export function jobsRunFor(world: World, spec: ServiceSpec): string[] {
   return jobs.filter((name) => !begun.some(({ job }) => job === name));
 }
 
-/** Returns the write that retries a deployment which failed before it began, as through a dependency. Otherwise no write. */
+/**
+ * Returns the write that retries the current deployment if it failed before it began, as because of a dependency.
+ * Otherwise returns none.
+ */
 export function retryWrites(records: ServiceRecords, nowMs: number): Write[] {
   const status = records.status();
   if (status?.deployment.unmet !== true || status.deployment.version !== records.desired()?.version)

@@ -37,7 +37,8 @@ export async function listServices(
     named?.map((name) => ownerOf('service', name)),
   );
   const silent = await askSilentAgents(replica);
-  // Take the index first. A change during the listing may then be in this list already, and is certainly in the next.
+  // Read the revision before the services, so that the client's next call cannot miss a change made during this
+  // listing.
   const index = replica.stateMachine.revision;
   const readsAll = access.allowsAll('service.read');
   const visible: { readonly name: string; readonly hasChanged: boolean }[] = [];

@@ -54,9 +54,9 @@ function targetFaults({ world, access, given }: Proposal, spec: Spec, specOf: Sp
 }
 
 /**
- * Returns the services that a spec may look up, once it has passed `lookupFaults`. Each has
- * its role, so that another team's later service of the same name is neither shown to the
- * instances nor given their traffic. The entries of earlier versions are kept.
+ * Returns the services that a spec may look up, including those of its earlier versions. Each entry has the service's
+ * role, so that the lookup does not follow another team's later service of the same name. The spec must have passed
+ * `lookupFaults`.
  */
 export function readableAfter(proposal: Proposal, spec: Spec): Readable[] | undefined {
   const { world } = proposal;

@@ -11,15 +11,12 @@ import { ownerOf } from '../engine/records.js';
 import type { EngineAgent } from '../engine/world.js';
 import { liveRecord, type Proposal } from './references.js';
 
-/**
- * Bounds the search for similar field names. A request may name 136,000 fields, and each
- * hint compares one with the agents' fields.
- */
+/** Bounds the search for a similar name to suggest for an unknown agent field. One request may name 136,000 fields. */
 const HINT_LIMITS = { perRequest: 100, candidates: 100, characters: 64 } as const;
 
 /**
- * Returns a function that finds the fields in a spec's rules that no agent has. Use it for
- * one request only. A cluster without agents takes any field.
+ * Returns a function that finds the fields in a spec's placement rules that no agent has. It finds none in a cluster
+ * without agents. Use it for one request only, since it caches the agents' fields.
  */
 export function fieldWarningFinder(
   agents: readonly EngineAgent[],

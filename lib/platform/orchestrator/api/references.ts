@@ -38,7 +38,7 @@ export function referenceFaults(proposal: Proposal): string[] {
     if (touched.length === 0) return [];
     const all = new Map(specs.filter((spec) => spec.kind === kind).map((spec) => [spec.name, spec]));
     const given = [...proposal.given.values()].filter((spec) => spec.kind === kind);
-    // References among the specs of one apply need no check, since the caller wrote them all.
+    // Check access only to specs outside this apply, since the caller wrote all those in it.
     const others = new Map([...all].filter(([name]) => !proposal.given.has(ownerOf(kind, name))));
     for (const spec of given) checkPrerequisites(proposal, spec, others);
     for (const { name } of kind === 'service' ? given : [])
@@ -82,7 +82,7 @@ export async function prepareReferences(specs: readonly Spec[]): Promise<void> {
   });
 }
 
-/** The services and jobs that a spec needs. */
+/** Returns the keys of the services, jobs and shared volumes that a spec refers to and cannot do without. */
 function targetsOf(spec: Spec): Owner[] {
   const lender = spec.kind === 'job' ? spec.volumesFrom?.service : undefined;
   const names = prerequisitesOf(spec);
@@ -107,8 +107,8 @@ export function dependentsAmong(specs: readonly Spec[]): Map<Owner, Owner[]> {
 }
 
 /**
- * Returns the writes, plus an unchanged copy of each record that they newly refer to. A commit compares only what it writes,
- * so the copy makes a new reference conflict with the removal of its target. The loser is planned again, and refused.
+ * Returns the writes, plus an unchanged copy of each record that they newly refer to. A commit checks the versions only
+ * of records that it writes, so the copy makes it conflict with a concurrent removal of that record.
  */
 export function withTargets(world: World, writes: readonly Write[]): Write[] {
   const targets = new Set<Owner>();
@@ -176,8 +176,8 @@ function checkPrerequisites(
 }
 
 /**
- * Returns the missing prerequisites and the cycle that involve a name in `touched`. A
- * dependant that the caller cannot change blocks no removal.
+ * Returns the faults for missing prerequisites, and for a cycle, that involve a name in `touched`. A dependant that the
+ * caller cannot change blocks no removal.
  */
 function graphFaults(
   { world, access, given }: Proposal,

@@ -1,5 +1,5 @@
-// A client repeats an apply whose answer is late. The repetition finds nothing to do, but
-// must still report what the first attempt did.
+// Lets a repeated apply report what its first attempt changed. A client repeats an apply whose answer is late, and the
+// repetition finds nothing to do.
 import type { api } from '../../../protocol/wire/index.js';
 import { ownerOf, type OwnerKind } from '../engine/records.js';
 import type { OrchestratorView } from '../host/view.js';
@@ -47,8 +47,8 @@ export function repeatableId({ dry_run: isDry, request_id: id = '' }: api.ApplyR
 }
 
 /**
- * Returns the change that an earlier attempt of this request made at another master, as far
- * as the records show it. A job's earlier spec is not kept.
+ * Returns `change`, or, if it is `none` because an earlier attempt of this request already made the change, that
+ * earlier change as far as the records show it.
  */
 export function withEarlierAttempt(
   view: OrchestratorView,

@@ -87,7 +87,10 @@ function checkVolume(access: Access, role: string, secrets: readonly string[]): 
   return { root: allows(false), privileged: allows(true) };
 }
 
-/** Returns the launch limits after an apply that only scales or changes nothing. Another principal's apply lifts no limit. */
+/**
+ * Returns the launch limits after an apply that only scales or changes nothing. The caller's own limits replace the
+ * stored ones, unless those are another restricted principal's.
+ */
 export function renewedGrant(access: Access, before: SpecGrant, own: SpecGrant): SpecGrant {
   return before === UNRESTRICTED || before.principal === access.principal.name ? own : before;
 }
@@ -118,7 +121,8 @@ export function inheritedGrant(world: World, access: Access, service: string): S
       'BAD_VERSION',
       `service ${service} has no restricted author; read it again, and repeat the change`,
     );
-  // Combine all of the author's grants under this manager, since each has only the image users of its own spec.
+  // Combine the grants of all the author's specs under this manager, since each grant lists only the image users of its
+  // own spec.
   const ofAuthor = world.owners().flatMap((owner) => {
     const other = world.record<Desired<Spec>>(owner)?.value;
     return other?.manager === manager &&

@@ -46,7 +46,10 @@ export function checkRoutePasswords(world: World, access: Access, secret: string
   }
 }
 
-/** Rejects with INVALID_ARGUMENT if a spec begins to take passwords from an invalid list. A missing secret costs only a warning. */
+/**
+ * Rejects with INVALID_ARGUMENT if a route newly takes its passwords from a secret that is not a valid list. A missing
+ * secret passes this check.
+ */
 export async function checkNewPasswordLists(
   { secrets }: ApiParts,
   world: World,

@@ -85,7 +85,10 @@ export function lacksServicePorts(world: World, spec: Spec): boolean {
   return unnumbered(spec).some((name) => assignedServicePort(assigned, name) === undefined);
 }
 
-/** Returns the spec without the assigned service ports that a client has sent back. A port that the stored spec names stays. */
+/**
+ * Returns the spec without the service ports that the masters assigned and a client has merely sent back. A port number
+ * that the stored spec itself names stays.
+ */
 export function withoutEchoedPorts(world: World, spec: Spec): Spec {
   const stored = spec.kind === 'service' ? storedService(world, spec.name) : undefined;
   if (spec.kind !== 'service' || stored?.servicePorts === undefined || stored.deleted === true) return spec;
@@ -165,7 +168,8 @@ function portsFor(world: World, desired: DesiredService, ledger: () => Ledger): 
   const { spec, servicePorts: held } = desired;
   const wanted = unnumbered(spec);
   if (wanted.length === 0 && held === undefined) return undefined;
-  // Only the ports' own numbers count as used, and not those in labels, since a label may name a port's assigned number.
+  // Count only the ports' own numbers as used, and not those in labels, since a label may name a port's assigned
+  // number.
   const used = new Set(spec.ports.map((port) => namedServicePort(spec, port)));
   const ports = new Map<string, number>();
   const give = (name: string, port: number): unknown => used.add(ports.set(name, port).get(name));
@@ -207,7 +211,7 @@ class Ledger {
       const { name, ports } = desired.spec;
       const earlier = desired.version === 1 ? [] : claimingVersions(new ServiceRecords(world, name));
       const claimed = [...heldPorts(desired), ...earlier.flatMap(({ spec }) => namedPorts(spec))];
-      // Host ports count too, since a load balancer may run on the agents.
+      // Count host ports as taken too, since a load balancer may run on the agents.
       for (const port of [...claimed, ...ports.flatMap(({ hostPort }) => hostPort ?? [])])
         this.holders.set(port, this.holders.has(port) && !this.isOnlyOf(port, name) ? null : name);
     }

@@ -75,8 +75,8 @@ function takeoverFaults(world: World, spec: Spec, mounted: ReadonlySet<string>):
 }
 
 /**
- * Returns the faults of a spec's `sharedVolumes`. Missing volumes go into `reported`, so
- * that one with many users does not crowd out other faults.
+ * Returns the faults of a spec's `sharedVolumes`. Each missing volume is reported once and added to `reported`, so that
+ * a volume with many users does not crowd out other faults.
  */
 function useFaults({ world, access, given }: Proposal, spec: Spec, reported: Set<string>): string[] {
   const { sharedVolumes, role } = spec;
@@ -144,8 +144,9 @@ function twinFinder(
   untouched: readonly Spec[],
   manager: string,
 ): (spec: Spec) => Spec | undefined {
-  // Both maps find a stored service by a key from `writtenPlaces`. One that the same manager's apply leaves out counts as the
-  // original whatever its program, since a built image is named after its service and so changes with a rename.
+  // Index the stored services by the keys from `writtenPlaces`. A service that its own manager's apply leaves out
+  // matches whatever its program, since a built image's name changes with the service's. Any other must also have the
+  // same program.
   const leftOut = new Map<string, Spec>();
   const byProgram = new Map<string, Map<string, Spec>>();
   for (const one of untouched) {
@@ -161,8 +162,8 @@ function twinFinder(
 }
 
 /**
- * Refuses a service that seems to be a renamed one. The old service stays unless it is
- * deleted, so a database would run twice on its directory.
+ * Returns a fault if the new service seems to be a renamed copy of `twin`. The old service stays until it is deleted,
+ * so a database would run twice on one directory.
  */
 function renameFaults(twin: Spec | undefined): string[] {
   if (twin === undefined) return [];

@@ -20,7 +20,7 @@ type Task = Pick<TaskView, 'frameworkId' | 'taskId' | 'name' | 'group' | 'launch
  */
 export function detailsFromSpec(world: World, access: Access, task: Task): Partial<api.TaskDetails> {
   if (task.frameworkId !== ORCHESTRATOR_ID) return {};
-  // A sidecar is named `SERVICE.CONTAINER`.
+  // Derive the name of the service or job from the task's. A sidecar's task is named `SERVICE.CONTAINER`.
   const isSidecar = task.group !== null && task.group !== task.taskId;
   const name = isSidecar ? task.name.slice(0, task.name.lastIndexOf('.')) : task.name;
   const found = versionAtLaunch(world, name, task);

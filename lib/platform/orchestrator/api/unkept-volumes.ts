@@ -15,7 +15,10 @@ import { listImageVolumes } from '../volumes/image-volumes.js';
 import type { ApplyInput } from './apply.js';
 import { liveRecord } from './references.js';
 
-/** How long an apply waits for agents to inspect images, and how many it inspects at once. Clients allow a second attempt 6 s. */
+/**
+ * How long an apply waits for agents to inspect images, and how many it inspects at once. The wait must stay below 6 s,
+ * the time that clients allow for a repeated call.
+ */
 const LIMITS = { waitMs: 5_000, atOnce: 8 } as const;
 
 /** Resolves with the paths that the spec's image declares, or with undefined if no agent can read the image in time. */
@@ -52,8 +55,8 @@ export async function unkeptVolumeFaults(
 }
 
 /**
- * Whether the manager is exempt from the check. Marathon starts each task with an empty
- * VOLUME, and Compose's mapping and packages choose what is kept.
+ * Whether specs from this manager skip the check of an image's VOLUMEs. Marathon starts each task with an empty VOLUME,
+ * and Compose files and packages already say what is kept.
  */
 function decidesVolumes(manager: string): boolean {
   return manager === 'marathon' || manager.startsWith('compose:') || isPackageManager(manager);

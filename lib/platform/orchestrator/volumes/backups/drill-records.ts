@@ -15,12 +15,15 @@ export interface DrillRecord {
   readonly sinceMs: number;
   readonly requested?: true | undefined;
   readonly running?: { readonly requested?: true | undefined } | undefined;
-  /** Set only in the write that ends an attempt, so that this write becomes an event. */
+  /** Set only in the write that ends an attempt, which tells the timeline to make an event of that write. */
   readonly hasJustEnded?: true | undefined;
   readonly proof?: (Proof & { readonly atMs: number }) | undefined;
   /** The last failed drill since the last one that passed (`proof`), and the number of such failures. */
   readonly failure?: (Failure & { readonly atMs: number; readonly count: number }) | undefined;
-  /** The times of the backups that passed a drill before and after the last failed drills. Backups between them are in doubt. */
+  /**
+   * The times of the last good backup before the latest failed drills, and of the first good one after them. Backups in
+   * between may be damaged.
+   */
   readonly failedBetweenMs?: readonly [number, number];
   /** What kept the last attempt from testing the backup. */
   readonly obstacle?: (Obstacle & { readonly atMs: number }) | undefined;
@@ -93,7 +96,8 @@ export function drillEnded(
   const message = outcome.message.slice(0, LONGEST_MESSAGE);
   if (outcome.kind === 'failure')
     return { ...record, failure: { ...outcome, message, atMs, count: (record.failure?.count ?? 0) + 1 } };
-  // A requested drill whose host has stopped it gets one more attempt.
+  // Request the drill once more if a user asked for it and this is its first obstacle on a host, since another host may
+  // work.
   const repeated = obstacle === undefined && outcome.hostname !== undefined ? running?.requested : undefined;
   return { ...record, requested: record.requested ?? repeated, obstacle: { ...outcome, message, atMs } };
 }

@@ -48,7 +48,10 @@ export interface BackupHistory {
 }
 
 export interface ArchiveHistory {
-  /** The lost agent's last report that the database had committed nothing after its last archived file, and until when that held. */
+  /**
+   * What the volume's agent last reported before it was lost: that the database had committed nothing after its last
+   * archived file, and until when.
+   */
   readonly idle?: IdleMark | undefined;
   readonly sinceMs: number;
   /** The stream and id of the task's last request for a base backup that was acted on, so that no request counts twice. */
@@ -63,7 +66,10 @@ interface Failure {
   readonly message: string;
   /** Whether a user cancelled the last attempt. The next one then waits for the schedule. */
   readonly cancelled?: true;
-  /** Since when every attempt has found the repository locked. Maintenance shows as postponed until such a lock could expire. */
+  /**
+   * Since when every attempt has found the repository locked. Maintenance is shown as postponed until the lock should
+   * have expired.
+   */
   readonly lockedSinceMs?: number;
 }
 

@@ -18,7 +18,10 @@ import type { HolderRef } from '../../volumes/volume.js';
 export interface RestoredHolder {
   readonly holder: HolderRef;
   readonly isShared: boolean;
-  /** All volumes of the instance, or the shared volume. One without a backup keeps its files, or is empty if the agent changes. */
+  /**
+   * All volumes of the instance, or the one shared volume. A volume without a `backup` keeps its files in a restore in
+   * place, and is otherwise empty.
+   */
   readonly volumes: readonly {
     readonly path: string;
     readonly sizeMb: number;
@@ -140,7 +143,7 @@ function awaitingSlot(
     ip: '',
     ports: {},
     volumes: volumes.map(({ path }) => path),
-    // The slot of a shared volume needs no limit yet, since that is in its spec.
+    // Mark a shared volume's slot as shared. Its size limit is filled in later, from its spec.
     ...(isShared && { shared: {} }),
   };
 }

@@ -1,4 +1,5 @@
-// What is backed up or maintained, when each is due, and what state it is in.
+// Lists the backup system's work items, and says when each is due and what state it is in. An item is a volume's
+// backup, the backup of the cluster's state, or a repository's prune or check.
 import { exactBackoffMs } from '../../../../base/primitives/index.js';
 import { mapInSlices } from '../../../../base/offload/index.js';
 import { CLUSTER_SUBJECT, LOCK_EXPIRY_MS } from '../../../../workloads/restic/index.js';
@@ -111,7 +112,10 @@ export function isWanted({ kind, volume }: BackupItem): boolean {
   return kind !== 'volume' || (volume !== undefined && volume.place !== null && volume.backup !== false);
 }
 
-/** Returns the settings of backups, or undefined if backups are off or a rehearsal is running. */
+/**
+ * Returns the settings of backups, or undefined if backups are off or the cluster was rebuilt from a backup and not yet
+ * resumed (a rehearsal).
+ */
 export function activeSettings(stateMachine: Records): BackupSettings | undefined {
   const settings = readSettings(stateMachine);
   return settings?.enabled === true && !isRehearsal(stateMachine) ? settings : undefined;
@@ -125,7 +129,7 @@ export function dueMs(subject: BackupItem, settings: BackupSettings): number {
   if (running !== undefined || requested === true) return 0;
   if (failure?.cancelled === true) return nextSlotMs(subject, settings, failure.atMs);
   if (failure !== undefined) {
-    // A check backs off for longer, since one that follows a failed check reads the whole repository.
+    // Back off for longer after a failed check, since the next check reads the whole repository.
     const [firstMs, maxMs] = kind === 'check' ? [HOUR_MS, EVERY_MS.check] : [FIRST_RETRY_MS, HOUR_MS / 2];
     return failure.atMs + exactBackoffMs({ firstMs, maxMs, factor: 2 }, failure.count - 1);
   }
@@ -186,7 +190,10 @@ export function subjectStatus(
   };
 }
 
-/** Whether the attempts fail on a repository lock that has yet to expire. A backup whose host died leaves such a lock. */
+/**
+ * Whether the attempts have been failing on a repository lock for less than its expiry time. A backup whose host died
+ * leaves such a lock.
+ */
 function awaitsLock(history: BackupHistory | undefined): boolean {
   const { atMs = 0, lockedSinceMs = -Infinity } = history?.failure ?? {};
   return atMs - lockedSinceMs < LOCK_EXPIRY_MS;

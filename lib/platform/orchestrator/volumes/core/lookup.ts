@@ -81,7 +81,7 @@ export function describeAwaitedImport(name: string): string {
 
 function locateOne(world: World, name: string, role: string): Ready | VolumeObstacle {
   const volume = sharedVolume(world, name);
-  // The role is checked at each launch, since another team may have taken the name.
+  // Check the role at each launch, since another team may have taken the name.
   if (volume?.role !== role)
     return { obstacle: `there is no shared volume ${name} in the role ${role}; apply it` };
   const { place } = volume;

@@ -31,7 +31,10 @@ export function otherGroupHolders(
   return all.filter((one) => one.name !== name || one.ordinal !== ordinal);
 }
 
-/** Returns the moves that go together with `own`, and watches them for changes. One that was deleted or replaced is undefined. */
+/**
+ * Returns the moves of the other volumes in the group of `own`, and watches them for changes. A move that was deleted
+ * or replaced is undefined.
+ */
 export function otherGroupMoves(pass: Pass, own: VolumeMove): [name: string, move: VolumeMove | undefined][] {
   return otherGroupHolders(pass.records.name, own).map((holder) => {
     if (holder.name !== pass.records.name) pass.watches.push(volumeOwner(holder.name));

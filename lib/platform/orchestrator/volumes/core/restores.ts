@@ -42,8 +42,8 @@ export function stepRestore(
 }
 
 /**
- * Returns how to place and stop volumes that no spec asks for. Those recovered from an archive get an agent that could run their
- * original service, since they are about to be used the same way.
+ * Returns how to place and stop restored volumes that no spec asks for. Volumes recovered from an archive get an agent
+ * that could run their original service, since a similar service is about to use them.
  */
 function moverWithoutSpec(pass: Pass, { from, to, restore }: RestoreMove): Mover {
   const mover = sharedMover(pass, diskNeeds(from.role, [], restore.isShared));
@@ -78,7 +78,8 @@ function findFault(pass: Pass, mover: Mover | null, move: RestoreMove): string |
   if (move.abort !== undefined) return move.abort;
   const agent = move.to === undefined ? undefined : world.agent(move.to);
   if (agent === null) return 'its agent was removed';
-  // The restore may have ended after the state's snapshot, and repeating it would then replace newer files.
+  // Give up a restore whose record predates a restore of the masters' state. It may have finished since, and repeating
+  // it would replace newer files.
   if (isStaleMove(world, records.name, move) && !(restore.retries && move.state === 'placing'))
     return "the cluster's state was restored or recovered meanwhile; check which files the volumes have";
   const fellows = otherGroupMoves(pass, move);
@@ -93,7 +94,7 @@ function findFault(pass: Pass, mover: Mover | null, move: RestoreMove): string |
   const isShared = declarationOf(world, records.name) !== null;
   if (mover !== null && (mover.needs.role !== move.from.role || isShared !== restore.isShared))
     return `the name ${records.name} now belongs to something else; choose another with \`tepui backups restore --as\``;
-  // Until users are stopped, waiting for the agent harms nobody.
+  // Give up on an unreachable agent only once users are stopped. Until then, waiting harms nobody.
   const hasStoppedUsers = all.some((one) => one?.state === 'stopping' || hasReachedSwap(one));
   if (agent?.status === 'unreachable' && hasStoppedUsers && !restore.retries)
     return `the agent on ${agent.hostname} is unreachable; repeat the restore to use another agent`;
@@ -125,7 +126,8 @@ function advance(
     wantPlace(pass, mover, move, slot);
     return { ...move, message: '' };
   }
-  // The leader that recorded the target was lost before the reservation was made, so place the restore again.
+  // If the target has no resources, the leader that recorded it was lost before reserving them, so place the restore
+  // again.
   if (!restore.inPlace && holdingOf(world, target).all.length === 0)
     return { ...move, state: 'placing', target: undefined, agentId: undefined };
   if (state === 'staging' || state === 'copying') return move;
@@ -141,7 +143,10 @@ function advance(
   return mover.stopUsers(move);
 }
 
-/** Whether the restore's files may not be downloaded yet. A silent agent counts, since an agent that restarts loses its downloads. */
+/**
+ * Whether the restore's files may be missing from the target. That includes a silent agent, since an agent that
+ * restarts loses its downloads.
+ */
 function lacksFiles(world: World, { state, target }: VolumeMove): boolean {
   if (state === 'waiting') return !isHeard(world.agent(target!.agentId));
   return state === 'placing' || state === 'staging';
@@ -175,8 +180,8 @@ function finish(pass: Pass, move: RestoreMove, slot: Slot): VolumeMove {
 }
 
 /**
- * Whether this restore may swap in its files: its users have stopped, and so have those of the other volumes in its group, unless
- * one of them has been swapped already.
+ * Whether this restore may swap in its files now. Its users must have stopped. So must those of the other volumes in
+ * its group, unless one of those volumes has been swapped already.
  */
 export function maySwap(world: World, name: string, move: RestoreMove): boolean {
   const fellows = otherGroupHolders(name, move)

@@ -26,8 +26,8 @@ export interface DueCall {
 }
 
 /**
- * Returns the calls that are due. The driver repeats each until it is done or refused. An
- * answer counts only while an equal call is still due.
+ * Returns the calls to agents that the copy set needs now, leaving out silent agents. The leader repeats each until it
+ * is done or refused.
  */
 export function dueCalls(world: World, set: CopySet): DueCall[] {
   const mayDrop = isConfirmed(world, set) || presentMembers(world, set.members).length === 0;

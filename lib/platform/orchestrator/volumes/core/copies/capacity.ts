@@ -26,8 +26,8 @@ import { copyOn, placeOf, setWrite, type CopySet } from './records.js';
 import { MOVE_RETRY_MS, beginMove, readyCopies } from './switches.js';
 
 /**
- * Returns what the services that use the copy set would lack after a failover, on each agent with a copy that can take over. If
- * there is such a copy, it adds the agents that could get a new one.
+ * Returns the resources that the copy set's services would still need on each agent that could take over. It covers the
+ * agents with a usable copy and, if there is one, the agents that could get a new copy.
  */
 export function failoverDemand(world: World, set: CopySet): CapacityDemand {
   const copies = promotableCopies(world, set).map(({ agentId }) => agentId);

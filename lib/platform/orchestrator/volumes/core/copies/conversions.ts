@@ -30,7 +30,10 @@ import {
 /** The wait before a failed conversion is retried. It is long because each attempt restarts the users. */
 const RETRY_MS = 3_600_000;
 
-/** Returns the writes that create a copy set for a slot's volumes. None if a volume mounted with them has a set, which they join. */
+/**
+ * Returns the writes that create a copy set for a slot's volumes. Returns none if they are mounted together with a
+ * volume that has a set, since they then join that set.
+ */
 export function createSet(pass: Pass, slot: Slot): Write[] {
   const { world, records, nowMs } = pass;
   const { role, ordinal, reservation, agentId: primary } = slot;
@@ -124,7 +127,8 @@ export function stepConversion({ world }: Pass, set: CopySet, change: CopySetCon
       copies: set.copies.map((one) => ({ ...one, isCurrent: false })),
     });
   const primary = world.agent(set.primary);
-  // Once all volumes are gone the conversion may end too: nothing depends on its outcome, and the copies should reach the trash.
+  // Allow giving up the conversion on a silent primary before the converting begins, or once all volumes are gone,
+  // since nothing then depends on its outcome.
   const mayEnd = change.phase === 'stopping' || presentMembers(world, claimedMembers(set)).length === 0;
   if (primary === null || (mayEnd && !isHeard(primary))) return end(set);
   if (change.phase === 'converting' || !haveUsersStopped(world, set)) return [];

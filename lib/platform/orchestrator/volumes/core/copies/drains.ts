@@ -21,8 +21,8 @@ export function leaveDrainedAgent(pass: Pass, set: CopySet): Write[] {
 }
 
 /**
- * Whether a drain of the copy set's primary agent would have to wait for the volumes to switch to a copy. It also answers before a
- * drain begins, since a drain may end at once.
+ * Whether a drain of the copy set's primary agent must wait for the volumes to switch to a copy. It may be called
+ * before the drain begins.
  */
 export function holdsDrain(world: World, set: CopySet): boolean {
   const primary = world.agent(set.primary);
@@ -40,7 +40,8 @@ function leaveStoppingHost(pass: Pass, set: CopySet): Write[] {
   const targets = shutdownTargets(world, set);
   if (targets.length === 0) return [];
   const space = capacitiesAmong(world, set, targets).find(({ leaving }) => leaving.length === 0);
-  // If none is known to have space, try an agent whose free resources this leader does not know yet. The move checks the fit.
+  // If no agent is known to have space, try one whose free resources this leader does not know yet. The move checks the
+  // fit.
   const to = space?.agentId ?? targets.find((id) => !world.capacities?.of(id));
   if (to !== undefined) return beginMove(world, set, { id: `shutdown-${set.id}-${nowMs}`, to, nowMs });
   const message = 'its users do not fit beside a current copy';

@@ -74,9 +74,9 @@ export function directoryNames(members: readonly SetMember[]): string[] {
 }
 
 /**
- * Returns the instances and shared volumes that a copy set should have, and its number of copies. A member stays while it or a
- * volume that is mounted with it asks for copies, so a set never splits. When two sets come to be mounted together, the members of
- * the one with the higher id leave it, and then join the other.
+ * Returns the stateful instances and shared volumes that a copy set should have, and its number of copies. A member
+ * stays while it, or a volume mounted with it, asks for copies. If two sets come to be mounted together, the one with
+ * the higher id gives up its members to the other.
  */
 export function wantedMembers(
   world: World,
@@ -121,7 +121,7 @@ export function sharedSlots(world: World, uses: readonly { readonly from: string
   return uses.map(({ from }) => slotOf(world, { name: from, ordinal: 0 }));
 }
 
-/** Whether the instance is on another agent than its volumes' primary, as after a failover. */
+/** Whether the instance is on an agent other than its volumes' primary, as after a failover. */
 export function isLeftBehind(
   world: World,
   name: string,

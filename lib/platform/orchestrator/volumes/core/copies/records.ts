@@ -25,13 +25,19 @@ export interface CopySet {
   readonly failure?: CopySetFailure | undefined;
   /** The ids of the primaries that the last failovers replaced. Their trash may have writes that the copy lacked. */
   readonly failedPrimaries?: readonly string[];
-  /** The `World.historyStart` when `primary` and `epoch` were last known to be right. A restore of the masters' state outdates it. */
+  /**
+   * The `World.historyStart` at which `primary` and `epoch` were last confirmed. After a restore of the masters' state
+   * it differs from the current one, until the agents confirm them again.
+   */
   readonly history: number;
   readonly lease?: LeaseRecord | undefined;
   /** Why there is no automatic failover, although the primary is silent. */
   readonly declined?: DeclineReason | undefined;
   readonly lastFailover?: FailoverRecord;
-  /** Whether some services still lack their resources since the last failover. Space is then made for them, or the volumes move on. */
+  /**
+   * Set after a failover until the set's services have their resources on the new primary. Meanwhile space is made for
+   * them, or the volumes move on.
+   */
   readonly awaitsUsers?: true | undefined;
 }
 
@@ -62,15 +68,21 @@ export interface CopyRecord {
   readonly isFaulty?: boolean;
   /** Since when the copy's agent has been silent, draining, faulty, unsuitable or short of disk. If that lasts, the copy is replaced. */
   readonly awayMs?: number | undefined;
-  /** Whether the copy is a failed primary that has been away since the failover. It is replaced without waiting for a reboot. */
+  /**
+   * Set if the copy's agent is a failed primary that has not returned since the failover. Such a copy is replaced
+   * without waiting for a reboot.
+   */
   readonly hasFailed?: true | undefined;
   /** Since when the copy's agent has lacked the resources to run the volumes' services. If that lasts, a better agent is sought. */
   readonly crampedMs?: number | undefined;
-  /** The stage of the copy's removal. `retired`: its agent must delete it. `dropped`: it is deleted, and `places` can be released. */
+  /**
+   * Set once the copy is being removed. `retired`: its agent must delete it. `dropped`: it is deleted, and `places` can
+   * be released.
+   */
   readonly end?: 'retired' | 'dropped';
   /**
-   * Set if the original may be lost, so that dropping the copy writes its files into its reserved volumes. `true`: the files stay
-   * there, since they may be newer than the backup that replaced the original. `in-trash`: they go on to the trash.
+   * What happens to a retired copy's files if they may be the only ones left. `true`: they are kept in the copy's
+   * reserved volumes. `in-trash`: they go to the trash. If absent, they are deleted.
    */
   readonly keepsFiles?: true | 'in-trash' | undefined;
 }
@@ -79,7 +91,10 @@ export interface CopyPlace extends Slot {
   readonly name: string;
 }
 
-/** A change in which the primary moves volumes into or out of the replicated subvolume. Each has a move with this id. */
+/**
+ * A change in which the primary moves volumes into or out of the replicated subvolume. Each affected member has a move
+ * record with this id.
+ */
 export interface CopySetConversion {
   readonly kind: 'conversion';
   readonly id: string;
@@ -94,7 +109,11 @@ export interface Switch {
   /** The kind of switch. Only a failover goes on without the primary, and so may lose writes. */
   readonly kind: 'move' | 'failover';
   readonly id: string;
-  /** The switch's progress. The commit that goes from `fenced` to `promoting` changes `primary`, `epoch` and the slots. */
+  /**
+   * The switch's progress. It waits for a current copy (`filling`), stops the users (`stopping`), sends the last writes
+   * (`flushing`), cuts the copy off from the old primary (`fencing`, `fenced`), and makes it writable (`promoting`,
+   * `done`). The set's `primary` and `epoch` change when `promoting` begins.
+   */
   readonly phase: 'filling' | 'stopping' | 'flushing' | 'fencing' | 'fenced' | 'promoting' | 'done';
   readonly sinceMs: number;
   /** The id of the agent that becomes the primary. Absent until a move has chosen its copy. */
@@ -103,11 +122,17 @@ export interface Switch {
   readonly epoch: number;
   /** The oldest snapshot that may be promoted. */
   readonly snapshot?: SnapshotId | undefined;
-  /** Keeps an automatic failover in the phase `fenced` until the leader has seen the old primary's lease run out. */
+  /**
+   * While true, an automatic failover stays in the phase `fenced`, until the old primary's lease has run out. Absent
+   * for other switches.
+   */
   readonly awaitsLease?: boolean | undefined;
-  /** The copy's age when it was fenced, which bounds the lost writes. It is 0 if the primary had sent its last writes. */
+  /**
+   * The copy's age when it was fenced, which bounds the lost writes. It is 0 if the primary had sent its last writes,
+   * and absent until known.
+   */
   readonly lossMs?: number;
-  /** Whether the move follows a failover to an agent without capacity for the users. */
+  /** Set for a move that follows a failover, because the services did not fit on the new primary. */
   readonly seeksRoom?: true | undefined;
   /** Why the switch is to be given up. */
   readonly abort?: string;

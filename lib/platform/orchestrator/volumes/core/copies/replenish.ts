@@ -24,7 +24,10 @@ const REPLACE_AFTER_MS = 300_000;
 /** The longest time between two steps of a copy set. It needs a timer, since a new user of its volumes causes no step. */
 export const REVIEW_MS = 5_000;
 
-/** Takes the next step towards the number of copies. It makes at most one request for disk, since each rewrites the set's record. */
+/**
+ * Takes the next step towards the wanted number of copies, and returns its writes. It makes at most one request for
+ * disk, since each request rewrites the set's record.
+ */
 export function replenish(pass: Pass, set: CopySet): Write[] {
   const { world } = pass;
   for (const step of [releaseUnused, noteAbsences, retireSurplus]) {
@@ -38,7 +41,7 @@ export function replenish(pass: Pass, set: CopySet): Write[] {
       takesTasks(world.agent(copy.agentId)) ? adjustmentWant(world, set, copy) : null,
     ),
   ].filter((one) => one !== null);
-  // The requests take turns, so that one which fits nowhere does not block the others.
+  // Make one request at a time, in rotation, so that one which fits nowhere does not block the others.
   if (wants.length > 0) pass.wants.push(wants[Math.floor(pass.nowMs / REVIEW_MS) % wants.length]!);
   return [];
 }
@@ -93,7 +96,7 @@ function releaseUnused({ world }: Pass, set: CopySet): Write[] {
   const copies = set.copies
     .filter(({ end, agentId }) => end !== 'dropped' && world.agent(agentId) !== null)
     .map((copy) => {
-      // A former primary may still have files in its volumes, until it has caught up or dropped the set.
+      // Keep all reservations of a copy that is not current, since a former primary may still have files in them.
       if (copy.isCurrent !== true || members.length === 0) return copy;
       return {
         ...copy,
@@ -148,8 +151,9 @@ function retireSurplus({ world }: Pass, set: CopySet): Write[] {
 }
 
 /**
- * Returns what to do with the files of a copy whose volumes are all gone (`keepsFiles`). They may be the only data, so they are kept
- * or trashed, unless the primary answers and the volumes have left the set.
+ * Returns the `keepsFiles` for a copy whose set has no volumes left. The files are deleted only if the primary answers
+ * and the volumes have left the set. Otherwise they may be the only data, so they go to the trash, or are kept if a
+ * backup was restored elsewhere.
  */
 function keptFiles(world: World, set: CopySet, { places }: CopyRecord): CopyRecord['keepsFiles'] {
   if (isHeard(world.agent(set.primary))) return set.members.length === 0 ? undefined : 'in-trash';

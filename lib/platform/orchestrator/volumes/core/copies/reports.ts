@@ -40,7 +40,10 @@ export function isSealedCopy(
   return status?.snapshot?.epoch === set.epoch && isSealed(recorded, shutdownNotice(status));
 }
 
-/** Returns a copy's snapshot if it has all of the set's volumes. The final one that the primary sent at its shutdown has the age 0. */
+/**
+ * Returns a copy's snapshot if it has all of the set's volumes, or undefined. A final snapshot, sent when the primary
+ * shut down, gets the age 0.
+ */
 export function usableSnapshot(
   world: World,
   set: CopySet,
@@ -80,7 +83,10 @@ export function reportingAgents(world: World, set: CopySet): string[] {
   return world.agents().flatMap(({ id, copyHost }) => (copyHost === undefined ? [] : id));
 }
 
-/** Returns the writes that mark copies as current or faulty, or confirm the primary. The set must not have changed since asking. */
+/**
+ * Returns the writes that follow from the agents' reports: they mark copies as current or faulty, or confirm the
+ * primary after a restore. The set must not have changed since the agents were asked.
+ */
 export function afterReports(world: World, set: CopySet, reports: Reports, nowMs: number): Write[] {
   if (!isConfirmed(world, set)) return confirm(world, set, reports, nowMs);
   const copies = set.copies.map((copy) => {
@@ -96,8 +102,8 @@ export function afterReports(world: World, set: CopySet, reports: Reports, nowMs
 }
 
 /**
- * After a restore of the state, takes the primary and the epoch from the agents' reports, but never lowers
- * the epoch. While the reports leave a doubt it writes nothing, and only a manual failover can go on.
+ * Returns the writes that take a copy set's primary and epoch from the agents' reports, after a restore of the masters'
+ * state. It never lowers the epoch, and writes nothing while the reports leave a doubt.
  */
 function confirm(world: World, set: CopySet, reports: Reports, nowMs: number): Write[] {
   const change = switchOf(set);
@@ -132,8 +138,8 @@ function confirm(world: World, set: CopySet, reports: Reports, nowMs: number): W
     });
   }
   if (silent.length > 0) return [];
-  // Confirm the primary unless a snapshot has a higher epoch. A higher epoch without a
-  // snapshot is from a fence whose switch never came.
+  // Confirm the primary unless a snapshot has a higher epoch. An agent's higher epoch alone only shows a switch that
+  // fenced it and never finished.
   if (primary !== undefined)
     return known.some(({ snapshot }) => (snapshot?.epoch ?? 0) > primary.epoch) ? [] : [setWrite(confirmed)];
   if (epoch > set.epoch) return [];

@@ -1,4 +1,5 @@
-// Steps copy sets: groups of volumes that are replicated together. Each runs after the step of the service or volume that stores it.
+// Steps copy sets: groups of volumes that are replicated together. A set is stepped together with the service or volume
+// under which it is stored.
 import type { EngineStep, Write } from '../../../engine/core.js';
 import { ownerOf } from '../../../engine/records.js';
 import type { World } from '../../../engine/world.js';
