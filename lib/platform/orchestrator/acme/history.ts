@@ -12,7 +12,10 @@ export interface HostRecord {
   readonly announcedMs: number;
   readonly certificate?: Certificate;
   readonly orders?: OrderHistory;
-  /** The service that last had the host name, so that another team does not inherit its certificate. 0.3.0 did not record it. */
+  /**
+   * The service that last had the host name, so that another team does not inherit its certificate. Absent from records
+   * of release 0.3.0.
+   */
   readonly holder?: CertificateHolder;
   /** Whether `tepui acme renew` has asked for a new certificate. */
   readonly requested?: boolean;

@@ -10,9 +10,8 @@ import { withoutAutoReplacement } from '../api/digest.js';
 import { liveRecord } from '../api/references.js';
 
 /**
- * Returns the spec without `replaceWhenGone: auto` if the stored service predates that default,
- * which is only for new services. Earlier releases stored their default `replaceAfter` as if it
- * had been written, and that value holds, so an unchanged file changes nothing.
+ * Returns the spec without the default `replaceWhenGone: auto` if the stored service predates that default, which is
+ * meant only for new services. Applying an unchanged file then changes nothing.
  */
 export function withKeptTiming(world: World, spec: Spec): Spec {
   if (spec.kind !== 'service' || spec.unreachable.replaceWhenGone !== 'auto') return spec;

@@ -68,7 +68,7 @@ export function numberStoredApps({ replica, view, timers }: ApiParts, logger: Lo
     }
     if (lacking.size > 0) timer ??= timers.after(delayMs, () => void attempt());
   };
-  // No first scan is needed, since the view reports every service when it loads.
+  // Listen for changes without scanning first, since the view reports every service when it loads.
   const forget = view.listen(review);
   return () => {
     isStopped = true;

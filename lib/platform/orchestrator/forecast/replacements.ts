@@ -12,8 +12,8 @@ import type {
 } from './types.js';
 
 /**
- * Returns one outcome for each workload that has an instance on a lost agent. As in the engine, higher priorities and then services
- * go first.
+ * Forecasts the replacement of the lost agents' instances, and returns one outcome for each affected workload. As in
+ * the engine, higher priorities go first, and services before jobs.
  */
 export function forecastReplacements(loss: LossScenario): ForecastOutcome[] {
   let forecast = new Forecast(loss);

@@ -34,7 +34,10 @@ export interface ForecastWorkload {
   readonly yields?: boolean;
   /** Whether lost instances are replaced within seconds, and so take resources before a volume's automatic failover does. */
   readonly isReplacedEarly?: boolean;
-  /** Why a lost instance does not start on another agent; null if it does. */
+  /**
+   * What keeps a lost instance from simply being replaced on another agent, such as its `volumes`. Null if nothing
+   * does.
+   */
   readonly tie:
     | 'volumes'
     | 'shared-volumes'
@@ -86,7 +89,7 @@ export function runningWorkload(world: World, owner: Owner): ForecastWorkload | 
 export function runningService(world: World, name: string): Running {
   const records = new ServiceRecords(world, name);
   const status = records.status();
-  // After a failed deployment, lost instances are replaced with the version that ran before.
+  // After a failed deployment, use the last deployed version, since lost instances are replaced with that one.
   const fallback =
     status?.deployment.state === 'failed' && status.stable !== null
       ? records.version(status.stable.version)

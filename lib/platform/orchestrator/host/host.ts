@@ -5,7 +5,7 @@ import type { api } from '../../../protocol/wire/index.js';
 import { concernsOrchestrator, isInUse } from './feed.js';
 import { Thread, type HostParts } from './thread.js';
 
-/** The delay before a failed thread is restarted, by when the calls that it made have been committed or refused. */
+/** The delay before a failed thread is restarted. It gives the thread's last calls time to be committed or refused. */
 const RESTART_MS = 2_000;
 
 /** Runs the orchestrator's thread while this master leads, from the moment that a service or job exists. */

@@ -28,7 +28,10 @@ import type {
 } from '../worker/messages.js';
 import { ChangeFeed, SLICE } from './feed.js';
 
-/** The prefix of the orchestrator's session ids. One client session in 4 billion gets it by chance, and is then closed early. */
+/**
+ * The prefix of the orchestrator's session ids, by which a new thread finds and closes earlier sessions. One client
+ * session in 4 billion has it by chance, and is closed too.
+ */
 const SESSION_PREFIX = '0c4e57a7';
 
 /** The master's handle on the orchestrator's thread. */
@@ -102,7 +105,7 @@ export class Thread {
   private closeEarlierSessions(): void {
     const { replica, sessions } = this.parts;
     for (const { session } of replica.stateMachine.sessions.list()) {
-      // If this fails, the session expires or the next thread closes it.
+      // Ignore a failure to close: the session then expires, or the next thread closes it.
       if (session.startsWith(SESSION_PREFIX)) sessions.closeSession(session, () => {});
     }
   }

@@ -44,7 +44,7 @@ export function imageCheckOf(spec: Spec): mesos.HealthCheck | undefined {
   const { command, interval, timeout, grace, failures } = spec.imageCheck;
   return {
     type: 'COMMAND',
-    // Mesos requires a command, even if the agent runs the image's instead.
+    // Use `true` if the spec has no command: Mesos requires one, even though the agent runs the image's instead.
     command: commandOf(command ?? 'true'),
     ...(interval !== undefined && { interval_seconds: interval }),
     ...(timeout !== undefined && { timeout_seconds: timeout }),

@@ -1,4 +1,5 @@
-// Adapts ports and addresses to the cluster network. While that is off, `cluster` is the name of a CNI network like any other.
+// Adapts ports and addresses to the cluster network. While that network is off, `cluster` names an ordinary CNI
+// network.
 import { instanceHostName, networkKeysInUse, type Spec } from '../../../workloads/spec/index.js';
 import type { RecordView } from '../../../consensus/state/index.js';
 import { CLUSTER_NETWORK, type api } from '../../../protocol/wire/index.js';
@@ -64,7 +65,7 @@ export function usesClusterNetwork({ key, value }: RecordView): boolean {
     const { spec, clusterNetwork } = decodeRecord(value) as { spec?: Spec; clusterNetwork?: true };
     return spec?.network === CLUSTER_NETWORK || clusterNetwork === true;
   } catch {
-    // A newer release wrote the record, so assume that it needs the network.
+    // The record cannot be decoded, as when a newer release wrote it, so assume that it needs the network.
     return true;
   }
 }

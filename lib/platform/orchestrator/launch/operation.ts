@@ -225,7 +225,7 @@ function processOf(
 
 function programOf({ command, image, args = [] }: ContainerSpec): mesos.CommandInfo {
   if (command === undefined) return { shell: false, arguments: args };
-  // In a container of type DOCKER, the arguments do not begin with the program's name.
+  // Drop the program's name from the arguments, since a container of type DOCKER does not expect it there.
   if (typeof command !== 'string' && image !== undefined)
     return { ...commandOf(command), arguments: command.slice(1) };
   return commandOf(command);

@@ -42,7 +42,7 @@ export interface TaskLaunchFacts {
   readonly routedPorts?: readonly string[] | undefined;
   /** What the author of the spec may launch. */
   readonly allowed: AuthorGrant;
-  /** Whether containers run without no_new_privs. See `Desired.mayGainPrivileges`. */
+  /** Whether containers run without no_new_privs. It is absent for specs stored by release 0.2.0 or earlier. */
   readonly mayGainPrivileges?: true | undefined;
   /** The package installation whose uid the tasks run under, if they belong to a package. */
   readonly installation?: string | undefined;
@@ -82,7 +82,7 @@ export function taskLaunch(
   const imageCheck = isService && isMain ? spec.imageCheck : undefined;
   return {
     ...launchOwner(spec),
-    // Only services restart in place, since a job's task runs at most once.
+    // Give only a service's task a policy for restarts in place, since a job's task runs at most once.
     ...(isService && { restart: restartPolicy(spec, isMain, filesId) }),
     ...(container.workingDir !== undefined && { working_dir: container.workingDir }),
     ...(isService && isMain && spec.idle === true && { idle: true }),
@@ -159,7 +159,7 @@ export function podLaunch(
 ): api.TaskLaunch {
   return {
     ...emptyLaunch(),
-    // The agent must know the pod's service or job before the tasks start.
+    // In the cluster network, name the pod's service or job here too, since the agent needs it before the tasks start.
     ...(isInClusterNetwork(spec, agent) && launchOwner(spec)),
     ...apiLaunch(spec),
     filled_mounts: containersOf(spec).flatMap((container) => filledMounts(spec, container)),

@@ -1,5 +1,5 @@
-// A role's trash may hold as much as its disk limit. Beyond that the role gets no space for new files, but nothing is
-// deleted.
+// Limits a role's trash to the size of its disk quota. A role that exceeds this gets no space for new files, but
+// nothing is deleted.
 import type { Access } from '../../../protocol/auth/index.js';
 import { TepuiError } from '../../../base/primitives/index.js';
 import { roleAndAncestors } from '../../../base/resources/index.js';
@@ -22,8 +22,9 @@ export function trashLimits(stateMachine: StateMachine, access: Access, roles: r
 }
 
 /**
- * Returns the limits to check the trash against: those under which the writes add, grow, replace, move or restore a volume.
- * Removals, and recoveries from a lost agent, are not checked.
+ * Returns the disk limits against which the trash must be checked before these writes. Those are the limits of roles in
+ * which the writes add, grow, replace, move or restore a volume. Removals, and recoveries from a lost agent, need no
+ * check.
  */
 export function trashLimitsOfWrites(
   stateMachine: StateMachine,

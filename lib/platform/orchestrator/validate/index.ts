@@ -8,8 +8,8 @@ import { launchFaults } from '../api/faults.js';
 import { cycleFaultFinder, portFaults } from '../api/lookup-faults.js';
 
 /**
- * Throws the errors that every cluster would answer with. A service or volume that the specs
- * only name is no fault, since it may exist there.
+ * Throws the errors that any cluster would give for an apply of these specs. A reference to a service or volume outside
+ * the specs is no error, since it may exist in the cluster.
  */
 export function validateApply(specs: readonly Spec[], manager: string): void {
   checkApplyLimits({ specs, remove: [], manager });

@@ -45,7 +45,7 @@ type CopyAction = 'volume.export' | 'volume.import';
 
 export function volumesHandlers(parts: VolumeParts): Handlers<VolumesMethods> {
   const send = async (volume: KnownVolume, request: api.TransferRequest, call: Given<api.VolumeCall>) => {
-    // The prefix keeps clients from reaching the transfers of moves.
+    // Prefix the transfer's id, so that clients cannot reach the transfers of moves.
     const named = { ...call, volume: volume.name, transfer: `client/${request.transfer}` };
     return (await callVolumes(parts, volume.agent, named)).transfer!;
   };
@@ -125,8 +125,8 @@ function checkMayImport(world: World, access: Access, volume: KnownVolume): void
 }
 
 /**
- * Returns the target on which `service.write` lets the caller fill a volume that awaits its first import. Null if the caller lacks
- * that right, or has `volume.import` anyway.
+ * Returns the access target for a volume's first import, which needs only `service.write`. Null if the volume awaits no
+ * first import, or if the caller lacks that right or has `volume.import` anyway.
  */
 function firstImportTarget(world: World, access: Access, volume: KnownVolume): Target | null {
   if (access.allows('volume.import', volumeTarget(volume)) || !access.allows('service.write')) return null;
@@ -162,7 +162,8 @@ function findVolume(
     (one) => one.name.id === id && one.role === role,
   );
   if (found !== undefined) return found;
-  // A caller without rights to the role does not learn which volumes it has.
+  // Check access before reporting the volume as unknown, so that a caller without rights to the role does not learn
+  // which volumes it has.
   if (!access.allows(action, { id, role })) access.check(action, { id, role });
   const names = [agentId, id, role].map((text) => JSON.stringify(text.slice(0, 255)));
   throw new TepuiError(

@@ -9,7 +9,10 @@ import { borrowersIn } from './core/users.js';
 import { allServiceRecords, type KnownVolume } from './inventory.js';
 import { movesOf } from '../compat/stored-volumes.js';
 
-/** The parts that a reservation can have in a move. `VolumeStatus.move` describes each. */
+/**
+ * The part that a reservation has in a move: its `source` or `target`, the target of a move that was given up
+ * (`abandoned`), volumes left behind with files (`kept`), or the disk of a replica (`copy`).
+ */
 type Part = 'source' | 'target' | 'abandoned' | 'kept' | 'copy';
 
 /** Returns, by label, the part of each reservation that is in a move, was left by one, or belongs to a copy. */

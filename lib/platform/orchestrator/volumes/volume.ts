@@ -3,7 +3,10 @@ import type { BackupSpec } from '../../../workloads/spec/index.js';
 import type { ReleaseRecord } from '../services/records.js';
 import { isRestoring, type VolumeMove } from './core/move-records.js';
 
-/** A holder: a stateful instance or a shared volume. Its volumes have one reservation, so they are placed and moved together. */
+/**
+ * Names a "holder" of volumes: a stateful instance, or a shared volume (with ordinal 0). A holder's volumes share one
+ * reservation, so they are placed and moved together.
+ */
 export interface HolderRef {
   /** The name of the stateful service, or of the shared volume itself. Access rules use this name. */
   readonly name: string;

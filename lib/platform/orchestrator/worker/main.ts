@@ -3,5 +3,5 @@ import { parentPort, workerData } from 'node:worker_threads';
 import { SYSTEM } from '../../../client/internal/index.js';
 import { runOrchestrator } from './run.js';
 
-// If this promise rejects, the thread ends, and the master starts another.
+// Leave a rejection unhandled, so that it ends the thread and the master starts another.
 void runOrchestrator(parentPort!, SYSTEM, (workerData as { frameworkId: string }).frameworkId);

@@ -48,7 +48,7 @@ export async function runOrchestrator(
       principal: PRINCIPAL,
       gpus: true,
       capabilities: ['RESERVATION_REFINEMENT'],
-      // Without a failover timeout the tasks keep running, however long the cluster has no leader.
+      // Set no failover timeout, so that the tasks keep running however long the cluster has no leader.
       failoverTimeoutMs: NO_FAILOVER_TIMEOUT_MS,
       acknowledge: 'manual',
       handlers: {

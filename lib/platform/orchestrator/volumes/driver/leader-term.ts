@@ -28,7 +28,10 @@ export interface DriverParts extends VolumeParts {
   readonly repositories: Pick<Repositories, 'access'>;
 }
 
-/** One term of one leader. All writes of the driver go through it, so none counts in another term. */
+/**
+ * The volume driver's state for one term as the leader. All of the driver's writes go through it and carry the term, so
+ * they are refused in any other term.
+ */
 export class LeaderTerm {
   readonly parts: DriverParts;
   private readonly term: number;
@@ -76,7 +79,10 @@ export class LeaderTerm {
     if (writes.length > 0) await commit(parts.replica, { kind: 'records-write', term, writes });
   }
 
-  /** Returns the move's current record, or null once this leader is no longer to put files into the move's target. */
+  /**
+   * Returns the move's current record, or null if this leader should stop filling its target, as when the move was
+   * given up or the term has ended.
+   */
   current<Kind extends FillingMove>(name: string, { id, kind, ordinal, target }: Kind): Kind | null {
     const world = this.parts.view.world();
     const move = lastMoveOf(world, { name, ordinal });

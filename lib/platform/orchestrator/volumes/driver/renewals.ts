@@ -11,7 +11,10 @@ import { leasedSet } from '../core/copies/leases.js';
 import { isConfirmed, setKey, setWrite, type CopySet } from '../core/copies/records.js';
 import { LeaderTerm } from './leader-term.js';
 
-/** Passes an agent's question `leases` to the leader, in the name of the agent that owns the stream. */
+/**
+ * Forwards an agent's request to renew its leases to the leader. It sets the request's agent id to that of the
+ * connection, so that no agent can ask for another.
+ */
 export function askForLeases(replica: Replica, agentId: string, question: Uint8Array): Promise<Uint8Array> {
   const body = LEASE_REQUESTS.encode({ ...LEASE_REQUESTS.decode(question), agent_id: agentId });
   return new Promise((resolve, reject) =>

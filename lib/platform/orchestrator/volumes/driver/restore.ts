@@ -28,8 +28,8 @@ const LIMITS = {
 } as const;
 
 /**
- * Drives one restore. The agent keeps the downloads under the restore's id, so the next
- * leader continues it. An agent that restarts begins anew.
+ * Drives one restore. The agent keeps the downloads under the restore's id, so the next leader can continue. If the
+ * agent restarts, the downloads begin anew.
  */
 export class RestoreRun {
   private readonly holderName: string;
@@ -90,8 +90,8 @@ export class RestoreRun {
   }
 
   /**
-   * Archives the spooled files before the swap, and returns warnings. A database spools its
-   * last commits as it stops, and a later recovery may need them.
+   * Waits until the volumes' spooled files are archived, and returns a warning for each volume where that failed. A
+   * database spools its last commits as it stops, and a later recovery may need them.
    */
   private async saveSpools(): Promise<string[]> {
     const { parts } = this.leaderTerm;
@@ -108,7 +108,8 @@ export class RestoreRun {
     );
     const { replica, view } = this.leaderTerm.parts;
     const known = volumeIn(this.leaderTerm.parts, target!, source.path);
-    // Disk quota never keeps a volume from getting its own files back. Another volume's files count against quota, like an import.
+    // Limit the download by the role's remaining disk quota only if the backup is another volume's. A volume can always
+    // get its own files back.
     const isOwn = parseVolumeName(source.backup.name).name === this.holderName;
     const leftMb = isOwn ? Infinity : diskLeftMb(replica.stateMachine, view.world(), known.role);
     return this.call(source, {
@@ -137,7 +138,7 @@ export class RestoreRun {
       last,
       target_ms: targetMs,
       id: `${this.move.startedMs}`,
-      // A rebuild replaces no files, so it may try even without spare disk space.
+      // Require spare disk space, except in a cluster's rebuild, which replaces no files.
       needs_headroom: !this.move.restore.retries,
     };
   }
@@ -151,7 +152,7 @@ export class RestoreRun {
 
   private async handleFailure({ code, message }: TepuiError): Promise<void> {
     const { clock, replica } = this.leaderTerm.parts;
-    // UNKNOWN_VOLUME is temporary too, since the record names a new volume before that is created.
+    // Treat UNKNOWN_VOLUME as temporary too, since the record names a new volume before that volume is created.
     const isPassing = PASSING.has(code) || code === 'COPY_LOST' || code === 'UNKNOWN_VOLUME';
     this.failingSinceMs ??= clock.monotonicMs();
     if (isPassing && clock.monotonicMs() - this.failingSinceMs < LIMITS.waitLimitMs) return;

@@ -66,11 +66,12 @@ export class MoveCopy {
   }
 
   /**
-   * Throws unless a target that already has files equals the source, or the source is empty. Such files are from an earlier leader's
-   * copy or from before a restore, and are never replaced.
+   * Checks a target that already has files, as from an earlier leader's copy. Throws unless they equal the source's, or
+   * the source is empty. The target's files are never replaced.
    */
   private async checkCopied(source: KnownVolume, target: KnownVolume): Promise<void> {
-    // An empty source means that a restore of the state has taken the masters back into a move that had finished.
+    // Accept the target if the source is empty: the move had finished, and a restore of the masters' state has brought
+    // its record back.
     if (await this.isEmpty(source)) return;
     if ((await this.digestOf(source)) !== (await this.digestOf(target)))
       throw new TepuiError(

@@ -50,7 +50,7 @@ function findObstacle(
   { service, ordinal, path, isShared }: Home,
 ): string | null {
   const { role } = entry;
-  // A label keeps only the end of a very long name, so the whole name is unknown.
+  // Refuse if the name may have been cut off: the reservation's label keeps only the end of a very long name.
   if (flatName(`/${service}`) === flatName(service)) return 'apply its spec first';
   const records = new ServiceRecords(world, service);
   const desired = records.desired();
@@ -77,8 +77,8 @@ export function isBeingPlaced(world: World, { home, role }: TrashedFiles): boole
 }
 
 /**
- * Creates the empty volume, and its `#slot` record unless it is a framework's. Their names derive from the entry's id, so a repeat
- * continues where an interrupted call stopped.
+ * Creates an empty volume for a trash entry, and its `#slot` record unless the volume is a framework's. The names
+ * derive from the entry's id, so a repeated call continues where an interrupted one stopped.
  */
 export async function recreate(parts: VolumeParts, caller: Caller, entry: TrashedFiles): Promise<void> {
   const { home, role, agent } = entry;
@@ -92,7 +92,8 @@ export async function recreate(parts: VolumeParts, caller: Caller, entry: Trashe
   const disk = former.traits!.disk!;
   const persistence = { ...disk.persistence!, id: `${label}-${isShared ? SHARED_VOLUME_SUFFIX : 0}` };
   const [volume] = withReservation([withTraits(former, { disk: { ...disk, persistence } })], place);
-  // Create the volume first, since the leader drops a `#slot` that holds nothing. The record must follow even if the client left.
+  // Create the volume before its `#slot` record, since the leader deletes a slot that holds nothing. Then write the
+  // record even if the client has left.
   await createVolume(parts, caller.access, entry, agentId as AgentId, volume!);
   await commitWrites(
     parts,
@@ -113,7 +114,7 @@ export async function recreate(parts: VolumeParts, caller: Caller, entry: Trashe
 
 function keptSlot({ replica }: VolumeParts, { ordinal, isShared }: Home, place: ReleaseRecord): Slot {
   const { hostname: host = '', ip = '' } = agentFacts(replica.stateMachine, place.agentId) ?? {};
-  // A shared volume's limit was in its spec. A guessed limit could kill its users, so the volume has none until it is applied again.
+  // Give a shared volume no size limit until its spec is applied again, since a guessed limit could kill its users.
   return { ...place, ordinal, host, ip, ports: {}, ...(isShared && { shared: {} }) };
 }
 

@@ -115,7 +115,7 @@ async function advance(parts: VolumeParts, caller: Caller, pairs: readonly Pair[
     if (clock.monotonicMs() >= untilMs) return { ...progress, state: 'stopping' };
     await new Promise<void>((resolve) => timers.after(LIMITS.pollMs, resolve));
   }
-  // A move or a removal may have begun meanwhile.
+  // Check the targets again, since a move or a removal may have begun meanwhile.
   await currentState(parts.replica);
   for (const { entry, target } of pairs) checkTarget(parts, caller.access, entry, target);
   const filled = pairs.filter(({ entry, target }) => !isSuccessor(target, entry));
@@ -126,7 +126,7 @@ async function advance(parts: VolumeParts, caller: Caller, pairs: readonly Pair[
   );
   await Promise.all(pairs.map((pair) => swap(parts, pair)));
   await close(parts, pairs);
-  // The files are in place, so a failure to record that must not fail the restore.
+  // Ignore a failure to record the restore, since the files are already in place.
   await recordRestore(parts, caller, pairs).catch(() => {});
   return { ...progress, state: 'done' };
 }
@@ -166,7 +166,10 @@ async function stage(parts: VolumeParts, pair: Pair, untilMs: number): Promise<a
   return staged;
 }
 
-/** Kills the volumes' running users. Their replacements do not run before the swap, so a repeated call does not kill those. */
+/**
+ * Kills the instances that are running with the volumes. A repeated call spares their replacements, which do not start
+ * running before the swap.
+ */
 async function killUsers(parts: VolumeParts, caller: Caller, pairs: readonly Pair[]): Promise<void> {
   await commitWrites(parts, caller, (situation) => {
     const users = pairs.flatMap(({ target }) => runningUsers(parts, target));
@@ -183,7 +186,7 @@ async function swap(parts: VolumeParts, pair: Pair): Promise<void> {
       `${pair.entry.name} has all its old or all its new files, and \`tepui volumes trash\` lists the others: ${asTepuiError(error).message}`,
     );
   });
-  // If this call fails, the entry merely stays in the trash until it expires.
+  // Mark the entry as restored, and ignore a failure: the entry then merely stays in the trash until it expires.
   await callSource(parts, pair, { verb: 'MARK_RESTORED' }).catch(() => {});
 }
 
