@@ -12,10 +12,7 @@ export interface HostRecord {
   readonly announcedMs: number;
   readonly certificate?: Certificate;
   readonly orders?: OrderHistory;
-  /**
-   * The service that last had the host name, so that another team does not inherit its certificate. Absent from records
-   * of release 0.3.0.
-   */
+  /** The service that last had the host name, so that no other team inherits its certificate. Absent in 0.3.0's records. */
   readonly holder?: CertificateHolder;
   /** Whether `tepui acme renew` has asked for a new certificate. */
   readonly requested?: boolean;

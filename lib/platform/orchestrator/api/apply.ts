@@ -148,8 +148,7 @@ export function planApply(situation: ApplyContext, sent: ApplyInput): PlannedCha
     [...given.values()].flatMap((spec) => (spec.kind === 'service' ? jobsRunFor(world, spec) : [])),
   );
   faults.push(
-    // Skip the check of host access for jobs from the Chronos API, since Chronos stores a job whatever its agents
-    // allow.
+    // Skip the check of host access for jobs from the Chronos API, since Chronos stores a job whatever its agents allow.
     ...(sent.manager === 'chronos' ? [] : hostAccessFaults(world, agents, grants)),
     ...referenceFaults(proposal),
     ...borrowFaults(proposal),
@@ -293,8 +292,7 @@ function planSpec(
     ...(isTakeover && { manager_before: before.manager, manager_after: manager }),
   };
   const warnings = [
-    // Warn of a change of manager, except for a shared volume: several projects may apply it in turn, and a prune keeps
-    // its data.
+    // Warn of a change of manager, except for a shared volume: several projects may apply it in turn, and a prune keeps its data.
     ...(isTakeover && kindOf(spec) !== 'volume' ? [takeoverWarning(before.manager, manager)] : []),
     ...(job?.warnings ?? []),
     ...admissionWarnings(proposal, spec),
@@ -328,8 +326,8 @@ function planSpec(
     before !== null && (keepManager === true || (!isSameVersion && isVolumeEdit(before.spec, spec)));
   const installation = isKept ? before.installation : installationOf(manager);
   const wanted = before === null ? grant : renewedGrant(access, before.grant, grant);
-  // Find out whether the spec needs a uid of its own while a master is too old for that. As the leader, it would run
-  // the tasks as `nobody` or root.
+  // Find out whether the spec needs a uid of its own while a master is too old for that. As the leader, it would run the tasks as
+  // `nobody` or root.
   const isTooEarly =
     mastersBelow(LEVEL_OF.uidOwners) !== null &&
     usesOwnerUid({ spec, grant: isSameVersion ? wanted : grant, installation });

@@ -153,8 +153,8 @@ export function undoWrites(situation: ApplyContext, request: api.UndoServiceRequ
     next.grant,
     callerGrant(situation.world, situation.access, next.spec, [next.spec]),
   );
-  // If the version runs as the agent's own user, require the caller's right to that user, since the version would not
-  // work under the caller's uid.
+  // If the version runs as the agent's own user, require the caller's right to that user, since the version would not work under
+  // the caller's uid.
   for (const one of grantedRights(target))
     if (one.user === '' && one.uidOwner === undefined) checkLaunch(situation.access, one);
   checkNotExposed(situation.access, records, target);

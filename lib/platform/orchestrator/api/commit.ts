@@ -37,10 +37,7 @@ const LINE_LIMIT = 2_500;
 interface CommitOptions {
   /** Whether to make every check, but commit nothing. */
   readonly dryRun?: boolean;
-  /**
-   * Whether to skip the checks of disk quota, because the writes only record volumes that were checked and reserved
-   * earlier.
-   */
+  /** Whether to skip the checks of disk quota, because the writes only record volumes that were checked and reserved earlier. */
   readonly isDiskReserved?: boolean;
   readonly requestId?: string | undefined;
   /** A callback that gets the warnings about conflicting routes, ports and names before each commit. It may throw to refuse. */
@@ -48,8 +45,8 @@ interface CommitOptions {
 }
 
 /**
- * This master's queue of calls that rewrite a guard record, as when they claim a port or a name. They run one at a
- * time, since they would all conflict. The first entry has the turn, and calling an entry's function gives it the turn.
+ * This master's queue of calls that rewrite a guard record, as when they claim a port or a name. They run one at a time, since they
+ * would all conflict. The first entry has the turn, and calling an entry's function gives it the turn.
  */
 const lineOf = remembered<ApiParts, (() => void)[]>(() => []);
 
@@ -129,10 +126,7 @@ export async function commitWrites(
   }
 }
 
-/**
- * Throws if the client has disconnected. The client may have repeated the call at another master and made further
- * changes, which this call would undo.
- */
+/** Throws if the client has disconnected. It may have gone on at another master, and this call would undo its later changes. */
 function checkPresent({ isGone }: Caller): void {
   if (isGone?.() === true) throw new TepuiError('DEADLINE', 'the client left before its change was made');
 }

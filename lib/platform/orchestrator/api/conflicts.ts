@@ -55,9 +55,9 @@ export function checkExpected(
 }
 
 /**
- * Whether the spec may undo a scaling that its sender has not seen. Scaling makes no new version, so the expected
- * version does not reveal it. A spec that changes only the number of instances counts as a deliberate scaling, unless
- * it goes back to a number in `scaledFrom`.
+ * Whether the spec may undo a scaling that its sender has not seen. Scaling makes no new version, so the expected version does not
+ * reveal it. A spec that changes only the number of instances counts as a deliberate scaling, unless it goes back to a number in
+ * `scaledFrom`.
  */
 function mayUndoScaling(current: DesiredService, spec: Spec): boolean {
   if (spec.kind === 'job' || spec.instances === current.spec.instances) return false;

@@ -31,18 +31,12 @@ export const labelRoutesOf = remembered((spec: ServiceSpec): readonly LabelRoute
   labelRoutes(spec).flatMap((one) => one?.routes ?? []),
 );
 
-/**
- * Returns the hash that tells whether instances are up to date with the spec. It includes `restart`, so that a restart
- * changes it.
- */
+/** Returns the hash that tells whether instances are up to date with the spec. It includes `restart`, so that a restart changes it. */
 export function hashOf(spec: ServiceSpec, restart: number): string {
   return restart === 0 ? specHash(spec) : `${specHash(spec)}.${restart}`;
 }
 
-/**
- * Returns the reasons to refuse the spec, less those that one of its stored versions has too. So a spec that an earlier
- * release accepted can still be changed.
- */
+/** Returns the reasons to refuse the spec, less those that a stored version has too, so that an old spec can still be changed. */
 export function newRefusals(spec: Spec, storedVersions: () => readonly Spec[]): Problem[] {
   const found = ownRefusals(spec);
   if (found.length === 0) return [];
@@ -87,10 +81,7 @@ export function cacheDigest({ spec, json, launchFaults, refused, doubts, hash }:
   return spec;
 }
 
-/**
- * Returns the spec without `unreachable.replaceWhenGone: auto`, as an earlier release would have stored it. It reuses
- * the original's cached results.
- */
+/** Returns the spec without `unreachable.replaceWhenGone: auto`, as an earlier release would have stored it. */
 export const withoutAutoReplacement = remembered((spec: Spec): Spec => {
   if (spec.kind !== 'service' || spec.unreachable.replaceWhenGone !== 'auto') return spec;
   const { replaceWhenGone: _, ...unreachable } = spec.unreachable;

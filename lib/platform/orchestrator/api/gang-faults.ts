@@ -19,8 +19,8 @@ const NO_NETWORK =
   'gang.mpi: needs the cluster network, which is off. Set network.range on the masters, or let whoever reaches the agents run code in the job with `network: host` (CLI: --host-network)';
 
 /**
- * Returns a function that finds a gang's faults. Use it for one request only, since it caches the agents' resources. It
- * does not check the size in a cluster without agents, or if the gang's size and needs are unchanged.
+ * Returns a function that finds a gang's faults. Use it for one request only, since it caches the agents' resources. It does not
+ * check the size in a cluster without agents, or if the gang's size and needs are unchanged.
  */
 export function gangFaultFinder(cluster: Cluster): (spec: Spec, before: Spec | null) => string[] {
   const { agents } = cluster;
@@ -51,8 +51,8 @@ function lacksNetwork(spec: Spec, agents: readonly EngineAgent[]): boolean {
 }
 
 /**
- * Returns a gang's size, resources and constraints, or null if the spec is no gang. It leaves out needs that an agent's
- * upgrade or configuration could meet.
+ * Returns a gang's size, resources and constraints, or null if the spec is no gang. It leaves out needs that an agent's upgrade or
+ * configuration could meet.
  */
 function shapeOf(spec: Spec): GangShape | null {
   if (spec.kind !== 'job' || spec.gang === undefined) return null;

@@ -18,8 +18,8 @@ import { liveRecord } from './references.js';
 const MOST_SHOWN = 10;
 
 /**
- * Returns a fault for each spec that needs host access which no agent allows, followed by lines that say how to allow
- * it. A spec that needs no more than its stored version is not checked.
+ * Returns a fault for each spec that needs host access which no agent allows, followed by lines that say how to allow it. A spec
+ * that needs no more than its stored version is not checked.
  */
 export function hostAccessFaults(
   world: World,

@@ -63,10 +63,7 @@ export async function readApplication(
   return application;
 }
 
-/**
- * Throws if the caller may not write the spec's name in its role. This early check spares the work of validation;
- * planning checks all rights again.
- */
+/** Throws if the caller may not write the spec in its role. This early check spares validating a spec that would be refused. */
 function checkRole(access: Access, text: string): void {
   const identity = parseSpecIdentity(text);
   if (identity === null) return;

@@ -38,8 +38,8 @@ export function leftToService(
 }
 
 /**
- * Returns whether an apply leaves the job paused, whether it starts a run, and any warnings. `replaced` is the stored
- * job if the apply changes one, and otherwise null.
+ * Returns whether an apply leaves the job paused, whether it starts a run, and any warnings. `replaced` is the stored job if the
+ * apply changes one, and otherwise null.
  */
 export function jobEffects(
   world: World,
@@ -52,7 +52,7 @@ export function jobEffects(
   if (replaced?.spec.kind !== 'job' || !isOneOff(spec) || isRunForService)
     return { paused, runs: false, warnings: [] };
   const { spec: before, createdMs } = replaced;
-  // Compare with the stored spec's work, since the leader may not have started that spec's run yet.
+  // Compare with the stored spec's `workHash`, since the leader may not have started that spec's run yet.
   const started =
     isOneOff(before) && !(state.paused ?? before.paused) ? workHash(before, createdMs) : state.onceHash;
   const isDue = workHash(spec, createdMs) !== started;
@@ -61,8 +61,8 @@ export function jobEffects(
 }
 
 /**
- * Returns a fault if the spec drops a job's schedule or parents. The job would become one-off and run at once, when the
- * user probably wants it to stop. Dropping a schedule that begins with `R0/` is allowed.
+ * Returns a fault if the spec drops a job's schedule or parents. The job would become one-off and run at once, when the user
+ * probably wants it to stop. Dropping a schedule that begins with `R0/` is allowed.
  */
 export function lostTriggerFaults(world: World, spec: JobSpec, before: Desired<Spec> | null): string[] {
   if (before?.spec.kind !== 'job' || !isOneOff(spec)) return [];

@@ -80,10 +80,7 @@ export function jobsRunFor(world: World, spec: ServiceSpec): string[] {
   return jobs.filter((name) => !begun.some(({ job }) => job === name));
 }
 
-/**
- * Returns the write that retries the current deployment if it failed before it began, as because of a dependency.
- * Otherwise returns none.
- */
+/** Returns the write that retries the current deployment if it failed before it began, and otherwise no write. */
 export function retryWrites(records: ServiceRecords, nowMs: number): Write[] {
   const status = records.status();
   if (status?.deployment.unmet !== true || status.deployment.version !== records.desired()?.version)

@@ -4,8 +4,8 @@ import { COMMAND_LEVEL } from '../../../consensus/state/index.js';
 import { newKeysInUse, type Spec } from '../../../workloads/spec/index.js';
 
 /**
- * Returns the masters that are known to be below a command level, or null if all masters have that level. The list is
- * empty if the only doubt is that some have not reported their level.
+ * Returns the masters that are known to be below a command level, or null if all masters have that level. The list is empty if the
+ * only doubt is that some have not reported their level.
  */
 export type MastersBelow = (level: number) => readonly string[] | null;
 
@@ -20,8 +20,8 @@ export function checkLevel(subject: string, level: number, mastersBelow: Masters
   const behind = mastersBelow(level);
   if (behind === null) return;
   const fault = `${subject}: needs command level ${level} on every master`;
-  // If no master is known to be behind, throw NO_LEADER, which makes clients retry: a new cluster's masters report
-  // their levels just after the first election.
+  // If no master is known to be behind, throw NO_LEADER, which makes clients retry: a new cluster's masters report their levels
+  // just after the first election.
   if (behind.length === 0) throw new TepuiError('NO_LEADER', `${fault}, and not all have reported theirs`);
   throw new TepuiError('UNSUPPORTED', `${fault}; upgrade ${behind.toSorted().join(', ')}, or ${remedy}`);
 }

@@ -37,8 +37,7 @@ export async function listServices(
     named?.map((name) => ownerOf('service', name)),
   );
   const silent = await askSilentAgents(replica);
-  // Read the revision before the services, so that the client's next call cannot miss a change made during this
-  // listing.
+  // Read the revision before the services, so that the client's next call cannot miss a change made during this listing.
   const index = replica.stateMachine.revision;
   const readsAll = access.allowsAll('service.read');
   const visible: { readonly name: string; readonly hasChanged: boolean }[] = [];

@@ -54,9 +54,8 @@ function targetFaults({ world, access, given }: Proposal, spec: Spec, specOf: Sp
 }
 
 /**
- * Returns the services that a spec may look up, including those of its earlier versions. Each entry has the service's
- * role, so that the lookup does not follow another team's later service of the same name. The spec must have passed
- * `lookupFaults`.
+ * Returns the services that a spec may look up, including those of its earlier versions. Each entry has the service's role, so that
+ * the lookup does not follow another team's later service of the same name. The spec must have passed `lookupFaults`.
  */
 export function readableAfter(proposal: Proposal, spec: Spec): Readable[] | undefined {
   const { world } = proposal;

@@ -15,8 +15,8 @@ import { liveRecord, type Proposal } from './references.js';
 const HINT_LIMITS = { perRequest: 100, candidates: 100, characters: 64 } as const;
 
 /**
- * Returns a function that finds the fields in a spec's placement rules that no agent has. It finds none in a cluster
- * without agents. Use it for one request only, since it caches the agents' fields.
+ * Returns a function that finds the fields in a spec's placement rules that no agent has. It finds none in a cluster without
+ * agents. Use it for one request only, since it caches the agents' fields.
  */
 export function fieldWarningFinder(
   agents: readonly EngineAgent[],

@@ -107,8 +107,8 @@ export function dependentsAmong(specs: readonly Spec[]): Map<Owner, Owner[]> {
 }
 
 /**
- * Returns the writes, plus an unchanged copy of each record that they newly refer to. A commit checks the versions only
- * of records that it writes, so the copy makes it conflict with a concurrent removal of that record.
+ * Returns the writes, plus an unchanged copy of each record that they newly refer to. A commit checks the versions only of records
+ * that it writes, so the copy makes it conflict with a concurrent removal of that record.
  */
 export function withTargets(world: World, writes: readonly Write[]): Write[] {
   const targets = new Set<Owner>();
@@ -176,8 +176,8 @@ function checkPrerequisites(
 }
 
 /**
- * Returns the faults for missing prerequisites, and for a cycle, that involve a name in `touched`. A dependant that the
- * caller cannot change blocks no removal.
+ * Returns the faults for missing prerequisites, and for a cycle, that involve a name in `touched`. A dependant that the caller
+ * cannot change blocks no removal.
  */
 function graphFaults(
   { world, access, given }: Proposal,

@@ -1,5 +1,5 @@
-// Lets a repeated apply report what its first attempt changed. A client repeats an apply whose answer is late, and the
-// repetition finds nothing to do.
+// Lets a repeated apply report what its first attempt changed. A client repeats an apply whose answer is late, and the repetition
+// finds nothing to do.
 import type { api } from '../../../protocol/wire/index.js';
 import { ownerOf, type OwnerKind } from '../engine/records.js';
 import type { OrchestratorView } from '../host/view.js';
@@ -46,10 +46,7 @@ export function repeatableId({ dry_run: isDry, request_id: id = '' }: api.ApplyR
   return isDry || id === '' || id.length > MOST_ID_CHARACTERS ? undefined : id;
 }
 
-/**
- * Returns `change`, or, if it is `none` because an earlier attempt of this request already made the change, that
- * earlier change as far as the records show it.
- */
+/** Returns `change`, or the change that an earlier attempt of the same request made, if the records show one. */
 export function withEarlierAttempt(
   view: OrchestratorView,
   id: string | undefined,

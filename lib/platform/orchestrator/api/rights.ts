@@ -80,7 +80,7 @@ function checkContainer(access: Access, spec: Spec, container: ContainerSpec): L
  * process, so it needs no right to launch.
  */
 function checkVolume(access: Access, role: string, secrets: readonly string[]): LaunchGrant {
-  // A volume is stored as a service's spec, which may name secrets, so check the right to use those.
+  // Check the right to use secrets, since a volume is stored as a service's spec, which may name some.
   for (const secret of secrets) access.check('secret.use', { secret });
   const allows = (privileged: boolean): boolean =>
     access.allows('task.launch', { role, user: 'root', privileged });
@@ -88,8 +88,8 @@ function checkVolume(access: Access, role: string, secrets: readonly string[]): 
 }
 
 /**
- * Returns the launch limits after an apply that only scales or changes nothing. The caller's own limits replace the
- * stored ones, unless those are another restricted principal's.
+ * Returns the launch limits after an apply that only scales or changes nothing. The caller's own limits replace the stored ones,
+ * unless those are another restricted principal's.
  */
 export function renewedGrant(access: Access, before: SpecGrant, own: SpecGrant): SpecGrant {
   return before === UNRESTRICTED || before.principal === access.principal.name ? own : before;
@@ -121,8 +121,7 @@ export function inheritedGrant(world: World, access: Access, service: string): S
       'BAD_VERSION',
       `service ${service} has no restricted author; read it again, and repeat the change`,
     );
-  // Combine the grants of all the author's specs under this manager, since each grant lists only the image users of its
-  // own spec.
+  // Combine the grants of all the author's specs under this manager, since each grant lists only the image users of its own spec.
   const ofAuthor = world.owners().flatMap((owner) => {
     const other = world.record<Desired<Spec>>(owner)?.value;
     return other?.manager === manager &&

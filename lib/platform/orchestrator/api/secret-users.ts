@@ -46,10 +46,7 @@ export function checkRoutePasswords(world: World, access: Access, secret: string
   }
 }
 
-/**
- * Rejects with INVALID_ARGUMENT if a route newly takes its passwords from a secret that is not a valid list. A missing
- * secret passes this check.
- */
+/** Rejects with INVALID_ARGUMENT if a route newly takes its passwords from a secret that exists but is no valid list. */
 export async function checkNewPasswordLists(
   { secrets }: ApiParts,
   world: World,

@@ -85,10 +85,7 @@ export function lacksServicePorts(world: World, spec: Spec): boolean {
   return unnumbered(spec).some((name) => assignedServicePort(assigned, name) === undefined);
 }
 
-/**
- * Returns the spec without the service ports that the masters assigned and a client has merely sent back. A port number
- * that the stored spec itself names stays.
- */
+/** Returns the spec without the service ports that the masters assigned and a client has merely sent back. */
 export function withoutEchoedPorts(world: World, spec: Spec): Spec {
   const stored = spec.kind === 'service' ? storedService(world, spec.name) : undefined;
   if (spec.kind !== 'service' || stored?.servicePorts === undefined || stored.deleted === true) return spec;
@@ -168,8 +165,7 @@ function portsFor(world: World, desired: DesiredService, ledger: () => Ledger): 
   const { spec, servicePorts: held } = desired;
   const wanted = unnumbered(spec);
   if (wanted.length === 0 && held === undefined) return undefined;
-  // Count only the ports' own numbers as used, and not those in labels, since a label may name a port's assigned
-  // number.
+  // Count only the ports' own numbers as used, and not those in labels, since a label may name a port's assigned number.
   const used = new Set(spec.ports.map((port) => namedServicePort(spec, port)));
   const ports = new Map<string, number>();
   const give = (name: string, port: number): unknown => used.add(ports.set(name, port).get(name));

@@ -74,10 +74,7 @@ function takeoverFaults(world: World, spec: Spec, mounted: ReadonlySet<string>):
     : [];
 }
 
-/**
- * Returns the faults of a spec's `sharedVolumes`. Each missing volume is reported once and added to `reported`, so that
- * a volume with many users does not crowd out other faults.
- */
+/** Returns the faults of a spec's `sharedVolumes`. It reports each missing volume only once, and notes it in `reported`. */
 function useFaults({ world, access, given }: Proposal, spec: Spec, reported: Set<string>): string[] {
   const { sharedVolumes, role } = spec;
   if (sharedVolumes.length === 0) return [];
@@ -144,9 +141,8 @@ function twinFinder(
   untouched: readonly Spec[],
   manager: string,
 ): (spec: Spec) => Spec | undefined {
-  // Index the stored services by the keys from `writtenPlaces`. A service that its own manager's apply leaves out
-  // matches whatever its program, since a built image's name changes with the service's. Any other must also have the
-  // same program.
+  // Index the stored services by the keys from `writtenPlaces`. A service that its own manager's apply leaves out matches whatever
+  // its program, since a built image's name changes with the service's. Any other must also have the same program.
   const leftOut = new Map<string, Spec>();
   const byProgram = new Map<string, Map<string, Spec>>();
   for (const one of untouched) {
@@ -161,10 +157,7 @@ function twinFinder(
   };
 }
 
-/**
- * Returns a fault if the new service seems to be a renamed copy of `twin`. The old service stays until it is deleted,
- * so a database would run twice on one directory.
- */
+/** Returns a fault if the new service seems to be `twin` under a new name, since both would then write to one directory. */
 function renameFaults(twin: Spec | undefined): string[] {
   if (twin === undefined) return [];
   return [

@@ -16,8 +16,8 @@ import type { ApplyInput } from './apply.js';
 import { liveRecord } from './references.js';
 
 /**
- * How long an apply waits for agents to inspect images, and how many it inspects at once. The wait must stay below 6 s,
- * the time that clients allow for a repeated call.
+ * How long an apply waits for agents to inspect images, and how many it inspects at once. The wait is short so that the client's
+ * call does not time out.
  */
 const LIMITS = { waitMs: 5_000, atOnce: 8 } as const;
 
@@ -55,8 +55,8 @@ export async function unkeptVolumeFaults(
 }
 
 /**
- * Whether specs from this manager skip the check of an image's VOLUMEs. Marathon starts each task with an empty VOLUME,
- * and Compose files and packages already say what is kept.
+ * Whether specs from this manager skip the check of an image's VOLUMEs. Marathon starts each task with an empty VOLUME, and Compose
+ * files and packages already say what is kept.
  */
 function decidesVolumes(manager: string): boolean {
   return manager === 'marathon' || manager.startsWith('compose:') || isPackageManager(manager);

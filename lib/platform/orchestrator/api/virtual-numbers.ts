@@ -34,9 +34,8 @@ export function withVirtualNumbers(
 }
 
 /**
- * Gives a virtual number to each service and subset in `writes` that lacks one, and returns the last number given.
- * Numbers rotate from 1 to `highest`, so that a client with a removed service's address does not reach the next
- * service.
+ * Gives a virtual number to each service and subset in `writes` that lacks one, and returns the last number given. Numbers rotate
+ * from 1 to `highest`, so that a client with a removed service's address does not reach the next service.
  */
 export function assignNumbers(
   world: Pick<World, 'owners' | 'record'>,

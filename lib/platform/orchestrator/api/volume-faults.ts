@@ -16,8 +16,8 @@ export const CONSENT =
   "If that is meant, use the command line with `--abandon-volumes` (API: abandon_volumes; Marathon's: ?abandonVolumes=true)";
 
 /**
- * Returns the faults, as `KEY: cause`, of a spec whose instances would start without their data. `removed` has the
- * specs that the same request deletes. For an undo, `undoTo` is the version that it goes back to.
+ * Returns the faults, as `KEY: cause`, of a spec whose instances would start without their data. `removed` has the specs that the
+ * same request deletes. For an undo, `undoTo` is the version that it goes back to.
  */
 export function volumeFaults(
   world: World,
@@ -37,8 +37,8 @@ export function volumeFaults(
 }
 
 /**
- * Returns the faults of changed volume sizes: a volume would shrink, or its copies would fit on no agent. An undo may
- * bring back a smaller size, and the volume then stays larger.
+ * Returns the faults of changed volume sizes: a volume would shrink, or its copies would fit on no agent. An undo may bring back a
+ * smaller size, and the volume then stays larger.
  */
 export function resizeFaults(world: World, spec: Spec, before: Spec | null, isUndo: boolean): string[] {
   if (spec.kind === 'job') return [];
@@ -127,10 +127,7 @@ function updateFaults(world: World, spec: ServiceSpec, before: ServiceSpec): str
   return faults.length > 0 ? faults : mountFaults(spec, before);
 }
 
-/**
- * Returns the faults of a new service that would leave data behind: the kept volumes of a deleted service of the same
- * name, or those of a service that this apply deletes.
- */
+/** Returns the faults of a new service that would abandon the volumes of a deleted namesake, or of a service that it replaces. */
 function creationFaults(world: World, spec: ServiceSpec, removed: readonly Spec[]): string[] {
   const slots = slotsOf(world, spec);
   if (slots.length > 0)

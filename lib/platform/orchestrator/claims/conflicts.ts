@@ -66,8 +66,8 @@ export class ConflictFinder {
 
   private ofClusterPort(entry: ClaimEntry): string | undefined {
     const found = this.clusterPort(entry);
-    // Count the port as allowed if the author may run tasks as root, or if the claim has a `claimOrder`, which shows
-    // that it passed that check in `grantClaims`.
+    // Count the port as allowed if the author may run tasks as root, or if the claim has a `claimOrder`, which shows that it passed
+    // that check in `grantClaims`.
     const isGranted = orderOf(entry) > 0 || toLaunchGrant(entry.claimant.grant).root;
     if (found === undefined || (isGranted && !found.isInUse)) return undefined;
     return `${found.text}. A load balancer that opens it first keeps it from its owner on that host; publish another port`;
@@ -129,10 +129,7 @@ function orderOf({ claim, claimant }: ClaimEntry): number {
   return claimant.claimOrder?.[claim.id] ?? 0;
 }
 
-/**
- * Orders claims by precedence, as the load balancer and the resolvers do: aliases last, and otherwise by `claimOrder`,
- * then by the service's creation time and name.
- */
+/** Orders claims as load balancers and resolvers do: aliases last, then by `claimOrder`, the service's age and its name. */
 function byPrecedence(a: ClaimEntry, b: ClaimEntry): number {
   return (
     Number(a.claim.kind === 'alias') - Number(b.claim.kind === 'alias') ||

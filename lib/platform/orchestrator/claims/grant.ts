@@ -104,9 +104,9 @@ function idsOf(entries: readonly ClaimEntry[]): Set<string> {
 }
 
 /**
- * Whether the claim may conflict with claims in ways that the masters cannot see, and so always gets a `claimOrder`.
- * Only a load balancer knows which port is its shared one, and only a resolver knows who asks. Routes with host names
- * are left out, since a spec can have 25,600.
+ * Whether the claim may conflict with claims in ways that the masters cannot see, and so always gets a `claimOrder`. Only a load
+ * balancer knows which port is its shared one, and only a resolver knows who asks. Routes with host names are left out, since a
+ * spec can have 25,600.
  */
 function hasUnseenRivals(claim: SpecClaim): boolean {
   if (claim.kind === 'route') return claim.host === '';
@@ -170,8 +170,8 @@ class Checker {
       if (isCovered && overlap.covered !== undefined) continue;
       const found = this.holdersOf(overlap.key);
       if (found === undefined) continue;
-      // Refuse an overlap with a spec that the caller may not change. Allow it for a package's name within one role,
-      // since a caller who may run the package's jobs need not be allowed to change its services.
+      // Refuse an overlap with a spec that the caller may not change. Allow it for a package's name within one role, since a caller
+      // who may run the package's jobs need not be allowed to change its services.
       for (const [otherRole, other] of found.foreign)
         if (claim.kind !== 'package' || otherRole !== role)
           throw refusal(describeRefusal(this.access, claim, overlap, other));

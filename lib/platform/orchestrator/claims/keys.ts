@@ -5,20 +5,14 @@ import type { SpecClaim, PortUse } from './claim.js';
 /** The load balancer's shared ports, as the lb package sets them by default. Masters do not know the real ones. */
 export const SHARED_PORTS = { http: 80, https: 443 };
 const USES: readonly PortUse[] = ['http', 'tcp', 'https'];
-/**
- * Only this many last labels of a host name are matched against wildcards. This limit and the next bound the keys of
- * one claim.
- */
+/** Only this many last labels of a host name are matched against wildcards. This limit and the next bound the keys of one claim. */
 const DOMAIN_LABELS = 8;
 const NUMBERS_IN_NAME = 4;
 
 export interface Overlap {
   readonly key: string;
   readonly reason: 'port' | 'route' | 'certificate' | 'name' | 'instance' | 'package';
-  /**
-   * The key of a route on the same port and host with this path. If that route exists, it gets these requests now, so
-   * overlaps with shorter paths do not count.
-   */
+  /** The key of a route with this port, host and path. If that route exists, overlaps with shorter paths do not count. */
   readonly covered?: string;
 }
 
@@ -57,8 +51,7 @@ export function keysOf(claim: SpecClaim): string[] {
 export function overlapsOf(claim: SpecClaim): Overlap[] {
   switch (claim.kind) {
     case 'port': {
-      // Give a claim of the shared port (0) no overlaps. It yields to numbered ports, since masters do not know its
-      // number.
+      // Give a claim of the shared port (0) no overlaps. It yields to numbered ports, since masters do not know its number.
       const uses = claim.port === 0 ? [] : USES.filter((use) => use === 'tcp' || use !== claim.use);
       return uses.map((use) => ({ key: `port ${claim.port} ${use}`, reason: 'port' }));
     }
@@ -110,14 +103,14 @@ export function rivalKeysOf(claim: SpecClaim): string[] {
 }
 
 function routeOverlaps({ port, host, path: { prefixes } }: Extract<SpecClaim, { kind: 'route' }>): Overlap[] {
-  // Find the overlaps with routes that name no host. On a shared port, such a route is only a default, which routes
-  // with host names may override. On any other port, it owns the whole port.
+  // Find the overlaps with routes that name no host. On a shared port, such a route is only a default, which routes with host names
+  // may override. On any other port, it owns the whole port.
   const ofAnyHost = isSharedPort(port) ? prefixes.slice(0, host === '' ? 1 : 0) : prefixes;
   const onPort = ofAnyHost.map((prefix) => routeKey(port, '', prefix));
   const taken = because(isSharedPort(port) ? 'route' : 'port', onPort);
   if (host === '') return taken;
-  // A host name has one owner on all ports, so look for its routes on every port. Also look for certificates of the
-  // host, which cover all its paths.
+  // A host name has one owner on all ports, so look for its routes on every port. Also look for certificates of the host, which
+  // cover all its paths.
   const onHost = prefixes.map((prefix): Overlap => ({
     key: `path ${host} ${prefix}`,
     reason: 'route',

@@ -1,5 +1,4 @@
-// Deletes a leftover ACME certificate when another team claims its host name. Only the team that ordered a certificate
-// may reuse it.
+// Deletes a leftover ACME certificate when another team claims its host name.
 import type { Access } from '../../../protocol/auth/index.js';
 import { ACME_CERTIFICATES, acmeSecret } from '../../../workloads/spec/ingress/index.js';
 import { hostWrite, readHost, secretDeletion, withoutCertificate, type HostRecord } from '../acme/index.js';
@@ -37,10 +36,7 @@ function usesAcme(claim: SpecClaim): boolean {
   return claim.kind === 'certificate' && claim.secret === ACME_CERTIFICATES;
 }
 
-/**
- * Whether a service that is not deleted still uses ACME for the claim's host. Its certificate is then no leftover, and
- * is kept.
- */
+/** Whether a service that is not deleted still uses ACME for the claim's host. Its certificate is then no leftover, and is kept. */
 function isServed(table: ClaimTable, claim: SpecClaim): boolean {
   return rivalKeysOf(claim).some((key) =>
     [...table.index.at(key)].some((other) => usesAcme(other.claim) && other.claimant.deleted !== true),

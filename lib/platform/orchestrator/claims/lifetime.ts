@@ -14,19 +14,17 @@ export function claimingVersions(records: ServiceRecords): VersionRecord[] {
   const hashes = new Set([...instances, ...targets, ...fallbacks].map(({ hash }) => hash));
   // Take the newest version of each hash, since routes change without a restart and instances follow the newest.
   const newest = [...hashes].map((hash) => versions.find((one) => one.hash === hash));
-  // While instances remain in the cluster network, also keep the newest version in that network, since its aliases
-  // still resolve.
+  // While instances remain in the cluster network, also keep the newest version in that network, since its aliases still resolve.
   if (instances.some((one) => one.clusterNetwork))
     newest.push(versions.find(({ spec }) => spec.network === CLUSTER_NETWORK));
-  // Also keep every version from the status's deployment on, since the leader may be starting instances that are not
-  // recorded yet.
+  // Also keep every version from the status's deployment on, since the leader may be starting instances that are not recorded yet.
   const lastSeen = status?.deployment.version ?? 0;
   return versions.filter(
     (one) => one.version >= lastSeen || one.version === status?.stable?.version || newest.includes(one),
   );
 }
 
-/** The version for an automatic rollback. It is never one that would bring back a claim which the service has given up. */
+/** Returns the version for an automatic rollback, or undefined. It never brings back a claim that the service has given up. */
 export function rollbackTarget(
   records: ServiceRecords,
   status: ServiceStatusRecord,

@@ -5,8 +5,8 @@ import { jsonOf } from '../api/digest.js';
 import { liveRecord } from '../api/references.js';
 
 /**
- * Returns the spec without `noNewPrivileges` if that key is its only difference from a spec that release 0.2.0 stored.
- * Such specs behave as if the key were set, so applying an unchanged file must change nothing.
+ * Returns the spec without `noNewPrivileges` if that key is its only difference from a spec that release 0.2.0 stored. Such specs
+ * behave as if the key were set, so applying an unchanged file must change nothing.
  */
 export function withKeptPrivileges(world: World, spec: Spec): Spec {
   if (!spec.noNewPrivileges) return spec;

@@ -10,8 +10,8 @@ import { withoutAutoReplacement } from '../api/digest.js';
 import { liveRecord } from '../api/references.js';
 
 /**
- * Returns the spec without the default `replaceWhenGone: auto` if the stored service predates that default, which is
- * meant only for new services. Applying an unchanged file then changes nothing.
+ * Returns the spec without the default `replaceWhenGone: auto` if the stored service predates that default, which is meant only for
+ * new services. Applying an unchanged file then changes nothing.
  */
 export function withKeptTiming(world: World, spec: Spec): Spec {
   if (spec.kind !== 'service' || spec.unreachable.replaceWhenGone !== 'auto') return spec;

@@ -1,5 +1,5 @@
-// Warns of pods whose data may be outside their volume. Early agents did not mount a pod's volume if its path had a
-// slash, so the data went to the executor's sandbox.
+// Warns of pods whose data may be outside their volume. Early agents did not mount a pod's volume if its path had a slash, so the
+// data went to the executor's sandbox.
 import { PROTOCOL_OF, appendAt } from '../../../base/primitives/index.js';
 import type { Problem, Spec } from '../../../workloads/spec/index.js';
 import type { World } from '../engine/world.js';

@@ -1,5 +1,5 @@
-// Handles a user's request for a failover. With `host_is_off` it promotes a copy without the primary. Otherwise the
-// primary must answer, and the request becomes a planned move.
+// Handles a user's request for a failover. With `host_is_off` it promotes a copy without the primary. Otherwise the primary must
+// answer, and the request becomes a planned move.
 import { randomUUID } from 'node:crypto';
 import type { Access } from '../../../protocol/auth/index.js';
 import { TepuiError } from '../../../base/primitives/index.js';

@@ -89,8 +89,8 @@ export function copyView(world: World, set: CopySet, copy: CopyRecord, reports: 
       : '',
     diskWant(world, set, copy) === null ? '' : 'it waits for disk space',
   ];
-  // Show a copy whose snapshot is from an earlier epoch as `filling`, even if it is recent, since it may lack all that
-  // the present primary wrote.
+  // Show a copy whose snapshot is from an earlier epoch as `filling`, even if it is recent, since it may lack all that the present
+  // primary wrote.
   const stateByAge =
     (snapshot?.age_ms ?? 0) >= LAG_MS
       ? 'lagging'

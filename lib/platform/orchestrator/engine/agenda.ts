@@ -37,10 +37,7 @@ export class Agenda {
     return !this.due.has(owner) && !this.busy.has(owner);
   }
 
-  /**
-   * Removes and returns the services and jobs to step now. It takes at most `limit`, less those whose last step is
-   * still under way.
-   */
+  /** Removes and returns the services and jobs to step now: at most `limit`, less those whose last step is under way. */
   take(limit: number): Owner[] {
     const taken: Owner[] = [];
     for (const owner of this.due) {

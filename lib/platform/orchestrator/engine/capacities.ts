@@ -27,10 +27,7 @@ export class AgentCapacities {
   private sortedIds: string[] | null = null;
   private changed: Set<string> = new Set();
 
-  /**
-   * Fetches the changes from the allocator. Returns false if the allocator is inactive; the allocator wakes the engine
-   * once it is active.
-   */
+  /** Fetches the changed capacities from the allocator. Returns false if the allocator is inactive. */
   async refresh(ports: Pick<EnginePorts, 'survey'>, roles: readonly string[]): Promise<boolean> {
     for (;;) {
       const survey = await ports.survey(roles);

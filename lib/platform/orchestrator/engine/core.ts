@@ -13,10 +13,10 @@ import type { Owner } from './records.js';
 import type { EngineAgent, World } from './world.js';
 
 /**
- * A pure function that works out what one service or job needs next. It keeps no state, so a new leader continues where
- * the last one stopped. The engine calls it after a change of the service's or job's records, tasks or agents, but
- * never while the last step's effects are under way. So if a record lists a task that the world lacks, that task has
- * either ended earlier or will never be launched.
+ * A pure function that works out what one service or job needs next. It keeps no state, so a new leader continues where the last
+ * one stopped. The engine calls it after a change of the service's or job's records, tasks or agents, but never while the last
+ * step's effects are under way. So if a record lists a task that the world lacks, that task has either ended earlier or will never
+ * be launched.
  */
 export type WorkloadCore = (name: string, world: World, nowMs: number) => EngineStep;
 
@@ -34,10 +34,7 @@ export interface EngineStep {
   readonly wakeAtMs?: number | null;
   /** What else causes a step of this service or job when it changes, besides its own records, tasks and agents. */
   readonly watches?: readonly WatchSubject[];
-  /**
-   * Whether to wake the services and jobs that watch only this one's alerts, through a subject such as
-   * `alerts:service/db`.
-   */
+  /** Whether to wake the services and jobs that watch only this one's alerts, through a subject such as `alerts:service/db`. */
   readonly alerts?: boolean;
   /** Whether the step reads `World.capacities`. If so, the engine refreshes them from the allocator before each later round. */
   readonly readsCapacities?: boolean;
@@ -51,10 +48,7 @@ export interface EngineStep {
   readonly outcomes?: readonly { readonly agentId: string; readonly ok: boolean }[];
 }
 
-/**
- * A call to the agent of an instance or task. It rewrites files, probes ports, pulls the images of a successor, or
- * starts a prepared task. The agent may receive it more than once.
- */
+/** A call to an instance's agent that rewrites files, probes ports, pulls images or starts a prepared task. It may be repeated. */
 export interface Delivery {
   readonly instanceId: string;
   /** Identifies what is delivered. After a success, the call is repeated only if this id changes. */
@@ -95,8 +89,8 @@ export interface Want {
     readonly needs?: { readonly protocol: number; readonly key: string };
   };
   /**
-   * The reserved resources to obtain, besides the unreserved ones for `request`. Present, though possibly empty, if the
-   * launch uses or makes a reservation.
+   * The reserved resources to obtain, besides the unreserved ones for `request`. Present, though possibly empty, if the launch uses
+   * or makes a reservation.
    */
   readonly reserved?: Resources;
   /** Whether the launch uses up one of a job's limited attempts. An agent with even one recent failure is then a last resort. */
@@ -105,17 +99,11 @@ export interface Want {
   readonly ignoresFailures?: boolean;
   /** Makes the request optional and limits it to these agents. If none has space, it is not reported as waiting. */
   readonly optionalOn?: ReadonlySet<string>;
-  /**
-   * The hash of the version to launch. Spreads count only instances with this hash, so that those about to be replaced
-   * do not skew them.
-   */
+  /** The hash of the version to launch. Spreads count only instances with this hash, and ignore those being replaced. */
   readonly hash?: string;
   /** Whether constraints, too, count only the records with this `hash`, because two versions run side by side. */
   readonly amongEquals?: boolean;
-  /**
-   * When a job's run began to wait, so that it can go ahead of gangs that were queued later. Absent for a service, and
-   * once the run has started.
-   */
+  /** When a job's run that has not started began to wait. The run can go ahead of gangs that were queued later. */
   readonly queuedMs?: number | undefined;
   /**
    * Turns the granted resources into writes and offer operations. It is called at most once, in
@@ -166,10 +154,7 @@ export interface GangWant {
 export interface GangGrant {
   /** The agent, ports and resources of each member, by rank. Ranks on one agent are consecutive. */
   readonly members: readonly PlacementGrant[];
-  /**
-   * The port at which the ranks meet (`MASTER_PORT`). It is on rank 0's agent, and is among rank 0's granted resources
-   * but not in its `ports`.
-   */
+  /** The port at which the ranks meet (`MASTER_PORT`). It is among rank 0's granted resources, but not in its `ports`. */
   readonly masterPort: number;
 }
 
@@ -180,10 +165,7 @@ export interface RestrictedGrant extends LaunchGrant {
   readonly principal: string;
   /** The rights under which the spec's backup dump command runs. Absent without a dump, or if release 0.3.0 stored the spec. */
   readonly dumpAuthor?: DumpAuthor;
-  /**
-   * The hashes of earlier versions that no rollback may deploy. They have more rights than this spec's author, and
-   * would get the files that this spec's tasks wrote.
-   */
+  /** The hashes of earlier versions that no rollback may deploy, since they have more rights than this spec's author. */
   readonly noRollbackTo?: readonly string[];
 }
 
@@ -193,10 +175,7 @@ export interface DumpAuthor {
   readonly rules: readonly AuthorizationRule[];
   /** Whose uid the author's tasks get: its team in the volume's role, or its principal. Absent if stored by 0.5.0 or earlier. */
   readonly uidOwner?: string | undefined;
-  /**
-   * The API identities (the spec key `api`) of the tasks that mount the volume. It lists only identities whose rights
-   * the author had too.
-   */
+  /** The API identities (`api` in a spec) of the tasks that mount the volume, if the author had their rights too. */
   readonly apis?: readonly ApiIdentity[];
 }
 
@@ -215,10 +194,7 @@ export interface Desired<Spec> {
    * no_new_privs.
    */
   readonly mayGainPrivileges?: true | undefined;
-  /**
-   * The package installation whose uid the tasks get. Absent if the spec is no package's, or if release 0.5.0 or an
-   * earlier one stored it.
-   */
+  /** The package installation whose uid the tasks get. Absent outside packages, and in specs stored up to release 0.5.0. */
   readonly installation?: string | undefined;
   /** The services that the spec's `lookups` may read. */
   readonly readable?: readonly Readable[] | undefined;
@@ -239,20 +215,14 @@ export interface Desired<Spec> {
 /** The record `#waiting`, in which the engine says why the tasks of a service or job cannot be placed or launched. */
 export interface WaitingRecord {
   readonly sinceMs: number;
-  /**
-   * What blocks the tasks. `room`: a task fits on no agent. `refusal`: a launch was refused. Absent for other waits, as
-   * for stopping tasks or in the queue of gangs.
-   */
+  /** What blocks the tasks: one fits on no agent (`room`), or a launch was refused (`refusal`). Absent for other waits. */
   readonly obstacle?: 'room' | 'refusal';
   readonly reasons: readonly { readonly reason: string; readonly count: number }[];
   /** Why the agents could not take the first waiting task, as of the last change of `reasons`. */
   readonly refused?: { readonly atMs: number; readonly refusals: readonly AgentRefusal[] };
   /** The job's gangs that wait in the queue. */
   readonly gangs?: readonly QueueEntry[];
-  /**
-   * The jobs whose queued gangs hold back resources that these tasks wait for. They are kept out of `reasons`, which
-   * other teams can read.
-   */
+  /** The jobs whose queued gangs hold back resources that these tasks wait for. `reasons` omits them, as other teams read it. */
   readonly keptFor?: readonly Owner[];
 }
 
@@ -282,8 +252,5 @@ export interface AgentRefusal {
 
 export const WAITING_PART = 'waiting';
 
-/**
- * What a step can watch: any change of a service or job, only those of its steps that set `alerts`, any change of an
- * agent, or the load balancers' confirmations.
- */
+/** What a step can watch: a service or job, only its steps that set `alerts`, all agents, or load balancers' confirmations. */
 export type WatchSubject = Owner | `alerts:${Owner}` | 'agents' | 'balancers';

@@ -34,9 +34,9 @@ export interface EffectsOutcome {
 }
 
 /**
- * Commits each plan's writes, then sends its launches, kills and acknowledgements, and calls `done` once for each plan.
- * Each service or job in `launches` needs a plan. `versionOf` returns the version that a record had when it was
- * planned, or 0 if it did not exist.
+ * Commits each plan's writes, then sends its launches, kills and acknowledgements, and calls `done` once for each plan. Each
+ * service or job in `launches` needs a plan. `versionOf` returns the version that a record had when it was planned, or 0 if it did
+ * not exist.
  */
 export function carryOut(
   ports: EnginePorts,

@@ -35,10 +35,7 @@ interface Answered {
 
 const NOTHING_ASKED: Answered = { obtained: [], refusals: new Map(), started: new Map() };
 
-/**
- * Steps the services and jobs, places their tasks and carries out the effects, for one leader's term. It runs no step
- * until `connected` is called.
- */
+/** Steps the services and jobs, places their tasks and carries out the effects, for one leader's term. */
 export class Engine {
   private readonly ports: EnginePorts;
   private readonly cores: Readonly<Partial<Record<OwnerKind, WorkloadCore>>>;

@@ -6,9 +6,8 @@ import type { World } from './world.js';
 const FADE_MS = 600_000;
 const AGENTS_KEPT = 32;
 /**
- * The weights of failures on an agent. Each service or job that failed there adds `confirmed` if it has since run well
- * elsewhere, and otherwise `unconfirmed`. Once the sum reaches `enough`, placement avoids the agent for all services
- * and jobs.
+ * The weights of failures on an agent. Each service or job that failed there adds `confirmed` if it has since run well elsewhere,
+ * and otherwise `unconfirmed`. Once the sum reaches `enough`, placement avoids the agent for all services and jobs.
  */
 const EVIDENCE = { confirmed: 3, unconfirmed: 2, enough: 5 } as const;
 /** The failures that placement adds to an agent for every service and job, once several of them have failed there. */
@@ -64,10 +63,7 @@ export class Failures {
     return { writes: [{ key, value: entries.length === 0 ? null : { version, agents: entries } }], counts };
   }
 
-  /**
-   * Returns the agents on which several services or jobs have failed lately. It maps each agent's id to the failures
-   * that placement adds for it.
-   */
+  /** Returns, by agent id, the failures that placement adds for an agent on which several services or jobs have failed. */
   suspects(nowMs: number): Map<string, number> {
     const suspects = new Map<string, number>();
     for (const [id, weight] of this.evidence(nowMs))
@@ -103,8 +99,8 @@ export class Failures {
       const entries = this.entriesOf(owner, nowMs);
       if (entries.length === 0) this.owners.delete(owner);
       const failed = entries.filter(({ failures }) => failures > 0);
-      // Count only confirmed failures, or a program's only one. A program that fails on several agents and runs well on
-      // none says nothing about them.
+      // Count only confirmed failures, or a program's only one. A program that fails on several agents and runs well on none says
+      // nothing about them.
       if (owner !== except)
         evidence.push(...failed.filter(({ confirmed }) => confirmed ?? failed.length === 1));
       for (const entry of entries.filter(({ failures }) => failures === 0))

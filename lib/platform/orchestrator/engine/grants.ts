@@ -7,17 +7,11 @@ import type { EnginePorts } from './ports.js';
 import type { Owner } from './records.js';
 import type { Stopwatch } from './stopwatch.js';
 
-/**
- * The time that building one role's launches may take in a round. A service or job whose single launch takes longer
- * counts as slow.
- */
+/** The time that building one role's launches may take in a round. A service or job is slow if one launch takes longer. */
 const ROLE_SLICE_MS = 100;
 /** The time that each launch adds to `ROLE_SLICE_MS`. Without it, a large round would put off most of its launches. */
 const PER_LAUNCH_MS = 1;
-/**
- * After building the launch of a slow service or job, the engine builds no other slow launch for this multiple of the
- * time that it took.
- */
+/** After building a slow launch, the engine builds no other slow one for this multiple of the time that it took. */
 const REST_FACTOR = 9;
 /** The time limit for rendering the templates of a whole gang, whose members cannot be split over rounds. */
 const GANG_RENDER_MS = 5_000;

@@ -1,10 +1,7 @@
 import type { TimerHandle, Timers } from '../../../base/primitives/index.js';
 import type { Owner } from './records.js';
 
-/**
- * How long an agent stays reserved for a task that has preempted others. It exceeds the planner's `reviewMs`, the
- * period at which such holds are renewed.
- */
+/** How long an agent is held for a task that has preempted others. It exceeds `reviewMs`, the period of renewing holds. */
 const HOLD_MS = 45_000;
 
 /** Closes an agent to tasks below `priority`. */
@@ -38,10 +35,7 @@ export class PreemptionHolds {
     return floors;
   }
 
-  /**
-   * Replaces the holds of a service or job, and restarts their timer. `holds` has one entry for each task that waits
-   * for victims to end.
-   */
+  /** Replaces the holds of a service or job, one for each task that waits for victims to end, and restarts their timer. */
   renew(owner: Owner, holds: PreemptionHold[]): void {
     this.byOwner.get(owner)?.expiry.cancel();
     this.byOwner.set(owner, { holds, expiry: this.timers.after(HOLD_MS, () => this.end(owner)) });

@@ -7,8 +7,8 @@ export const AWAITS_NETWORK = 'other agents are still joining the cluster networ
 const LONGEST_WAIT_MS = 10_000;
 
 /**
- * Holds placement back while agents join the cluster network for the first time, which happens when a service or job
- * first uses it. Otherwise the agent that joins first would get all instances and their volumes.
+ * Holds placement back while agents join the cluster network for the first time, which happens when a service or job first uses it.
+ * Otherwise the agent that joins first would get all instances and their volumes.
  */
 export class NetworkStart {
   private readonly timers: Timers;

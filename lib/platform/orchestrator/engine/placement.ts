@@ -52,10 +52,7 @@ const PER_ROUND = {
   grants: 1_000,
 } as const;
 
-/**
- * While resources are plentiful, a service or job gets this many tasks before the next one's turn. That saves steps and
- * commits.
- */
+/** While resources are plentiful, a service or job gets this many tasks before the next one's turn. That saves steps and commits. */
 const TASKS_PER_TURN = 16;
 
 export interface UnmetWant {
@@ -77,10 +74,7 @@ export interface WantRequest extends ExtendedPlacementRequest {
   readonly owner: Owner;
   readonly want: Want;
   readonly role: string;
-  /**
-   * How many waiting tasks to report for this request. It is 1, except that a service's or job's last request in the
-   * round also counts those that were left untried.
-   */
+  /** How many waiting tasks to report: 1, except that a service's or job's last tried request also counts the untried ones. */
   readonly count: number;
 }
 
@@ -125,8 +119,8 @@ export class PlacementRound {
   }
 
   /**
-   * Returns a check that keeps the request off resources that are set aside for gangs, or null if no gang is in its
-   * way. With `all`, it also respects the gangs that the request outranks.
+   * Returns a check that keeps the request off resources that are set aside for gangs, or null if no gang is in its way. With
+   * `all`, it also respects the gangs that the request outranks.
    */
   barrierFor(request: WantRequest, all = false): KeepBarrier | null {
     if (this.queue === null) return null;
@@ -290,8 +284,8 @@ export class PlacementRound {
   }
 
   /**
-   * Returns null if the role's quota allows the request. Otherwise returns a function that gives the quota's objection
-   * on one agent, or null if the role's reservations there cover the request.
+   * Returns null if the role's quota allows the request. Otherwise returns a function that gives the quota's objection on one
+   * agent, or null if the role's reservations there cover the request.
    */
   private quotaTest(request: WantRequest): ((pool: Pool) => string | null) | null {
     const allowances = this.turns.allowances(request.role);
@@ -335,8 +329,7 @@ export class PlacementRound {
         const { priority = 0, agentId, affinities = [], strategy } = want.request;
         for (const one of affinities) if ('group' in one) neighbours.add(one.group);
         const spreadGroup = want.hash === undefined ? owner : `${owner} ${want.hash}`;
-        // Keep `...want.request` last. With it first, V8 in Node 20 would give each request its own hidden class, which
-        // is slow.
+        // Keep `...want.request` last. With it first, V8 in Node 20 would give each request its own hidden class, which is slow.
         const request: WantRequest = {
           id: `${owner} ${i} ${seed}`,
           group: want.amongEquals === true ? spreadGroup : owner,
@@ -427,10 +420,7 @@ function failureKey(request: WantRequest): string {
   return `${reserved === undefined}${ofHost}${needs?.key}${clusterNetwork}${queuedMs}${placementKey(request)}`;
 }
 
-/**
- * Returns the role whose reservations the request can draw on. It is `*`, meaning only unreserved resources, for a
- * request that uses or makes a reservation of its own.
- */
+/** Returns the role whose reservations the request may use, or `*` (none) if it uses or makes a reservation of its own. */
 export function sourceRole({ want, role }: WantRequest): string {
   return want.reserved === undefined ? role : '*';
 }

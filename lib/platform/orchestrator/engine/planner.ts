@@ -53,10 +53,7 @@ export class Planner {
   private readonly demands: Map<Owner, OwnerDemand> = new Map();
   /** The services and jobs whose requests are new since the last round of placement, or were left untried by it. */
   private readonly renewed: Set<Owner> = new Set();
-  /**
-   * The services and jobs for which the allocator refused every request. They are not retried until something changes,
-   * which would be a busy loop.
-   */
+  /** The services and jobs for which the allocator refused every request. They are retried only after a change. */
   private readonly refused: Set<Owner> = new Set();
   private reservingGangs: ReadonlySet<string> = new Set();
   private meetsQuota = false;
@@ -138,10 +135,7 @@ export class Planner {
     return this.capacities.refresh(this.ports, roles);
   }
 
-  /**
-   * Runs a round of placement for the services and jobs whose last step is current. Returns null if nothing has changed
-   * and no review is due.
-   */
+  /** Places the requests of the services and jobs whose last step is current. Null if nothing changed and no review is due. */
   plan(
     isSettled: (owner: Owner) => boolean,
     suspects: () => ReadonlyMap<string, number>,
@@ -160,8 +154,8 @@ export class Planner {
     this.isStirred = false;
     const changed = capacities.takeChanged();
     if (isReview) this.reviewIn(TIMING.reviewMs);
-    // If only requests that already fitted nowhere are waiting, try just the changed agents first. That is not enough
-    // if quota, the allocator or a gang held them up.
+    // If only requests that already fitted nowhere are waiting, try just the changed agents first. That is not enough if quota, the
+    // allocator or a gang held them up.
     const isQueued = this.reservingGangs.size > 0 || surveyed.some(hasGangs);
     const isStuck = !isRenewed && !isReview && !isQueued && !this.meetsQuota && this.refused.size === 0;
     this.refused.clear();
@@ -193,7 +187,7 @@ export class Planner {
     if (queue !== null) this.reservingGangs = queue.reservingGangs;
     this.meetsQuota = placement.meetsQuota;
     if (placement.isPartial) for (const { owner } of demands) this.renewed.add(owner);
-    // Look again soon: a placed task may not be launched after all, and its resources may be enough for one that waits.
+    // Schedule a review soon, since a placed task may not launch after all, which frees resources for one that waits.
     const isWaiting = placement.unmet.length > 0 || queue?.decisions.some(({ places }) => places === null);
     if (isWaiting && (!isReview || matches.length > 0)) this.reviewSoon();
     return {

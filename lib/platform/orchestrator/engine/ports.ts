@@ -35,9 +35,6 @@ export interface EnginePorts {
   ): Promise<readonly RequestAnswer[]>;
   rewrite(agentId: string, call: api.RewriteCall): Promise<Pick<api.AgentReply, 'busy'>>;
   containers(agentId: string): Promise<readonly agent.ResponseGetContainersContainer[]>;
-  /**
-   * Returns the resources that are reserved on unreachable agents, or held by tasks that use a volume there. It is a
-   * port because the engine cannot read volumes' records.
-   */
+  /** Returns the resources that are reserved on unreachable agents, or held by tasks that use a volume there. */
   readonly findStranded: (world: World) => StrandedResources[];
 }

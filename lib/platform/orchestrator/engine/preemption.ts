@@ -51,8 +51,7 @@ export function findVictims(world: Mirror, placement: PlacementRound): UnmetWant
   const highest = preempts.reduce((most, { request }) => Math.max(most, request.priority ?? 0), -Infinity);
   const tenants = placement.unmet.length === 0 ? [] : tenantsBelow(world, highest);
   if (tenants.length === 0) return placement.unmet;
-  // Group the requests that see the same free resources and the same possible victims, so that each group needs one
-  // placer.
+  // Group the requests that see the same free resources and the same possible victims, so that each group needs one placer.
   const batches = new Map<string, UnmetWant[]>();
   for (const one of placement.unmet) {
     const key = `${one.request.role} ${sourceRole(one.request)} ${isAtLimit(placement, one)}`;
@@ -79,8 +78,7 @@ function freeCapacityFor(
   const { role } = batch[0]!.request;
   const source = sourceRole(batch[0]!.request);
   const allowances = placement.turns.allowances(role);
-  // If the role is at its quota limit, consider only its own tasks, since it gains nothing from the end of another
-  // role's.
+  // If the role is at its quota limit, consider only its own tasks, since it gains nothing from the end of another role's.
   const tenants = isAtLimit(placement, batch[0]!) ? all.filter(({ tasks }) => tasks[0]!.role === role) : all;
   let barrier: KeepBarrier | null = null;
   const newPlacer = (): Placer => {
@@ -104,8 +102,7 @@ function freeCapacityFor(
     barrier = placement.barrierFor(request);
     if (barrier?.barsQuota(role, allowances)) return unmet;
     const { preempt = false, priority = 0 } = request;
-    // Give a request that may not preempt a very low priority, so that it only waits for stopping tasks and kills those
-    // with `givesWay`.
+    // Give a request without `preempt` a priority so low that it only awaits stopping tasks and kills those with `givesWay`.
     const choice = placer.place({
       ...request,
       spares: victimGroup(request.owner),
@@ -179,10 +176,7 @@ function asVictim(world: Mirror, { record, tasks, unit }: Tenant, role: string):
   };
 }
 
-/**
- * Returns the name of the placer's group for a service's or job's possible victims. They need their own group, since
- * the usual one already counts them.
- */
+/** Returns the placer's group for a service's or job's possible victims. Its usual group would count these tasks twice. */
 function victimGroup(owner: Owner): string {
   return `${owner} victim`;
 }

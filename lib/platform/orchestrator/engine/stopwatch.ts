@@ -81,8 +81,7 @@ export class Stopwatch {
       const atMs = stampMs - offsetMs;
       return atMs >= fromMs - STEP_MS && atMs <= Math.min(toMs, monotonicNowMs) + STEP_MS;
     });
-    // A timestamp that fits no stretch was written by an earlier leader, so date it before this term, whatever that
-    // leader's clock said.
+    // A timestamp that fits no stretch is an earlier leader's, so date it before this term, whatever that leader's clock said.
     return own === undefined
       ? Math.min(first.fromMs, stampMs - Math.min(first.offsetMs, current.offsetMs))
       : stampMs - own.offsetMs;

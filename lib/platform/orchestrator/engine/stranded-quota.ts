@@ -25,10 +25,7 @@ export class StrandedQuota {
     this.find = find;
   }
 
-  /**
-   * Returns, by resource name, how much more the role's quota allows, less the stranded resources that count against
-   * its nearest limit.
-   */
+  /** Returns, by resource name, how much more the role's quota allows once stranded resources are subtracted. */
   allowances({ allowances, limits = [] }: RoleShare): Map<string, RoleAllowance> {
     const result = new Map(allowances);
     for (const [name, allowance] of allowances) {

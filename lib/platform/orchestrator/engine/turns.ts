@@ -23,10 +23,7 @@ export class RoleTurns<R extends { readonly role: string }> {
   private readonly total: AgentCapacities['total'];
   private readonly shares: AgentCapacities['shares'];
   private readonly queues: Map<string, Queue<R>> = new Map();
-  /**
-   * For each node of the role tree, by its name: the resources that it has gained in this round, and their dominant
-   * share.
-   */
+  /** For each node of the role tree, by its name: the resources that it has gained in this round, and their dominant share. */
   private readonly gains: Map<string, { readonly milli: Map<string, number>; share: number }> = new Map();
   private waiting: Queue<R>[];
 

@@ -22,10 +22,7 @@ export function waitingKey(owner: Owner): string {
   return partKey(owner, WAITING_PART);
 }
 
-/**
- * Returns the write that updates the record `#waiting`, or none if it is current. Findings without reasons delete the
- * record.
- */
+/** Returns the write that updates the record `#waiting`, or none if it is current. Findings without reasons delete the record. */
 export function waitingWrites(world: World, owner: Owner, findings: WaitingFindings, atMs: number): Write[] {
   const key = waitingKey(owner);
   const before = world.record<WaitingRecord>(key)?.value;

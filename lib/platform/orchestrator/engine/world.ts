@@ -41,10 +41,7 @@ export interface TaskFacts {
   readonly unkeptVolumes?: readonly string[];
   /** The image's environment variables that the task's port variables override. */
   readonly replacedVariables?: readonly string[];
-  /**
-   * Set while the agent downloads the task's image or files. A value above 0 means that the download made progress at
-   * `stateMs`.
-   */
+  /** Set while the agent downloads the task's image or files. A value above 0 means that the download made progress at `stateMs`. */
   readonly pullSteps?: number;
   readonly architectureWarning?: string;
   /** Set while the task is ready to start, but its agent waits for the orchestrator to release it. `address` is known by then. */
@@ -168,9 +165,8 @@ export interface StoredRecord<T = object> {
 
 export interface World {
   /**
-   * When a snapshot of the masters' state was last restored, or undefined if never. After an offline restore or a lossy
-   * recovery the time is unknown. The value is then far in the future, and readers use the moment at which they first
-   * see it.
+   * When a snapshot of the masters' state was last restored, or undefined if never. After an offline restore or a lossy recovery
+   * the time is unknown. The value is then far in the future, and readers use the moment at which they first see it.
    */
   readonly restoredMs: number | undefined;
   /** The first revision after the last restore or recovery. A record with a lower version may have lost later writes. */
@@ -181,9 +177,9 @@ export interface World {
   /** Returns how long this leader's orchestrator has been running. In the API's views of the world it returns Infinity. */
   ledMs(nowMs: number): number;
   /**
-   * Returns how long ago the orchestrator wrote the timestamp `stampMs`, even if the wall clock has stepped since. An
-   * earlier leader's timestamps are only as good as its clock. Do not use it for tasks' timestamps, which stay in the
-   * future after a fast clock is set back.
+   * Returns how long ago the orchestrator wrote the timestamp `stampMs`, even if the wall clock has stepped since. An earlier
+   * leader's timestamps are only as good as its clock. Do not use it for tasks' timestamps, which stay in the future after a fast
+   * clock is set back.
    */
   ageMs(stampMs: number, nowMs: number): number;
   /** Returns the record, or null. Its value is the same object until the record changes. */
@@ -201,10 +197,7 @@ export interface World {
   usage(id: string): TaskUsageSample | null;
   /** Returns how the instance's last delivery ended. Null if the last step asked for none, or the agent is still working on it. */
   delivery(instanceId: string): DeliveryOutcome | null;
-  /**
-   * Describes the service or job for which this leader preempted the task, as in `a job of priority 90`. It omits the
-   * name, since other teams read the text.
-   */
+  /** Describes for whom this leader preempted the task, without giving a name, as in `a job of priority 90`. */
   preemptor?(taskId: string): string | undefined;
   /** Returns a number that changes each time the secret is set, but not when keys are rotated. Null if there is no such secret. */
   secretVersion(name: string): number | null;

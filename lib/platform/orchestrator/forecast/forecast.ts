@@ -68,8 +68,7 @@ export class Forecast {
     this.newest = new Map(
       before?.newest ?? [...this.residents].map(({ workload, agentId }) => [groupOf(workload), agentId]),
     );
-    // Give the placer the running tasks, for its constraints and spreads. They get no size, since the pools already
-    // hold only unused resources.
+    // Give the placer the running tasks for its constraints and spreads, without sizes, since the pools exclude their use.
     const running = [...this.residents].map(({ workload, agentId }): PlacedTask => {
       const { agent } = this.pools.get(agentId)!;
       return { id: '', group: groupOf(workload), agent, cpus: 0, memMb: 0, preemptible: false };
@@ -112,9 +111,9 @@ export class Forecast {
   }
 
   /**
-   * Takes the resources for a failed-over volume's services on an agent, preempting or moving other instances if
-   * needed. Returns the instances that must move, or null if the services do not fit even so. The lowest priority goes
-   * first, and then the largest instance.
+   * Takes the resources for a failed-over volume's services on an agent, preempting or moving other instances if needed. Returns
+   * the instances that must move, or null if the services do not fit even so. The lowest priority goes first, and then the largest
+   * instance.
    */
   private makeSpace(demand: CapacityDemand, pool: Pool, lacking: Resources): Resident[] | null {
     const draw = (): ReturnType<typeof take> => take(pool.free(demand.sourceRole), lacking);

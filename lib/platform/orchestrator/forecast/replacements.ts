@@ -12,8 +12,8 @@ import type {
 } from './types.js';
 
 /**
- * Forecasts the replacement of the lost agents' instances, and returns one outcome for each affected workload. As in
- * the engine, higher priorities go first, and services before jobs.
+ * Forecasts the replacement of the lost agents' instances, and returns one outcome for each affected workload. As in the engine,
+ * higher priorities go first, and services before jobs.
  */
 export function forecastReplacements(loss: LossScenario): ForecastOutcome[] {
   let forecast = new Forecast(loss);

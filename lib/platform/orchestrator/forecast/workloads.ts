@@ -34,10 +34,7 @@ export interface ForecastWorkload {
   readonly yields?: boolean;
   /** Whether lost instances are replaced within seconds, and so take resources before a volume's automatic failover does. */
   readonly isReplacedEarly?: boolean;
-  /**
-   * What keeps a lost instance from simply being replaced on another agent, such as its `volumes`. Null if nothing
-   * does.
-   */
+  /** What keeps a lost instance from simply being replaced on another agent, such as its `volumes`. Null if nothing does. */
   readonly tie:
     | 'volumes'
     | 'shared-volumes'

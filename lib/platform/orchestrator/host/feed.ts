@@ -111,9 +111,9 @@ export class ChangeFeed {
 function restoredMs(stateMachine: StateMachine): number | undefined {
   const [online, gap] = [stateMachine.restores.last, lastGap(stateMachine)];
   const isOffline = gap !== null && gap.before > Math.max(online?.revision ?? 0, online?.formerRevision ?? 0);
-  // For an offline restore, return the revision at the end of the gap in the history. It counts microseconds, so as a
-  // time it is far in the future and differs for each restore. No real time would do, since the old masters may have
-  // run jobs until the new ones started.
+  // For an offline restore, return the revision at the end of the gap in the history. It counts microseconds, so as a time it is
+  // far in the future and differs for each restore. No real time would do, since the old masters may have run jobs until the new
+  // ones started.
   return isOffline ? gap.before : online?.restoredAtMs;
 }
 

@@ -28,10 +28,7 @@ import type {
 } from '../worker/messages.js';
 import { ChangeFeed, SLICE } from './feed.js';
 
-/**
- * The prefix of the orchestrator's session ids, by which a new thread finds and closes earlier sessions. One client
- * session in 4 billion has it by chance, and is closed too.
- */
+/** The prefix of the orchestrator's session ids, by which a new thread finds and closes the sessions of earlier threads. */
 const SESSION_PREFIX = '0c4e57a7';
 
 /** The master's handle on the orchestrator's thread. */

@@ -14,10 +14,7 @@ export class OrchestratorView {
   private readonly listeners: Set<(owners: ReadonlySet<Owner>) => void> = new Set();
   private mirror: Mirror = new Mirror();
   private feed: ChangeFeed | null = null;
-  /**
-   * The state machine that `mirror` was read from. It is kept to notice when a starting master replaces the state
-   * machine without a `reset` event.
-   */
+  /** The state machine that `mirror` was read from, kept because a starting master replaces it without a `reset` event. */
   private stateMachine: StateMachine | null = null;
   /** The revision at which each service or job was last seen to change. `latest` is the highest of them. */
   private readonly revisions: Map<Owner, number> = new Map();

@@ -1,12 +1,9 @@
-// Runs a job's scheduled times (slots) that were skipped because the clock was wrongly ahead. Once the clock is set
-// back, those times come again. The schedule itself never goes back, so no slot runs twice.
+// Runs a job's scheduled times (slots) that were skipped because the clock was wrongly ahead. Once the clock is set back, those
+// times come again. The schedule itself never goes back, so no slot runs twice.
 import type { NextSlot } from '../../../workloads/spec/index.js';
 import type { JobDraft } from './draft.js';
 
-/**
- * A clock that is behind the schedule by less than this has only drifted. A skipped scheduled time may also start this
- * late.
- */
+/** A clock that is behind the schedule by less than this has only drifted. A skipped scheduled time may also start this late. */
 const TOLERANCE_MS = 10_000;
 
 /** Notes that the scheduled times after `afterMs` and up to `untilMs` were skipped, so that they can run if the clock goes back. */

@@ -4,8 +4,8 @@ import { TepuiError } from '../../../base/primitives/index.js';
 import { MAX_OPEN_RUNS, type JobDraft } from './draft.js';
 
 /**
- * Opens a manual run, and returns its number. The run is never skipped, even while the job is paused. Depending on
- * `overlap`, it replaces the open runs, waits for them or runs beside them.
+ * Opens a manual run, and returns its number. The run is never skipped, even while the job is paused. Depending on `overlap`, it
+ * replaces the open runs, waits for them or runs beside them.
  */
 export function startRun(draft: JobDraft, args: string, grant: AuthorGrant): number {
   const open = draft.openRuns();

@@ -12,10 +12,7 @@ import { followRestore, nextSlotMs, openDueRuns } from './triggers.js';
 
 const DELETED_PER_STEP = 200;
 
-/**
- * Runs one step of a job. No scheduled time starts two runs, because one commit both opens the run and advances the
- * schedule.
- */
+/** Runs one step of a job. No scheduled time starts two runs, because one commit both opens the run and advances the schedule. */
 export const stepJob: WorkloadCore = (name, world, nowMs) => {
   const desired = desiredOf(world, name);
   if (desired === null) return erase(name, world);
@@ -55,8 +52,8 @@ export const stepJob: WorkloadCore = (name, world, nowMs) => {
 };
 
 /**
- * Deletes a job's records, a batch in each step. `#state` and the main record go last, so that a job that is applied
- * again meanwhile does not reuse the numbers of remaining runs.
+ * Deletes a batch of a job's records. `#state` and the main record go last, so that a job which is applied again meanwhile does not
+ * reuse the numbers of remaining runs.
  */
 function erase(name: string, world: World): EngineStep {
   const owner = ownerOf('job', name);

@@ -49,8 +49,7 @@ function jobState(world: JobRecordSource, name: string): State {
   const last = runs.at(-1);
   if (last === undefined || runs.some(({ outcome }) => outcome === null)) return 'pending';
   if (isOneOff(job.spec)) {
-    // Report a one-off job as pending if its last run was for an earlier spec, and the run for the current spec is yet
-    // to be opened.
+    // Report a one-off job as pending if its last run was for an earlier spec, and the next run is yet to be opened.
     const work = workHash(job.spec, job.createdMs);
     const isStarted =
       job.leftToService === work

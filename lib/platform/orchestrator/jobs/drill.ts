@@ -1,5 +1,5 @@
-// Renders the spec of a drill, the job that tests a restored backup. The job has no ports, peers or lookups, but the
-// templates and scripts that it takes from its service may expect them.
+// Renders the spec of a drill, the job that tests a restored backup. The job has no ports, peers or lookups, but the templates and
+// scripts that it takes from its service may expect them.
 import { portVariable, renderSpec, type JobSpec } from '../../../workloads/spec/index.js';
 
 export interface DrillScope {

@@ -1,6 +1,5 @@
-// Decides which successful runs of a job's parents belong together, and so start one run of the job. Each run records
-// the runs that it descends from (its lineage). Runs are of one generation if their lineages agree on every ancestor
-// job that they share.
+// Decides which successful runs of a job's parents belong together, and so start one run of the job. Each run records the runs that
+// it descends from (its lineage). Runs are of one generation if their lineages agree on every ancestor job that they share.
 import { isIsoSchedule, isOneOff, lastSlot, parseSchedule } from '../../../workloads/spec/index.js';
 import {
   followedParent,
@@ -40,8 +39,8 @@ export function parentsOf(records: JobRecordSource, job: DesiredJob, state: JobS
     const desired = followedParent(records, job, name);
     if (desired === null) return { name, desired, actedOn: stored.get(name) ?? '', fresh: [] };
     const all = knownSuccesses(records, name);
-    // Make a new child wait for the parent's next success. A one-off parent will have no other, so use its last success
-    // if the child has not succeeded since.
+    // Make a new child wait for the parent's next success. A one-off parent will have no other, so use its last success if the
+    // child has not succeeded since.
     const isChange =
       isOneOff(desired.spec) && passedRuns(stateOf(records, name)).lastMs > (state.lastSuccessMs ?? 0);
     const actedOn = stored.get(name) ?? (all[0] === undefined || isChange ? '' : successId(desired, all[0]));
@@ -59,8 +58,8 @@ export function successId({ createdMs }: DesiredJob, { ordinal }: Success): stri
 }
 
 /**
- * Returns a job's successes, the newest first. If a leader of an earlier release has counted successes without storing
- * them, it returns only the latest, without a lineage.
+ * Returns a job's successes, the newest first. If a leader of an earlier release has counted successes without storing them, it
+ * returns only the latest, without a lineage.
  */
 function knownSuccesses(records: JobRecordSource, name: string): readonly Success[] {
   const { count, lastMs } = passedRuns(stateOf(records, name));
@@ -98,8 +97,7 @@ export function chooseGeneration(parents: readonly ParentJob[]): Success[] | nul
       );
       const rest = choose(narrowed);
       if (rest !== null) return [one, ...rest];
-      // Give up if this success ruled nothing out: the other parents then disagree among themselves, and no older
-      // success can help.
+      // Give up if this success ruled nothing out: the other parents then disagree among themselves, and no older success can help.
       if (narrowed.every(({ length }, i) => length === others[i]!.length)) break;
     }
     return null;
@@ -144,10 +142,7 @@ export function currentGeneration(
   return last.length === 0 ? { lineage: [], originMs: dueMs } : generationAfter(last);
 }
 
-/**
- * Returns the generation of a scheduled run. The schedule counts as the run's ancestor, so that runs of different jobs
- * for the same schedule and time belong together.
- */
+/** Returns the generation of a scheduled run. Runs of different jobs for the same schedule and time get the same one. */
 export function slotGeneration({ text, timeZone, anchorMs }: ScheduleState, slotMs: number): Generation {
   const startsAtAnchor = isIsoSchedule(text) && text.includes('//');
   const name = `${text} ${timeZone}${startsAtAnchor ? ` ${anchorMs}` : ''}`;

@@ -1,4 +1,4 @@
-// How the jobs that run unattended have fared, for the doctor and the metrics.
+// Reads the last results of the jobs that run unattended, for the doctor and the metrics.
 import type { Access } from '../../../protocol/auth/index.js';
 import { inSlice, mapInSlices } from '../../../base/offload/index.js';
 import { splitOwner } from '../engine/records.js';

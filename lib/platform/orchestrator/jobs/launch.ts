@@ -103,8 +103,7 @@ export class JobLauncher {
         shares: this.located.shares,
         uses: grantedRights({ ...this.job, grant: runGrant(this.job, run) }),
       }),
-      // Give the task a priority, which lets it be preempted, only if it has a retry left. Only then does the job allow
-      // it to run again.
+      // Give the task a priority, which lets it be preempted, only if it has a retry left and so may run again.
       ...(retries < spec.retries ? { priority: spec.priority } : {}),
       ...(this.job.drill && { priority: 0, givesWay: true }),
     };

@@ -15,22 +15,16 @@ export interface JobState {
   readonly lastSlotMs: number;
   /** For each parent, its name and the `successId` of its last success that this job has acted on. */
   readonly parents: readonly (readonly [name: string, success: string])[];
-  /**
-   * For a one-off job, the `workHash` of the spec that was last started, or null before the first start. A different
-   * hash starts the job again.
-   */
+  /** The `workHash` with which a one-off job was last started, or null. A different hash starts the job again. */
   readonly onceHash: string | null;
-  /**
-   * The pause as set by `pause` or `resume`, which overrides the spec's `paused`. Null if the spec decides, as it does
-   * again once both agree.
-   */
+  /** The value set by `pause` or `resume`, which overrides the spec's `paused` until both agree. Null if the spec decides. */
   readonly paused: boolean | null;
   readonly successes: number;
   readonly failures: number;
   readonly failuresInRow: number;
   readonly lastSuccessMs: number | null;
   readonly lastFailureMs: number | null;
-  // The fields below are absent from records that an earlier release wrote.
+  // The fields below are optional, since records that an earlier release wrote lack them.
   /** The last span of scheduled times that got no run, and when that was noted. They run after all if the clock goes back. */
   readonly passedOver?: { readonly afterMs: number; readonly untilMs: number; readonly notedMs: number };
   /** Present while the clock is behind `lastSlotMs`, or a skipped time is still to come. `regainedMs` is the next such time. */
@@ -113,10 +107,7 @@ export interface RunRecord {
   /** The job's version when the run was opened, which was at `openedMs`. Both are absent from an earlier release's records. */
   readonly version?: number;
   readonly openedMs?: number;
-  /**
-   * The job's version from which the run's first task was made. The run's later tasks get the program of that version
-   * too.
-   */
+  /** The job's version from which the run's first task was made. The run's later tasks get the program of that version too. */
   readonly startedVersion?: number | undefined;
   /** The value of `JobState.ended` after this run ended. Unlike `endedMs`, it orders runs whatever the clock did. */
   readonly endOrder?: number;
@@ -173,10 +164,7 @@ export interface JobTaskRecord {
   readonly failedMs?: number;
   /** When the task was first seen unreachable. Absent again once it returns. */
   readonly lostMs?: number | undefined;
-  /**
-   * Whether the task has appeared in the masters' state. If it then disappears, it was lost, and must not be taken for
-   * one that never started.
-   */
+  /** Whether the task has appeared in the masters' state, so that a missing task counts as lost and not as never launched. */
   readonly launched: boolean;
   readonly timedOut: boolean;
   readonly shares?: readonly Share[];
@@ -231,10 +219,7 @@ export type GangCause =
       /** The agent that the failure counts against. */
       readonly agentId?: string | undefined;
     }
-  /**
-   * Causes that use up no retry: an `interruption` that is not the program's fault, the gang's `completion`, or a
-   * `request` to stop the run.
-   */
+  /** Causes that use no retry: an `interruption` from outside, the gang's `completion`, or a `request` to stop the run. */
   | { readonly kind: 'interruption' | 'completion' | 'request'; readonly message: string };
 
 /** The role and creation time that a job had when the author of another spec was allowed to refer to it. */
@@ -247,8 +232,8 @@ export interface DesiredJob extends Desired<JobSpec> {
   /** The identity of each parent, in the order of `spec.parents`. Absent from records that an earlier release wrote. */
   readonly parents?: readonly JobIdentity[];
   /**
-   * Set, to the job's `workHash`, if a one-off job was applied together with a service that depends on it. That
-   * service's deployment then starts the job, which does not start by itself.
+   * Set, to the job's `workHash`, if a one-off job was applied together with a service that depends on it. That service's
+   * deployment then starts the job, which does not start by itself.
    */
   readonly leftToService?: string | undefined;
   /** Set for the job of a backup's drill. Only the leader sets it. */

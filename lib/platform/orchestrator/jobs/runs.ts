@@ -70,10 +70,7 @@ export class RunProgress {
     return tasks;
   }
 
-  /**
-   * Steps a gang's run. Returns its ranks' records, or null if the run was closed. The result includes records that
-   * this step deletes, so that no new attempt is requested yet.
-   */
+  /** Steps a gang's run. Returns its ranks' records as they were before the step, or null if the run was closed. */
   private settleGang(run: GangRun): JobTaskRecord[] | null {
     const members = tasksOf<GangMember>(this.world, this.draft.name, run.number);
     this.partial ||= this.writes.length >= TASK_WRITES_PER_STEP;
@@ -84,10 +81,7 @@ export class RunProgress {
     return members;
   }
 
-  /**
-   * Requests resources for the open runs' next tasks. Unless `overlap` is `allow`, a run starts only once it is the
-   * oldest open run.
-   */
+  /** Requests resources for the open runs' next tasks. Unless overlap is allowed, only the oldest open run may start. */
   ask(tasksByRun: ReadonlyMap<number, readonly JobTaskRecord[]>): void {
     const { spec, nowMs } = this.draft;
     const sharing = locateShared(this.world, spec);

@@ -28,8 +28,8 @@ import {
 /** The most missed times of a schedule that are counted, since computing each takes 0.1 ms. */
 const SLOTS_COUNTED = 1000;
 /**
- * An ISO 8601 schedule whose start is at most this far in the past still gets its first run, since clients write the
- * present time as the start.
+ * An ISO 8601 schedule whose start is at most this far in the past still gets its first run, since clients write the present time
+ * as the start.
  */
 const START_TOLERANCE_MS = 60_000;
 export const SUPERSEDED = 'a later run was due as well';
@@ -67,9 +67,8 @@ export function openDueRuns(draft: JobDraft, records: JobRecordSource): void {
 }
 
 /**
- * After a restore of the masters' state, stops the runs that were due and still have tasks to start, and records the
- * scheduled times up to the restore as missed. That work may have been done after the snapshot was taken, and must not
- * be repeated.
+ * After a restore of the masters' state, stops the runs that were due and still have tasks to start, and records the scheduled
+ * times up to the restore as missed. That work may have been done after the snapshot was taken, and must not be repeated.
  */
 export function followRestore(draft: JobDraft, world: World): void {
   const { restoredMs } = world;
@@ -95,10 +94,7 @@ export function followRestore(draft: JobDraft, world: World): void {
   draft.set({ lastSlotMs: lastDueMs, schedule: { ...schedule, nextMs: next(lastDueMs) } });
 }
 
-/**
- * Returns when the schedule is next due. Returns null if the job has no further time or is paused, and while it has too
- * many open runs: it is stepped anyway when one ends.
- */
+/** Returns when the schedule is next due. Null if it has no further time or is paused, or the job has too many open runs. */
 export function nextSlotMs(draft: JobDraft): number | null {
   const { schedule, clockBehind } = draft.state;
   if (schedule === null || schedule.paused || vacanciesOf(draft) === 0) return null;

@@ -1,5 +1,5 @@
-// Keeps the job's version that an array run (a run of several independent tasks) began with. All its tasks get that
-// version's program, so that a result never mixes two versions.
+// Keeps the job's version that an array run (a run of several independent tasks) began with. All its tasks get that version's
+// program, so that a result never mixes two versions.
 import { isDeepStrictEqual } from 'node:util';
 import type { Write } from '../engine/core.js';
 import { ownerOf, partKey } from '../engine/records.js';
@@ -23,10 +23,7 @@ function startedVersion(run: RunRecord, tasks: readonly JobTaskRecord[]): number
   return run.startedVersion ?? tasks[0]?.version;
 }
 
-/**
- * Returns the writes that store the job's current version if an open array run needs it, and delete the stored versions
- * that none needs.
- */
+/** Returns the writes that store the job's current version if an open array run needs it, and delete unneeded versions. */
 export function keepVersions(
   records: JobRecordSource,
   draft: JobDraft,
@@ -51,9 +48,9 @@ export function keepVersions(
 }
 
 /**
- * Returns the job from which the run's next tasks are made. That is the current version, except that an array run keeps
- * the program that it began with. Returns null if that older program has other rights or volumes, since access checks
- * see only the current version.
+ * Returns the job from which the run's next tasks are made. That is the current version, except that an array run keeps the program
+ * that it began with. Returns null if that older program has other rights or volumes, since access checks see only the current
+ * version.
  */
 export function jobOfRun(
   records: JobRecordSource,

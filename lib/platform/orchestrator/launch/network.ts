@@ -1,5 +1,4 @@
-// Adapts ports and addresses to the cluster network. While that network is off, `cluster` names an ordinary CNI
-// network.
+// Adapts ports and addresses to the cluster network. While that network is off, `cluster` names an ordinary CNI network.
 import { instanceHostName, networkKeysInUse, type Spec } from '../../../workloads/spec/index.js';
 import type { RecordView } from '../../../consensus/state/index.js';
 import { CLUSTER_NETWORK, type api } from '../../../protocol/wire/index.js';

@@ -5,8 +5,8 @@ import type { TaskFacts } from '../engine/world.js';
 /** The values that a task gets right before its start, if its agent has prepared it and holds it until a release. */
 export interface TaskRelease {
   /**
-   * The task's address as its peers were told it, or null in the host's network. If the task has another address by
-   * now, as after its agent restarted, it fails instead of starting.
+   * The task's address as its peers were told it, or null in the host's network. If the task has another address by now, as after
+   * its agent restarted, it fails instead of starting.
    */
   readonly address: string | null;
   /** Environment variables that replace those of the launch. */
@@ -21,9 +21,9 @@ export interface TaskRelease {
 }
 
 /**
- * Returns the agent call that starts a task which was launched with `LaunchIdentity.held`. Returns none unless the task
- * is `prepared`, so a step can ask for it until the task runs. An error thrown by `release` appears in `World.delivery`
- * under the task's id.
+ * Returns the agent call that starts a task which was launched with `LaunchIdentity.held`. Returns none unless the task is
+ * `prepared`, so a step can ask for it until the task runs. An error thrown by `release` appears in `World.delivery` under the
+ * task's id.
  */
 export function releaseTask(task: TaskFacts, release: () => TaskRelease): Delivery[] {
   if (task.prepared === undefined) return [];

@@ -42,7 +42,7 @@ export interface TaskLaunchFacts {
   readonly routedPorts?: readonly string[] | undefined;
   /** What the author of the spec may launch. */
   readonly allowed: AuthorGrant;
-  /** Whether containers run without no_new_privs. It is absent for specs stored by release 0.2.0 or earlier. */
+  /** Whether containers run without no_new_privs. Absent for specs stored by release 0.2.0 or earlier. */
   readonly mayGainPrivileges?: true | undefined;
   /** The package installation whose uid the tasks run under, if they belong to a package. */
   readonly installation?: string | undefined;

@@ -18,13 +18,12 @@ export interface GrantedSpec {
 }
 
 /**
- * Returns the team, principal or package installation that has its own uid for the spec's tasks, or undefined if there
- * is none. That uid replaces `nobody` and the default user in tasks without an image.
+ * Returns the team, principal or package installation that has its own uid for the spec's tasks, or undefined if there is none.
+ * That uid replaces `nobody` and the default user in tasks without an image.
  */
 export function uidOwnerOf({ grant, installation }: Omit<GrantedSpec, 'spec'>): string | undefined {
   const { root, uidOwner } = toLaunchGrant(grant);
-  // Use the installation's uid for a package, unless its author has neither a uid of its own nor the right to run as
-  // root.
+  // Use the installation's uid for a package, unless its author has neither a uid of its own nor the right to run as root.
   return installation === undefined || (uidOwner === undefined && !root)
     ? uidOwner
     : installationOwner(installation, uidOwner);

@@ -26,8 +26,8 @@ export interface Limit {
 }
 
 /**
- * Throws QUOTA_EXCEEDED if the writes exceed the disk limit of a role that has volumes with copies. If the writes take
- * more disk under any limit, it returns the write of `GUARD` to commit with them.
+ * Throws QUOTA_EXCEEDED if the writes exceed the disk limit of a role that has volumes with copies. If the writes take more disk
+ * under any limit, it returns the write of `GUARD` to commit with them.
  */
 export function checkDiskOfWrites(
   stateMachine: StateMachine,
@@ -42,8 +42,7 @@ export function checkDiskOfWrites(
     const [before, after] = [planDisk(world, limit.role), planDisk(withWrites(world, writes), limit.role)];
     const gainMb = after.volumesMb - before.volumesMb + (after.sandboxesMb - before.sandboxesMb);
     gains ||= gainMb > 0;
-    // Check only a role with copies. Without copies the allocator counts all of the disk itself, and makes what does
-    // not fit wait.
+    // Check only a role with copies. Without copies the allocator counts all of the disk itself, and makes what does not fit wait.
     if (after.hasCopies) checkGain(stateMachine, limit, before.volumesMb - before.reservedMb, gainMb, true);
   }
   const expectedVersion = stateMachine.store.get(GUARD.namespace, GUARD.key)?.version ?? 0;

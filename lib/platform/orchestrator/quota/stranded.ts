@@ -15,8 +15,8 @@ export function findStranded(world: World): StrandedResources[] {
       if (lost.has(slot.agentId)) places.set(slot.reservation, slot);
     for (const { value: move } of world.parts<VolumeMove>(owner, 'move/')) {
       if (!isUnderWay(move) || !lost.has(move.from.agentId)) continue;
-      // Stop counting the old reservation of a restore, which needs that quota now for its new one. Keep counting that
-      // of any other move, whose users ask for their resources only once it has ended.
+      // Stop counting the old reservation of a restore, which needs that quota now for its new one. Keep counting that of any other
+      // move, whose users ask for their resources only once it has ended.
       if ('restore' in move) places.delete(move.from.reservation);
       else places.set(move.from.reservation, move.from);
     }

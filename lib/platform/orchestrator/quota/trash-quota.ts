@@ -1,5 +1,4 @@
-// Limits a role's trash to the size of its disk quota. A role that exceeds this gets no space for new files, but
-// nothing is deleted.
+// Refuses a role space for new files while its trash exceeds its disk quota. Nothing is deleted from the trash.
 import type { Access } from '../../../protocol/auth/index.js';
 import { TepuiError } from '../../../base/primitives/index.js';
 import { roleAndAncestors } from '../../../base/resources/index.js';
@@ -22,9 +21,8 @@ export function trashLimits(stateMachine: StateMachine, access: Access, roles: r
 }
 
 /**
- * Returns the disk limits against which the trash must be checked before these writes. Those are the limits of roles in
- * which the writes add, grow, replace, move or restore a volume. Removals, and recoveries from a lost agent, need no
- * check.
+ * Returns the disk limits against which the trash must be checked before these writes. Those are the limits of roles in which the
+ * writes add, grow, replace, move or restore a volume. Removals, and recoveries from a lost agent, need no check.
  */
 export function trashLimitsOfWrites(
   stateMachine: StateMachine,

@@ -33,8 +33,8 @@ import type { NamedAgent } from './remedy.js';
 
 export interface VolumeAgentState extends NamedAgent {
   /**
-   * The agent's state. `faulty`: it cannot start tasks. `inactive`: it is draining or deactivated. `stopping`: its host
-   * shuts down. `silent`: it is not heard, but may only be restarting. `lost`: it is unreachable, or its host is gone.
+   * The agent's state. `faulty`: it cannot start tasks. `inactive`: it is draining or deactivated. `stopping`: its host shuts down.
+   * `silent`: it is not heard, but may only be restarting. `lost`: it is unreachable, or its host is gone.
    */
   readonly state: 'working' | 'faulty' | 'inactive' | 'stopping' | 'silent' | 'lost' | 'removed';
 }
@@ -68,10 +68,7 @@ interface SetFacts {
   /** Whether the masters have lost the volume's agent, but a copy still renews its lease, which holds off an automatic failover. */
   readonly isRenewedByCopies?: boolean;
   readonly isConfirmed: boolean;
-  /**
-   * Set while a restore that is waiting for an agent blocks the failover, to the age of the copy that could otherwise
-   * take over.
-   */
+  /** Set while a restore that is waiting for an agent blocks the failover, to the age of the copy that could otherwise take over. */
   readonly blockedCopyAgeMs?: number | undefined;
   /** After a failover to an agent without room for the users: the agent to which the volumes move once its copy is current. */
   readonly movesOnTo?: NamedAgent | undefined;
@@ -182,10 +179,7 @@ function setFacts(
   };
 }
 
-/**
- * Whether a copy's agent still renews the primary's lease, meaning that it has heard from the primary within three
- * renewal periods.
- */
+/** Whether a copy's agent still renews the primary's lease: it has heard from the primary within three renewal periods. */
 function isRenewing(grant: api.CopySetStatus['grant']): boolean {
   return grant !== undefined && grant.silence_ms < 3 * RENEW_MS;
 }

@@ -1,4 +1,4 @@
-// The key `api` gives tasks a token, so a caller who decides what those tasks run needs all rights of that token.
+// Checks the spec key `api`. It gives tasks an API token, so a caller who decides what they run needs all rights of that token.
 import { type Access } from '../../../protocol/auth/index.js';
 import { TepuiError } from '../../../base/primitives/index.js';
 import type { Spec } from '../../../workloads/spec/index.js';

@@ -1,5 +1,5 @@
-// Decides who may name an image of the cluster's registry, an archive or an upload in a spec. A caller who may write a
-// stored spec may also use what that spec names, so a team can change a spec that an admin has stored for it.
+// Decides who may name an image of the cluster's registry, an archive or an upload in a spec. A caller who may write a stored spec
+// may also use what that spec names, so a team can change a spec that an admin has stored for it.
 import { SELF, type LaunchRights } from '../../../protocol/auth/index.js';
 import { TepuiError } from '../../../base/primitives/index.js';
 import {

@@ -1,5 +1,5 @@
-// Decides the rights of a drill, which tests a restored backup by running `backup.verify`. The command runs with the
-// image, user and secrets of a service that someone else may have specified.
+// Decides the rights of a drill, which tests a restored backup by running `backup.verify`. The command runs with the image, user
+// and secrets of a service that someone else may have specified.
 import {
   UNRESTRICTED,
   intersectGrants,

@@ -31,10 +31,7 @@ import { isOfPackage } from './packages.js';
 import { checkReach, instanceRights, launchedVersion, reachFinder, type Reached } from './reach.js';
 import { plannedRights, serviceTaskTarget, type TaskRights } from './task-targets.js';
 
-/**
- * Whether a dump command may run in a task. `without-root` allows it unless the agent finds that the task's user is
- * root under another name.
- */
+/** Whether a dump command may run in a task. `without-root` allows it unless the agent finds that the task runs as root. */
 export type DumpVerdict = 'allowed' | 'without-root' | 'refused';
 
 /** Throws unless a caller who sets a dump may write and launch the services in which it may run, and may run commands there. */
@@ -60,8 +57,8 @@ export function checkDumpRights(proposal: Proposal): void {
 }
 
 /**
- * Throws unless the caller may run the dump command in a service's tasks. It skips tasks that this apply replaces, and
- * tasks that only a rollback would start. `checkDump` checks those before each dump.
+ * Throws unless the caller may run the dump command in a service's tasks. It skips tasks that this apply replaces, and tasks that
+ * only a rollback would start. `checkDump` checks those before each dump.
  */
 function checkMayExec({ access, given, removed }: Proposal, volume: Spec, host: Reached): void {
   const { owner, source, version, uses } = host;
@@ -88,10 +85,7 @@ function ownGrant(author: Pick<Access, 'allows' | 'uidOwnerIn'>, uses: readonly 
   return combinedGrant(uses.map((use) => launchGrant(author, use)));
 }
 
-/**
- * Whether a command run inside the task gains no rights beyond `own`, the limits on what the command's author may
- * launch.
- */
+/** Whether a command run inside the task gains no rights beyond `own`, the limits on what the command's author may launch. */
 function isWithin(
   { imageOnly, grant }: TaskRights,
   { user, uidOwner }: LaunchRights,
@@ -103,8 +97,8 @@ function isWithin(
 }
 
 /**
- * Returns the caller's rights, to be stored with a dump command and checked before each dump. A custom authorizer has
- * no rules to store, so rules are derived by asking it about each task that mounts the volume.
+ * Returns the caller's rights, to be stored with a dump command and checked before each dump. A custom authorizer has no rules to
+ * store, so rules are derived by asking it about each task that mounts the volume.
  */
 export function dumpAuthorOf(
   world: World,
@@ -131,8 +125,7 @@ export function dumpAuthorOf(
   };
   const { name: principal } = access.principal;
   const uidOwner = access.uidOwnerIn(spec.role) ?? `principal:${principal}`;
-  // Collect the API tokens of the tasks that mount the volume. Skip that if no spec has `api`, since it reads every
-  // service.
+  // Collect the API tokens of the tasks that mount the volume. Skip that if no spec has `api`, since it reads every service.
   const hasTokens = appliedWith.some(({ api }) => api) || hasApiUsers(world);
   const apis = hasTokens ? launchable().flatMap(({ api }) => api ?? []) : [];
   const distinct = [...new Map(apis.map((api) => [JSON.stringify(api), api])).values()];
@@ -148,10 +141,7 @@ function hasApiUsers(world: World): boolean {
   return world.owners().some((owner) => liveRecord(world, owner)?.spec.api !== undefined);
 }
 
-/**
- * Returns the permissions of a dump's author, from the stored rules. A task with an API token is allowed only if
- * `author.apis` lists that token's identity.
- */
+/** Returns the permissions of a dump's author. They cover a task with an API token only if `author.apis` lists that token. */
 export function authorPermissions(author: DumpAuthor): Pick<Access, 'allows' | 'uidOwnerIn'> {
   const permissions = storedPermissions(author);
   const holds = ({ api }: Target = {}): boolean =>
@@ -177,9 +167,9 @@ function storedPermissions({ principal, rules, uidOwner }: DumpAuthor): Permissi
 }
 
 /**
- * Returns whether a dump command may run in an instance. Its author must be able to launch the instance. The author
- * also needs `task.exec`, unless writing the command into the service's spec would give the same rights. Call it before
- * each dump, since the service may have changed since the dump was set.
+ * Returns whether a dump command may run in an instance. Its author must be able to launch the instance. The author also needs
+ * `task.exec`, unless writing the command into the service's spec would give the same rights. Call it before each dump, since the
+ * service may have changed since the dump was set.
  */
 export function checkDump(
   world: World,
@@ -204,8 +194,7 @@ export function checkDump(
   if (!mayLaunch(author, uses)) return 'refused';
   const applied = launched?.grant ?? UNRESTRICTED;
   if (applied !== UNRESTRICTED && applied.principal === principal && hasLimitsOf(applied)) return 'allowed';
-  // If the stored rules have none for `service.write`, assume that it is allowed: neither release 0.4.0 nor a custom
-  // authorizer stores one.
+  // If the stored rules have none for `service.write`, as with release 0.4.0 or a custom authorizer, assume it is allowed.
   const mayWrite =
     !author.allows('service.write') ||
     author.allows('service.write', {
@@ -219,10 +208,7 @@ export function checkDump(
   return mayExecAsRoot(author, target) ? 'allowed' : 'without-root';
 }
 
-/**
- * Whether a dump that release 0.3.0 stored may run in the `launched` version. That release stored no rules, so this
- * compares the grants of the dump's author and of the version.
- */
+/** Whether a dump stored by release 0.3.0 may run in the `launched` version. It has no rules, so the two grants are compared. */
 function releasedGrantCovers(author: RestrictedGrant, launched: VersionRecord | undefined): boolean {
   if (launched === undefined || launched.grant === UNRESTRICTED) return false;
   const { principal, root, privileged } = launched.grant;
@@ -247,10 +233,7 @@ export function dumpsOf(
   );
 }
 
-/**
- * Returns the word for the spec's backup commands in messages: `dump` if the spec has a dump command, and otherwise
- * `drill`.
- */
+/** Returns the word for the spec's backup commands in messages: `dump` if the spec has a dump command, and otherwise `drill`. */
 export function commandsName(spec: Spec): string {
   const volumes = spec.kind === 'service' ? spec.volumes : [];
   return volumes.some(({ backup }) => backup && backup.dump !== undefined) ? 'dump' : 'drill';

@@ -40,8 +40,8 @@ export function callerGrant(
 }
 
 /**
- * Returns the caller's grant (`own`), narrowed by the grant inherited through `restricted_like`. A restricted caller
- * becomes the author of the spec's dump command. With an unrestricted caller, the former author stays.
+ * Returns the caller's grant (`own`), narrowed by the grant inherited through `restricted_like`. A restricted caller becomes the
+ * author of the spec's dump command. With an unrestricted caller, the former author stays.
  */
 export function withInheritedLimits(inherited: SpecGrant, own: SpecGrant, before: Granted | null): SpecGrant {
   const grant = narrowedGrant(inherited, own);
@@ -60,9 +60,8 @@ export function isVolumeEdit(before: Spec, after: Spec): boolean {
 }
 
 /**
- * Returns the grant for an edited copy of a stored spec. Most of the spec is still its former author's, so that
- * author's limits stay. The editor's grant (`own`) replaces them if the edit needs more rights, or if the editor is
- * that author.
+ * Returns the grant for an edited copy of a stored spec. Most of the spec is still its former author's, so that author's limits
+ * stay. The editor's grant (`own`) replaces them if the edit needs more rights, or if the editor is that author.
  */
 export function editedGrant(world: World, before: Granted, spec: Spec, own: SpecGrant): SpecGrant {
   if (isVolumeEdit(before.spec, spec)) return before.grant;
@@ -71,8 +70,8 @@ export function editedGrant(world: World, before: Granted, spec: Spec, own: Spec
   if (grant === UNRESTRICTED || asksForMore(world, base.spec, grant, spec)) return own;
   if (own === UNRESTRICTED) return grant;
   if (own.principal === grant.principal) return own;
-  // Name the editor as the author, since a principal trusts the code that it is said to have written. A volume keeps
-  // its grant, since it has no code but its dump.
+  // Name the editor as the author, since a principal trusts the code that it is said to have written. A volume keeps its grant,
+  // since it has no code but its dump.
   return kindOf(spec) === 'volume'
     ? grant
     : { ...(narrowedGrant(grant, own) as RestrictedGrant), principal: own.principal };

@@ -9,10 +9,7 @@ import { mountedHolders, writtenHolders } from '../volumes/holders.js';
 import { isVolumeEdit } from './grants.js';
 import { checkReach, reachFinder, type VolumeHolder } from './reach.js';
 
-/**
- * Checks each changed spec that writes to a volume. Throws unless the caller could also launch the volume's other
- * users, since what the spec writes reaches them.
- */
+/** Throws if a changed spec writes to a volume, and the caller may not launch the other tasks that mount that volume. */
 export function checkWritableMounts({ world, access, given, removed }: Proposal): void {
   let find: ReturnType<typeof reachFinder> | undefined;
   const replaced = new Set([...given.keys(), ...removed]);
@@ -34,10 +31,7 @@ export function checkWritableMounts({ world, access, given, removed }: Proposal)
   }
 }
 
-/**
- * Returns the volumes that the spec's tasks write to. Returns none if the change leaves the tasks' program the same, or
- * if the caller may launch privileged root tasks.
- */
+/** Returns the volumes that the spec's tasks write to. None if their program is unchanged, or the caller is an admin. */
 export function newlyWritten(
   { world, access }: Pick<Proposal, 'world' | 'access'>,
   spec: Spec,
@@ -52,8 +46,8 @@ export function newlyWritten(
 }
 
 /**
- * Returns a warning if the spec newly mounts a volume that another author's spec writes to, and uses rights that this
- * author lacks. `checkWritableMounts` would then refuse that author's changes.
+ * Returns a warning if the spec newly mounts a volume that another author's spec writes to, and uses rights that this author lacks.
+ * `checkWritableMounts` would then refuse that author's changes.
  */
 export function lockoutWarning(
   { world, access, given }: Proposal,

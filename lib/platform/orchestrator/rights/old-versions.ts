@@ -16,8 +16,8 @@ import type { VolumeHolder } from './reach.js';
 const KEPT = 2;
 
 /**
- * Returns the writes that mark earlier versions as exposed, because the caller gets to write to volumes that they
- * mount. Where `planned` has a write with the same key, the returned write replaces it.
+ * Returns the writes that mark earlier versions as exposed, because the caller gets to write to volumes that they mount. Where
+ * `planned` has a write with the same key, the returned write replaces it.
  */
 export function volumeExposureWrites(
   world: World,
@@ -58,10 +58,7 @@ function exposureWrites(
   });
 }
 
-/**
- * Throws if the version is marked as exposed to a principal other than the caller, who may have tampered with its
- * volumes or secrets.
- */
+/** Throws if a principal other than the caller may have tampered with the version's volumes or secrets. */
 export function checkNotExposed(access: Access, records: ServiceRecords, target: VersionRecord): void {
   const others = exposedTo(records.versions(), target).filter((one) => one !== access.principal.name);
   if (others.length === 0) return;

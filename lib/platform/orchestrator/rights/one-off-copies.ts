@@ -1,5 +1,4 @@
-// Recognizes the temporary services of `tepui run --like`, which applies an idle copy of a service and then runs a
-// command in it.
+// Recognizes the temporary services of `tepui run --like`, which applies an idle copy of a service and then runs a command in it.
 import { UNRESTRICTED, mayLaunch, type Access, type Target } from '../../../protocol/auth/index.js';
 import type { World } from '../engine/world.js';
 import { grantedRights } from '../launch/index.js';

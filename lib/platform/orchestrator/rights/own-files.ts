@@ -1,5 +1,5 @@
-// Checks who may restore a volume's own earlier files. Those give the volume's users nothing new, unless the caller
-// could have written them.
+// Checks who may restore a volume's own earlier files. Those give the volume's users nothing new, unless the caller could have
+// written them.
 import { mayLaunch, type Access } from '../../../protocol/auth/index.js';
 import type { Spec } from '../../../workloads/spec/index.js';
 import type { Desired } from '../engine/core.js';
@@ -16,8 +16,8 @@ export interface OwnFiles extends VolumeHolder {
 }
 
 /**
- * Throws unless the caller could launch the volume's users, or cannot have written the files. The caller cannot have
- * written them if, when they were saved, the volume was mounted by a spec that the caller may not launch.
+ * Throws unless the caller could launch the volume's users, or cannot have written the files. The caller cannot have written them
+ * if, when they were saved, the volume was mounted by a spec that the caller may not launch.
  */
 export function checkMayRestoreOwnFiles(world: World, access: Access, files: readonly OwnFiles[]): void {
   const find = reachFinder(world);

@@ -23,8 +23,8 @@ export function isOfPackage(world: World, owner: Owner): boolean {
 }
 
 /**
- * Returns the write that sets or clears the mark on a deleted service's name. The mark says that the name was a
- * package's, and protects the package's volumes until another spec has had the name.
+ * Returns the write that sets or clears the mark on a deleted service's name. The mark says that the name was a package's, and
+ * protects the package's volumes until another spec has had the name.
  */
 export function packageMarkWrites(world: World, records: ServiceRecords): Write[] {
   const key = records.packageKey;

@@ -18,17 +18,14 @@ import { rollbackCandidates, verdictsOf } from '../services/verdicts.js';
 import { mountedHolders } from '../volumes/holders.js';
 
 /**
- * A group of tasks that mount a volume or read a secret. `source` says which: those of the current `spec`, a running
- * `task`, or those that a `rollback` would start.
+ * A group of tasks that mount a volume or read a secret. `source` says which: those of the current `spec`, a running `task`, or
+ * those that a `rollback` would start.
  */
 export interface Reached {
   readonly owner: Owner;
   readonly source: 'spec' | 'task' | 'rollback';
   readonly uses: readonly LaunchRights[];
-  /**
-   * The service's version that the tasks run. Absent for a job, a rollback, a secret's readers, and a version that is
-   * no longer kept.
-   */
+  /** The service's version that the tasks run, if it is still kept. Absent for jobs, rollbacks and a secret's readers. */
   readonly version?: VersionRecord | undefined;
 }
 
@@ -44,10 +41,7 @@ const SOURCES = {
   rollback: 'the version that a rollback would give the',
 };
 
-/**
- * Reads every service and job once, and returns a function that finds a volume's users: the tasks that mount it now, or
- * would after a rollback.
- */
+/** Reads all services and jobs once, and returns a function that finds the tasks which mount a volume, now or after a rollback. */
 export function reachFinder(world: World): (holder: VolumeHolder) => Reached[] {
   const byHolder = new Map<string, Set<Reached>>();
   const byReservation = new Map<string, Set<Reached>>();

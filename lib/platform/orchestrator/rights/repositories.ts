@@ -50,9 +50,8 @@ export function repositoryRoles(context: ContentContext, repository: string): st
 }
 
 /**
- * Whether the caller may push to a repository that these roles own. With no roles, the caller needs that right in every
- * role. The caller must also be allowed to write the repository's service or job, since `registry.push` may be allowed
- * everywhere.
+ * Whether the caller may push to a repository that these roles own. With no roles, the caller needs that right in every role. The
+ * caller must also be allowed to write the repository's service or job, since `registry.push` may be allowed everywhere.
  */
 export function mayPushIn(access: Access, roles: readonly string[], repository: string): boolean {
   const target = { role: roles, name: workloadOf(repository) };
@@ -67,10 +66,7 @@ export function isDeployedByOwner(context: ContentContext, repository: string): 
   return followers(context, repository).some(({ spec }) => spec.name === workloadOf(repository));
 }
 
-/**
- * Throws unless the caller could deploy every service and job that takes its images from the repository, since a push
- * puts code into them.
- */
+/** Throws unless the caller could deploy every service and job that uses the repository, since a push puts code into them. */
 export function checkMayReplaceImages(context: ContentContext, repository: string): void {
   const access = withPackageTargets(context.world, context.access);
   const barred = followers(context, repository).find(

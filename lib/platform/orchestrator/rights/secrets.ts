@@ -8,9 +8,8 @@ import { isOfPackage } from './packages.js';
 import { checkReach, secretReaders } from './reach.js';
 
 /**
- * Throws unless the caller could launch all readers of the secret, and returns the writes that mark earlier versions as
- * exposed. The check applies only to callers who may write secrets through the policy `tepui:deploy`, since a custom
- * policy may be meant to rotate secrets and launch nothing.
+ * Throws unless the caller could launch all readers of the secret, and returns the writes that mark earlier versions as exposed. A
+ * caller whose rule for `secret.write` lacks `checksReaders` is exempt, since such a rule may be meant only to rotate secrets.
  */
 export function checkMayChangeSecret(world: World, access: Access, secret: string): RecordWrite[] {
   if (access.allows('secret.write', { secret, anyReader: true })) return [];

@@ -16,18 +16,15 @@ export interface SharedUser {
   /** The Unix user, or an empty string for the agent's user. */
   readonly user: string;
   /**
-   * Why the user is shared. `package` or `team`: an earlier release stored the spec, for the package installation or
-   * the principal in `author`. `admin`: an admin's spec names `nobody`. `restart`: the spec has a uid of its own now,
-   * but a task from before that still runs.
+   * Why the user is shared. `package` or `team`: an earlier release stored the spec, for the package installation or the principal
+   * in `author`. `admin`: an admin's spec names `nobody`. `restart`: the spec has a uid of its own now, but a task from before that
+   * still runs.
    */
   readonly cause: 'package' | 'team' | 'admin' | 'restart';
   readonly author: string;
 }
 
-/**
- * Finds the services and jobs that run under a shared Unix user, among those that the caller may read. `isEnforced`
- * says whether access policies are on.
- */
+/** Finds the services and jobs under a shared Unix user that the caller may read. `isEnforced` says whether policies are on. */
 export async function findSharedUsers(
   world: World,
   stateMachine: StateMachine,

@@ -27,8 +27,8 @@ export function placesAtStart(
 }
 
 /**
- * Returns the deployment with autoscaling's change added to `vacant`, the number of instances that may stay missing. So
- * the deployment does not fail if the added instances fit nowhere.
+ * Returns the deployment with autoscaling's change added to `vacant`, the number of instances that may stay missing. So the
+ * deployment does not fail if the added instances fit nowhere.
  */
 export function withAutoscaledPlaces(
   { deployment, autoscale }: ServiceStatusRecord,
@@ -42,8 +42,8 @@ export function withAutoscaledPlaces(
 }
 
 /**
- * Returns the deployment's counts of instances, brought up to date: the most that were placed at once (`placed`), those
- * missing since it began (`vacant`), and those on lost or draining agents (`lost`).
+ * Returns the deployment's counts of instances, brought up to date: the most that were placed at once (`placed`), those missing
+ * since it began (`vacant`), and those on lost or draining agents (`lost`).
  */
 export function placesNow(pass: Pass, deployment: Deployment, count: number): Places {
   const { hash, placed = 0, lost = [] } = deployment;
@@ -85,10 +85,7 @@ function sum(lost: Places['lost']): number {
   return lost.reduce((all, [, places]) => all + places, 0);
 }
 
-/**
- * Counts the instances on each agent. If an agent has several versions, only the version with the most instances there
- * counts, since one version replaces the other.
- */
+/** Counts the instances on each agent. Where an agent runs several versions, only the version with the most instances counts. */
 function placesOf(members: readonly ServiceMember[]): Places['lost'] {
   const [counts, places] = [new Map<string, number>(), new Map<string, number>()];
   for (const { instance } of members) {
@@ -123,8 +120,8 @@ function absentReplicas(pass: Pass, deployment: Deployment, count: number): numb
   // If some instances were never placed at all, excuse none: the deployment must fail, whatever else is lost.
   if (placed < count) return 0;
   const current = pass.members.filter((one) => one.instance.hash === deployment.hash && isActive(one));
-  // Until `replaceAfter` has passed, nobody knows whether a lost instance fits elsewhere. So let such an instance be
-  // missing only if no instance of an old version is left.
+  // Until `replaceAfter` has passed, nobody knows whether a lost instance fits elsewhere. So let such an instance be missing only
+  // if no instance of an old version is left.
   const awaited = hasOld(pass, deployment)
     ? []
     : current.filter((one) => isAwaited(one) && one.instance.readyMs !== undefined);

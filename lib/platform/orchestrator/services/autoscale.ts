@@ -10,8 +10,8 @@ const GROWTH = { factor: 2, instances: 4 } as const;
 const LOW_NEEDS_KEPT = 64;
 
 /**
- * Returns the next state of autoscaling, or null if it is off. The service grows as soon as `interval` allows, and
- * shrinks to the highest number of instances that was needed during the last `cooldown`.
+ * Returns the next state of autoscaling, or null if it is off. The service grows as soon as `interval` allows, and shrinks to the
+ * highest number of instances that was needed during the last `cooldown`.
  */
 export function autoscale(pass: Pass, desired: DesiredService, status: ServiceStatusRecord): Scaling | null {
   const { spec } = desired;
@@ -58,14 +58,14 @@ export function countToResume(
   const { autoscale: policy, instances } = spec;
   if (instances === 'per-agent') return 0;
   if (policy === undefined || instances === 0) return instances;
-  // Decide whether the spec's `instances` is a request to scale. It defaults to 1, so it counts only above `min`, or if
-  // a conditional apply changed only that number, which is how Marathon's API scales.
+  // Decide whether the spec's `instances` is a request to scale. It defaults to 1, so it counts only above `min`, or if a
+  // conditional apply changed only that number, which is how Marathon's API scales.
   const isExplicit = instances > policy.min || scaledFrom?.length === 0;
   const setsCount = instances !== stored?.autoscale?.from && isExplicit;
   if (stored === null || setsCount) return withinLimits(policy, instances);
   if (stored.autoscale !== null) return withinLimits(policy, stored.autoscale.count);
-  // Autoscaling has no stored number. Take the spec's number if `services scale` has set it in this version, and keep
-  // the present number if a new version turns autoscaling on.
+  // Autoscaling has no stored number. Take the spec's number if `services scale` has set it in this version, and keep the present
+  // number if a new version turns autoscaling on.
   return withinLimits(policy, stored.deployment.version === version ? instances : stored.count);
 }
 

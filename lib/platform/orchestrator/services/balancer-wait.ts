@@ -34,8 +34,8 @@ export function holdKills(pass: Pass): boolean {
 }
 
 /**
- * Returns null while a load balancer has yet to confirm the routes to the `available` instances. Once the wait is over,
- * it returns up to three hosts whose load balancers never confirmed.
+ * Returns null while a load balancer has yet to confirm the routes to the `available` instances. Once the wait is over, it returns
+ * up to three hosts whose load balancers never confirmed.
  */
 export function awaitRoutes(
   pass: Pass,
@@ -50,8 +50,8 @@ export function awaitRoutes(
 }
 
 /**
- * Returns `over` once the load balancers have confirmed the records with these keys, or the wait has timed out. Until
- * then it returns `brief`, or `shown` if the wait is long enough to appear in the service's notes.
+ * Returns `over` once the load balancers have confirmed the records with these keys, or the wait has timed out. Until then it
+ * returns `brief`, or `shown` if the wait is long enough to appear in the service's notes.
  */
 function awaitBalancers(pass: Pass, keys: readonly string[], sinceMs: number): 'over' | 'brief' | 'shown' {
   const { world, nowMs } = pass;

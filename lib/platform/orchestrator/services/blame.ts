@@ -45,9 +45,9 @@ export function withFailures(
 }
 
 /**
- * Returns how many times a failure counts against the version: usually `times`, and 0 if the cluster or the host was at
- * fault. If the instance could run elsewhere, its agent may be what is broken. So first launches that fail together on
- * one agent count once, and a first retry that fails on an agent which was already blamed does not count.
+ * Returns how many times a failure counts against the version: usually `times`, and 0 if the cluster or the host was at fault. If
+ * the instance could run elsewhere, its agent may be what is broken. So first launches that fail together on one agent count once,
+ * and a first retry that fails on an agent which was already blamed does not count.
  */
 function timesBlamed(
   pass: Pass,

@@ -4,9 +4,8 @@ import type { Instance } from './records.js';
 /** The state of an instance, as derived from its tasks. */
 export interface Condition {
   /**
-   * `starting` includes an instance that waits for its agent to restart it. `ending` means that a task has ended or is
-   * being killed while the instance still has a live task. `ended` means that it has none, also if it was never
-   * launched.
+   * `starting` includes an instance that waits for its agent to restart it. `ending` means that a task has ended or is being killed
+   * while the instance still has a live task. `ended` means that it has none, also if it was never launched.
    */
   readonly phase: 'starting' | 'running' | 'unreachable' | 'ending' | 'ended';
   readonly tasks: readonly TaskFacts[];
@@ -40,8 +39,7 @@ export function conditionOf(world: World, instance: Instance): Condition {
     return failing('ending');
   if (live.some((task) => task.state !== 'TASK_RUNNING' || task.restarts?.down === true))
     return failing('starting');
-  // Health checks have no result for a moment after the agent restarts, so count a missing result as passing if the
-  // instance passed before.
+  // Count a missing health result as passing if the instance passed before, since results vanish when the agent restarts.
   const passedBefore =
     instance.readyMs !== undefined && instance.recoveredMs !== null && restarts <= (instance.restarts ?? 0);
   const passing = all.every(

@@ -106,8 +106,7 @@ function runPass(pass: Pass): EngineStep {
   if (spec.stateful) stepStateful(rollout);
   else if (spec.instances === 'per-agent') stepPerAgent(rollout);
   else stepReplicas(rollout);
-  // Step the volume moves even of a stateless service, since an earlier service of this name may have left volumes that
-  // are being restored.
+  // Step volume moves for a stateless service too, since an earlier namesake may have left volumes that are being restored.
   if (!spec.stateful) stepMoves(pass, null);
   stopOtherBuilds(rollout);
   if (spec.stateful) releaseUnused(pass, rollout.count, returningCount(rollout));

@@ -22,8 +22,8 @@ export function crowding(members: readonly ServiceMember[]): number {
 }
 
 /**
- * Returns an instance to move, and the agents that it could go to, or null if no move helps. It picks the newest
- * instance on the most crowded agent that allows a move. The agents of all `members` must exist.
+ * Returns an instance to move, and the agents that it could go to, or null if no move helps. It picks the newest instance on the
+ * most crowded agent that allows a move. The agents of all `members` must exist.
  */
 export function findRelief(
   world: World,

@@ -19,8 +19,8 @@ import { awaitImports } from './shared-volumes.js';
 /** The most entries in the status's `prepared`, the versions whose jobs have run. It exceeds the versions that a service keeps. */
 const PREPARED_KEPT = 30;
 /**
- * With more pending dependencies than this, a deployment watches only one closely. The others wake it only if they
- * fail, stop or await a promotion.
+ * With more pending dependencies than this, a deployment is woken by every change of only one of them. The others wake it only if
+ * they fail, stop or await a promotion.
  */
 const MOST_FOLLOWED = 8;
 
@@ -35,7 +35,7 @@ export function stepDependencies(
   if (!isHeld(deployment)) return cleared(desired, status);
   // Run no jobs for a failed deployment or a stopped service. A stopped service's jobs run when it is started.
   if (deployment.state === 'failed' || desired.stopped !== undefined) return status;
-  // A rollback, or a return to the last deployed version, does not wait for any dependency.
+  // Skip all dependencies for a rollback, or for a return to the last deployed version.
   const goesBack = desired.cause === 'rollback' || desired.hash === status.stable?.hash;
   let prerequisites = prerequisitesFor(pass, desired, status.prerequisites);
   let obstacle = goesBack ? null : awaitServices(pass, desired, prerequisites);
@@ -79,10 +79,7 @@ function cleared({ spec, hash }: DesiredService, status: ServiceStatusRecord): S
   return { ...rest, prepared: [...new Set([codeHash(hash), ...prepared])].slice(0, PREPARED_KEPT) };
 }
 
-/**
- * Returns the stored progress of `dependsOn` if it is for the current version, and otherwise a new record. A version
- * that only restarts the same spec keeps the earlier job runs.
- */
+/** Returns the progress of the current version's `dependsOn`, starting anew if `before` is for another version. */
 function prerequisitesFor(
   { world }: Pass,
   { spec, version, hash }: DesiredService,

@@ -113,7 +113,7 @@ export function advanceDeployment(
   const pull = rollout.pull.state;
   if (pull.kind === 'failed') return failedBeforeStart(rollout, status, pull.message);
   if (routes.failure !== undefined && deployment.state !== 'failed') {
-    // Only the routes changed, so the hash is that of the working version. Do not mark it as failed.
+    // Fail the deployment but not the version: only the routes changed, so its hash is that of the working version.
     const failed = failedWith(status, routes.failure.message, pass.nowMs);
     if (desired.spec.update.autoRollback) writeRollback(rollout, failed, routes.failure.working);
     return failed;
@@ -168,7 +168,7 @@ function underWay(
     ...more,
     deployment: { ...deployment, ...placesNow(pass, deployment, count), ...changes },
   });
-  // A per-agent instance on an agent that takes no tasks counts as done. It is replaced once the agent takes tasks again.
+  // Count a per-agent instance as done if its agent takes no tasks. It is replaced once the agent takes tasks again.
   const isStranded = (one: ServiceMember): boolean =>
     spec.instances === 'per-agent' &&
     pass.isHeardFrom(one) &&
@@ -198,8 +198,8 @@ function underWay(
   if (deployment.state === 'failed') return rolledBack(rollout, status);
   const goal = Math.min(rollout.quota, count - absent);
   const hasPassed = hasRun && available >= goal;
-  // Pause the deadline (`isAhead`) while the deployment only waits for a promotion, stopping instances, a load
-  // balancer, a pull or `replaceAfter`.
+  // Pause the deadline (`isAhead`) while the deployment only waits for a promotion, stopping instances, a load balancer, a pull or
+  // `replaceAfter`.
   const pull = rollout.pull.state;
   const isAhead =
     awaitsBalancer ||
@@ -209,8 +209,7 @@ function underWay(
   const pulledMs = lastPullProgressMs(rollout);
   const hasPulled = pulledMs > 0 && pulledMs !== deployment.pulledMs;
   const { deadline } = spec.update;
-  // Detect a deployment that keeps entering and leaving `awaiting-promotion`, so that it does not get a new deadline
-  // each time.
+  // Detect a deployment that keeps entering and leaving `awaiting-promotion`, so that it does not get a new deadline each time.
   const isFlapping =
     deployment.state === 'awaiting-promotion' &&
     pass.world.ageMs(deployment.progressMs, nowMs) < (2 * deadline * 1000) / DEADLINE_PARTS;
@@ -224,8 +223,7 @@ function underWay(
   const delay = isLate ? `no progress for ${deadline} s: ${counts}` : closedPortsFault(rollout);
   if (crashes !== null || delay !== null) {
     const reason = crashes ?? [delay, ...pass.notes.slice(0, 1)].join('; ');
-    // Mark the version as failed, unless it is the last deployed one and merely ran out of time or has already passed
-    // its watch period.
+    // Mark the version as failed, unless it is the last deployed one and only ran out of time or has passed its watch.
     const isKnown = status.stable?.hash === desired.hash;
     const isExcused = isKnown && (crashes === null || status.verdicts?.[desired.hash] === 'proven');
     const checked = isExcused ? status : withVerdict(status, desired.hash, 'failed');

@@ -5,10 +5,7 @@ import { ownerOfKey, type Owner } from '../engine/records.js';
 import type { World } from '../engine/world.js';
 import type { DesiredService } from './records.js';
 
-/**
- * Returns the services that must leave the agent before this per-agent service: those that are not per-agent, and the
- * per-agent ones of a lower priority.
- */
+/** Returns the services that must leave the agent first: ordinary services, and per-agent services of a lower priority. */
 export function servicesLeavingFirst(world: World, { priority }: ServiceSpec, agentId: string): Owner[] {
   const instances = world.keysOn(agentId).filter((key) => /^service\/.*#instance\//.test(key));
   return [...new Set(instances.map(ownerOfKey))].filter((owner) => {

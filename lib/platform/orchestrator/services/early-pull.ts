@@ -15,9 +15,9 @@ const RANK = { none: 0, pulled: 1, unanswered: 2, pulling: 3, failed: 4 } as con
 export class EarlyPull {
   readonly deliveries: Delivery[] = [];
   /**
-   * The state of the step's pulls, or the worst if there are several. `none`: no pull was asked for. `pulling`: the
-   * agent has not answered yet. `unanswered`: the request ended in an error that is not the image's fault, and is
-   * repeated. `pulled`: the agent has the images. `failed`: the agent could not pull an image.
+   * The state of the step's pulls, or the worst if there are several. `none`: no pull was asked for. `pulling`: the agent has not
+   * answered yet. `unanswered`: the request ended in an error that is not the image's fault, and is repeated. `pulled`: the agent
+   * has the images. `failed`: the agent could not pull an image.
    */
   state:
     | { readonly kind: 'none' | 'pulling' | 'unanswered' }
@@ -34,8 +34,8 @@ export class EarlyPull {
   }
 
   /**
-   * Returns whether an old instance may stop now. If its agent should first pull the new version's images, this asks
-   * for the pull and returns false until it is done.
+   * Returns whether an old instance may stop now. If its agent should first pull the new version's images, this requests the pull
+   * and returns false until it is done.
    */
   pullBeside({ instance, passing }: ServiceMember): boolean {
     const { pass, desired, status } = this;

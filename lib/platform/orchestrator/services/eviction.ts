@@ -1,5 +1,5 @@
-// Decides when an instance begins to leave a draining agent. Replicated volumes leave first: their users are down while
-// they move, and other instances' replacements would compete with them for the same hosts.
+// Decides when an instance begins to leave a draining agent. Replicated volumes leave first: their users are down while they move,
+// and other instances' replacements would compete with them for the same hosts.
 import type { World } from '../engine/world.js';
 import { holdsDrain } from '../volumes/core/copies/drains.js';
 import { copySetOf } from '../volumes/core/copies/records.js';

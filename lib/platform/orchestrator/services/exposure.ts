@@ -1,5 +1,5 @@
-// Finds who could have tampered with the data of an earlier version of a service. While that version does not run,
-// principals with fewer rights can change its volumes and secrets.
+// Finds who could have tampered with the data of an earlier version of a service. While that version does not run, principals with
+// fewer rights can change its volumes and secrets.
 import { UNRESTRICTED } from '../../../protocol/auth/index.js';
 import { grantCovers, grantedRights } from '../launch/index.js';
 import { mountedHolders, writtenHolders } from '../volumes/holders.js';

@@ -34,10 +34,7 @@ export function withFinished(
     .reduce<ServiceStatusRecord>(withoutReturnTo, status);
 }
 
-/**
- * Returns the status with the version no longer marked as good or `stable`. A rollback or a fallback to that version
- * would repeat work that has finished.
- */
+/** Returns the status with the version no longer marked as good or `stable`, so that no rollback repeats its finished work. */
 function withoutReturnTo(status: ServiceStatusRecord, hash: string): ServiceStatusRecord {
   const unproven = withVerdict(status, hash, undefined);
   return status.stable?.hash === hash ? { ...unproven, stable: null, watch: undefined } : unproven;

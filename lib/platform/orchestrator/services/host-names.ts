@@ -13,10 +13,7 @@ const takenNames = remembered((rollout: Rollout): Set<string> => {
   return new Set(staying.map(({ instance }) => `${instance.hash} ${instance.nameIndex}`));
 });
 
-/**
- * Assigns a new instance the host name of its ordinal, or else the first name that is free in its version. Returns null
- * if the spec keeps no host names.
- */
+/** Assigns a new instance its ordinal's host name, or else the first free one of its version. Null if the spec keeps no names. */
 export function takeHostName(
   rollout: Rollout,
   { spec, hash }: VersionRecord,

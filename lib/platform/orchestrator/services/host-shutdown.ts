@@ -1,5 +1,5 @@
-// Stops the instances on a host that shuts down, whatever the disruption budget says. The masters stop those whose clients can go
-// elsewhere, so that they leave the routes first. The agent stops the rest, in order.
+// Stops the instances on a host that shuts down, whatever the disruption budget says. The masters stop the instances whose clients
+// can go elsewhere, and the agent stops the rest.
 import type { ServiceSpec } from '../../../workloads/spec/index.js';
 import type { World } from '../engine/world.js';
 import { isActive, isDeferred, type ServiceMember } from './pass.js';
@@ -20,10 +20,7 @@ export function isServedElsewhere(world: World, records: ServiceRecords, spec: S
   return instancesInTraffic(world, records).some((instance) => !isOnStoppingHost(world, { instance }));
 }
 
-/**
- * Stops those `members` whose hosts are shutting down, after giving a replacement `waitMs` to start. It stops none
- * unless the service also runs on another host.
- */
+/** Stops the `members` on hosts that shut down, after giving a replacement `waitMs`, if the service also runs on another host. */
 export function leaveStoppingHosts(
   rollout: Rollout,
   members: readonly ServiceMember[],

@@ -49,10 +49,7 @@ export class Inputs {
     this.desired = desired;
   }
 
-  /**
-   * Adopts the cluster's current endpoints and secret versions as those that instances should have, once a change has
-   * lasted long enough. It stores them in the record `#inputs`.
-   */
+  /** Updates the record `#inputs` to the cluster's current endpoints and secret versions, once a change has lasted long enough. */
   follow(): this {
     const { pass } = this;
     const { records } = pass;
@@ -229,10 +226,7 @@ export class Inputs {
   }
 }
 
-/**
- * Returns a list of at most one endpoint: `known` if it still exists, or else the first. For a stateful service it is
- * always the first ordinal, which may be the primary.
- */
+/** Returns a list of one endpoint: `known` if it still exists, or else the first. A stateful service always gives its first. */
 function keptOrFirst(
   all: readonly LookupEndpoint[],
   known: LookupEndpoint | undefined,

@@ -62,10 +62,7 @@ export function instanceFault(pass: Pass, spec: ServiceSpec, slot: Slot | null):
   return null;
 }
 
-/**
- * Returns the number of instances that the service has, or will have once it is started. Returns Infinity if it is
- * scaled to 0, since any ordinal may return.
- */
+/** Returns how many instances the service has, or will have once started. Infinity if scaled to 0, as any ordinal may return. */
 export function returningCount({ count, desired, status }: Rollout): number {
   return count || countToResume(desired, status) || Infinity;
 }
@@ -75,8 +72,8 @@ export function instanceMover(rollout: Rollout): Mover {
   return {
     needs: needsOf(pass, spec),
     subject: ({ ordinal }) => `instance ${ordinal}`,
-    // When a cluster's rebuild restores a volume that a scale-down left behind, drop constraints such as UNIQUE, so
-    // that the rebuild need not wait for another host.
+    // When a cluster's rebuild restores a volume that a scale-down left behind, drop constraints such as UNIQUE, so that the
+    // rebuild need not wait for another host.
     choose: (want, move) =>
       isRestore(move) && move.restore.retries && move.ordinal >= returningCount(rollout)
         ? { ...want, request: { ...want.request, constraints: valueConstraints(spec) } }

@@ -35,10 +35,7 @@ export function withKeptFiles(
   return { ...status, keptFiles: keptFiles.length === 0 ? undefined : keptFiles };
 }
 
-/**
- * Returns the files that an ended instance leaves to its successor. An instance that exceeded its disk limit leaves
- * none, since its files would make the successor exceed it too.
- */
+/** Returns the files that an ended instance leaves to its successor. None if it exceeded its disk limit, as that would recur. */
 function filesLeftBy({
   instance: { filesId, agentId, hash, ordinal, readyMs },
   tasks,
@@ -72,8 +69,8 @@ export function takeFiles(
 }
 
 /**
- * Makes the requests prefer the agents that have kept files, one request for each set of files. If the last instance
- * with those files became ready, the request also ignores that agent's recent failures.
+ * Makes the requests prefer the agents that have kept files, one request for each set of files. If the last instance with those
+ * files became ready, the request also ignores that agent's recent failures.
  */
 export function nearKeptFiles({ status }: Rollout, { hash }: VersionRecord, wants: readonly Want[]): Want[] {
   const kept = (status.keptFiles ?? []).filter((one) => isSameSpec(one.hash, hash));

@@ -69,8 +69,8 @@ export function instanceWant(
 }
 
 /**
- * Returns a placement preference for the agents that already have the version's image, or none. The preference is
- * strong after a failed pull, and if an agent has pulled the image in advance for the service's only instance.
+ * Returns a placement preference for the agents that already have the version's image, or none. The preference is strong after a
+ * failed pull, and if an agent has pulled the image in advance for the service's only instance.
  */
 function imagePreference(
   { pass, status }: Rollout,

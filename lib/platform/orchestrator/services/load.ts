@@ -70,8 +70,8 @@ export function neededInstances(load: ServiceLoad, { autoscale }: ServiceSpec, c
 /** Returns the instances needed for one resource. `filled` is how many instances the measured use would keep at the target. */
 function neededFor(filled: number, { measured, unmeasured }: ServiceLoad, count: number): number {
   if (filled > measured.length) {
-    // To scale up, count unmeasured instances as idle. Average over all instances, including an update's extra ones,
-    // but apply the ratio only to `count`.
+    // To scale up, count unmeasured instances as idle. Average over all instances, including an update's extra ones, but apply the
+    // ratio only to `count`.
     const ratio = filled / Math.max(count, measured.length + unmeasured);
     return ratio > 1 + TOLERANCE ? Math.ceil(ratio * count - EPSILON) : count;
   }

@@ -20,10 +20,7 @@ export function restartTriggers(spec: ServiceSpec): string[] {
   return Object.values(spec.lookups ?? {}).map(({ service }) => service);
 }
 
-/**
- * Returns the direct dependency of the service `name` through which a cycle leads back to `name`, or undefined if there
- * is none.
- */
+/** Returns the direct dependency of the service `name` through which a cycle leads back to `name`, or undefined if there is none. */
 export type CycleFinder = (name: string) => string | undefined;
 
 /** Returns a `CycleFinder` that follows each edge once, however many services it is asked about. */

@@ -78,8 +78,7 @@ function ended(pass: Pass, member: ServiceMember): FailedInstance | null {
   if (hasFinished(pass, member)) return null;
   if (culprit === null || instance.killAtMs !== undefined || BLAMELESS.has(culprit.state)) return null;
   if (endedWithHost(culprit)) return null;
-  // Do not count a requested kill, as by an operator, a drain or a preemption, as a failure, unless the task was
-  // unhealthy.
+  // Do not count a requested kill, as by an operator, a drain or a preemption, as a failure, unless the task was unhealthy.
   if (culprit.killRequested && culprit.state === 'TASK_KILLED' && culprit.healthy !== false) return null;
   const { id: taskId, agentId, state, message, stateMs } = culprit;
   const timeMs = Math.min(stateMs, pass.nowMs);

@@ -12,9 +12,9 @@ export interface OrdinalSeat {
 }
 
 /**
- * Updates one ordinal at a time to the current version, the highest first, while all others are available or their
- * agents are absent. An instance that serves nobody goes first, so that a fix or a rollback is not held up by the
- * instance that it is meant to repair.
+ * Updates one ordinal at a time to the current version, the highest first, while all others are available or their agents are
+ * absent. An instance that serves nobody goes first, so that a fix or a rollback is not held up by the instance that it is meant to
+ * repair.
  */
 export function updateInOrder(
   rollout: Rollout,
@@ -50,11 +50,11 @@ export function updateInOrder(
   const isAway = (seat: OrdinalSeat): boolean => isReplaced(seat) || (seat.slot !== null && !canReturn(seat));
   const down = seats.filter((seat) => (started.includes(seat) ? !isUp(seat) : isAway(seat)));
   const away = down.filter(isAway);
-  // Whether one more instance may stop while `others` instances are down: all of those must be on absent agents, and
-  // the disruption budget must have room.
+  // Whether one more instance may stop while `others` instances are down: all of those must be on absent agents, and the disruption
+  // budget must have room.
   const mayStop = (others: number): boolean =>
     others === away.length && others < Math.max(1, spec.maxUnavailable);
-  // Wait for ordinals that are being added, since they enlarge a quorum. Do not if they fit nowhere: the update may free capacity.
+  // Hold the update while ordinals are being added, unless they fit nowhere: the update may then free capacity for them.
   const isGrowing =
     launchObstacle(pass) === undefined &&
     seats.some((seat) => !started.includes(seat) && (seat.slot === null || canReturn(seat)));

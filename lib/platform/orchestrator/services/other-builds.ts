@@ -3,8 +3,8 @@ import { reportedDigests } from './pins.js';
 import type { Rollout } from './rollout.js';
 
 /**
- * Stops the instances whose image digest differs from the pinned one, within the disruption budget, so that they are
- * replaced. A digest can differ if the instance's agent was silent when it was pinned.
+ * Stops the instances whose image digest differs from the pinned one, within the disruption budget, so that they are replaced. A
+ * digest can differ if the instance's agent was silent when it was pinned.
  */
 export function stopOtherBuilds(rollout: Rollout): void {
   const { pass, status, count } = rollout;

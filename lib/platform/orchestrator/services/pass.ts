@@ -59,10 +59,7 @@ export class Pass {
     return this.isOver(leftMs);
   }
 
-  /**
-   * Whether `durationMs` have passed since `stampMs`, counting only the time under this leader, so that the wait never
-   * ends early. If not, it schedules a step for that time.
-   */
+  /** Like `hasAged`, tests whether `durationMs` have passed since `stampMs`, but counts only the time under this leader. */
   hasLasted(stampMs: number, durationMs: number): boolean {
     return this.hasAged(stampMs, durationMs) && this.isOver(durationMs - this.world.ledMs(this.nowMs));
   }
@@ -115,10 +112,7 @@ export class Pass {
     return { writes, kills, wants, watches, uncounted, outcomes, wakeAtMs, ...more };
   }
 
-  /**
-   * Whether a stopped instance's drain delay is over. A new leader restarts the delay, since
-   * discovery may only now have seen the stop.
-   */
+  /** Whether a stopped instance's drain delay is over, so that it may be killed. A new leader starts the delay again. */
   private hasDrained({
     instance: { id, killAtMs, stoppedMs, unroutedMs },
     phase,
@@ -148,7 +142,7 @@ export function isActive({ instance, phase }: ServiceMember): boolean {
 }
 
 /**
- * Whether the instance waits on its draining agent for the volumes to leave first. It also checks `evictedMs`, since a
+ * Whether the instance waits on its draining agent for that agent's volumes to leave first. It tests `evictedMs` too, since a
  * leader of release 0.4.0 never clears `deferredMs`.
  */
 export function isDeferred({ deferredMs, evictedMs }: Instance): boolean {

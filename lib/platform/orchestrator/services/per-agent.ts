@@ -28,8 +28,7 @@ export function stepPerAgent(rollout: Rollout): void {
   const vacant = new Set(agents.map(({ id }) => id));
   const placed: ServiceMember[] = [];
   for (const member of pass.members.filter((one) => isActive(one) && one.phase !== 'unreachable')) {
-    // Skip an instance on a lost agent, even before its tasks are marked unreachable: it may be fine when the agent
-    // returns.
+    // Skip an instance on a lost agent, even before its tasks are marked unreachable: it may be fine when the agent returns.
     if (isLost(pass.world.agent(member.instance.agentId))) continue;
     if (vacant.delete(member.instance.agentId)) placed.push(member);
     else stopInTurn(rollout, member);

@@ -35,8 +35,8 @@ export function withPins(
   const active = pass.members.filter(isActive);
   const { hash } = desired;
   if (before?.deployment.hash !== hash && !active.some(({ instance }) => instance.hash === hash)) {
-    // Choose the version's first pins. An apply reuses only the pins of versions that ran well, since the user may have
-    // pushed a fixed image. A rollback or an undo keeps the version's old pins.
+    // Choose the version's first pins. An apply reuses only the pins of versions that ran well, since the user may have pushed a
+    // fixed image. A rollback or an undo keeps the version's old pins.
     const earlier = ranWell(status.verdicts?.[hash]) ? pins.get(hash) : undefined;
     if (desired.cause === 'apply' || !pins.has(hash))
       pins.set(hash, inherited(desired.spec, { ...earlier, ...pins.get(status.stable?.hash ?? '') }));
@@ -69,8 +69,8 @@ export class PinGate {
   private readonly pass: Pass;
   private readonly status: ServiceStatusRecord;
   /**
-   * By a version's hash, the launches that this step allows: any (`open`), none (`closed`), a single one (`one`), or no
-   * more because that single launch has happened (`taken`).
+   * By a version's hash, the launches that this step allows: any (`open`), none (`closed`), a single one (`one`), or no more
+   * because that single launch has happened (`taken`).
    */
   private readonly states: Map<string, 'open' | 'closed' | 'one' | 'taken'> = new Map();
 
@@ -80,8 +80,8 @@ export class PinGate {
   }
 
   /**
-   * Returns the requests that may go on to placement: all, if the version's images are pinned. Before that, only the
-   * first request to get resources launches, and none is returned while that instance starts.
+   * Returns the requests that may go on to placement: all, if the version's images are pinned. Before that, only the first request
+   * to get resources launches, and none is returned while that instance starts.
    */
   admit(version: VersionRecord, wants: readonly Want[]): readonly Want[] {
     if (wants.length === 0) return wants;
@@ -108,8 +108,7 @@ export class PinGate {
     if (JSON.stringify(pins) !== JSON.stringify(stored)) return 'closed';
     if (tags.every((image) => Object.hasOwn(pins, image))) return 'open';
     const own = pass.members.filter((one) => one.instance.hash === hash && isActive(one));
-    // Allow all launches if an instance has started without reporting a digest, as on an older agent, since no pin will
-    // come.
+    // Allow all launches if an instance has started without reporting a digest, as on an older agent, since no pin will come.
     if (own.some(({ phase, restarts }) => phase === 'running' || restarts > 0)) return 'open';
     const first = own.find((one) => one.phase === 'starting' && pass.isHeardFrom(one));
     if (first === undefined) return 'one';

@@ -14,8 +14,8 @@ import type { Rollout } from './rollout.js';
 /** A closed port appears in the service's notes only after this long, since most programs listen by then. */
 const QUIET_MS = 10_000;
 /**
- * How many seconds an update may leave the service down: `factor` times the time that the last deployed version took to
- * start, and at least `least`. `unknownStart` is assumed if that time was not measured.
+ * How many seconds an update may leave the service down: `factor` times the time that the last deployed version took to start, and
+ * at least `least`. `unknownStart` is assumed if that time was not measured.
  */
 const DOWNTIME = { least: 60, factor: 3, unknownStart: 60 } as const;
 
@@ -103,8 +103,7 @@ export function closedPortsFault(rollout: Rollout): string | null {
   const { stable, listening, deployment } = status;
   if (stable === null || rollout.ranWell(desired.hash) || spec.update.deadline !== DEFAULT_DEADLINE)
     return null;
-  // Do not fail early if an instance passes its checks, or if a rollback could interrupt a migration of the service's
-  // data.
+  // Do not fail early if an instance passes its checks, or if a rollback could interrupt a migration of the service's data.
   const hasData = spec.stateful || writesSharedVolume(spec) || writtenShares(spec).length > 0;
   if ((hasData && spec.update.autoRollback) || pass.members.some((one) => one.passing)) return null;
   const start = listening?.hash === stable.hash ? listening.startSeconds : DOWNTIME.unknownStart;

@@ -10,7 +10,7 @@ export interface Obstacle {
   readonly promotionOf?: string | undefined;
 }
 
-/** The hash of a version without the part that a restart changes. */
+/** Returns a version's hash without the suffix that a restart adds, so that it depends only on the spec. */
 export function codeHash(hash: string): string {
   return hash.split('.')[0]!;
 }

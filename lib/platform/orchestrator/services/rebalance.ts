@@ -13,10 +13,7 @@ const TIMING = {
   mostDoublings: 6,
   /** An earlier move no longer counts after this long. */
   memoryMs: 3_600_000,
-  /**
-   * How long a move waits for its new instance to be placed. `startingMs` is how long that instance may take to become
-   * ready if the spec has no deadline.
-   */
+  /** How long a move waits for its new instance to be placed, and (`startingMs`) to be ready if the spec has no deadline. */
   placingMs: 10_000,
   startingMs: 600_000,
 } as const;
@@ -36,8 +33,8 @@ export function settleMove(rollout: Rollout, current: readonly ServiceMember[]):
     return others;
   }
   pass.update(added, { relieves: undefined });
-  // Stop the instance that the move replaces if all old instances serve. Otherwise keep both, and let the usual removal
-  // of surplus instances choose.
+  // Stop the instance that the move replaces if all old instances serve. Otherwise keep both, and let the usual removal of surplus
+  // instances choose.
   if (isOnTop && others.every((one) => rollout.isServing(one))) rollout.stop(relieved);
   return current.filter(isActive);
 }
@@ -82,8 +79,7 @@ function waiting({ pass }: Rollout, state: Rebalancing, { agents }: Relief, pair
   const { nowMs, world } = pass;
   const { requested, last, fault, due } = state;
   const isRecent = last?.agents === agents && world.ageMs(last.atMs, nowMs) < TIMING.memoryMs;
-  // The last move was a setback if the instances are as crowded as before it. Setbacks lengthen the wait for the next
-  // move.
+  // The last move was a setback if the instances are as crowded as before it. Setbacks lengthen the wait for the next move.
   const isSetback = isRecent && pairs >= last.crowding;
   if (requested && isSetback) return givenUp(state, 'the new instance did not become ready');
   const setbacks = (isRecent ? last.setbacks : 0) + Number(isSetback);

@@ -17,19 +17,13 @@ export interface VersionRecord {
   readonly version: number;
   /** A hash of the spec and of `restart`. Instances record it, and those with another hash are replaced. */
   readonly hash: string;
-  /**
-   * The number of the version that the service's last restart created, or 0. It is part of `hash`, so a restart
-   * replaces the instances.
-   */
+  /** The version that the last restart created, or 0. It is part of `hash`, so that a restart replaces the instances. */
   readonly restart: number;
   readonly cause: 'apply' | 'restart' | 'undo' | 'rollback';
   readonly versionMs: number;
   /** The number of instances that the version began with, for the version history. Absent until the version is scaled. */
   readonly firstInstances?: ServiceSpec['instances'] | undefined;
-  /**
-   * The principals that could not launch this version, but could change its volumes or secrets after it was replaced.
-   * Absent in the current version.
-   */
+  /** The principals that could not launch this earlier version, but may have changed its volumes or secrets since it ran. */
   readonly exposedTo?: readonly string[] | undefined;
 }
 
@@ -56,10 +50,7 @@ export interface DesiredService extends Desired<ServiceSpec>, VersionRecord {
   readonly after?: readonly Owner[] | undefined;
   /** The identity of each job in `dependsOn` when the service was applied. A job that no longer matches is not run. */
   readonly jobs?: readonly (JobIdentity & { readonly name: string })[] | undefined;
-  /**
-   * The numbers of instances that this version had before each scaling. A conditional apply that scales the service
-   * empties the list. Absent until the version is scaled.
-   */
+  /** The numbers of instances that this version had before each scaling. Scaling by a conditional apply empties the list. */
   readonly scaledFrom?: readonly ServiceSpec['instances'][];
   /** The number of instances before the last scaling of this version, so that clients can be shown what changed. */
   readonly instancesBefore?: ServiceSpec['instances'];
@@ -71,7 +62,7 @@ export interface DesiredService extends Desired<ServiceSpec>, VersionRecord {
   };
 }
 
-/** `#instance/ID`. It is written before its tasks are launched. */
+/** The record `#instance/ID` of one instance of a service. It is written before the instance's tasks are launched. */
 export interface Instance {
   readonly id: string;
   readonly taskIds: readonly string[];
@@ -102,10 +93,7 @@ export interface Instance {
   readonly exclusive?: readonly string[];
   /** The service and id of the instance whose network namespace this one has joined. */
   readonly networkOf?: { readonly service: string; readonly id: string };
-  /**
-   * The agent's protocol level when a stateful instance was launched. It is used to warn of volumes that old agents
-   * left unmounted.
-   */
+  /** The agent's protocol level at a stateful instance's launch, used to warn of volumes that old agents left unmounted. */
   readonly agentProtocol?: number;
   /** When the instance first passed its checks. */
   readonly readyMs?: number;
@@ -124,8 +112,8 @@ export interface Instance {
   /** Whether the instance replaces one that failed. */
   readonly retried?: true;
   /**
-   * When one of the instance's tasks was first seen unreachable. `replacedMs` is when a replacement was allowed. Both
-   * are removed if the instance returns.
+   * When one of the instance's tasks was first seen unreachable. `replacedMs` is when a replacement was allowed. Both are removed
+   * if the instance returns.
    */
   readonly lostMs?: number | undefined;
   readonly replacedMs?: number | undefined;
@@ -137,10 +125,7 @@ export interface Instance {
   readonly deferredMs?: number | undefined;
   /** When the instance began to leave its draining agent. */
   readonly evictedMs?: number | undefined;
-  /**
-   * When the instance was asked to move, to free resources for the users of a failed-over volume. `stayedMs` is when
-   * that move was given up.
-   */
+  /** When the instance was asked to move to make space for a failed-over volume's users, and (`stayedMs`) when it gave up. */
   readonly yieldsMs?: number | undefined;
   readonly stayedMs?: number | undefined;
   /** Digests of the endpoints and secrets that the instance has, to tell when it is outdated. Absent if it follows none. */
@@ -187,10 +172,7 @@ export interface InputsRecord {
 export interface Retry {
   readonly id: string;
   readonly hash: string;
-  /**
-   * What the successor takes over: the ordinal of a stateful instance, or the agent's id for a per-agent service. Null
-   * if instances are interchangeable.
-   */
+  /** What the successor takes over: a stateful instance's ordinal, or a per-agent instance's agent id. Otherwise null. */
   readonly place: number | string | null;
   readonly streak: number;
   readonly lastUpMs: number;
@@ -232,8 +214,8 @@ export interface Slot {
 /** `#release/LABEL`: a reservation that is no longer needed. Its volumes are deleted once no task uses them, unless `hold` is set. */
 export interface ReleaseRecord extends Pick<Slot, 'reservation' | 'role' | 'agentId'> {
   /**
-   * Why the volumes are not deleted yet. `abandoned`: they were the target of a move that was given up, and stay until
-   * their agent reports them empty. `kept`: they may hold data that exists nowhere else.
+   * Why the volumes are not deleted yet. `abandoned`: they were the target of a move that was given up, and stay until their agent
+   * reports them empty. `kept`: they may hold data that exists nowhere else.
    */
   readonly hold?: 'abandoned' | 'kept' | undefined;
 }
@@ -243,8 +225,8 @@ export interface Deployment {
   readonly hash: string;
   readonly instances: ServiceSpec['instances'];
   /**
-   * The deployment's state. It is `blocked` while it waits for a dependency or a volume's import, and
-   * `awaiting-promotion` while ready canaries or a blue/green deployment's new instances wait for a user.
+   * The deployment's state. It is `blocked` while it waits for a dependency or a volume's import, and `awaiting-promotion` while
+   * ready canaries or a blue/green deployment's new instances wait for a user.
    */
   readonly state: 'blocked' | 'running' | 'awaiting-promotion' | 'complete' | 'failed';
   readonly message: string;
@@ -270,8 +252,8 @@ export interface Deployment {
   /** Whether the deployment began with no instances. The old version then does not start while the new one waits for `dependsOn`. */
   readonly fromZero?: true | undefined;
   /**
-   * The most instances that the service has had placed at once. `vacant` is how many instances were already missing
-   * when the deployment began or were added by autoscaling, and are still missing.
+   * The most instances that the service has had placed at once. `vacant` is how many instances were already missing when the
+   * deployment began or were added by autoscaling, and are still missing.
    */
   readonly placed?: number;
   readonly vacant?: number;
@@ -297,10 +279,7 @@ export function isDeploymentOf(deployment: Deployment | undefined, desired: Desi
   return deployment?.version === desired.version && deployment.instances === wantedInstances(desired);
 }
 
-/**
- * Whether the deployment waits for instances. Records from before the field `awaitsInstances` existed have a message
- * only during such a wait, so the message decides for them.
- */
+/** Whether the deployment waits for instances. Old records lack that field, but have a message only during such a wait. */
 export function awaitsInstances(deployment: Deployment): boolean {
   return (
     deployment.state !== 'awaiting-promotion' && (deployment.awaitsInstances ?? deployment.message !== '')
@@ -319,8 +298,8 @@ export function retriedDeployment(deployment: Deployment, nowMs: number): Deploy
 }
 
 /**
- * How a version has fared. `deployed`: its deployment completed. `proven`: it also passed the watch period that
- * follows. `failed`: it failed its deployment or that watch period.
+ * How a version has fared. `deployed`: its deployment completed. `proven`: it also passed the watch period that follows. `failed`:
+ * it failed its deployment or that watch period.
  */
 export type VersionVerdict = 'deployed' | 'proven' | 'failed';
 
@@ -355,19 +334,16 @@ export interface ServiceStatusRecord {
   readonly watch?: VersionWatch | undefined;
   /** How each version has fared, by hash. An earlier release wrote none, so read it with `verdictsOf`. */
   readonly verdicts?: Readonly<Record<string, VersionVerdict>>;
-  /** Versions below this number have given up their claims on routes, ports and names for good. See `claims/lifetime.ts`. */
+  /** The versions below this number have given up their claims on routes, ports and names for good. */
   readonly releasedBelow?: number;
   /** By a version's hash, the digest to which each of its image tags is pinned. */
   readonly pins?: Readonly<Record<string, Digests>> | undefined;
-  /**
-   * The routed ports on which all instances of the version `hash` listened, and the longest time that one took to
-   * start. The next version must listen on the same ports.
-   */
+  /** The routed ports on which all instances of the version `hash` listened, and the longest time that one took to start. */
   readonly listening?:
     { readonly hash: string; readonly ports: readonly string[]; readonly startSeconds: number } | undefined;
-  /** The files of ended instances that wait for a successor. See `kept-files.ts`. */
+  /** The writable layers of ended instances that wait for a successor to take them over, with `restart.keepFiles`. */
   readonly keptFiles?: readonly KeptFiles[] | undefined;
-  /** The ids of the agents that fetch the service's images ahead of need. See `standbys.ts`. */
+  /** The ids of the agents that pull the service's images in advance, so that a replacement can start there quickly. */
   readonly standbys?: readonly string[] | undefined;
   /** How often instances have failed since the current hash was applied. */
   readonly restarts?: number;
@@ -387,10 +363,7 @@ export interface ServiceStatusRecord {
   readonly lastFailure: LastInstanceFailure | null;
   readonly autoscale: Scaling | null;
   readonly rebalancing?: Rebalancing | undefined;
-  /**
-   * The digest of the endpoints and secrets that were last signalled to a ready instance. If instances then fail, the
-   * signal is withheld from the others.
-   */
+  /** The digest of the values last signalled to a ready instance. If instances then fail, the rest get no such signal. */
   readonly signalled?: string | undefined;
   /** For a shared volume: whether it is being moved, or waits for something other than capacity on an agent. */
   readonly volumeWaits?: true | undefined;
@@ -400,10 +373,7 @@ export interface ServiceStatusRecord {
 
 /** The progress of a deployment's `dependsOn`. It is part of `#status` while no instance of the current version may start. */
 export interface Prerequisites {
-  /**
-   * The version of the waiting service that this progress is for. An apply sets it to 0 to have the dependencies
-   * checked anew.
-   */
+  /** The version of the waiting service that this progress is for. An apply sets it to 0 to have the dependencies checked anew. */
   readonly version: number;
   /** The version's hash without the part that a restart changes. A version with the same value takes over `runs`. */
   readonly hash: string;
@@ -434,8 +404,8 @@ export interface Rebalancing {
   /** Whether the move in `last` waits for its new instance to be placed. */
   readonly placing?: true;
   /**
-   * The last move: its time, the number of pairs of instances that shared an agent (`crowding`), the number of suitable
-   * agents, and how many recent moves did not help (`setbacks`).
+   * The last move: its time, the number of pairs of instances that shared an agent (`crowding`), the number of suitable agents, and
+   * how many recent moves did not help (`setbacks`).
    */
   readonly last?:
     | { readonly atMs: number; readonly crowding: number; readonly agents: number; readonly setbacks: number }
@@ -455,10 +425,7 @@ export interface Scaling {
   readonly from: number;
   readonly count: number;
   readonly changedMs: number;
-  /**
-   * The largest number of instances that was needed since the load fell below `count`, or null if it has not. `lower`
-   * has the later, smaller needs.
-   */
+  /** The most instances that were needed since the need fell below `count`, or null. `lower` has the later, smaller needs. */
   readonly low: (LowNeed & { readonly lower?: readonly LowNeed[] }) | null;
 }
 

@@ -19,8 +19,8 @@ export const PLACEMENT_MS = 3_000;
 /** An instance on a stopping host waits this long for a slow replacement. It must still leave the routes before its agent stops it. */
 const SHUTDOWN_WAIT_MS = 10_000;
 /**
- * Time limits for moving an instance away to make space for a failed-over volume's users. The move is given up after
- * `stuck` if the replacement fails or fits nowhere, and after `slow` in any case. It is not tried again for `rest`.
+ * Time limits for moving an instance away to make space for a failed-over volume's users. The move is given up after `stuck` if the
+ * replacement fails or fits nowhere, and after `slow` in any case. It is not tried again for `rest`.
  */
 const YIELD_MS = { stuck: 15_000, slow: 600_000, rest: 3_600_000 } as const;
 
@@ -44,8 +44,8 @@ export function stepReplicas(rollout: Rollout): void {
     retire(rollout, old, current);
     most = headroom(rollout);
   } else {
-    // Only part of the instances may run the new version, so keep enough old ones. Canaries and the idle side of a
-    // blue/green deployment run in addition to all old instances.
+    // Only part of the instances may run the new version, so keep enough old ones. Canaries and the idle side of a blue/green
+    // deployment run in addition to all old instances.
     const places = rollout.gated ? count : count - quota;
     rollout.stopWithin(surplus(rollout, old, places), serving() - rollout.minHealthy);
     if (fallback !== null) spawn(rollout, fallback, places - old.length, Infinity);
@@ -68,10 +68,9 @@ function endYields({ pass, retries }: Rollout): void {
 }
 
 /**
- * Stops the instances that must leave their agents, normally once their replacements are available. On a draining
- * agent, a replacement that is not placed in time lets an instance stop within the disruption budget. An instance that
- * must end before its successor starts, or whose host shuts down, follows the rules of `evictSoleUser` or
- * `leaveStoppingHosts`.
+ * Stops the instances that must leave their agents, normally once their replacements are available. On a draining agent, a
+ * replacement that is not placed in time lets an instance stop within the disruption budget. An instance that must end before its
+ * successor starts, or whose host shuts down, follows the rules of `evictSoleUser` or `leaveStoppingHosts`.
  */
 function evict(rollout: Rollout, active: readonly ServiceMember[], serving: number): void {
   const { pass, count, retries } = rollout;
@@ -83,8 +82,7 @@ function evict(rollout: Rollout, active: readonly ServiceMember[], serving: numb
     (pass.wants.length > 0 || evicted.some(({ instance }) => instance.shares !== undefined)) &&
     !retries.arePending &&
     drained.some(({ instance }) => pass.hasLasted(instance.evictedMs ?? pass.nowMs, PLACEMENT_MS));
-  // Spend the disruption budget only on drains, and not on an instance that moves to free resources for a volume's
-  // users.
+  // Spend the disruption budget only on drains, and not on an instance that moves to free resources for a volume's users.
   const leaving = overdue ? drained.filter(({ instance }) => instance.evictedMs !== undefined) : evicted;
   rollout.stopWithin(leaving, serving - (count - retries.givenUp) + (overdue ? rollout.drainBudget : 0));
   leaveStoppingHosts(rollout, evicted, pass.wants.length > 0 ? PLACEMENT_MS : SHUTDOWN_WAIT_MS);
@@ -103,10 +101,7 @@ function isInDoubt(rollout: Rollout, member: ServiceMember): boolean {
   return member.passing && member.instance.recoveredMs !== undefined && !rollout.isAvailable(member);
 }
 
-/**
- * Returns the instances beyond the best `keep`, in stopping order: first those that serve nobody, then those of
- * versions that never ran well, then those on the most crowded agents.
- */
+/** Returns the instances beyond the best `keep`, the least useful first, such as those that serve nobody. */
 function surplus(rollout: Rollout, members: readonly ServiceMember[], keep: number): ServiceMember[] {
   if (members.length <= keep) return [];
   // Rates from 0 to 1 how doubtful an instance is: the more recently it has recovered, the higher.
@@ -126,8 +121,8 @@ function surplus(rollout: Rollout, members: readonly ServiceMember[], keep: numb
 function retire(rollout: Rollout, old: readonly ServiceMember[], current: readonly ServiceMember[]): void {
   const { status, count, spec } = rollout;
   if (old.length > 0 && lacksAgentForSuccessor(rollout)) return;
-  // Let at least one old instance stop before its successor starts, if the two cannot run together: the instance writes
-  // to a shared volume or share, hands over files, or has `stopFirst`.
+  // Let at least one old instance stop before its successor starts, if the two cannot run together: the instance writes to a shared
+  // volume or share, hands over files, or has `stopFirst`.
   const stopsFirst =
     writesSharedVolume(spec) || stopsBeforeSuccessor(spec) || old.some((one) => handsOverFiles(rollout, one));
   const minHealthy = Math.min(rollout.minHealthy, stopsFirst ? Math.max(0, count - 1) : count);
@@ -139,8 +134,7 @@ function retire(rollout: Rollout, old: readonly ServiceMember[], current: readon
       !rollout.ranWell(instance.hash) &&
       (instance.readyMs === undefined || instance.streak !== undefined));
   for (const member of old) if (isOut(member)) rollout.stop(member);
-  // Hold on to an old instance that only fails its check for a moment, since it may be needed for the healthy minimum
-  // again.
+  // Hold on to an old instance that only fails its check for a moment, since it may be needed for the healthy minimum again.
   const holding = old.filter((one) => !isOut(one));
   const passing = holding.find((one) => one.passing);
   const stopsUntried = holding.length > minHealthy && current.every(({ phase }) => phase === 'starting');

@@ -1,5 +1,5 @@
-// Runs the jobs of a service's `dependsOn`, one after another. One commit both creates a run and notes it in the
-// service's status, so no leader creates it twice.
+// Runs the jobs of a service's `dependsOn`, one after another. One commit both creates a run and notes it in the service's status,
+// so no leader creates it twice.
 import { errorStreamFlag } from '../../../workloads/display/index.js';
 import { requiredJobs } from '../../../workloads/spec/index.js';
 import { WAITING_PART, type WaitingRecord } from '../engine/core.js';
@@ -59,8 +59,8 @@ function advanceJob(
     return [failure(`job ${name} is not the job that the service was applied with; ${RETRY}`), before];
   const { createdMs } = job;
   const earlier = before?.createdMs === createdMs ? before : undefined;
-  // Whether the run was opened by another service and stopped before it began, because that service's deployment moved
-  // on. This service then needs a new run.
+  // Whether the run was opened by another service and stopped before it began, because that service's deployment moved on. This
+  // service then needs a new run.
   const isWithdrawn = ({ number }: RequiredRun): boolean => {
     const run = pass.world.record<RunRecord>(runKey(name, number))?.value;
     return (
@@ -101,8 +101,8 @@ function sharedRun(
 }
 
 /**
- * Returns the job's latest manual or one-off run, if it began after the run `failed` and has not failed or been
- * stopped. A retried deployment uses that run instead of starting another.
+ * Returns the job's latest manual or one-off run, if it began after the run `failed` and has not failed or been stopped. A retried
+ * deployment uses that run instead of starting another.
  */
 function repairOf({ world }: Pass, { spec, version }: DesiredJob, failed: number): RunRecord | undefined {
   const run = runsOf(world, spec.name).findLast(({ trigger }) => trigger === 'manual' || trigger === 'once');

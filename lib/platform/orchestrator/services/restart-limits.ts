@@ -1,4 +1,4 @@
-// What `restart.maxRestarts` and `restart.keepFiles` change about an instance that fails.
+// Applies `restart.maxRestarts` and `restart.keepFiles` to an instance that fails.
 import type { ServiceSpec } from '../../../workloads/spec/index.js';
 import type { Pass } from './pass.js';
 import type { Instance } from './records.js';

@@ -20,10 +20,7 @@ const RENEW_AFTER = 5;
 /** Returns the request for resources, with its launch, for one instance. The instance's record gets the fields in `more`. */
 export type InstanceLauncher = (more: Partial<Instance>) => Want;
 
-/**
- * Manages the back-off records of a service's failed instances during one step, and launches their successors when they
- * are due.
- */
+/** Manages the back-off records of a service's failed instances during one step, and launches their successors when they are due. */
 export class Retries {
   private readonly pass: Pass;
   private readonly all: Retry[];
@@ -56,9 +53,9 @@ export class Retries {
   }
 
   /**
-   * Returns launch requests for `vacant` missing instances, less those whose back-off still runs. New instances that
-   * replace no failed one inherit the failure counts of the `leaving` instances. Those requests are ordered so that a
-   * count is passed on only once, even if placement takes several steps.
+   * Returns launch requests for `vacant` missing instances, less those whose back-off still runs. New instances that replace no
+   * failed one inherit the failure counts of the `leaving` instances. Those requests are ordered so that a count is passed on only
+   * once, even if placement takes several steps.
    */
   wants(
     hash: string,

@@ -17,10 +17,7 @@ import type { Retries } from './retries.js';
 import { locateNetwork, networkOwners } from './shared-network.js';
 import { ranWell } from './verdicts.js';
 
-/**
- * The drain delay of an instance that had traffic but must stop at once. It is above 0, since 0 marks an instance that
- * had no traffic.
- */
+/** The drain delay of an instance that had traffic but must stop at once. A delay of 0 would mark it as having had none. */
 const LEAST_DRAIN_SECONDS = 0.001;
 
 /** The targets and budgets of one step of a service: how many instances of which version may run, and how many may stop. */
@@ -30,10 +27,7 @@ export class Rollout {
   readonly spec: ServiceSpec;
   readonly status: ServiceStatusRecord;
   readonly count: number;
-  /**
-   * The last deployed version, if it must supply instances because the current version is held back or runs only as
-   * canaries or idle. Otherwise null.
-   */
+  /** The last deployed version, if it must supply instances while the current one is held back or awaits promotion. Else null. */
   readonly fallback: VersionRecord | null;
   /** How many instances of the current version may run. */
   readonly quota: number;
@@ -172,17 +166,17 @@ export class Rollout {
     const { world, members } = this.pass;
     const isStopping = ({ instance }: ServiceMember): boolean =>
       Boolean(world.agent(instance.agentId)?.shutdown);
-    // Skip the drain delay if all ready instances are on hosts that shut down. Clients have nowhere else to go, so the
-    // delay would only lengthen the downtime.
+    // Skip the drain delay if all ready instances are on hosts that shut down. Clients have nowhere else to go, so the delay would
+    // only lengthen the downtime.
     const isUrgent = isStopping(member) && members.every((one) => !one.passing || isStopping(one));
     const delay = Math.max(this.spec.drainDelay, own?.spec.drainDelay ?? 0);
     this.pass.stop(member, isUrgent ? Math.min(delay, LEAST_DRAIN_SECONDS) : delay);
   }
 
   /**
-   * Stops `members` in order, at most `limit` in all. A serving instance uses up one of `allowance`. One that gets
-   * traffic but is not available yet costs nothing, but is spared while the allowance is negative. One without traffic
-   * needs no allowance. An instance that `mayStop` holds back still counts against both limits.
+   * Stops `members` in order, at most `limit` in all. A serving instance uses up one of `allowance`. One that gets traffic but is
+   * not available yet costs nothing, but is spared while the allowance is negative. One without traffic needs no allowance. An
+   * instance that `mayStop` holds back still counts against both limits.
    */
   stopWithin(
     members: readonly ServiceMember[],

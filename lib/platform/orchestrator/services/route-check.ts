@@ -18,8 +18,8 @@ export interface RouteCheck {
 const PASSED: RouteCheck = { deliveries: [], isPending: false };
 
 /**
- * Checks that a running instance listens after a change that only routes more ports. One routed port must accept a
- * connection. If a port also lost its route, only the newly routed ports count.
+ * Checks that a running instance listens after a change that only routes more ports. One routed port must accept a connection. If a
+ * port also lost its route, only the newly routed ports count.
  */
 export function checkRoutes(rollout: Rollout): RouteCheck {
   const { pass, spec, desired, status } = rollout;

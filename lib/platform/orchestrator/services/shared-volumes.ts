@@ -38,8 +38,8 @@ export function volumesForLaunch({ pass, count }: Rollout, spec: ServiceSpec): L
   const located = locateShared(pass.world, spec);
   if (located === null) return null;
   if ('obstacle' in located) throw new Error(`cannot launch: ${located.obstacle}`);
-  // Give the only instance a lock on each volume that it writes to. The agent then keeps it from running twice, even if
-  // the masters have forgotten its predecessor.
+  // Give the only instance a lock on each volume that it writes to. The agent then keeps it from running twice, even if the masters
+  // have forgotten its predecessor.
   const shared = located.shared.map((use) =>
     use.read_only || count > 1 ? use : { ...use, lock: spec.name },
   );

@@ -30,8 +30,7 @@ export function stepSignals(rollout: Rollout): { deliveries: Delivery[]; signall
     const isHeard = pass.isHeardFrom(member);
     if (given!.signal === null) {
       if (isHeard) deliveries.push(...deliver(rollout, member, version, digest));
-      // Count the instance as on trial, which holds up the next wave, unless its agent is silent or cannot write the
-      // files.
+      // Count the instance as on trial, which holds up the next wave, unless its agent is silent or cannot write the files.
       onTrial += Number(
         isHeard && signalledMs !== undefined && !pass.world.delivery(member.instance.id)?.fault,
       );
@@ -56,8 +55,7 @@ export function stepSignals(rollout: Rollout): { deliveries: Delivery[]; signall
     )
       continue;
     if (!passing && !pass.hasAged(instance.launchedMs, START_MS)) continue;
-    // Make only ready instances wait for their wave. A signal to an unready one harms no client, and it may be waiting
-    // for these files.
+    // Make only ready instances wait for their wave. A signal to an unready one harms no client, and may be what it needs.
     if (passing && allowance-- <= 0) {
       waiting++;
       continue;

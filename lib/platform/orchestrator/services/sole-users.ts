@@ -1,5 +1,5 @@
-// Handles a service's only instance if it must end before its successor starts, because it writes to a network share,
-// has a device or has `update.stopFirst`. Such an instance is called a sole user.
+// Handles a service's only instance if it must end before its successor starts, because it writes to a network share, has a device
+// or has `update.stopFirst`. Such an instance is called a sole user.
 import { take } from '../../../base/resources/index.js';
 import { exclusiveSources, stopsBeforeSuccessor, type ServiceSpec } from '../../../workloads/spec/index.js';
 import { resourcesOf } from '../engine/amounts.js';

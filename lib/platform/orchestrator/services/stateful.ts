@@ -149,8 +149,8 @@ function start(rollout: Rollout, slot: Slot): void {
   const { pass, desired, fallback } = rollout;
   const { target = fallback ?? desired } = slot;
   const earlier = target.hash === desired.hash ? null : pass.records.version(target.version);
-  // Start the current version instead of an earlier one whose shared volumes a principal with fewer rights may have
-  // changed. The ordinal's own volumes need no such check, since no later version has used them.
+  // Start the current version instead of an earlier one whose shared volumes a principal with fewer rights may have changed. The
+  // ordinal's own volumes need no such check, since no later version has used them.
   const isBarred = earlier !== null && earlier.spec.sharedVolumes.length > 0 && rollout.isExposed(earlier);
   const version = earlier === null || isBarred ? desired : earlier;
   const agent = pass.world.agent(slot.agentId);

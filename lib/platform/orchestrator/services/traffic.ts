@@ -14,8 +14,8 @@ export function instancesInTraffic(world: World, records: ServiceRecords): Insta
     const condition = conditionOf(world, instance);
     if (condition.passing) passing.push(instance);
     else if (agent !== null && passedWhenLastHeard(condition, instance)) {
-      // Keep the instance in traffic if other hosts reach it, or if its agent is back: its tasks stay unreachable for a
-      // moment after that. If nobody knows, use it only when no other instance is left.
+      // Keep the instance in traffic if other hosts reach it, or if its agent is back: its tasks stay unreachable for a moment
+      // after that. If nobody knows, use it only when no other instance is left.
       if (agent.status !== 'unreachable' || agent.silence?.peers === 'reached') reached.push(instance);
       else if (agent.silence?.peers === 'unknown') doubtful.push(instance);
     }

@@ -1,4 +1,4 @@
-// An instance's trial is the time for which it must be ready before it counts as available.
+// Decides when an instance counts as available: once it has been ready for a certain time, called its trial.
 import type { ServiceSpec } from '../../../workloads/spec/index.js';
 import type { Inputs } from './inputs.js';
 import { SETTLED_MS, upSince } from './observe.js';
@@ -8,10 +8,7 @@ import { ranWell } from './verdicts.js';
 
 /** How long an instance must be ready, with and without a check. Without one, only time shows that a program has started. */
 const TRIAL_MS = { checked: 1_000, unchecked: 5_000 } as const;
-/**
- * The shorter trial for an instance of a version that ran well. It applies unless another instance is to stop in its
- * favour.
- */
+/** The shorter trial for an instance of a version that ran well. It applies unless another instance is to stop in its favour. */
 const SHORT_TRIAL_MS = { checked: 0, unchecked: 1_000 } as const;
 
 /** Sets `steadyMs` on the instances that have been ready for long enough to count as available. */
@@ -30,21 +27,21 @@ export function markSteady(
   const mayPassAtOnce = spec.imageCheck !== undefined && spec.imageCheck.command === undefined;
   const trialMs = ({ instance }: ServiceMember): number => {
     const { hash, checks, recoveredMs, streak = 0, lastUpMs = 0 } = instance;
-    // A mere port check does not count as a check, since an open port says too little about a program.
+    // Do not count a mere port check as a check, since an open port says too little about a program.
     const isChecked =
       instance.portCheck === undefined &&
       checks.some(({ health, ready }) => (health && !mayPassAtOnce) || ready !== false);
     const kind = isChecked ? 'checked' : 'unchecked';
     const isCurrent = hash === deployment.hash;
-    // Give an instance that has failed or recovered the full trial. An agent that returns shows its tasks' last known
-    // state at first, which may be outdated.
+    // Give an instance that has failed or recovered the full trial. An agent that returns shows its tasks' last known state at
+    // first, which may be outdated.
     const isUnbroken = streak === 0 && recoveredMs === undefined;
     const isShort = ranWell(verdicts?.[hash]) && isUnbroken && !isMoving && !(isCurrent && hasOld);
     const usualMs = (isShort ? SHORT_TRIAL_MS : TRIAL_MS)[kind];
     const setMs = spec.update.stableFor * 1000;
     const isDeploying = isCurrent && deployment.state !== 'complete';
     const ms = setMs === 0 ? usualMs : isDeploying ? setMs : Math.min(setMs, usualMs);
-    // In a crash loop, the instance must stay up for twice as long as its last run did.
+    // In a crash loop, require the instance to stay up twice as long as its last run did, up to `SETTLED_MS`.
     return streak < 2 ? ms : Math.max(ms, Math.min(2 * lastUpMs, SETTLED_MS));
   };
   for (const member of active) {

@@ -4,8 +4,8 @@ import { exposedTo } from './exposure.js';
 import type { ServiceRecords, ServiceStatusRecord, VersionVerdict, VersionRecord } from './records.js';
 
 /**
- * Returns how each version has fared, by hash. For a status from a release that stored no verdicts, it counts the
- * versions up to the last deployed one as good, unless they were rolled back.
+ * Returns how each version has fared, by hash. For a status from a release that stored no verdicts, it counts the versions up to
+ * the last deployed one as good, unless they were rolled back.
  */
 export function verdictsOf(
   records: ServiceRecords,

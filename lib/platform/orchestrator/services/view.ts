@@ -108,8 +108,7 @@ export function serviceView(
   const problems = serviceProblems(world, {
     spec,
     status: facts,
-    // Ignore retries once all instances are up, since a leader of an earlier release replaces failed instances without
-    // deleting those records.
+    // Ignore retries once all instances are up, since a leader of an earlier release does not delete those records.
     retries: count > facts.updated ? records.failedPlaces() : [],
   });
   const { progressMs = 0, stalledMs = 0 } = status?.deployment ?? {};
@@ -316,8 +315,7 @@ function instanceView(
     ready_ms: instance.readyMs ?? 0,
     message: tasks[0]?.message ?? '',
     restarts,
-    // Show inherited failures only once the instance is ready, so that a replacement which is still starting does not
-    // look failed.
+    // Show inherited failures only once the instance is ready, so that a replacement which is still starting does not look failed.
     failures_in_a_row: passing ? failuresInARow(instance) : (instance.streak ?? 0),
   };
 }

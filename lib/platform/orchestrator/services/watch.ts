@@ -5,10 +5,7 @@ import type { ServiceStatusRecord } from './records.js';
 import type { Rollout } from './rollout.js';
 import { withVerdict } from './verdicts.js';
 
-/**
- * Returns the status with the deployed version as `stable`, and begins its watch period unless it has one or has passed
- * one. A new version with 0 instances changes nothing.
- */
+/** Returns the status with the deployed version as `stable`, and begins its watch period if it needs one. */
 export function beginWatch(
   { pass, desired, count }: Rollout,
   status: ServiceStatusRecord,
@@ -18,8 +15,8 @@ export function beginWatch(
   if (isKnown && (count === 0 || status.watch !== undefined || status.verdicts?.[hash] === 'proven'))
     return { ...status, stable: { version, hash } };
   if (count === 0) return status;
-  // Do not mark a version that failed its last watch period as deployed, since a crash loop looks deployed between
-  // crashes. It must pass a whole new watch period first.
+  // Do not mark a version that failed its last watch period as deployed, since a crash loop looks deployed between crashes. It must
+  // pass a whole new watch period first.
   const hasFailedWatch = isKnown && status.verdicts?.[hash] === 'failed';
   return {
     ...withVerdict(status, hash, hasFailedWatch ? undefined : 'deployed'),

@@ -7,10 +7,7 @@ import { FAULTS_SHOWN, checkApplyLimits } from '../api/apply-limits.js';
 import { launchFaults } from '../api/faults.js';
 import { cycleFaultFinder, portFaults } from '../api/lookup-faults.js';
 
-/**
- * Throws the errors that any cluster would give for an apply of these specs. A reference to a service or volume outside
- * the specs is no error, since it may exist in the cluster.
- */
+/** Throws the errors that any cluster would give for an apply of these specs. It does not check references to other specs. */
 export function validateApply(specs: readonly Spec[], manager: string): void {
   checkApplyLimits({ specs, remove: [], manager });
   const bytes = specsToApply(specs, []).reduce((sum, { json = '' }) => sum + Buffer.byteLength(json), 0);

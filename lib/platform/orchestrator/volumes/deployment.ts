@@ -44,8 +44,7 @@ function advanced(pass: Pass, before: Deployment, deadlineSeconds: number): Depl
   if (before.state === 'complete') return before;
   const { place, limitMb = 0 } = sharedVolume(world, records.name)!;
   const { size, unlimited } = declarationOf(world, records.name)!;
-  // Wait for at least the present limit, since a volume never shrinks. Round the spec's size to three decimals, as
-  // limits are.
+  // Wait for at least the present limit, since a volume never shrinks. Round the spec's size to three decimals, as limits are.
   const wantedMb = unlimited ? undefined : Math.max(limitMb, Math.round(size * 1000) / 1000);
   const writers = place === null ? undefined : awaitedWriters(world, records.name, wantedMb, before.writers);
   const deployment = { ...before, writers };

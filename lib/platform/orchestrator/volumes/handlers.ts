@@ -125,8 +125,8 @@ function checkMayImport(world: World, access: Access, volume: KnownVolume): void
 }
 
 /**
- * Returns the access target for a volume's first import, which needs only `service.write`. Null if the volume awaits no
- * first import, or if the caller lacks that right or has `volume.import` anyway.
+ * Returns the access target for a volume's first import, which needs only `service.write`. Null if the volume awaits no first
+ * import, or if the caller lacks that right or has `volume.import` anyway.
  */
 function firstImportTarget(world: World, access: Access, volume: KnownVolume): Target | null {
   if (access.allows('volume.import', volumeTarget(volume)) || !access.allows('service.write')) return null;
@@ -162,8 +162,7 @@ function findVolume(
     (one) => one.name.id === id && one.role === role,
   );
   if (found !== undefined) return found;
-  // Check access before reporting the volume as unknown, so that a caller without rights to the role does not learn
-  // which volumes it has.
+  // Check access first, so that a caller without rights to the role does not learn which volumes the role has.
   if (!access.allows(action, { id, role })) access.check(action, { id, role });
   const names = [agentId, id, role].map((text) => JSON.stringify(text.slice(0, 255)));
   throw new TepuiError(

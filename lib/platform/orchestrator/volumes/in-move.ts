@@ -10,8 +10,8 @@ import { allServiceRecords, type KnownVolume } from './inventory.js';
 import { movesOf } from '../compat/stored-volumes.js';
 
 /**
- * The part that a reservation has in a move: its `source` or `target`, the target of a move that was given up
- * (`abandoned`), volumes left behind with files (`kept`), or the disk of a replica (`copy`).
+ * The part that a reservation has in a move: its `source` or `target`, the target of a move that was given up (`abandoned`),
+ * volumes left behind with files (`kept`), or the disk of a replica (`copy`).
  */
 type Part = 'source' | 'target' | 'abandoned' | 'kept' | 'copy';
 

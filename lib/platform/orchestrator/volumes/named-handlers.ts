@@ -147,8 +147,7 @@ export function removeWrites(situation: ApplyContext, name: string): Write[] {
     throw inUse(
       `belongs to instance ${holder.ordinal} of ${holder.name}; stop or scale down the service first, or start the instance on an empty volume with \`tepui volumes replace ${all}\``,
     );
-  // Rewrite the unchanged main record, so that this commit conflicts with a concurrent start or scale-up of the
-  // service.
+  // Rewrite the unchanged main record, so that this commit conflicts with a concurrent start or scale-up of the service.
   const guard = desired === null ? [] : [{ key: records.key, value: desired }];
   return [...guard, ...releaseWrites(records, slotOf(world, holder)!)];
 }

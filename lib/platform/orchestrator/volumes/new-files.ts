@@ -5,8 +5,8 @@ import { volumeExposureWrites } from '../rights/old-versions.js';
 import type { VolumeHolder } from '../rights/reach.js';
 
 /**
- * Marks the earlier versions that mount these volumes and have more rights than the caller, so that no rollback gives
- * them the caller's files. Call it before the files enter the volumes.
+ * Marks the earlier versions that mount these volumes and have more rights than the caller, so that no rollback gives them the
+ * caller's files. Call it before the files enter the volumes.
  */
 export async function recordNewFiles(
   parts: ApiParts,

@@ -1,5 +1,5 @@
-// Tracks the services that restart when a shared volume that they write to is resized. The volume's deployment lasts
-// until they are ready again.
+// Tracks the services that restart when a shared volume that they write to is resized. The volume's deployment lasts until they are
+// ready again.
 import { splitOwner } from '../engine/records.js';
 import type { World } from '../engine/world.js';
 import { conditionOf } from '../services/condition.js';

@@ -3,10 +3,7 @@ import type { BackupSpec } from '../../../workloads/spec/index.js';
 import type { ReleaseRecord } from '../services/records.js';
 import { isRestoring, type VolumeMove } from './core/move-records.js';
 
-/**
- * Names a "holder" of volumes: a stateful instance, or a shared volume (with ordinal 0). A holder's volumes share one
- * reservation, so they are placed and moved together.
- */
+/** A "holder" of volumes: a stateful instance, or a shared volume (ordinal 0). Its volumes are placed and moved together. */
 export interface HolderRef {
   /** The name of the stateful service, or of the shared volume itself. Access rules use this name. */
   readonly name: string;

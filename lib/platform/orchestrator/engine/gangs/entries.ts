@@ -75,10 +75,7 @@ function reasonOf(facts: Facts): string {
   return keep!.isStalled ? `${obstacles}; it waits for long-running tasks` : obstacles;
 }
 
-/**
- * Describes why the gang does not fit: by its placement rules if there is enough space, and otherwise by how many
- * agents each reason rules out.
- */
+/** Describes why the gang does not fit: by its placement rules, or by how many agents each reason rules out. */
 function obstaclesOf({ want, prospect, fit, excluded, free }: Facts): string {
   const { need, suited, left } = prospect;
   const rules = describeRules(want);

@@ -5,10 +5,7 @@ import type { Owner } from '../records.js';
 import { portResources } from '../amounts.js';
 import { scalarsFor, type MemberNeed } from './sites.js';
 
-/**
- * The reasons shown to a task that waits because resources or quota are kept for a gang. They name no job, since other
- * teams read them.
- */
+/** The reasons shown for a task that waits because of a queued gang. They name no job, since other teams read them. */
 export const KEPT = 'kept for a gang in the queue';
 export const QUOTA_KEPT = 'the quota of its role is kept for a gang in the queue';
 
@@ -31,10 +28,7 @@ export interface GangKeep {
   readonly isStalled: boolean;
   /** Whether the gang kills tasks for these places. The victims' replacements must then not take the places. */
   readonly preempts: boolean;
-  /**
-   * Whether nothing was set aside for the gang in the last round. Tasks of other roles may then still go first, unless
-   * fair share puts their role behind the gang's.
-   */
+  /** Whether the last round set nothing aside for the gang. Other roles' tasks may then go first, if fair share allows. */
   readonly isNew: boolean;
 }
 
@@ -61,8 +55,8 @@ export function isOwed(need: MemberNeed, allowances: ReadonlyMap<string, RoleAll
 }
 
 /**
- * Returns the priority by which requests of different roles are compared. Without `preempt` it is capped at the
- * default, since anyone may set a high priority, whereas `preempt` needs a permission.
+ * Returns the priority by which requests of different roles are compared. Without `preempt` it is capped at the default, since
+ * anyone may set a high priority, whereas `preempt` needs a permission.
  */
 export function priorityAmongRoles({
   priority = 0,
@@ -132,10 +126,7 @@ export class KeepBarrier {
     return this.kept.some(({ places }) => places.has(agentId));
   }
 
-  /**
-   * Whether the role's quota limit allows the task alone, but not together with the role's queued gangs. This also
-   * holds back short jobs that may otherwise use kept resources.
-   */
+  /** Whether the role's quota limit allows the task alone, but not together with the role's queued gangs. */
   barsQuota(role: string, allowances: ReadonlyMap<string, RoleAllowance>): boolean {
     const own = this.kept.map(({ keep }) => keep).filter(({ request }) => request.role === role);
     const isBarred = [...this.need].some(([name, wanted]) => {

@@ -5,10 +5,7 @@ import { openingsOn, packGang, type Opening, type Seats, type GangShape } from '
 import { usableAmount, slotsIn, type MemberNeed, type Sites, type Supply } from './sites.js';
 import type { TasksBySite } from './tenants.js';
 
-/**
- * A gang, with the resources that are left for it on each agent. An amount is negative where gangs ahead in the queue
- * keep more than is free.
- */
+/** A gang, with the resources left for it on each agent. An amount is negative where gangs ahead keep more than is free. */
 export interface GangProspect {
   readonly sites: Sites;
   readonly shape: GangShape;
@@ -48,10 +45,7 @@ export class GangOutlook {
   private readonly tenancy: TasksBySite;
   private readonly capacities: AgentCapacities;
   private readonly nowMs: number;
-  /**
-   * The resources that are expected to come free on each agent: those of jobs, of stopping tasks and of other
-   * frameworks.
-   */
+  /** The resources that are expected to come free on each agent: those of jobs, of stopping tasks and of other frameworks. */
   private readonly leaving: Supply;
 
   /** `tenancy` lists, for each agent, the running tasks that are expected to end. */
@@ -113,8 +107,7 @@ export class GangOutlook {
     for (const { task, unit, endsMs } of this.tenancy.bySite[at]!) {
       leavers.push({
         endsMs: unit.isStopping ? this.nowMs : endsMs,
-        // Count the task as long-running if it started before `oldMs`, unless it is stopping or will soon reach its
-        // time limit.
+        // Count the task as long-running if it started before `oldMs`, unless it is stopping or will soon reach its time limit.
         isOld: !unit.isStopping && task.launchedMs < oldMs && endsMs - this.nowMs > this.nowMs - oldMs,
         amountOf: (name) => usableAmount(task.resources, role, name),
       });

@@ -84,10 +84,7 @@ export function openingsOn(
   return openings;
 }
 
-/**
- * Packs the gang like `packGang`, but also requires a free port for `MASTER_PORT` on rank 0's agent. That agent comes
- * first in the result's `seats`.
- */
+/** Packs the gang like `packGang`, but also requires a free port for `MASTER_PORT` on the first agent, which gets rank 0. */
 export function packWithMasterPort<O extends Opening>(
   sites: Sites,
   shape: GangShape,
@@ -155,10 +152,7 @@ function fill<O extends Opening>(
   const taken = new Int32Array(openings.length);
   const seats = new Map<number, number>();
   let seated = 0;
-  /**
-   * Makes one pass over the openings, and fills those whose spread domains have at most `neighbours` tasks. Returns the
-   * limit for the next pass, or Infinity if none is needed.
-   */
+  /** Fills the openings whose spread domains have at most `neighbours` tasks. Returns the next limit, or Infinity if done. */
   const pass = (neighbours: number, withLastResorts: boolean): number => {
     const before = seated;
     let next = Infinity;

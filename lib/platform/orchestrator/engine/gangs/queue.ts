@@ -16,8 +16,8 @@ import { evictionFor } from './victims.js';
 
 const RULES = {
   /**
-   * How many waiting gangs may keep resources at once: `timesAgents` divided by the number of agents, but from `fewest`
-   * to `most`. Each such gang costs a pass over the jobs' tasks.
+   * How many waiting gangs may keep resources at once: `timesAgents` divided by the number of agents, but from `fewest` to `most`.
+   * Each such gang costs a pass over the jobs' tasks.
    */
   reservingGangs: { most: 8, fewest: 2, timesAgents: 16_000 },
   /** The most gangs for which one round looks for victims. */
@@ -63,10 +63,7 @@ export class GangQueueRound {
   private readonly turns: RoleTurns<GangCandidate>;
   private readonly fitted: Set<GangKeep> = new Set();
   private readonly evicted: Set<string> = new Set();
-  /**
-   * For each kind of member (its request and `within`), the size of the smallest gang that will not fit even once tasks
-   * end. Gangs of at least that size skip the search.
-   */
+  /** By kind of member, the size of the smallest gang that will not fit even once tasks end. Larger ones skip the search. */
   private readonly hopeless: Map<string, number> = new Map();
   private readonly foundNoVictims: Set<GangCandidate> = new Set();
   private preemptors = 0;
@@ -175,8 +172,7 @@ export class GangQueueRound {
       return {
         queueState: beyondQuota === null ? { kind: 'behind' } : { kind: 'quota', reason: beyondQuota },
       };
-    // Treat this gang as never ending here. A short gang may run on resources that are kept for others, but must not
-    // keep them for itself.
+    // Treat this gang as never ending here, since even a short gang must not keep resources that are kept for others.
     const prospect = this.prospectOf(gang, Infinity);
     const victims = want.request.preempt === true ? this.preempt(gang, prospect) : null;
     if (victims !== null) return { queueState: { kind: 'preempts' }, victims };

@@ -1,5 +1,5 @@
-// The agents as the queue of gangs sees them. Each agent (a "site") is an index into arrays of free amounts. A gang's
-// members are equal, so it is enough to count how many fit on each agent.
+// The agents as the queue of gangs sees them. Each agent (a "site") is an index into arrays of free amounts. A gang's members are
+// equal, so it is enough to count how many fit on each agent.
 import {
   describeConstraint,
   fieldOf,

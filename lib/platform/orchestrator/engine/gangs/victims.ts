@@ -7,8 +7,8 @@ import { victimRank, type TasksBySite, type PreemptionUnit } from './tenants.js'
 import type { Owner } from '../records.js';
 
 /**
- * How often `spare` may try in vain to fit the gang without one of its victims, since each try scans many agents. After
- * that, it spares only victims whose end makes space for no member.
+ * How often `spare` may try in vain to fit the gang without one of its victims, since each try scans many agents. After that, it
+ * spares only victims whose end makes space for no member.
  */
 const FAILED_SEATINGS = 20;
 
@@ -91,10 +91,7 @@ function clearedOn(
   return openings;
 }
 
-/**
- * Removes from `victims` the tasks that need not be killed, trying the most important first. Returns the number of
- * members on each agent, or null if the gang does not fit.
- */
+/** Removes from `victims` those that need not be killed. Returns the members on each agent, or null if the gang does not fit. */
 function spare(prospect: GangProspect, tenancy: TasksBySite, victims: Set<PreemptionUnit>): Seats | null {
   const { sites, suited, shape } = prospect;
   const packed = { ...shape, request: { ...shape.request, spread: [] } };

@@ -163,7 +163,7 @@ export class GangAttempt {
       this.update({ gang, succeeded: count('succeeded'), failed: count('failed') });
       draft.close(run.number, outcome, message);
     };
-    // With `until: rankZero` only rank 0 decides, since workers may fail when it exits, and be reported before it.
+    // With `until: rankZero`, go by rank 0 alone, since other ranks may fail when it exits and be reported before it.
     const { until, ended } = members[0]!;
     if (count('succeeded') === run.count || (until === 'rankZero' && ended?.outcome === 'succeeded'))
       return close('succeeded', '');
@@ -184,18 +184,15 @@ export class GangAttempt {
 }
 
 /**
- * Returns the stop's message if the attempt need not wait for unreachable ranks, and otherwise null. That holds for a
- * stopping attempt whose commands never started, or whose work is complete.
+ * Returns the stop's message if the attempt need not wait for unreachable ranks, and otherwise null. That holds for a stopping
+ * attempt whose commands never started, or whose work is complete.
  */
 function waiver(state: GangPlaced | GangStopping): string | null {
   if (state.phase !== 'stopping') return null;
   return state.wasReleased && state.cause.kind !== 'completion' ? null : state.cause.message;
 }
 
-/**
- * Returns a rank's ended attempt as `failed` if that rank's failure stopped the gang. Any other rank counts as
- * `stopped`, however it exited.
- */
+/** Returns a rank's ended attempt as `failed` if that rank's failure stopped the gang, and otherwise as `stopped`. */
 function blame(attempt: TaskAttempt, cause: GangCause): TaskAttempt {
   if (cause.kind !== 'failure') return { ...attempt, outcome: 'stopped', message: cause.message };
   return cause.rank === attempt.index

@@ -52,8 +52,8 @@ export function firstLoss(
   const isShutDown = verdict?.kind === 'ended' && verdict.attempt.outcome === 'stopped';
   if (isShutDown || (!isReleased && !isOwn))
     return { kind: 'interruption', message: `${title(member)}: ${why}` };
-  // If the host of a live rank is shutting down, blame the shutdown. That rank may already be stopped without the
-  // masters knowing, which makes its peers fail.
+  // If the host of a live rank is shutting down, blame the shutdown. That rank may already be stopped without the masters knowing,
+  // which makes its peers fail.
   const leaving = sights.find(
     (one) => one.verdict?.kind === 'live' && world.agent(one.member.agentId)?.shutdown,
   );
@@ -85,8 +85,7 @@ function lossOf(world: World, { member, task, verdict }: RankObservation, isRele
     const isOwn = verdict.agentOk === false || member.fault !== undefined;
     return outcome === 'succeeded' ? null : { member, why: message, isOwn, atMs: endedMs };
   }
-  // Count a requested kill as a loss. The gang kills its ranks only once it has a cause, so someone else asked for this
-  // kill.
+  // Count a requested kill as a loss. The gang kills its ranks only once it has a cause, so someone else asked for this kill.
   if (task!.killRequested) return taken(killCause(world, member, task!));
   return !isReleased && task!.state === 'TASK_UNREACHABLE' ? taken('its agent is unreachable') : null;
 }

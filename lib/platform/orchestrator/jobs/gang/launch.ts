@@ -46,7 +46,7 @@ function launchGang(
   const write = (value: GangMember) => ({ key: taskKey(spec.name, value), value });
   const operations = [];
   for (const [rank, member] of members.entries()) {
-    // If rank 0 has a command of its own, or the job is an MPI job, only rank 0 gets the run's arguments.
+    // Give the run's arguments to all ranks, or only to rank 0 if it has a command of its own or the job is an MPI job.
     const takesArguments = rank === 0 || (spec.gang?.rankZeroCommand === undefined && !mpi);
     try {
       const operation = launcher.operation(

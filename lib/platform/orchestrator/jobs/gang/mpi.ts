@@ -6,17 +6,14 @@ import type { GangMember, RankSeat } from './state.js';
 
 const SERVE = '"$TEPUI_MPI_LAUNCHER" --serve';
 
-/**
- * Returns an MPI rank's launcher port, which is the last of its granted ports, and its MPI slots: one for each GPU, or
- * without GPUs one for each whole CPU.
- */
+/** Returns an MPI rank's launcher port (its last granted port), and its slots: one for each GPU, or else each whole CPU. */
 export function mpiSeat({ gpus, cpus }: JobSpec, { ports }: PlacementGrant): NonNullable<RankSeat['mpi']> {
   return { port: ports.at(-1)!, slots: gpus > 0 ? gpus : Math.max(1, Math.floor(cpus)) };
 }
 
 /**
- * Returns the command of an MPI rank other than 0. It starts the launcher, which executes what rank 0 sends it. If the
- * spec has both `command` and `rankZeroCommand`, it also runs `command`.
+ * Returns the command of an MPI rank other than 0. It starts the launcher, which executes what rank 0 sends it. If the spec has
+ * both `command` and `rankZeroCommand`, it also runs `command`.
  */
 export function servingCommand({ command, gang }: JobSpec): NonNullable<JobSpec['command']> {
   if (command === undefined || gang?.rankZeroCommand === undefined) return `exec ${SERVE}`;

@@ -54,10 +54,7 @@ export class GangRoster {
   }
 }
 
-/**
- * Returns the name, address and ports at which the other ranks reach a rank. A task in a container network has no DNS
- * name, so its `host` is its IP address.
- */
+/** Returns the address and ports at which other ranks reach a rank. In a container network, its `host` is its IP address. */
 function reachableRank(spec: JobSpec, { index, taskIds, ended, hostname, seat, address }: GangMember): Peer {
   const name = ended?.taskId ?? taskIds[0] ?? '';
   if (address === undefined) return { ordinal: index, name, host: hostname, ip: seat.ip, ports: seat.ports };

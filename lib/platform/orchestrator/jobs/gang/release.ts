@@ -7,10 +7,7 @@ import { mpiRelease } from './mpi.js';
 import { GangRoster } from './peers.js';
 import type { GangMember } from './state.js';
 
-/**
- * Returns the agent calls that start a gang's prepared tasks. The calls do not wait for the step's commit, so call this
- * only once the phase `running` is stored.
- */
+/** Returns the agent calls that start a gang's prepared tasks. Call it only once the phase `running` is committed. */
 export function releaseDeliveries(world: World, job: DesiredJob, members: readonly GangMember[]): Delivery[] {
   let roster: GangRoster | undefined;
   return members.flatMap((member) => {

@@ -3,8 +3,8 @@ import type { RunRecord } from '../records.js';
 import { isGangRun, newGang } from './state.js';
 
 /**
- * Adapts an open run without live tasks to the job's current spec. A gang takes the new `count`. If the job has become
- * a gang or ceased to be one, a run that has not started is converted, and one that has started is stopped.
+ * Adapts an open run without live tasks to the job's current spec. A gang takes the new `count`. If the job has become a gang or
+ * ceased to be one, a run that has not started is converted, and one that has started is stopped.
  */
 export function adaptRunToSpec(draft: JobDraft, run: RunRecord): void {
   const { gang, count } = draft.spec;

@@ -45,7 +45,7 @@ export function explainGang(
   const { gang, number } = run;
   if (gang.phase === 'stopping') return [`Run ${number} stops all its ranks: ${gang.cause.message}.`];
   if ('ranks' in gang && members.length === 0) {
-    // There is nothing to explain before the first attempt.
+    // Return no explanation while no earlier attempt has ended.
     if (gang.ranks.length === 0) return [];
     if (isInQueue) return [`Run ${number} is queued again, after: ${gang.message}.`];
     const from = new Date(gang.sinceMs + gang.delaySeconds * 1000).toISOString().replace(/\.\d+/, '');

@@ -7,8 +7,8 @@ import type { ArchiveHistory, BackupHistory } from './records.js';
 
 const LONGEST_MESSAGE = 1_000;
 /**
- * The least time since the last backup attempt before a new base backup is made: when a task asks for one (`asked`),
- * and while the archive has a gap (`gap`). Each new backup displaces older ones.
+ * The least time since the last backup attempt before a new base backup is made: when a task asks for one (`asked`), and while the
+ * archive has a gap (`gap`). Each new backup displaces older ones.
  */
 const BASE_AFTER_MS = { asked: 10_000, gap: 1_800_000 } as const;
 const GAP_SHOWN_MS = 86_400_000;
@@ -48,8 +48,8 @@ export function afterAgentLoss(history: BackupHistory, idle: IdleMark, nowMs: nu
 }
 
 /**
- * Returns the history after archiving has stopped. It forgets the last request for a base backup, since files are
- * dropped while backups are off and the archive then needs a new base.
+ * Returns the history after archiving has stopped. It forgets the last request for a base backup, since files are dropped while
+ * backups are off and the archive then needs a new base.
  */
 export function afterStop(history: BackupHistory, nowMs: number): BackupHistory {
   return history.archive === undefined

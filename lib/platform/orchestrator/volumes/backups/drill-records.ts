@@ -20,10 +20,7 @@ export interface DrillRecord {
   readonly proof?: (Proof & { readonly atMs: number }) | undefined;
   /** The last failed drill since the last one that passed (`proof`), and the number of such failures. */
   readonly failure?: (Failure & { readonly atMs: number; readonly count: number }) | undefined;
-  /**
-   * The times of the last good backup before the latest failed drills, and of the first good one after them. Backups in
-   * between may be damaged.
-   */
+  /** The times of the last good backup before failed drills and the first good one after. Those between may be damaged. */
   readonly failedBetweenMs?: readonly [number, number];
   /** What kept the last attempt from testing the backup. */
   readonly obstacle?: (Obstacle & { readonly atMs: number }) | undefined;
@@ -96,8 +93,7 @@ export function drillEnded(
   const message = outcome.message.slice(0, LONGEST_MESSAGE);
   if (outcome.kind === 'failure')
     return { ...record, failure: { ...outcome, message, atMs, count: (record.failure?.count ?? 0) + 1 } };
-  // Request the drill once more if a user asked for it and this is its first obstacle on a host, since another host may
-  // work.
+  // Request the drill once more if a user asked for it and this is its first obstacle on a host, since another host may work.
   const repeated = obstacle === undefined && outcome.hostname !== undefined ? running?.requested : undefined;
   return { ...record, requested: record.requested ?? repeated, obstacle: { ...outcome, message, atMs } };
 }

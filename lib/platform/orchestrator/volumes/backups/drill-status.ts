@@ -47,8 +47,8 @@ export function drillStatus(subject: Drilled, isActive: boolean, nowMs: number):
   if (!canBeDrilled(subject) || (subject.drill ?? verify) === undefined) return {};
   const { proof, failure, obstacle, requested, running } = subject.drill ?? {};
   const nextMs = isActive ? drillDueMs(subject) : Infinity;
-  // Do not show a first attempt that is running as overdue. It can be a day late from the start, as when
-  // `backup.verify` is added long after a requested drill.
+  // Do not show a first attempt that is running as overdue. It can be a day late from the start, as when `backup.verify` is added
+  // long after a requested drill.
   const isFirstAttempt = running !== undefined && obstacle === undefined;
   const isOverdue = isActive && !isFirstAttempt && nowMs > plannedMs(subject) + DELAYS.overdueMs;
   return {

@@ -48,10 +48,7 @@ export interface BackupHistory {
 }
 
 export interface ArchiveHistory {
-  /**
-   * What the volume's agent last reported before it was lost: that the database had committed nothing after its last
-   * archived file, and until when.
-   */
+  /** The last report of the volume's lost agent that the database had committed nothing since its last archived file. */
   readonly idle?: IdleMark | undefined;
   readonly sinceMs: number;
   /** The stream and id of the task's last request for a base backup that was acted on, so that no request counts twice. */
@@ -66,10 +63,7 @@ interface Failure {
   readonly message: string;
   /** Whether a user cancelled the last attempt. The next one then waits for the schedule. */
   readonly cancelled?: true;
-  /**
-   * Since when every attempt has found the repository locked. Maintenance is shown as postponed until the lock should
-   * have expired.
-   */
+  /** Since when every attempt has found the repository locked. */
   readonly lockedSinceMs?: number;
 }
 

@@ -31,10 +31,7 @@ export const BACKUP_CONFIGURATION: readonly Pick<RecordWrite, 'namespace' | 'key
 const ACCESS = ownCodec<api.RepositoryAccess>('tepui.v1.RepositoryAccess');
 /** The most listings of backups that may be queued. A limit is needed because a caller may name any role. */
 const QUEUED_LISTINGS = 1_000;
-/**
- * How many cores restic may use. A nice level would not be enough, since restic runs in the master's cgroup, which has
- * more CPU weight than all tasks together.
- */
+/** How many cores restic may use. A nice level would not do, since the master's cgroup outweighs all tasks together. */
 const RESTIC_CORES = Math.ceil(availableParallelism() / 2);
 
 type Listing<Item> = (repository: Repository) => Promise<Item[]>;
@@ -58,10 +55,7 @@ export function accessDeletion({ store }: StateMachine): RecordWrite[] {
   return [{ namespace: SECRETS_NAMESPACE, key: ACCESS_SECRET, expectedVersion: record.version, value: null }];
 }
 
-/**
- * Opens, creates and lists the restic repositories of backups. Each role has its own, and the role '' stands for that
- * of the cluster's state and keys.
- */
+/** Opens, creates and lists the restic repositories: one for each role, and under the role '' one for the cluster's state. */
 export class Repositories {
   readonly workDir: string;
   private readonly secrets: SecretStore;
@@ -154,8 +148,8 @@ export class Repositories {
     try {
       return await list(await this.open(role, undefined, area));
     } catch (error) {
-      // Treat a role's missing repository as empty, since it is created with the first backup. If the cluster's
-      // repository is missing too, the storage is at fault.
+      // Treat a role's missing repository as empty, since it is created with the first backup. If the cluster's repository is
+      // missing too, the storage is at fault.
       if (resticCause(error) === 'missing' && (await (await this.open('')).exists())) return [];
       throw error;
     }

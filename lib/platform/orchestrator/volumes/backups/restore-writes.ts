@@ -19,8 +19,8 @@ export interface RestoredHolder {
   readonly holder: HolderRef;
   readonly isShared: boolean;
   /**
-   * All volumes of the instance, or the one shared volume. A volume without a `backup` keeps its files in a restore in
-   * place, and is otherwise empty.
+   * All volumes of the instance, or the one shared volume. A volume without a `backup` keeps its files in a restore in place, and
+   * is otherwise empty.
    */
   readonly volumes: readonly {
     readonly path: string;

@@ -1,5 +1,5 @@
-// Lists the backup system's work items, and says when each is due and what state it is in. An item is a volume's
-// backup, the backup of the cluster's state, or a repository's prune or check.
+// Lists the backup system's work items, and says when each is due and what state it is in. An item is a volume's backup, the backup
+// of the cluster's state, or a repository's prune or check.
 import { exactBackoffMs } from '../../../../base/primitives/index.js';
 import { mapInSlices } from '../../../../base/offload/index.js';
 import { CLUSTER_SUBJECT, LOCK_EXPIRY_MS } from '../../../../workloads/restic/index.js';
@@ -112,10 +112,7 @@ export function isWanted({ kind, volume }: BackupItem): boolean {
   return kind !== 'volume' || (volume !== undefined && volume.place !== null && volume.backup !== false);
 }
 
-/**
- * Returns the settings of backups, or undefined if backups are off or the cluster was rebuilt from a backup and not yet
- * resumed (a rehearsal).
- */
+/** Returns the settings of backups, or undefined if backups are off, or the cluster was rebuilt and is not yet resumed. */
 export function activeSettings(stateMachine: Records): BackupSettings | undefined {
   const settings = readSettings(stateMachine);
   return settings?.enabled === true && !isRehearsal(stateMachine) ? settings : undefined;
@@ -190,10 +187,7 @@ export function subjectStatus(
   };
 }
 
-/**
- * Whether the attempts have been failing on a repository lock for less than its expiry time. A backup whose host died
- * leaves such a lock.
- */
+/** Whether the attempts fail on a repository lock that has yet to expire, such as one left by a backup whose host died. */
 function awaitsLock(history: BackupHistory | undefined): boolean {
   const { atMs = 0, lockedSinceMs = -Infinity } = history?.failure ?? {};
   return atMs - lockedSinceMs < LOCK_EXPIRY_MS;

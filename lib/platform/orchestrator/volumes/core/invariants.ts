@@ -1,5 +1,4 @@
-// Checks that no commit endangers a volume. The rules check changes, so a bad record from an
-// earlier release cannot block its own repair.
+// Checks that no commit endangers a volume. It checks only changes, so that a bad old record cannot block its own repair.
 import assert from 'node:assert/strict';
 import type { Write } from '../../engine/core.js';
 import type { World } from '../../engine/world.js';

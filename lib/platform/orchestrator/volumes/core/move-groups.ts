@@ -31,10 +31,7 @@ export function otherGroupHolders(
   return all.filter((one) => one.name !== name || one.ordinal !== ordinal);
 }
 
-/**
- * Returns the moves of the other volumes in the group of `own`, and watches them for changes. A move that was deleted
- * or replaced is undefined.
- */
+/** Returns and watches the moves of the other volumes in the group of `own`. A deleted or replaced move is undefined. */
 export function otherGroupMoves(pass: Pass, own: VolumeMove): [name: string, move: VolumeMove | undefined][] {
   return otherGroupHolders(pass.records.name, own).map((holder) => {
     if (holder.name !== pass.records.name) pass.watches.push(volumeOwner(holder.name));

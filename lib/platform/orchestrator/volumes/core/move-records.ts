@@ -5,8 +5,8 @@ import type { ReleaseRecord, Slot } from '../../services/records.js';
 export type VolumeMove = TransferMove | Adoption | RestoreMove | ConversionMove | SwitchMove;
 
 /**
- * The states that all kinds of move share, in order. A move reserves its target (`placing`), waits until its users may
- * stop (`waiting`), stops them (`stopping`), and gets the files (`copying`, `copied`). It ends as `done` or `failed`.
+ * The states that all kinds of move share, in order. A move reserves its target (`placing`), waits until its users may stop
+ * (`waiting`), stops them (`stopping`), and gets the files (`copying`, `copied`). It ends as `done` or `failed`.
  */
 type SharedState = 'placing' | 'waiting' | 'stopping' | 'copying' | 'copied' | 'done' | 'failed';
 
@@ -20,16 +20,13 @@ export interface VolumeOperation<State = SharedState> {
   readonly from: ReleaseRecord;
   /** The id of the target agent, as requested or as chosen by the placer. */
   readonly to?: string | undefined;
-  /**
-   * The reservation that the volumes go to. It is recorded here before it is made. Absent until it is chosen, and once
-   * the move is over.
-   */
+  /** The reservation that the volumes go to, recorded before it is made. Absent until chosen, and once the move is over. */
   readonly target?: Slot | undefined;
   /** The shared volumes that move together under this id, including this move's own. The first chooses the agent. */
   readonly group?: readonly string[] | undefined;
   /**
-   * The stateful instances that mount the volumes of `group`, and move with them. In a restore, it lists every instance
-   * and volume that is restored together and is not in `group`.
+   * The stateful instances that mount the volumes of `group`, and move with them. In a restore, it lists every instance and volume
+   * that is restored together and is not in `group`.
    */
   readonly groupInstances?: readonly { readonly name: string; readonly ordinal: number }[] | undefined;
   /** Why the move is to be given up. */
@@ -92,13 +89,13 @@ export interface Restore {
   /** Whether the restore is retried after every failure, as when a cluster is rebuilt. */
   readonly retries: boolean;
   /**
-   * Whether the old volumes are kept after the restore. That is so if their agent was silent when the restore was
-   * requested, since nobody has then chosen to give up their files.
+   * Whether the old volumes are kept after the restore. They are if their agent was silent when the restore was requested, since
+   * nobody has then chosen to give up their files.
    */
   readonly keepsOld?: boolean;
   /**
-   * Set if the instance has lost its host, and its constraints may allow no other. This restore then waits for those of
-   * the other instances, but they do not wait for this one.
+   * Set if the instance has lost its host, and its constraints may allow no other. This restore then waits for those of the other
+   * instances, but they do not wait for this one.
    */
   readonly isLate?: true;
   /** The CPUs and memory for an instance that will run on volumes recovered under a new name. By default, the original's. */
@@ -117,8 +114,8 @@ export interface RestoreSource {
 }
 
 /**
- * The `agentId` of a placeholder `#slot` record, which a restore writes for volumes that do not exist yet. The record
- * keeps services from getting empty volumes meanwhile.
+ * The `agentId` of a placeholder `#slot` record, which a restore writes for volumes that do not exist yet. The record keeps
+ * services from getting empty volumes meanwhile.
  */
 export const NO_AGENT = '';
 

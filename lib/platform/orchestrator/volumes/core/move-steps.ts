@@ -62,10 +62,7 @@ export function abandonMove(pass: Pass, move: FillingMove, why: string): VolumeM
   return endedMove(move, 'failed', why);
 }
 
-/**
- * Requests the reservation that a move goes to. In a group, the first volume chooses the agent, and the others follow
- * once it has.
- */
+/** Requests the reservation that a move goes to. In a group, the first volume chooses the agent, and the others follow once it has. */
 export function wantTarget(pass: Pass, mover: Mover, move: FillingMove, slot: Slot): void {
   const want = targetWant(pass, mover.needs, move, slot);
   const first = leadingMove(pass, move);
@@ -119,8 +116,8 @@ function withOrphanIds(operation: mesos.OfferOperation, moved: readonly MovedVol
 }
 
 /**
- * Advances a shared volume's move from `waiting` through `stopping` to `copying`, once no task has the volume mounted.
- * The move stays in `stopping` for at least one step, so that no task that was just being launched is missed.
+ * Advances a shared volume's move from `waiting` through `stopping` to `copying`, once no task has the volume mounted. The move
+ * stays in `stopping` for at least one step, so that no task that was just being launched is missed.
  */
 export function stopSharedUsers(pass: Pass, move: VolumeMove): VolumeMove {
   if (move.state === 'waiting') {

@@ -71,8 +71,8 @@ function stepMove(
   if (slot === undefined) return abandonMove(pass, move, 'the instance was replaced');
   const fault = faultOf(pass, move, slot, mover);
   if (fault !== null) return abandonMove(pass, move, fault);
-  // If the masters' state was restored, the old copy may have been used since this record was written. So go back to
-  // `copying`, which compares both copies again.
+  // If the masters' state was restored, the old copy may have been used since this record was written. So go back to `copying`,
+  // which compares both copies again.
   if (move.kind === 'transfer' && move.state === 'copied' && isStaleMove(pass.world, pass.records.name, move))
     return { ...move, state: 'copying', message: '' };
   if (move.state === 'copied') return awaitsGroupCopies(pass, move) ? move : switchOver(pass, move, slot);
@@ -121,8 +121,8 @@ function faultOf(pass: Pass, move: TransferMove | Adoption, slot: Slot, mover: M
 }
 
 /**
- * Finishes a move: points `#slot` to the new volumes, and releases the old ones. If extended attributes were not
- * verified, the old volumes are kept, and the move's message says so.
+ * Finishes a move: points `#slot` to the new volumes, and releases the old ones. If extended attributes were not verified, the old
+ * volumes are kept, and the move's message says so.
  */
 function switchOver(pass: Pass, move: TransferMove | Adoption, slot: Slot): VolumeMove {
   const { name } = pass.records;
@@ -135,8 +135,7 @@ function switchOver(pass: Pass, move: TransferMove | Adoption, slot: Slot): Volu
 
 function advance(pass: Pass, mover: Mover, move: TransferMove | Adoption, target: Slot): VolumeMove {
   if (move.state === 'copying') return move;
-  // If the target has no resources, the leader that recorded it was lost before reserving them, so place the move
-  // again.
+  // If the target has no resources, the leader that recorded it was lost before reserving them, so place the move again.
   if (holdingOf(pass.world, target).all.length === 0)
     return { ...move, state: 'placing', target: undefined, agentId: undefined };
   return mover.stopUsers(move);

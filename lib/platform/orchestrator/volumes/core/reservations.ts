@@ -1,5 +1,5 @@
-// Reserves, grows and releases the labelled reservations on agents. Each holds a shared volume, or a stateful
-// instance's volumes, CPUs, memory and ports.
+// Reserves, grows and releases the labelled reservations on agents. Each holds a shared volume, or a stateful instance's volumes,
+// CPUs, memory and ports.
 import { appendAt } from '../../../../base/primitives/index.js';
 import {
   add,
@@ -113,8 +113,8 @@ export function portsOf(
 }
 
 /**
- * Returns a request that reserves what an ordinal still lacks, or null if it lacks nothing. When granted, the request
- * writes the ordinal's `#slot` record, which is a new one if `before` is null.
+ * Returns a request that reserves what an ordinal still lacks, or null if it lacks nothing. When granted, the request writes the
+ * ordinal's `#slot` record, which is a new one if `before` is null.
  */
 export function reserveWant(
   world: World,

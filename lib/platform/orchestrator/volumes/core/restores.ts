@@ -1,5 +1,4 @@
-// A restore is a move whose files come from backups. They are downloaded in `staging`, while the users run, and swapped in
-// during `copying`.
+// Steps a restore: a move whose files come from backups. They are downloaded in `staging`, and swapped in during `copying`.
 import type { api } from '../../../../protocol/wire/index.js';
 import type { Want } from '../../engine/core.js';
 import { isHeard, isLost, type World } from '../../engine/world.js';
@@ -42,8 +41,8 @@ export function stepRestore(
 }
 
 /**
- * Returns how to place and stop restored volumes that no spec asks for. Volumes recovered from an archive get an agent
- * that could run their original service, since a similar service is about to use them.
+ * Returns how to place and stop restored volumes that no spec asks for. Volumes recovered from an archive get an agent that could
+ * run their original service, since a similar service is about to use them.
  */
 function moverWithoutSpec(pass: Pass, { from, to, restore }: RestoreMove): Mover {
   const mover = sharedMover(pass, diskNeeds(from.role, [], restore.isShared));
@@ -78,8 +77,8 @@ function findFault(pass: Pass, mover: Mover | null, move: RestoreMove): string |
   if (move.abort !== undefined) return move.abort;
   const agent = move.to === undefined ? undefined : world.agent(move.to);
   if (agent === null) return 'its agent was removed';
-  // Give up a restore whose record predates a restore of the masters' state. It may have finished since, and repeating
-  // it would replace newer files.
+  // Give up a restore whose record predates a restore of the masters' state. It may have finished since, and repeating it would
+  // replace newer files.
   if (isStaleMove(world, records.name, move) && !(restore.retries && move.state === 'placing'))
     return "the cluster's state was restored or recovered meanwhile; check which files the volumes have";
   const fellows = otherGroupMoves(pass, move);
@@ -126,8 +125,7 @@ function advance(
     wantPlace(pass, mover, move, slot);
     return { ...move, message: '' };
   }
-  // If the target has no resources, the leader that recorded it was lost before reserving them, so place the restore
-  // again.
+  // If the target has no resources, the leader that recorded it was lost before reserving them, so place the restore again.
   if (!restore.inPlace && holdingOf(world, target).all.length === 0)
     return { ...move, state: 'placing', target: undefined, agentId: undefined };
   if (state === 'staging' || state === 'copying') return move;
@@ -143,10 +141,7 @@ function advance(
   return mover.stopUsers(move);
 }
 
-/**
- * Whether the restore's files may be missing from the target. That includes a silent agent, since an agent that
- * restarts loses its downloads.
- */
+/** Whether the restore's files may be missing from the target. A silent agent may have restarted and lost its downloads. */
 function lacksFiles(world: World, { state, target }: VolumeMove): boolean {
   if (state === 'waiting') return !isHeard(world.agent(target!.agentId));
   return state === 'placing' || state === 'staging';
@@ -180,8 +175,8 @@ function finish(pass: Pass, move: RestoreMove, slot: Slot): VolumeMove {
 }
 
 /**
- * Whether this restore may swap in its files now. Its users must have stopped. So must those of the other volumes in
- * its group, unless one of those volumes has been swapped already.
+ * Whether this restore may swap in its files now. Its users must have stopped. So must those of the other volumes in its group,
+ * unless one of those volumes has been swapped already.
  */
 export function maySwap(world: World, name: string, move: RestoreMove): boolean {
   const fellows = otherGroupHolders(name, move)

@@ -63,9 +63,9 @@ export function slotFault(world: World, slot: Slot, role: string, name: string):
 }
 
 /**
- * Releases the reservations that no instance needs. Ordinals from `count` on give up all but their volumes. A
- * `#release` record gives up its volumes too, unless it has a `hold`. Placement still counts the ordinals below
- * `returning`, since their instances will start there again.
+ * Releases the reservations that no instance needs. Ordinals from `count` on give up all but their volumes. A `#release` record
+ * gives up its volumes too, unless it has a `hold`. Placement still counts the ordinals below `returning`, since their instances
+ * will start there again.
  */
 export function releaseUnused(pass: Pass, count: number, returning: number = count): void {
   const { world, records } = pass;

@@ -19,16 +19,13 @@ export type VolumeWork =
   | { readonly kind: 'transfer'; readonly move: TransferMove | Adoption }
   | { readonly kind: 'restore'; readonly move: RestoreMove }
   /**
-   * `inspect` looks for files in the target of a move that was given up. `discard` releases a reservation on an agent
-   * that takes no tasks, where the engine cannot do so.
+   * `inspect` looks for files in the target of a move that was given up. `discard` releases a reservation on an agent that takes no
+   * tasks, where the engine cannot do so.
    */
   | { readonly kind: 'inspect' | 'discard'; readonly release: ReleaseRecord }
   | { readonly kind: 'call'; readonly set: CopySet; readonly call: DueCall };
 
-/**
- * Returns the work that the leader must do for a service's or volume's records, each item under a stable key. A result
- * counts only while its key is still returned.
- */
+/** Returns the work that the leader must do for a service's or volume's records, each item under a stable key. */
 export function dueWork(world: World, name: string): Map<string, VolumeWork> {
   const records = new ServiceRecords(world, name);
   const due = new Map<string, VolumeWork>();

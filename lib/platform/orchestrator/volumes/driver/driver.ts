@@ -20,8 +20,8 @@ import { LeaderTerm, type DriverParts } from './leader-term.js';
 const POLL_MS = 2_000;
 const LEASE_POLL_MS = 500;
 /**
- * How many work items of each kind may run at once, so that they do not crowd out clients or consensus. Restores have
- * no limit, since one may wait for the others; each agent queues its own downloads.
+ * How many work items of each kind may run at once, so that they do not crowd out clients or consensus. Restores have no limit,
+ * since one may wait for the others; each agent queues its own downloads.
  */
 const MOST_AT_ONCE = { transfer: 8, inspect: 8, discard: 8, call: 32, restore: Infinity } as const;
 

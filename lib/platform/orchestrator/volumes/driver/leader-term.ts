@@ -28,10 +28,7 @@ export interface DriverParts extends VolumeParts {
   readonly repositories: Pick<Repositories, 'access'>;
 }
 
-/**
- * The volume driver's state for one term as the leader. All of the driver's writes go through it and carry the term, so
- * they are refused in any other term.
- */
+/** The volume driver's state for one term as the leader. Its writes carry the term, so they are refused in any other. */
 export class LeaderTerm {
   readonly parts: DriverParts;
   private readonly term: number;
@@ -79,10 +76,7 @@ export class LeaderTerm {
     if (writes.length > 0) await commit(parts.replica, { kind: 'records-write', term, writes });
   }
 
-  /**
-   * Returns the move's current record, or null if this leader should stop filling its target, as when the move was
-   * given up or the term has ended.
-   */
+  /** Returns the move's current record, or null if this leader should stop filling its target, as when it was given up. */
   current<Kind extends FillingMove>(name: string, { id, kind, ordinal, target }: Kind): Kind | null {
     const world = this.parts.view.world();
     const move = lastMoveOf(world, { name, ordinal });

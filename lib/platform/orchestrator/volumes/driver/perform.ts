@@ -93,8 +93,8 @@ async function inspect(job: Job, release: ReleaseRecord): Promise<void> {
 }
 
 /**
- * Destroys the volumes of a released reservation, or unreserves it once it has none. It first confirms through a quorum
- * that the release is still due, since the command carries no term.
+ * Destroys the volumes of a released reservation, or unreserves it once it has none. It first confirms through a quorum that the
+ * release is still due, since the command carries no term.
  */
 async function discard(job: Job, release: ReleaseRecord): Promise<void> {
   const { replica, view } = job.leaderTerm.parts;

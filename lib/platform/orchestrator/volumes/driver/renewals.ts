@@ -11,10 +11,7 @@ import { leasedSet } from '../core/copies/leases.js';
 import { isConfirmed, setKey, setWrite, type CopySet } from '../core/copies/records.js';
 import { LeaderTerm } from './leader-term.js';
 
-/**
- * Forwards an agent's request to renew its leases to the leader. It sets the request's agent id to that of the
- * connection, so that no agent can ask for another.
- */
+/** Forwards an agent's request to renew its leases to the leader, under the id of the agent that sent it. */
 export function askForLeases(replica: Replica, agentId: string, question: Uint8Array): Promise<Uint8Array> {
   const body = LEASE_REQUESTS.encode({ ...LEASE_REQUESTS.decode(question), agent_id: agentId });
   return new Promise((resolve, reject) =>

@@ -27,10 +27,7 @@ const LIMITS = {
   retryMs: 15_000,
 } as const;
 
-/**
- * Drives one restore. The agent keeps the downloads under the restore's id, so the next leader can continue. If the
- * agent restarts, the downloads begin anew.
- */
+/** Drives one restore. The agent keeps the downloads under the restore's id, so that the next leader can continue. */
 export class RestoreRun {
   private readonly holderName: string;
   private readonly move: RestoreMove;
@@ -90,8 +87,8 @@ export class RestoreRun {
   }
 
   /**
-   * Waits until the volumes' spooled files are archived, and returns a warning for each volume where that failed. A
-   * database spools its last commits as it stops, and a later recovery may need them.
+   * Waits until the volumes' spooled files are archived, and returns a warning for each volume where that failed. A database spools
+   * its last commits as it stops, and a later recovery may need them.
    */
   private async saveSpools(): Promise<string[]> {
     const { parts } = this.leaderTerm;
@@ -108,8 +105,8 @@ export class RestoreRun {
     );
     const { replica, view } = this.leaderTerm.parts;
     const known = volumeIn(this.leaderTerm.parts, target!, source.path);
-    // Limit the download by the role's remaining disk quota only if the backup is another volume's. A volume can always
-    // get its own files back.
+    // Limit the download by the role's remaining disk quota only if the backup is another volume's. A volume can always get its own
+    // files back.
     const isOwn = parseVolumeName(source.backup.name).name === this.holderName;
     const leftMb = isOwn ? Infinity : diskLeftMb(replica.stateMachine, view.world(), known.role);
     return this.call(source, {

@@ -65,13 +65,9 @@ export class MoveCopy {
     }
   }
 
-  /**
-   * Checks a target that already has files, as from an earlier leader's copy. Throws unless they equal the source's, or
-   * the source is empty. The target's files are never replaced.
-   */
+  /** Throws unless a target that already has files, as from an earlier attempt, equals the source or the source is empty. */
   private async checkCopied(source: KnownVolume, target: KnownVolume): Promise<void> {
-    // Accept the target if the source is empty: the move had finished, and a restore of the masters' state has brought
-    // its record back.
+    // Accept the target if the source is empty: the move had finished before a restore of the state brought it back.
     if (await this.isEmpty(source)) return;
     if ((await this.digestOf(source)) !== (await this.digestOf(target)))
       throw new TepuiError(

@@ -1,4 +1,4 @@
-// What the agents have in their trash. The masters keep no record of it.
+// Reads the agents' trash, which holds removed volumes. The masters keep no record of it.
 import type { Access, Target } from '../../../../protocol/auth/index.js';
 import { TepuiError, type AgentId } from '../../../../base/primitives/index.js';
 import { fromMesos, reservedRole, volumeId, type ParsedResource } from '../../../../base/resources/index.js';

@@ -77,8 +77,8 @@ export function isBeingPlaced(world: World, { home, role }: TrashedFiles): boole
 }
 
 /**
- * Creates an empty volume for a trash entry, and its `#slot` record unless the volume is a framework's. The names
- * derive from the entry's id, so a repeated call continues where an interrupted one stopped.
+ * Creates an empty volume for a trash entry, and its `#slot` record unless the volume is a framework's. The names derive from the
+ * entry's id, so a repeated call continues where an interrupted one stopped.
  */
 export async function recreate(parts: VolumeParts, caller: Caller, entry: TrashedFiles): Promise<void> {
   const { home, role, agent } = entry;
@@ -92,8 +92,8 @@ export async function recreate(parts: VolumeParts, caller: Caller, entry: Trashe
   const disk = former.traits!.disk!;
   const persistence = { ...disk.persistence!, id: `${label}-${isShared ? SHARED_VOLUME_SUFFIX : 0}` };
   const [volume] = withReservation([withTraits(former, { disk: { ...disk, persistence } })], place);
-  // Create the volume before its `#slot` record, since the leader deletes a slot that holds nothing. Then write the
-  // record even if the client has left.
+  // Create the volume before its `#slot` record, since the leader deletes a slot that holds nothing. Then write the record even if
+  // the client has left.
   await createVolume(parts, caller.access, entry, agentId as AgentId, volume!);
   await commitWrites(
     parts,

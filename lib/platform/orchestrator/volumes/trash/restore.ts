@@ -166,10 +166,7 @@ async function stage(parts: VolumeParts, pair: Pair, untilMs: number): Promise<a
   return staged;
 }
 
-/**
- * Kills the instances that are running with the volumes. A repeated call spares their replacements, which do not start
- * running before the swap.
- */
+/** Kills the instances that run with the volumes. Their replacements wait for the swap, so a repeated call spares them. */
 async function killUsers(parts: VolumeParts, caller: Caller, pairs: readonly Pair[]): Promise<void> {
   await commitWrites(parts, caller, (situation) => {
     const users = pairs.flatMap(({ target }) => runningUsers(parts, target));

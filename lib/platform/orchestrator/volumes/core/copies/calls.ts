@@ -25,10 +25,7 @@ export interface DueCall {
   readonly snapshot?: SnapshotId | undefined;
 }
 
-/**
- * Returns the calls to agents that the copy set needs now, leaving out silent agents. The leader repeats each until it
- * is done or refused.
- */
+/** Returns the calls to agents that the copy set needs now, except those to silent agents. */
 export function dueCalls(world: World, set: CopySet): DueCall[] {
   const mayDrop = isConfirmed(world, set) || presentMembers(world, set.members).length === 0;
   const drops = set.copies

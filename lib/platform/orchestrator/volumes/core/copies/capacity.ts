@@ -26,8 +26,8 @@ import { copyOn, placeOf, setWrite, type CopySet } from './records.js';
 import { MOVE_RETRY_MS, beginMove, readyCopies } from './switches.js';
 
 /**
- * Returns the resources that the copy set's services would still need on each agent that could take over. It covers the
- * agents with a usable copy and, if there is one, the agents that could get a new copy.
+ * Returns the resources that the copy set's services would still need on each agent that could take over. It covers the agents with
+ * a usable copy and, if there is one, the agents that could get a new copy.
  */
 export function failoverDemand(world: World, set: CopySet): CapacityDemand {
   const copies = promotableCopies(world, set).map(({ agentId }) => agentId);

@@ -31,8 +31,8 @@ import {
 const RETRY_MS = 3_600_000;
 
 /**
- * Returns the writes that create a copy set for a slot's volumes. Returns none if they are mounted together with a
- * volume that has a set, since they then join that set.
+ * Returns the writes that create a copy set for a slot's volumes. Returns none if they are mounted together with a volume that has
+ * a set, since they then join that set.
  */
 export function createSet(pass: Pass, slot: Slot): Write[] {
   const { world, records, nowMs } = pass;
@@ -127,8 +127,8 @@ export function stepConversion({ world }: Pass, set: CopySet, change: CopySetCon
       copies: set.copies.map((one) => ({ ...one, isCurrent: false })),
     });
   const primary = world.agent(set.primary);
-  // Allow giving up the conversion on a silent primary before the converting begins, or once all volumes are gone,
-  // since nothing then depends on its outcome.
+  // Allow giving up the conversion on a silent primary before the converting begins, or once all volumes are gone, since nothing
+  // then depends on its outcome.
   const mayEnd = change.phase === 'stopping' || presentMembers(world, claimedMembers(set)).length === 0;
   if (primary === null || (mayEnd && !isHeard(primary))) return end(set);
   if (change.phase === 'converting' || !haveUsersStopped(world, set)) return [];

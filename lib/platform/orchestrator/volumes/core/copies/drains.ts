@@ -20,10 +20,7 @@ export function leaveDrainedAgent(pass: Pass, set: CopySet): Write[] {
   return beginMove(world, set, { id: `drain-${set.id}-${nowMs}`, nowMs });
 }
 
-/**
- * Whether a drain of the copy set's primary agent must wait for the volumes to switch to a copy. It may be called
- * before the drain begins.
- */
+/** Whether a drain of the copy set's primary agent must wait for the volumes to switch to a copy. */
 export function holdsDrain(world: World, set: CopySet): boolean {
   const primary = world.agent(set.primary);
   if (isLost(primary) || !isConfirmed(world, set)) return false;
@@ -40,8 +37,7 @@ function leaveStoppingHost(pass: Pass, set: CopySet): Write[] {
   const targets = shutdownTargets(world, set);
   if (targets.length === 0) return [];
   const space = capacitiesAmong(world, set, targets).find(({ leaving }) => leaving.length === 0);
-  // If no agent is known to have space, try one whose free resources this leader does not know yet. The move checks the
-  // fit.
+  // If no agent is known to have space, try one whose free resources this leader does not know yet. The move checks the fit.
   const to = space?.agentId ?? targets.find((id) => !world.capacities?.of(id));
   if (to !== undefined) return beginMove(world, set, { id: `shutdown-${set.id}-${nowMs}`, to, nowMs });
   const message = 'its users do not fit beside a current copy';

@@ -99,8 +99,8 @@ export function isLeaseInDoubt(world: World, set: CopySet, lease: LeaderLease, n
 }
 
 /**
- * Returns the writes that begin an automatic failover, continue or abort one, or record why none begins. The reports
- * must be newer than the set's record.
+ * Returns the writes that begin, continue or abort an automatic failover, or record why none begins. The reports must be newer than
+ * the set's record.
  */
 export function failoverWrites(
   world: World,
@@ -137,8 +137,7 @@ export function failoverWrites(
     const roomy = usable.filter(({ agentId }) => copyOn(set, agentId)!.crampedMs === undefined);
     const better = lease.considerFailover(leased, roomy, now.monotonicMs);
     if (better.kind === 'proceed') step = better;
-    // If the users fit beside no copy, wait for the host to reboot, since after a failover the set would have to move
-    // back.
+    // If the users fit beside no copy, wait for the host to reboot, since after a failover the set would have to move back.
     else if (mayBeRebooting(world, set, now.wallMs)) step = { kind: 'wait' };
   }
   if (step.kind === 'proceed') {

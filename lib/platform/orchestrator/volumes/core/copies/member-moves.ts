@@ -1,5 +1,5 @@
-// Tracks each member's part in a change of a copy set. A member (a stateful instance or a shared volume) gets a move
-// record, and its own step advances that until its tasks have stopped (`copying`). The set's step does the rest.
+// Tracks each member's part in a change of a copy set. A member (a stateful instance or a shared volume) gets a move record, and
+// its own step advances that until its tasks have stopped (`copying`). The set's step does the rest.
 import type { Want, Write } from '../../../engine/core.js';
 import { ownerOfKey } from '../../../engine/records.js';
 import type { World } from '../../../engine/world.js';
@@ -63,10 +63,7 @@ export function haveUsersStopped(world: World, set: CopySet): boolean {
   return movesIn(world, set).every(({ move }) => move.state === 'copying');
 }
 
-/**
- * Advances one member's move within a copy set's change, until the member's tasks have stopped. `mover` is null if no
- * spec asks for the volumes any more.
- */
+/** Advances a member's move in a copy set's change until its tasks have stopped. `mover` is null if the volumes have no spec. */
 export function stepMemberMove(
   pass: Pass,
   mover: Mover | null,
@@ -76,8 +73,8 @@ export function stepMemberMove(
   const set = pass.world.record<CopySet>(move.set)?.value;
   if (set?.change?.id !== move.id) return endedMove(move, 'failed', 'a failover took its place');
   if (move.state === 'copying' || move.state === 'copied' || move.target === undefined) return move;
-  // Skip the check of capacity for a move that follows a failover: the users are down already, and other replicas may
-  // have to leave the target first.
+  // Skip the check of capacity for a move that follows a failover: the users are down already, and other replicas may have to leave
+  // the target first.
   if (move.state === 'placing' && switchOf(set)?.seeksRoom) return { ...move, state: 'waiting', message: '' };
   if (move.state === 'placing') return makeSpace(pass, mover, move, move.target);
   if (mover !== null) return mover.stopUsers(move);

@@ -74,9 +74,9 @@ export function directoryNames(members: readonly SetMember[]): string[] {
 }
 
 /**
- * Returns the stateful instances and shared volumes that a copy set should have, and its number of copies. A member
- * stays while it, or a volume mounted with it, asks for copies. If two sets come to be mounted together, the one with
- * the higher id gives up its members to the other.
+ * Returns the stateful instances and shared volumes that a copy set should have, and its number of copies. A member stays while it,
+ * or a volume mounted with it, asks for copies. If two sets come to be mounted together, the one with the higher id gives up its
+ * members to the other.
  */
 export function wantedMembers(
   world: World,

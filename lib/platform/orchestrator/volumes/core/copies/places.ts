@@ -96,8 +96,8 @@ export function diskMbOf(world: World, holder: HolderRef, spec: ReservedSizes | 
 }
 
 /**
- * Returns a request that brings a copy's reservations in line: it adds or grows volumes, or releases the CPUs, memory
- * and ports left from when its agent was the primary. Null if nothing is needed.
+ * Returns a request that brings a copy's reservations in line: it adds or grows volumes, or releases the CPUs, memory and ports
+ * left from when its agent was the primary. Null if nothing is needed.
  */
 export function adjustmentWant(world: World, set: CopySet, copy: CopyRecord): Want | null {
   const [want] = [

@@ -26,18 +26,15 @@ export interface CopySet {
   /** The ids of the primaries that the last failovers replaced. Their trash may have writes that the copy lacked. */
   readonly failedPrimaries?: readonly string[];
   /**
-   * The `World.historyStart` at which `primary` and `epoch` were last confirmed. After a restore of the masters' state
-   * it differs from the current one, until the agents confirm them again.
+   * The `World.historyStart` at which `primary` and `epoch` were last confirmed. After a restore of the masters' state it differs
+   * from the current one, until the agents confirm them again.
    */
   readonly history: number;
   readonly lease?: LeaseRecord | undefined;
   /** Why there is no automatic failover, although the primary is silent. */
   readonly declined?: DeclineReason | undefined;
   readonly lastFailover?: FailoverRecord;
-  /**
-   * Set after a failover until the set's services have their resources on the new primary. Meanwhile space is made for
-   * them, or the volumes move on.
-   */
+  /** Set after a failover until the set's services have their resources on the new primary. */
   readonly awaitsUsers?: true | undefined;
 }
 
@@ -68,21 +65,15 @@ export interface CopyRecord {
   readonly isFaulty?: boolean;
   /** Since when the copy's agent has been silent, draining, faulty, unsuitable or short of disk. If that lasts, the copy is replaced. */
   readonly awayMs?: number | undefined;
-  /**
-   * Set if the copy's agent is a failed primary that has not returned since the failover. Such a copy is replaced
-   * without waiting for a reboot.
-   */
+  /** Set for a failed primary that has not returned since the failover. Its copy is replaced without waiting for a reboot. */
   readonly hasFailed?: true | undefined;
   /** Since when the copy's agent has lacked the resources to run the volumes' services. If that lasts, a better agent is sought. */
   readonly crampedMs?: number | undefined;
-  /**
-   * Set once the copy is being removed. `retired`: its agent must delete it. `dropped`: it is deleted, and `places` can
-   * be released.
-   */
+  /** Set once the copy is being removed: `retired` until its agent has deleted it, and then `dropped`. */
   readonly end?: 'retired' | 'dropped';
   /**
-   * What happens to a retired copy's files if they may be the only ones left. `true`: they are kept in the copy's
-   * reserved volumes. `in-trash`: they go to the trash. If absent, they are deleted.
+   * What happens to a retired copy's files if they may be the only ones left. `true`: they are kept in the copy's reserved volumes.
+   * `in-trash`: they go to the trash. If absent, they are deleted.
    */
   readonly keepsFiles?: true | 'in-trash' | undefined;
 }
@@ -91,10 +82,7 @@ export interface CopyPlace extends Slot {
   readonly name: string;
 }
 
-/**
- * A change in which the primary moves volumes into or out of the replicated subvolume. Each affected member has a move
- * record with this id.
- */
+/** A change in which the primary moves volumes into or out of the replicated subvolume. */
 export interface CopySetConversion {
   readonly kind: 'conversion';
   readonly id: string;
@@ -111,8 +99,8 @@ export interface Switch {
   readonly id: string;
   /**
    * The switch's progress. It waits for a current copy (`filling`), stops the users (`stopping`), sends the last writes
-   * (`flushing`), cuts the copy off from the old primary (`fencing`, `fenced`), and makes it writable (`promoting`,
-   * `done`). The set's `primary` and `epoch` change when `promoting` begins.
+   * (`flushing`), cuts the copy off from the old primary (`fencing`, `fenced`), and makes it writable (`promoting`, `done`). The
+   * set's `primary` and `epoch` change when `promoting` begins.
    */
   readonly phase: 'filling' | 'stopping' | 'flushing' | 'fencing' | 'fenced' | 'promoting' | 'done';
   readonly sinceMs: number;
@@ -122,15 +110,9 @@ export interface Switch {
   readonly epoch: number;
   /** The oldest snapshot that may be promoted. */
   readonly snapshot?: SnapshotId | undefined;
-  /**
-   * While true, an automatic failover stays in the phase `fenced`, until the old primary's lease has run out. Absent
-   * for other switches.
-   */
+  /** While true, an automatic failover waits in `fenced` for the old primary's lease to run out. Absent for other switches. */
   readonly awaitsLease?: boolean | undefined;
-  /**
-   * The copy's age when it was fenced, which bounds the lost writes. It is 0 if the primary had sent its last writes,
-   * and absent until known.
-   */
+  /** The copy's age when it was fenced, which bounds the lost writes. It is 0 if the primary had sent its last writes. */
   readonly lossMs?: number;
   /** Set for a move that follows a failover, because the services did not fit on the new primary. */
   readonly seeksRoom?: true | undefined;

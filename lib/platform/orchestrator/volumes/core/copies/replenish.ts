@@ -24,10 +24,7 @@ const REPLACE_AFTER_MS = 300_000;
 /** The longest time between two steps of a copy set. It needs a timer, since a new user of its volumes causes no step. */
 export const REVIEW_MS = 5_000;
 
-/**
- * Takes the next step towards the wanted number of copies, and returns its writes. It makes at most one request for
- * disk, since each request rewrites the set's record.
- */
+/** Takes the next step towards the wanted number of copies: returns writes, or else makes at most one request for disk. */
 export function replenish(pass: Pass, set: CopySet): Write[] {
   const { world } = pass;
   for (const step of [releaseUnused, noteAbsences, retireSurplus]) {
@@ -54,7 +51,7 @@ function newCopyWant(pass: Pass, set: CopySet): Want | null {
   const { world } = pass;
   const hasLasted = (sinceMs?: number): boolean =>
     sinceMs !== undefined && pass.hasAged(sinceMs, REPLACE_AFTER_MS);
-  // After a shutdown of the whole cluster the hosts return one by one, so count only the time that this leader has waited.
+  // For a host that was shut down, count only the time under this leader, since a whole cluster's hosts return one by one.
   const mayBeBooting = ({ agentId, awayMs }: CopyRecord): boolean =>
     Boolean(world.agent(agentId)?.shutdown) && !pass.hasLasted(awayMs!, REPLACE_AFTER_MS);
   const counted = liveCopies(set).filter(
@@ -151,9 +148,9 @@ function retireSurplus({ world }: Pass, set: CopySet): Write[] {
 }
 
 /**
- * Returns the `keepsFiles` for a copy whose set has no volumes left. The files are deleted only if the primary answers
- * and the volumes have left the set. Otherwise they may be the only data, so they go to the trash, or are kept if a
- * backup was restored elsewhere.
+ * Returns the `keepsFiles` for a copy whose set has no volumes left. The files are deleted only if the primary answers and the
+ * volumes have left the set. Otherwise they may be the only data, so they go to the trash, or are kept if a backup was restored
+ * elsewhere.
  */
 function keptFiles(world: World, set: CopySet, { places }: CopyRecord): CopyRecord['keepsFiles'] {
   if (isHeard(world.agent(set.primary))) return set.members.length === 0 ? undefined : 'in-trash';

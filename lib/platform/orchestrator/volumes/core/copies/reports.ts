@@ -40,10 +40,7 @@ export function isSealedCopy(
   return status?.snapshot?.epoch === set.epoch && isSealed(recorded, shutdownNotice(status));
 }
 
-/**
- * Returns a copy's snapshot if it has all of the set's volumes, or undefined. A final snapshot, sent when the primary
- * shut down, gets the age 0.
- */
+/** Returns a copy's snapshot if it has all of the set's volumes. The final snapshot of a primary that shut down has the age 0. */
 export function usableSnapshot(
   world: World,
   set: CopySet,
@@ -84,8 +81,8 @@ export function reportingAgents(world: World, set: CopySet): string[] {
 }
 
 /**
- * Returns the writes that follow from the agents' reports: they mark copies as current or faulty, or confirm the
- * primary after a restore. The set must not have changed since the agents were asked.
+ * Returns the writes that follow from the agents' reports: they mark copies as current or faulty, or confirm the primary after a
+ * restore. The set must not have changed since the agents were asked.
  */
 export function afterReports(world: World, set: CopySet, reports: Reports, nowMs: number): Write[] {
   if (!isConfirmed(world, set)) return confirm(world, set, reports, nowMs);
@@ -102,8 +99,8 @@ export function afterReports(world: World, set: CopySet, reports: Reports, nowMs
 }
 
 /**
- * Returns the writes that take a copy set's primary and epoch from the agents' reports, after a restore of the masters'
- * state. It never lowers the epoch, and writes nothing while the reports leave a doubt.
+ * Returns the writes that take a copy set's primary and epoch from the agents' reports, after a restore of the masters' state. It
+ * never lowers the epoch, and writes nothing while the reports leave a doubt.
  */
 function confirm(world: World, set: CopySet, reports: Reports, nowMs: number): Write[] {
   const change = switchOf(set);
@@ -138,8 +135,8 @@ function confirm(world: World, set: CopySet, reports: Reports, nowMs: number): W
     });
   }
   if (silent.length > 0) return [];
-  // Confirm the primary unless a snapshot has a higher epoch. An agent's higher epoch alone only shows a switch that
-  // fenced it and never finished.
+  // Confirm the primary unless a snapshot has a higher epoch. An agent's higher epoch alone only shows a switch that fenced it and
+  // never finished.
   if (primary !== undefined)
     return known.some(({ snapshot }) => (snapshot?.epoch ?? 0) > primary.epoch) ? [] : [setWrite(confirmed)];
   if (epoch > set.epoch) return [];

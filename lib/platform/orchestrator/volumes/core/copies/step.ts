@@ -1,5 +1,5 @@
-// Steps copy sets: groups of volumes that are replicated together. A set is stepped together with the service or volume
-// under which it is stored.
+// Steps copy sets: groups of volumes that are replicated together. A set is stepped together with the service or volume under which
+// it is stored.
 import type { EngineStep, Write } from '../../../engine/core.js';
 import { ownerOf } from '../../../engine/records.js';
 import type { World } from '../../../engine/world.js';

@@ -1,6 +1,6 @@
-// Switches a copy set to a new primary, in a planned move or a failover. It stops the users, sends the last writes,
-// fences the copy, changes the primary in one commit, and promotes the copy. While the primary is silent, a failover
-// skips the first two steps.
+// Switches a copy set to a new primary, in a planned move or a failover. It stops the users, sends the last writes, fences the
+// copy, changes the primary in one commit, and promotes the copy. While the primary is silent, a failover skips the first two
+// steps.
 import type { Write } from '../../../engine/core.js';
 import { isHeard, isLost, takesTasks, type World } from '../../../engine/world.js';
 import { whyUnusable } from '../../../services/absent.js';
@@ -148,8 +148,8 @@ function mayBeFenced(phase: Switch['phase']): boolean {
 }
 
 /**
- * Returns the writes that give up a switch. If a copy may have been fenced, the set keeps its primary but takes the
- * switch's epoch, since a fenced copy refuses lower epochs.
+ * Returns the writes that give up a switch. If a copy may have been fenced, the set keeps its primary but takes the switch's epoch,
+ * since a fenced copy refuses lower epochs.
  */
 function callOff({ world, nowMs }: Pass, set: CopySet, change: Switch, message: string): Write[] {
   const takesEpoch = isConfirmed(world, set) && (mayBeFenced(change.phase) || change.epoch > set.epoch + 1);
@@ -160,8 +160,7 @@ function callOff({ world, nowMs }: Pass, set: CopySet, change: Switch, message: 
     to: change.to,
     ...(primary?.shutdown ? { inShutdown: true } : { inDrain: primary?.mode === 'draining' }),
   };
-  // Mark the set as unconfirmed again if this failover began after a restore, since it only assumed which agent was the
-  // primary.
+  // Mark the set as unconfirmed again if this failover began after a restore, since it only assumed which agent was the primary.
   const doubt = change.epoch - set.epoch >= EPOCH_LEAP && { epoch: set.epoch, history: -1 };
   return [
     setWrite({ ...set, epoch: takesEpoch ? change.epoch : set.epoch, ...doubt, change: undefined, failure }),
