@@ -24,7 +24,7 @@ export function measureTrees(): Map<string, number> {
   return new Map();
 }
 
-export function reserveOf(): { bytes: number } {
+export function diskReserve(): { bytes: number } {
   return { bytes: 0 };
 }
 
