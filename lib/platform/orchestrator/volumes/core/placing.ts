@@ -1,4 +1,5 @@
-// Chooses the agent of a shared volume. The volume is placed before its users, so the agent must suit them too.
+// Extends a shared volume's placement request with the needs of the services and jobs that mount it. The volume is placed
+// before them, so its agent must suit them too.
 import { mergeAccess } from '../../../../base/primitives/index.js';
 import { add, scalars, type Resources } from '../../../../base/resources/index.js';
 import type { Spec } from '../../../../workloads/spec/index.js';
