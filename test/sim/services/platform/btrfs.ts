@@ -17,7 +17,7 @@ function work(kind: keyof typeof LONGEST_MS): Promise<void> {
   return pause(between(thisBoot().random, 1, LONGEST_MS[kind]));
 }
 
-export function findObstacle(): string {
+export function findCopiesObstacle(): string {
   return '';
 }
 
