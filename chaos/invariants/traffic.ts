@@ -1,5 +1,5 @@
 // Checks the requests through the load balancer, and the deployments of good and bad versions, against the promises in
-// docs/reference/promises.md.
+// docs/reference/reliability.md.
 
 export type Behaviour = 'good' | 'crash-at-once' | 'crash-soon' | 'crash-late' | 'never-ready';
 

@@ -196,7 +196,7 @@ tests:
           - exp_labels: { severity: warning, cluster: c }
             exp_annotations:
               summary: There is no backup from the last 25 hours
-              description: See docs/operations/snapshots.md.
+              description: See docs/operations/restore.md.
   - interval: 1m
     input_series:
       - { series: 'tepui_backups_failing{cluster="c",instance="m1"}', values: 1x40 }

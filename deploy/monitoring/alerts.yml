@@ -109,7 +109,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: There is no backup from the last 25 hours
-          description: See docs/operations/snapshots.md.
+          description: See docs/operations/restore.md.
       - alert: TepuiBackupFailing
         expr: max by (cluster) (tepui_backups_failing) > 0 or max by (cluster) (tepui_archives_failing) > 0
         for: 15m

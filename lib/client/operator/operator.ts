@@ -384,7 +384,7 @@ export class Operator {
   /**
    * Streams a snapshot file of the cluster's state to `sink`, from any master that is serving. If the transfer breaks,
    * it starts again from the beginning, with a new call of `sink.begin`. The file's own content shows whether it is
-   * complete: see docs/operations/snapshots.md.
+   * complete: see docs/operations/restore.md.
    */
   async saveSnapshot(sink: SnapshotSink, { consistency = 'LINEARIZABLE' }: ListOptions = {}): Promise<void> {
     await this.requests.saveSnapshot(sink, consistency);

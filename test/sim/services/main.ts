@@ -82,7 +82,7 @@ async function search({
 
 const flags = new Command('npm run sim -- services')
   .description(
-    'Simulates services and jobs under faults, and checks the promises of docs/reference/promises.md.',
+    'Simulates services and jobs under faults, and checks the promises of docs/reference/reliability.md.',
   )
   .option('--seeds <from-to>', 'the seeds to run', parseSeeds, [1, 100])
   .option('--seed <n>', 'run one seed, and print its trace', parseSeeds)

@@ -91,7 +91,9 @@ describe('a page that lib/ names in an error or a comment', () => {
 
 describe('docs/reference/reliability.md', () => {
   it('names a test for every guarantee', () => {
-    const guarantees = read('docs/reference/reliability.md').split(/^### /m).slice(1);
+    const sections = read('docs/reference/reliability.md').split(/^## /m);
+    const section = sections.find((text) => text.startsWith('Guarantees\n')) ?? '';
+    const guarantees = section.split(/^### /m).slice(1);
     assert.ok(guarantees.length > 0);
     assert.deepEqual(
       guarantees.filter((text) => !/`test\/\S+\.test\.ts`/.test(text)),

@@ -40,7 +40,7 @@ export function backupFindings(
       remedy:
         everyMs === 0
           ? 'Turn backups on with `tepui backups configure`; see docs/guides/backups.md. Until then, save the state by hand.'
-          : 'Save one now, and check `backup.dir` on the masters; see docs/operations/snapshots.md.',
+          : 'Save one now, and check `backup.dir` on the masters; see docs/operations/restore.md.',
       command: 'tepui snapshot save backup.snap',
     },
   ];

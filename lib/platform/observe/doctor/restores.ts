@@ -13,7 +13,7 @@ export function agentAheadFindings({ agents, replica: { stateMachine } }: Observ
     subject: id,
     summary: `Agent ${agentName(stateMachine, id)} cannot register, since it has seen a later state than the restored one`,
     evidence: [`it has seen revision ${revision}`],
-    remedy: `Restore again with \`--above-revision ${revision}\`; see docs/operations/snapshots.md#revisions-and-fencing-tokens.`,
+    remedy: `Restore again with \`--above-revision ${revision}\`; see docs/operations/restore.md#revisions-and-fencing-tokens.`,
     command: 'tepui snapshot restore --help',
   }));
 }
