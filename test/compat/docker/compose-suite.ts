@@ -22,7 +22,7 @@ function write({ directory }: Side, files: Record<string, string>): void {
 }
 
 describe('a project under Docker Compose and under Tepui', () => {
-  const listed = readListed('compose-differences.md');
+  const listed = readListed('compose.md');
   const excused = [...readListed(), ...listed];
   const found: Difference[] = [];
   let site: Site;

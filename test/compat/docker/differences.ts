@@ -17,11 +17,13 @@ export interface Listed {
   readonly caseName: string | undefined;
 }
 
-/** `page` is a file in docs/reference. */
-export function readListed(page = 'docker.md'): Listed[] {
+/** Reads the table under the heading "Differences from Docker…" of `page`, a file in docs/reference. */
+export function readListed(page = 'containers.md'): Listed[] {
   const quoted = (cell = ''): string[] => [...cell.matchAll(/`(.+?)`/g)].map(([, text]) => text!);
   const rows = fs
     .readFileSync(new URL(`../../../../docs/reference/${page}`, import.meta.url), 'utf8')
+    .split(/^## /m)
+    .find((section) => section.startsWith('Differences from Docker'))!
     .match(/^\|.*/gm)!
     .slice(2);
   return rows.flatMap((row) => {
