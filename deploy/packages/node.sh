@@ -1,5 +1,5 @@
 # shellcheck shell=bash
-# The Node that the packages contain, and the npm that stages them. docs/internals/decisions.md says how to raise them.
+# The Node that the packages contain, and the npm that stages them. deploy/README.md says how to raise them.
 node_version=24.24.0
 # Of the file bin/node.
 declare -A node_sha256=(

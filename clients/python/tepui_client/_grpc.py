@@ -1,4 +1,4 @@
-"""gRPC over one HTTP/2 connection. docs/internals/decisions.md says why this is not grpcio."""
+"""gRPC over one HTTP/2 connection. README.md says why this is not grpcio."""
 
 from __future__ import annotations
 
