@@ -6,7 +6,7 @@ import { promisify } from 'node:util';
 import { TEPUI } from '../../support/dev-cluster.js';
 import { SOFTWARE_DIR, type PackageCluster } from './cluster.js';
 
-/** The code blocks of one language, from a page such as `guides/pipeline.md` or from one of its sections. */
+/** The code blocks of one language, from a page, named by its path from `docs`, or from one of its sections. */
 export function blocksOf(page: string, language: string, section?: string): string[] {
   const whole = readFileSync(new URL(`../../../../docs/${page}`, import.meta.url), 'utf8');
   const text =

@@ -7,8 +7,8 @@ describe('the guide to a pipeline of Kafka, Spark and Cassandra', function () {
   let cluster: PackageCluster;
   let query: string;
   let shell: ReturnType<typeof shellOn>;
-  const commands = blocksOf('guides/pipeline.md', 'sh');
-  const [totals, roles] = blocksOf('guides/pipeline.md', 'text');
+  const commands = blocksOf('../examples/pipeline/README.md', 'sh');
+  const [totals, roles] = blocksOf('../examples/pipeline/README.md', 'text');
   this.bail(true);
 
   before(async () => {

@@ -7,7 +7,7 @@ import { KEY_RULES } from '../../../lib/workloads/spec-files/compose/map/keys.js
 import { tempDirectory } from '../../support/temp-directory.js';
 import { TepuiProcess } from '../../support/tepui-process.js';
 
-const GUIDE = new URL('../../../../docs/guides/compose.md', import.meta.url);
+const README = new URL('../../../../test/README.md', import.meta.url);
 const { TEPUI_COMPOSE_SAMPLES: samples, TEPUI_COMPOSE_SPEC: specification } = process.env;
 
 interface Schema {
@@ -53,12 +53,13 @@ if (samples !== undefined)
     const home = tempDirectory();
     after(() => home.remove());
 
-    it('has at least 34 projects that pass --validate, and the guide lists the others', async function () {
+    it('has at least 34 projects that pass --validate, and test/README.md lists the others', async function () {
       this.timeout(600_000);
       const projects = readdirSync(samples).filter(
         (name) => defaultFiles(path.resolve(samples, name), LOCAL_FILES).length > 0,
       );
-      const rows = readFileSync(GUIDE, 'utf8').split('## Real files')[1]!.split('\n');
+      const sections = readFileSync(README, 'utf8').split(/^### /m);
+      const rows = sections.find((section) => section.startsWith('Refused samples'))!.split('\n');
       const listed = new Map(
         rows.flatMap((row) => {
           const [, names = '', reason = ''] = row.split('|');
