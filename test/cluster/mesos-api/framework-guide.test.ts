@@ -49,7 +49,7 @@ describe('the guide "Write a framework", on a secure cluster', function () {
 
   it("shows the README's scheduler as it is in its file", () => {
     const inReadme = blocksOf('README.md').find(({ language }) => language === 'js')!.text;
-    assert.equal(inReadme, readFileSync('examples/frameworks/steps.mjs', 'utf8'));
+    assert.equal(inReadme, readFileSync('examples/frameworks/primes.mjs', 'utf8'));
   });
 
   it('runs three tasks although the active replica is killed, and launches nothing in a later run', async () => {

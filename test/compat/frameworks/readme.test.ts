@@ -49,29 +49,26 @@ describe("the README's commands", function () {
 
   const chaosCommand = (): string => starting('bin/tepui chaos')[0]!.replace('.tepui/report', work.path);
 
-  it('kill the leader and the scheduler before the last step, and find that each step ran once', async () => {
+  it('kill the leader and the program before the last task, and find the right answer from 25 tasks', async () => {
     await run([chaosCommand()]);
     assert.ok(existsSync(path.join(work.path, 'index.html')));
     const { faults, program } = JSON.parse(
       readFileSync(path.join(work.path, 'result.json'), 'utf8'),
     ) as ChaosReport;
-    const lastStep = program!.timeline.find(
-      ({ kind, text }) => kind === 'launch' && text.includes('step-30'),
-    );
-    assert.ok(lastStep, 'the timeline lacks the launch of the last step');
-    const earlier = faults.filter(({ healedMs }) => healedMs < lastStep.atMs).map(({ kind }) => kind);
+    const launches = program!.timeline.filter(({ kind }) => kind === 'launch');
+    assert.equal(launches.length, 25, JSON.stringify(launches));
+    const earlier = faults.filter(({ healedMs }) => healedMs < launches.at(-1)!.atMs).map(({ kind }) => kind);
     assert.deepEqual(new Set(earlier), new Set(['kill-leader', 'kill-framework']));
   });
 
-  it('find repeated steps if the scheduler forgets its work', async () => {
-    const forgetful = readFileSync('examples/frameworks/steps.mjs', 'utf8').replace(
-      'step-$',
-      '$${process.pid}-$',
-    );
-    const command = chaosCommand().replace(/node \S+steps\.mjs/, 'node --input-type=module -e "$$FORGETFUL"');
-    const program = new Program('sh', ['-c', command], { cwd: ROOT, env: { FORGETFUL: forgetful } });
+  it('fail if the program skips the last task', async () => {
+    const faulty = readFileSync('examples/frameworks/primes.mjs', 'utf8')
+      .replace('<= 1_000_000', '< 1_000_000')
+      .replace('${import.meta.dirname}', 'examples/frameworks');
+    const command = chaosCommand().replace(/node \S+primes\.mjs/, 'node --input-type=module -e "$$FAULTY"');
+    const program = new Program('sh', ['-c', command], { cwd: ROOT, env: { FAULTY: faulty } });
     assert.equal(await program.exited, 1, program.tail);
-    assert.match(program.stdout, /steps differ/);
+    assert.match(program.stdout, /the check failed|check.*exit/i);
   });
 
   describe('on a local cluster', () => {
