@@ -1,11 +1,9 @@
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
-import { TepuiError } from '../../../../lib/base/primitives/index.js';
 import type { mesos } from '../../../../lib/protocol/wire/index.js';
 import { FakeServer } from '../../client/zookeeper/fake-server.js';
 import { snakeCase } from '../../client/fake-group.js';
 import { Harness, documentedCluster } from './harness.js';
-import { documentedTree } from './zk/harness.js';
 
 interface Example {
   readonly argv: readonly string[];
@@ -30,7 +28,8 @@ function split(line: string): string[] {
   return [...line.matchAll(/'([^']*)'|(\S+)/g)].map(([, quoted, word]) => quoted ?? word ?? '');
 }
 
-const AGENT = { value: 'e794fa8865d626a2' };
+const AGENT = { value: 'da4df89b46b637a5' };
+const OPEN = [{ permissions: 31, scheme: 'world', id: 'anyone' }];
 
 function offer(harness: Harness): void {
   const resources: mesos.Resource[] = [
@@ -57,37 +56,21 @@ function play(harness: Harness, tasks: readonly mesos.TaskInfo[]): void {
 function prepare(harness: Harness): void {
   const { group } = harness;
   documentedCluster(harness);
-  group.answers.set('changeMembers', (_, request) => {
-    if (Object.values(request as object).includes('m2')) {
-      const arithmetic = '2 voters, 1 reachable after removal of m2, 2 needed (reachable: m1; not: m3)';
-      throw new TepuiError('QUORUM_AT_RISK', arithmetic);
-    }
-    const upkeep = { promoteAfterMs: 0, removeDeadAfterMs: 0, unstableLosses: 0, unstableWindowMs: 0 };
-    return { index: 190, voters: ['m1', 'm2'], learners: [], upkeep, token: null, tokenExpiresMs: 0 };
-  });
-  group.answers.set('killTask', (_, request) => {
-    const { framework_id: frameworkId, task_id: taskId } = request as {
-      framework_id: string;
-      task_id: string;
-    };
-    if (taskId !== 'web-7') return { index: 195 };
-    throw new TepuiError('UNKNOWN_TASK', `framework ${frameworkId} has no task ${taskId}`);
-  });
-  group.answers.set('teardownFramework', () => ({ index: 195 }));
-  group.answers.set('removeAgent', () => ({ index: 195 }));
-  group.answers.set('listVolumes', () => ({ volumes: [] }));
-  group.answers.set('transferLeadership', () => ({ leader: 'm1', term: 8 }));
+  group.answers.set('killTask', () => ({ index: 183 }));
+  group.answers.set('transferLeadership', () => ({ leader: 'm1', term: 2 }));
   group.onSubscribed = () => offer(harness);
   group.onCall = (call) => {
     if (call.type === 'ACCEPT') play(harness, call.accept.operations?.[0]?.launch?.task_infos ?? []);
   };
   group.onEvents = (stream, { after_index }) => {
-    const [task] = harness.documentedTasks.slice(1);
+    const [task] = harness.documentedTasks;
     const [framework] = harness.documentedFrameworks;
     if (task === undefined || framework === undefined) return;
-    const changed = { ...framework, state: 'disconnected' };
     stream.reply({ index: after_index + 1, task_changed: snakeCase({ ...task, state: 'TASK_KILLED' }) });
-    stream.reply({ index: after_index + 2, framework_changed: snakeCase(changed) });
+    stream.reply({
+      index: after_index + 2,
+      framework_changed: snakeCase({ ...framework, state: 'removed' }),
+    });
     setImmediate(() => harness.interrupt());
   };
 }
@@ -113,7 +96,9 @@ describe('docs/guides/command-line.md', () => {
     it(`shows what is printed by tepui ${argv.join(' ')}`, async () => {
       const harness = new Harness();
       prepare(harness);
-      documentedTree(harness, server);
+      harness.env['TEPUI_ZK_SERVERS'] = server.address;
+      server.tree.put('/app', null, OPEN);
+      server.tree.put('/app/colour', Buffer.from('blue'), OPEN);
       const finished = await harness.run(...argv);
       // Revisions of this group are its own.
       const comparable = (text: string): string => text.replaceAll(/"index":\d+\}/g, '"index":0}');

@@ -141,100 +141,95 @@ export function answerStatus(
   });
 }
 
-/** The cluster of the examples in docs/guides/command-line.md: m3 is down. */
+/** The cluster of the examples in docs/guides/command-line.md, as recorded from `tepui dev`. */
 export function documentedCluster(harness: Harness): void {
   const { group } = harness;
   delete harness.env['TEPUI_MASTERS'];
-  const [cluster, framework] = ['141012161f2af0e5a6eb1c3fc84db612', '36cce3a09ed4e0773d7de0efcd04c2fb'];
-  const listeners = (n: number): Partial<MemberStatus> => {
+  const members = [1, 2, 3].map((n) => {
     const port = 5060 + 100 * (n - 1);
-    return { pid: 26_147 + n, grpc: `127.0.0.1:${port}`, peer: `127.0.0.1:${port + 10}` };
-  };
-  const behind = { lastIndex: 1230, commitIndex: 1230, appliedIndex: 1230 };
-  const members = [
-    member('m1', { ...listeners(1), ...behind }),
-    member('m2', { ...listeners(2), role: 'leader' }),
-    member('m3', listeners(3)),
-  ];
-  group.network.conditions.set('127.0.0.1:5260', 'refusing');
-  group.answers.set('status', (address) => {
-    const self = members.find(({ grpc }) => grpc === address) ?? null;
-    return {
-      clusterId: cluster,
-      self,
-      members,
-      leader: 'm2',
-      term: 7,
-      revision: 1234,
-      trouble: '',
-      alarms: [],
-      warnings: [],
-    };
+    return member(`m${n}`, {
+      role: n === 2 ? 'leader' : 'follower',
+      pid: 4693 + n,
+      grpc: `127.0.0.1:${port}`,
+      peer: `127.0.0.1:${port + 10}`,
+      lastIndex: 85,
+      commitIndex: 85,
+      appliedIndex: 85,
+    });
   });
+  group.answers.set('status', (address) => ({
+    clusterId: 'fc53bacaffc4595ac282a150c2590bbe',
+    self: members.find(({ grpc }) => grpc === address) ?? null,
+    members,
+    leader: 'm2',
+    term: 1,
+    revision: 100,
+    trouble: '',
+    alarms: [],
+    warnings: [],
+  }));
+
   const amounts = (cpus: number, mem: number): { name: string; value: number }[] => [
     { name: 'cpus', value: cpus },
     { name: 'mem', value: mem },
   ];
-  const agent = {
-    state: 'registered',
-    totalNonScalar: [],
-    usedNonScalar: [],
-    mode: 'active',
-    notEnforced: [],
-    release: '0.5.0+1a2b3c4d',
-    protocol: 2,
-    warnings: [],
-    total: amounts(4, 4096),
-    http: null,
-  };
+  const [a1, a2] = ['da4df89b46b637a5', '8082026d454ce66d'];
   const agents = [
-    {
-      ...agent,
-      id: 'e794fa8865d626a2',
-      name: 'a1',
-      hostname: 'rack1',
-      used: amounts(0.4, 128),
-      tasks: 4,
-      master: 'm1',
-    },
-    {
-      ...agent,
-      id: 'fecd5476b5887582',
-      name: 'a2',
-      hostname: 'rack2',
-      used: amounts(0.1, 32),
-      tasks: 1,
-      master: 'm2',
-    },
-  ];
-  group.answers.set('listAgents', () => ({ index: 194, items: agents }));
-  harness.documentedFrameworks.push({
-    id: framework as FrameworkSummary['id'],
-    name: 'sample',
-    state: 'connected',
-    roles: ['*'],
-    used: amounts(0.5, 160),
-    activeTasks: 5,
-    failoverTimeoutMs: 3_600_000,
-    master: 'm1',
-  });
-  group.answers.set('listFrameworks', () => ({ index: 194, items: harness.documentedFrameworks }));
-  for (const id of ['long-0.0', 'long-1.0']) {
+    { id: a2, name: 'a2', hostname: 'localhost', tasks: 3, master: 'm1', ports: '[31500-31999]' },
+    { id: a1, name: 'a1', hostname: '127.0.0.1', tasks: 4, master: 'm2', ports: '[31000-31499]' },
+  ].map(({ ports, ...agent }) => ({
+    ...agent,
+    state: 'registered',
+    mode: 'active',
+    total: amounts(4, 4096),
+    used: amounts(agent.tasks / 10, agent.tasks * 32),
+    totalNonScalar: [{ name: 'ports', text: ports, count: 500 }],
+    usedNonScalar: [],
+    notEnforced: ['cpus', 'mem', 'disk', 'pids'],
+    release: '0.5.0+1a2b3c4d',
+    protocol: 6,
+    warnings: [],
+    http: null,
+  }));
+  group.answers.set('listAgents', () => ({ index: 171, items: agents }));
+
+  const [nap, sample] = ['39b6993eb494f0471c053eba56a7d50f', 'a33ae008f2290a97ed3850161bd1ef72'];
+  for (const framework of [
+    { id: nap, name: 'nap', activeTasks: 1, failoverTimeoutMs: 60_000, master: 'm1' },
+    { id: sample, name: 'sample', activeTasks: 6, failoverTimeoutMs: 3_153_600_000_000, master: 'leader' },
+  ]) {
+    harness.documentedFrameworks.push({
+      ...framework,
+      id: framework.id as FrameworkSummary['id'],
+      state: 'connected',
+      roles: ['*'],
+      used: amounts(framework.activeTasks / 10, framework.activeTasks * 32),
+    });
+  }
+  group.answers.set('listFrameworks', () => ({ index: 171, items: harness.documentedFrameworks }));
+
+  const nowMs = 1_799_486_106_800;
+  for (const { id, framework, agent, ageMs } of [
+    { id: 'nap-0', framework: nap, agent: a2, ageMs: 4000 },
+    ...[0, 1, 2, 3].map((n) => ({ id: `long-${n}.0.1`, framework: sample, agent: a1, ageMs: 17_000 })),
+    { id: 'short-15.1', framework: sample, agent: a2, ageMs: 1000 },
+    { id: 'short-16.1', framework: sample, agent: a2, ageMs: 0 },
+  ]) {
     harness.documentedTasks.push({
       id: id as TaskSummary['id'],
       name: id,
       frameworkId: framework as TaskSummary['frameworkId'],
-      agentId: 'e794fa8865d626a2' as TaskSummary['agentId'],
+      agentId: agent as TaskSummary['agentId'],
       state: 'TASK_RUNNING',
       reason: '',
       message: 'Command started',
       resources: amounts(0.1, 32),
       nonScalar: [],
       unacknowledgedUpdates: 0,
-      launchedIndex: 12,
-      launchedAtMs: 1_795_428_476_412,
+      launchedIndex: 26,
+      launchedAtMs: nowMs - ageMs,
     });
   }
-  harness.world.wallAtMs(1_795_428_476_412 + 27_000);
-  group.answers.set('listTasks', () => ({ index: 194, items: harness.documentedTasks }));
+  harness.world.wallAtMs(nowMs);
+  group.answers.set('listTasks', () => ({ index: 171, items: harness.documentedTasks }));
 }

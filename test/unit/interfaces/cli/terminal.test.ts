@@ -63,7 +63,7 @@ describe('--watch', () => {
     const harness = documented();
     const running = harness.start('frameworks', '--watch', '--json', ...MASTERS);
     await shown(harness, /sample/);
-    harness.documentedFrameworks.pop();
+    harness.documentedFrameworks.length = 0;
     await shown(harness, /"items":\[\]/);
     harness.interrupt();
     assert.equal(await running, 0);
@@ -73,7 +73,7 @@ describe('--watch', () => {
   it('redraws a terminal, and counts the lines that do not fit', async () => {
     const harness = documented();
     const running = main(['tasks', '-w', ...MASTERS], onTerminal(harness, 5));
-    await shown(harness, /… and 2 more lines/);
+    await shown(harness, /… and 7 more lines/);
     harness.interrupt();
     await running;
     assert.ok(harness.out.startsWith(`${ESCAPE}H`));
