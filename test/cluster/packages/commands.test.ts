@@ -152,7 +152,7 @@ services:
     );
     await output(run('upgrade', 'grown', '--set', 'nodes=2'));
     await output(run('upgrade', 'grown', '--set', 'nodes=1'));
-    await output(run('uninstall', 'grown'));
+    await output(run('uninstall', 'grown', '--volumes'));
   });
 
   it("store a step's output as a secret, only if the step succeeds", async () => {
