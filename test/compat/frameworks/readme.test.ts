@@ -55,7 +55,9 @@ describe("the README's commands", function () {
     const { faults, program } = JSON.parse(
       readFileSync(path.join(work.path, 'result.json'), 'utf8'),
     ) as ChaosReport;
-    const launches = program!.timeline.filter(({ kind, source }) => kind === 'launch' && source === 'masters');
+    const launches = program!.timeline.filter(
+      ({ kind, source }) => kind === 'launch' && source === 'masters',
+    );
     assert.equal(launches.length, 25, JSON.stringify(launches));
     const earlier = faults.filter(({ healedMs }) => healedMs < launches.at(-1)!.atMs).map(({ kind }) => kind);
     assert.deepEqual(new Set(earlier), new Set(['kill-leader', 'kill-framework']));
