@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import path from 'node:path';
-import { grpcLoad, httpLoad, schedulerLoad, type Load } from '../../../bench/tasks/loads.js';
+import { grpcLoad, httpLoad, type Load } from '../../../bench/tasks/loads.js';
 import { costOf, type Cost } from '../../../bench/tasks/measure.js';
 import { tepuiSystem, type System } from '../../../bench/tasks/systems.js';
 import { agentDirectory } from '../../../lib/agent/common/names.js';
@@ -94,16 +94,6 @@ describe("a scheduler's command", function () {
     system = await tepuiSystem(cluster);
   });
   after(() => cluster.stop());
-
-  // Looking through all processes of the host would take two reads for each of them, and the cluster alone has eight.
-  it('takes its supervisor few reads and writes, however many processes the host has', async () => {
-    const load = await schedulerLoad(cluster.grpcAddresses);
-    const counts: number[] = [];
-    while (counts.length < 30)
-      counts.push((await costOf(system, 1, false, () => load.run(1))).parts['supervisors']!.readsAndWrites);
-    await load.close();
-    assert.ok(Math.min(...counts) <= 50, `${counts.join(', ')} reads and writes`);
-  });
 
   // A task that outlasts 250 ms on a busy host has one more update, and an acknowledgement may not find an entry to share. So the best round counts.
   for (const [title, cpus, isChain, most] of [

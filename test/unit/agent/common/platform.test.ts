@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { spawn, type ChildProcess } from 'node:child_process';
+import fs from 'node:fs';
 import { genericPlatform } from '../../../../lib/agent/common/platform/generic.js';
 import { thisPlatform, type Platform } from '../../../../lib/agent/common/platform/index.js';
 import { eventually } from '../../../support/eventually.js';
@@ -77,6 +78,29 @@ describe('Linux', () => {
       assert.deepEqual(thisPlatform().membersOf(marks), [child.pid]);
     } finally {
       child.kill('SIGKILL');
+    }
+  });
+
+  it("looks for a recent task's processes only among those that started after its leader", async () => {
+    const lastPid = '/proc/sys/kernel/ns_last_pid';
+    if (!fs.existsSync(lastPid)) return;
+    const variable = `MARK=recent-${process.pid}`;
+    const env = { PATH: process.env['PATH'], MARK: `recent-${process.pid}` };
+    // Five processes have three in a row with rising pids, even if the pids wrap around among them.
+    const children = Array.from({ length: 5 }, () => spawn('sleep', ['1000'], { stdio: 'ignore', env }));
+    try {
+      const pids = children.map(({ pid }) => pid!);
+      const [older, leader, later] = pids[2]! < pids[4]! ? pids.slice(2) : pids;
+      const find = (isRecent: boolean): number[] =>
+        thisPlatform().membersOf([
+          { leader: { pid: leader!, startTime: 'unknown' }, leaderIsOurs: false, isRecent, variable },
+        ]);
+      await eventually(() => find(false).length === 5, 10_000);
+      const found = find(true);
+      const hasWrapped = Number(fs.readFileSync(lastPid, 'utf8')) < later!;
+      assert.deepEqual([found.includes(later!), found.includes(older!) && !hasWrapped], [true, false]);
+    } finally {
+      for (const child of children) child.kill('SIGKILL');
     }
   });
 });

@@ -198,6 +198,24 @@ describe('the task supervisor’s tasks', () => {
     assert.deepEqual([recorded, swept.length], [true, 1]);
   });
 
+  for (const [ranMs, isRecent] of [
+    [0, true],
+    [500, false],
+  ] as const) {
+    it(`that ran for ${ranMs} ms are swept among ${isRecent ? 'the latest' : 'all'} processes`, async () => {
+      const events = await start();
+      events.onStarted(PID);
+      time.advance(ranMs);
+      events.onExited(0, null);
+      // The clock stands still, so the task's age does not depend on the disk's speed.
+      await eventually(() => {
+        time.advance(0);
+        return swept[0];
+      }, LIMIT_MS);
+      assert.equal(swept[0]!.isRecent, isRecent);
+    });
+  }
+
   it('that end together do not take all the files that a process may open', async () => {
     if (process.platform !== 'linux') return;
     const openFiles = (): number => fs.readdirSync('/proc/self/fd').length;
