@@ -2,7 +2,7 @@
 all:
   vars:
     # A .deb or .rpm of deploy/packages/build.sh, on the host that runs Ansible.
-    tepui_package: /srv/packages/tepui_0.5.0_amd64.deb
+    tepui_package: /srv/packages/tepui_0.6.0_amd64.deb
   children:
     tepui_masters:
       hosts:

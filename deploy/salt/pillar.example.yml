@@ -1,7 +1,7 @@
 ---
 tepui:
   # A .deb or .rpm, as a path or URL. Without it, the package comes from the minion's repositories.
-  package: salt://packages/tepui_0.5.0_amd64.deb
+  package: salt://packages/tepui_0.6.0_amd64.deb
   # The gRPC addresses of masters to join.
   masters: ['host1.example.org:5060']
   master:
