@@ -258,6 +258,19 @@ describe('what the simulator of services and jobs found', () => {
   );
 
   pin(
+    'an update does without an instance that was launched on a dead agent, and fits on no other',
+    {
+      agents: agents(2),
+      steps: [
+        [0.9, 'power-off', 'a1'],
+        [1, 'apply', { ...web, instances: 2, constraints: ['hostname UNIQUE'] }],
+        [21, 'apply', { ...web, instances: 2, constraints: ['hostname UNIQUE'], command: 'serve v2' }],
+      ],
+    },
+    (cluster) => assert.deepEqual(new Set(serving(cluster, 'web')), new Set(['serve v2'])),
+  );
+
+  pin(
     'an update that began while an agent was lost keeps minHealthy once that agent is back',
     {
       agents: agents(2),

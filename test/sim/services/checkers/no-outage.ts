@@ -121,9 +121,18 @@ export class NoOutage extends Checker implements Observer {
     return Math.min(Number(spec.instances), isAmple ? Infinity : started);
   }
 
+  /** Counts the service's instances on these agents: those that have run, and those whose launch never arrived. */
   private lostTo(agents: readonly Task['agent'][], name: string): number {
-    return this.cluster
+    const { releases, tasks } = this.cluster;
+    const started = this.cluster
       .tasksOf(name)
-      .filter(({ agent, processes }) => agents.includes(agent) && processes.length > 0).length;
+      .filter(({ agent, processes }) => agents.includes(agent) && processes.length > 0);
+    const undelivered = [...releases.claimedOn].filter(
+      ([taskId, agentId]) =>
+        !tasks.has(taskId) &&
+        releases.launchedAs(taskId)!.spec.name === name &&
+        agents.some(({ id }) => id === agentId),
+    );
+    return started.length + undelivered.length;
   }
 }
