@@ -125,7 +125,7 @@ describe(`a Compose project that release ${OLD_VERSION} deployed`, () => {
   it("gets Docker's restarts at the next apply, which starts no task", async () => {
     const taskIds = async (): Promise<string[]> => (await operator.tasks()).items.map(({ id }) => id).sort();
     const before = await taskIds();
-    assert.match(await run(['diff'], 1), /\+ restart.keepFiles: true/);
+    assert.match(await run(['diff'], 1), /~ restart.keepFiles: false → true/);
     await run(['apply']);
     assert.deepEqual([await containers(), await taskIds()], [deployed, before]);
     assert.equal(await run(['diff']), '');
