@@ -20,7 +20,7 @@ const AGENT = {
   usedNonScalar: [],
   mode: 'active',
   notEnforced: [],
-  release: '0.5.0+1a2b3c4d',
+  release: '0.6.0+1a2b3c4d',
   protocol: 2,
   warnings: [],
   tasks: 5,
@@ -162,7 +162,7 @@ describe('tepui agents, frameworks, tasks, members', () => {
       out,
       [
         'AGENT    NAME  HOST  STATE       TASKS     CPUS          MEMORY  MASTER  RELEASE',
-        'agent-1  a1    host  registered      5  0.5 / 4  160 / 4,096 MB  m1      0.5.0+1a2b3c4d',
+        'agent-1  a1    host  registered      5  0.5 / 4  160 / 4,096 MB  m1      0.6.0+1a2b3c4d',
         '',
       ].join('\n'),
     );

@@ -38,7 +38,7 @@ describe('tepui status', () => {
         role,
         healthy: true,
         interruptions: NO_INTERRUPTIONS,
-        release: '0.5.0+1a2b3c4d',
+        release: '0.6.0+1a2b3c4d',
         commandLevel: 13,
       };
     };
@@ -65,9 +65,9 @@ describe('tepui status', () => {
         'cluster c-1  term 7  leader m2',
         '',
         'MEMBER  ROLE      VOTER  APPLIED  LAG   PID  GRPC  RELEASE',
-        'm1      follower  yes      1,234    0  4001  m1:1  0.5.0+1a2b3c4d',
-        'm2      leader    yes      1,234    0  4002  m2:2  0.5.0+1a2b3c4d',
-        'm3      follower  yes      1,234    0  4003  m3:3  0.5.0+1a2b3c4d',
+        'm1      follower  yes      1,234    0  4001  m1:1  0.6.0+1a2b3c4d',
+        'm2      leader    yes      1,234    0  4002  m2:2  0.6.0+1a2b3c4d',
+        'm3      follower  yes      1,234    0  4003  m3:3  0.6.0+1a2b3c4d',
         '',
       ].join('\n'),
     );
@@ -106,7 +106,7 @@ describe('tepui status', () => {
     const { exitCode, out } = await harness.run('status');
     assert.equal(exitCode, 1);
     assert.match(out, /no leader: 2 of 3 voters reachable \(m1 and m3; m2 refused\)/);
-    assert.match(out, /^m2 {6}unreachable {2}yes {10}- {4}- {5}- {2}m2:2 {2}0\.5\.0\+1a2b3c4d$/m);
+    assert.match(out, /^m2 {6}unreachable {2}yes {10}- {4}- {5}- {2}m2:2 {2}0\.6\.0\+1a2b3c4d$/m);
   });
 
   it('believes the members about a leader that cannot be asked in time', async () => {
