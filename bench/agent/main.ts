@@ -11,7 +11,7 @@ import { DevCluster, TEPUI } from '../../test/support/dev-cluster.js';
 import { eventually } from '../../test/support/eventually.js';
 import { TepuiProcess, tepui } from '../../test/support/tepui-process.js';
 import { dropNodeVariables } from '../support/environment.js';
-import { runBesideNomad } from '../support/nomad.js';
+import { NOMAD_VERSION, runBesideNomad } from '../support/nomad.js';
 import { report } from '../support/report.js';
 import { round } from '../support/statistics.js';
 
@@ -128,7 +128,7 @@ const lines = [
   ...(comparedMs === null ? [] : [`${compare}: ${comparedMs} ms`]),
   ...(peerMs === null
     ? []
-    : [`Nomad 1.6.3 with raw_exec: ${peerMs} ms; Tepui is ${timesAsFast} times as fast`]),
+    : [`Nomad ${NOMAD_VERSION} with raw_exec: ${peerMs} ms; Tepui is ${timesAsFast} times as fast`]),
   `agents and supervisors: ${Math.round(memory.idleKib / 1024)} MiB idle, ${memory.kibPerTask} KiB more per running task`,
 ];
 report(lines, { tasks, tepuiMs, comparedMs, nomadMs: peerMs, timesAsFast, ...memory }, json);

@@ -12,7 +12,8 @@ async function runJob(id: string, count: number): Promise<number> {
     Driver: 'raw_exec',
     Config: { command: '/bin/true' },
     Resources: { CPU: 100, MemoryMB: 32 },
-    LogConfig: { MaxFiles: 1, MaxFileSizeMB: 1 },
+    // Collecting the output would start one more process for each task.
+    LogConfig: { Disabled: true, MaxFiles: 1, MaxFileSizeMB: 1 },
   };
   const group = { Name: 'g', Count: count, Tasks: [task], EphemeralDisk: { SizeMB: 10 } };
   const startedMs = performance.now();

@@ -6,7 +6,7 @@ import { ServiceClient } from '../../test/unit/platform/orchestrator/support/ser
 import { DevCluster, TEPUI } from '../../test/support/dev-cluster.js';
 import { tepui } from '../../test/support/tepui-process.js';
 import { dropNodeVariables } from '../support/environment.js';
-import { runBesideNomad } from '../support/nomad.js';
+import { NOMAD_VERSION, runBesideNomad } from '../support/nomad.js';
 import { report } from '../support/report.js';
 import { percentile } from '../support/statistics.js';
 import { CHECK_SECONDS, measure, type Round, type Subject } from './rounds.js';
@@ -85,7 +85,7 @@ const lines = (Object.keys(FIGURES) as (keyof Round)[]).map(
   (figure) =>
     `${FIGURES[figure]}: ${own[figure]} ms` +
     (compared === null ? '' : `; ${compare}: ${compared[figure]} ms`) +
-    (peer === null ? '' : `; Nomad 1.6.3: ${peer[figure]} ms`),
+    (peer === null ? '' : `; Nomad ${NOMAD_VERSION}: ${peer[figure]} ms`),
 );
 report(
   [`medians of ${rounds} services, checked every ${CHECK_SECONDS} s`, ...lines],

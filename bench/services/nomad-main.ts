@@ -10,7 +10,7 @@ import { CHECK_SECONDS, measure, type Subject } from './rounds.js';
 const [nomad = '', rounds] = process.argv.slice(2);
 const directory = tempDirectory();
 
-/** Nomad's default would wait 15 s before a restart. */
+/** Nomad's default would wait 15 s before a restart, and start a process that collects the output. */
 function jobOf(name: string, [command, ...args]: readonly string[]): string {
   return `
     job "${name}" {
@@ -39,6 +39,7 @@ function jobOf(name: string, [command, ...args]: readonly string[]): string {
           }
           env { PORT = "\${NOMAD_PORT_http}" }
           logs {
+            disabled = true
             max_files = 1
             max_file_size = 1
           }

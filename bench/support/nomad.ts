@@ -13,7 +13,11 @@ import { tempDirectory } from '../../test/support/temp-directory.js';
 const PORT = 4646;
 export const NOMAD_ADDRESS = `http://127.0.0.1:${PORT}`;
 const POLL_MS = 100;
-const CGROUP_PARENT = `nomad-bench-${process.pid}`;
+export const NOMAD_VERSION = '1.11.3';
+/** What Nomad creates under cgroups v1 and v2. */
+const CGROUPS = ['freezer/nomad', 'memory/nomad', 'cpu/nomad', 'cpuset/nomad', 'nomad.slice'].map((name) =>
+  path.join('/sys/fs/cgroup', name),
+);
 /** These would ask a cloud's metadata service, Consul or Vault. */
 const DENIED = 'env_aws,env_gce,env_azure,env_digitalocean,consul,vault';
 
@@ -28,20 +32,19 @@ function common(directory: string, name: string, port: number): string {
     consul { auto_advertise = false, server_auto_join = false, client_auto_join = false }`;
 }
 
-/** Nomad gets capacity for all tasks at once, collects no garbage meanwhile, and creates no cgroups for them. */
+/** Nomad gets capacity for all tasks at once, and collects no garbage meanwhile. */
 const CLIENT = `
   client {
     enabled = true
     servers = ["127.0.0.1:${PORT + 1}"]
     network_interface = "lo"
-    cgroup_parent = "/${CGROUP_PARENT}"
     cpu_total_compute = 1000000
     memory_total_mb = 1000000
     gc_max_allocs = 100000
     gc_disk_usage_threshold = 100
     options { "fingerprint.denylist" = "${DENIED}", "driver.allowlist" = "raw_exec" }
   }
-  plugin "raw_exec" { config { enabled = true, no_cgroups = true } }`;
+  plugin "raw_exec" { config { enabled = true } }`;
 
 function start(nomad: string, directory: string, name: string, port: number, role: string): ChildProcess {
   const file = path.join(directory, `${name}.hcl`);
@@ -67,11 +70,17 @@ async function readyClients(): Promise<number> {
 
 /** Runs `main.js NOMAD ...args` in new namespaces, and returns what it printed. Needs root. */
 export function runBesideNomad(main: string, args: readonly string[]): string {
-  const nomad = path.join(condaPackage('nomad=1.6.3'), 'nomad');
+  const taken = CGROUPS.find((cgroup) => fs.existsSync(cgroup));
+  if (taken !== undefined) throw new Error(`${taken} belongs to another Nomad. Use a host without one.`);
+  const nomad = path.join(condaPackage(`nomad=${NOMAD_VERSION}`), 'nomad');
   // The pid namespace takes Nomad's helper processes with it.
   const namespaces = ['--net', '--mount', '--pid', '--fork', '--kill-child', '--mount-proc'];
   const command = [...namespaces, process.execPath, main, nomad, ...args];
-  return execFileSync('unshare', command, { encoding: 'utf8', stdio: ['ignore', 'pipe', 'inherit'] });
+  try {
+    return execFileSync('unshare', command, { encoding: 'utf8', stdio: ['ignore', 'pipe', 'inherit'] });
+  } finally {
+    for (const cgroup of CGROUPS) removeCgroup(cgroup);
+  }
 }
 
 /** For the program that `runBesideNomad` starts. */
@@ -105,8 +114,6 @@ export async function withNomad<T>(nomad: string, measure: () => Promise<T>): Pr
     const mounts = fs.readFileSync('/proc/self/mounts', 'utf8').split(/\s/);
     for (const mount of mounts.filter((one) => one.startsWith(directory.path)))
       execFileSync('umount', ['-l', mount]);
-    for (const hierarchy of ['.', 'cpuset'])
-      removeCgroup(path.join('/sys/fs/cgroup', hierarchy, CGROUP_PARENT));
     directory.remove();
   }
 }
