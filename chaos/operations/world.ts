@@ -1,7 +1,9 @@
+import assert from 'node:assert/strict';
 import { mkdirSync, readFileSync, writeFileSync, chmodSync } from 'node:fs';
 import path from 'node:path';
 import { shellLine } from '../../lib/base/primitives/index.js';
-import { volumesService, type api } from '../../lib/protocol/wire/index.js';
+import { backupsService, volumesService, type api } from '../../lib/protocol/wire/index.js';
+import { CLUSTER_SUBJECT } from '../../lib/workloads/restic/index.js';
 import { untilSuccess } from '../cluster/wait.js';
 import type { History } from '../history/history.js';
 import { BRIDGE_ADDRESS } from '../hosts/host.js';
@@ -97,6 +99,7 @@ export class OperationsWorld {
     await this.deploy();
     for (const table of [clients.volume, clients.package])
       await this.until('the database answers', () => table.sql(CREATE_TABLE, 'host1'));
+    await this.waitForFirstBackup();
     await clients.start();
   }
 
@@ -128,6 +131,18 @@ export class OperationsWorld {
   async volume(): Promise<api.NamedVolume> {
     return (await this.cluster.operator.invoke(volumesService.methods.listNamedVolumes, { name: VOLUME }))
       .volumes[0]!;
+  }
+
+  /**
+   * The first backup of the state compresses the packages' software with the master's CPU weight. A real host keeps
+   * half of its cores free of that, but a simulated host has less than one core, so the leader's tasks would starve.
+   */
+  private waitForFirstBackup(): Promise<void> {
+    return this.until('the state has a backup', async () => {
+      const { subjects } = await this.cluster.operator.invoke(backupsService.methods.getBackupStatus, {});
+      const state = subjects.find(({ name }) => name === CLUSTER_SUBJECT)?.state;
+      assert.ok(state === 'ok', `its status is ${state}`);
+    });
   }
 
   private writeFiles(): void {
