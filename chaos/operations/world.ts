@@ -134,8 +134,8 @@ export class OperationsWorld {
   }
 
   /**
-   * The first backup of the state compresses the packages' software with the master's CPU weight. A real host keeps
-   * half of its cores free of that, but a simulated host has less than one core, so the leader's tasks would starve.
+   * The first backup of the state compresses the packages' software with the master's CPU weight. It uses half of
+   * the cores, but a simulated host has less than one core, so the tasks on the leader's host would starve.
    */
   private waitForFirstBackup(): Promise<void> {
     return this.until('the state has a backup', async () => {
