@@ -34,10 +34,10 @@ export interface DiskOptions {
   readonly fullCode: ErrorCode;
 }
 
+/** Says that a file was intact when it had this modification time. */
 interface Verdict {
   mtimeMs: number;
   readonly untilMs: number;
-  readonly isIntact: Promise<boolean>;
 }
 
 export function partialName({ sha256, size, sender }: IncomingFile): string {
@@ -85,7 +85,7 @@ export class StoreDisk {
   private readonly verdicts: Map<string, Verdict> = new Map();
   /** Maps a partial file's name to its running hash and the bytes hashed, if this process has written it from its start. */
   private readonly hashes: Map<string, { readonly hash: Hash; bytes: number }> = new Map();
-  /** Keeps a file's deletion apart from its renewal. */
+  /** Lets only one call at a time verify, delete, renew or replace a file. */
   private readonly byName: KeyedMutex = new KeyedMutex();
 
   constructor(options: DiskOptions) {
@@ -134,16 +134,20 @@ export class StoreDisk {
     });
   }
 
-  /** Resolves with whether a file matches its checksum, or with null if it is missing. The verdict is cached. */
-  async isIntact(sha256: string): Promise<boolean | null> {
-    const stats = await this.stat(sha256);
-    if (stats === null) return null;
-    const known = this.verdicts.get(sha256);
-    if (known?.mtimeMs === stats.mtimeMs && known.untilMs > performance.now()) return known.isIntact;
-    const isIntact = fileChecksum(this.pathOf(sha256), stats.size).then((actual) => actual === sha256);
-    this.remember(sha256, stats, isIntact);
-    isIntact.catch(() => this.verdicts.delete(sha256));
-    return isIntact;
+  /** Deletes a file that does not match its checksum. An intact file is not read again while its verdict is valid. */
+  removeIfDamaged(sha256: string): Promise<'intact' | 'removed' | 'missing'> {
+    return this.byName.run(sha256, async () => {
+      const stats = await this.stat(sha256);
+      if (stats === null) return 'missing';
+      const known = this.verdicts.get(sha256);
+      if (known?.mtimeMs === stats.mtimeMs && known.untilMs > performance.now()) return 'intact';
+      if ((await fileChecksum(this.pathOf(sha256), stats.size)) !== sha256) {
+        await this.remove(sha256);
+        return 'removed';
+      }
+      this.remember(sha256, stats);
+      return 'intact';
+    });
   }
 
   /** Reads one part of a file, but nothing beyond `size`. Resolves with no bytes at the end, or null if it is missing. */
@@ -232,8 +236,10 @@ export class StoreDisk {
         ? running.hash.digest('hex')
         : await fileChecksum(this.pathOf(name), stats.size);
     if (actual !== sha256) throw wrongChecksum(actual, sha256);
-    await this.byName.run(sha256, () => fs.rename(this.pathOf(name), this.pathOf(sha256)));
-    this.remember(sha256, stats, Promise.resolve(true));
+    await this.byName.run(sha256, async () => {
+      await fs.rename(this.pathOf(name), this.pathOf(sha256));
+      this.remember(sha256, stats);
+    });
     await WRITES.run(() => syncDirectory(this.options.directory));
   }
 
@@ -250,9 +256,9 @@ export class StoreDisk {
     );
   }
 
-  private remember(sha256: string, { mtimeMs }: Stats, isIntact: Promise<boolean>): void {
+  private remember(sha256: string, { mtimeMs }: Stats): void {
     if (this.verdicts.size >= VERDICTS.most) this.verdicts.clear();
-    this.verdicts.set(sha256, { mtimeMs, untilMs: performance.now() + VERDICTS.validMs, isIntact });
+    this.verdicts.set(sha256, { mtimeMs, untilMs: performance.now() + VERDICTS.validMs });
   }
 
   private pathOf(name: string): string {

@@ -122,12 +122,10 @@ export class StoreMirror {
 
   /** Resolves with whether this master has an intact copy. A damaged copy is deleted, and later pulled again. */
   async verify(sha256: string): Promise<boolean> {
-    const isIntact = await this.disk.isIntact(sha256);
-    if (isIntact === true) return true;
-    if (isIntact === false) {
+    const outcome = await this.disk.removeIfDamaged(sha256);
+    if (outcome === 'intact') return true;
+    if (outcome === 'removed')
       this.context.logger.warn({ sha256 }, 'a stored file is damaged, and is copied again');
-      await this.disk.remove(sha256);
-    }
     // Schedule no pull of a file that no master had, or two masters that both lack it would keep prompting each other.
     if (this.kind.sizeOf(sha256) !== null && !this.lost.has(sha256)) this.lookAt(sha256, RETRY.firstMs);
     return false;
