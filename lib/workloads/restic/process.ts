@@ -6,6 +6,7 @@ import { TepuiError } from '../../base/primitives/index.js';
 import { startTool, type RunningTool } from '../../base/tools/index.js';
 import type { api } from '../../protocol/wire/index.js';
 import { resticFailure } from './failures.js';
+import { paceProcess } from './pacing.js';
 import { RetryWatch } from './retries.js';
 import { checkStorage, storageOptions } from './storage.js';
 
@@ -27,7 +28,7 @@ export interface ResticRunOptions {
   readonly read?: (stdout: Readable) => Promise<void>;
   /** Returns the progress in bytes. While it grows, failing requests to the storage do not abort the command. */
   readonly doneBytes?: () => number;
-  /** The most cores that restic keeps busy. Default: all. */
+  /** The most cores that restic keeps busy: a whole number, or a part of one core. Default: all. */
   readonly cores?: number | undefined;
   /** The time limit of the command. Set it only for commands that read little from the storage. */
   readonly timeoutMs?: number;
@@ -70,7 +71,7 @@ export async function runRestic(
       RESTIC_REPOSITORY: repositoryUrl(access),
       RESTIC_PASSWORD: access.password,
       RESTIC_PROGRESS_FPS: '1',
-      ...(options.cores !== undefined && { GOMAXPROCS: String(options.cores) }),
+      ...(options.cores !== undefined && { GOMAXPROCS: String(Math.ceil(options.cores)) }),
     };
     // Kill restic when this process dies. It would otherwise take the closed pipe for the end of a dump, and save it.
     const setpriv = findProgram('setpriv');
@@ -104,11 +105,12 @@ async function supervise(
   tool: RunningTool,
   command: string,
   sshLog: string | undefined,
-  { signal, input, read, timeoutMs, doneBytes }: ResticRunOptions,
+  { signal, input, read, timeoutMs, doneBytes, cores = Infinity }: ResticRunOptions,
 ): Promise<string | null> {
   const { child } = tool;
   const timers: Partial<Record<'limit' | 'kill', NodeJS.Timeout | undefined>> = {};
   const retries = new RetryWatch();
+  const endPacing = cores < 1 ? paceProcess(child, cores) : undefined;
   let stderr = '';
   let failure: Error | undefined;
   let abandon: () => void;
@@ -143,6 +145,7 @@ async function supervise(
     ]);
     if (child.pid === undefined) failure ??= error!;
   } finally {
+    endPacing?.();
     signal?.removeEventListener('abort', abort);
     for (const timer of Object.values(timers)) clearTimeout(timer);
   }

@@ -4,12 +4,13 @@ import { once } from 'node:events';
 import fs from 'node:fs';
 import { getPriority } from 'node:os';
 import path from 'node:path';
-import { Readable } from 'node:stream';
+import { PassThrough, Readable } from 'node:stream';
 import { pruneRepository } from '../../../lib/platform/backups/master-runs.js';
 import { Repository, clusterAccess, type BackupKind } from '../../../lib/workloads/restic/index.js';
 import type { api } from '../../../lib/protocol/wire/index.js';
 import { tempDirectory } from '../../support/temp-directory.js';
 import { eventually } from '../../support/eventually.js';
+import { processState } from '../../../chaos/cluster/process-state.js';
 import { S3Server } from '../../../chaos/outside/s3.js';
 import { startSftp } from './support/sftp.js';
 import { installTools, laterResticDirectory } from './support/tools.js';
@@ -79,6 +80,23 @@ for (const release of ['0.14', '0.18'])
       const repository = new Repository(clusterAccess(s3.storage, 'right'), below('work'), undefined, 3);
       await repository.save({ name: 'narrow', kind: 'consistent', run: 'r', from: below('files'), wrapper });
       assert.equal(fs.readFileSync(below('cores'), 'utf8'), '3');
+    });
+
+    it('is written in turns with other work if its user allows half a core', async () => {
+      const wrapper = ['sh', '-c', 'printf "$GOMAXPROCS $$" > "$0"; exec "$@"', below('half')];
+      const input = new PassThrough();
+      const saving = open().run(['backup', '--stdin', '--host=paced'], { input, wrapper, cores: 0.5 });
+      const recorded = (): string[] => fs.readFileSync(below('half'), 'utf8').split(' ');
+      try {
+        await eventually(() => fs.existsSync(below('half')) && recorded().length === 2, 30_000);
+        for (const state of ['stopped', 'alive', 'stopped'])
+          await eventually(() => processState(Number(recorded()[1])) === state, 30_000);
+      } finally {
+        input.end('row');
+        await saving;
+      }
+      assert.equal(recorded()[0], '1');
+      assert.equal((await open().query(['snapshots', '--host=paced'])).length, 1);
     });
 
     it('ends a cancelled backup whose process has to be killed', async () => {

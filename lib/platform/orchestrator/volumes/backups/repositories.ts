@@ -31,10 +31,16 @@ export const BACKUP_CONFIGURATION: readonly Pick<RecordWrite, 'namespace' | 'key
 const ACCESS = ownCodec<api.RepositoryAccess>('tepui.v1.RepositoryAccess');
 /** The most listings of backups that may be queued. A limit is needed because a caller may name any role. */
 const QUEUED_LISTINGS = 1_000;
-/** How many cores restic may use. A nice level would not do, since the master's cgroup outweighs all tasks together. */
-const RESTIC_CORES = Math.ceil(availableParallelism() / 2);
 
 type Listing<Item> = (repository: Repository) => Promise<Item[]>;
+
+/**
+ * Returns how many of the host's cores restic may use. A nice level would not do, since the master's cgroup outweighs
+ * all tasks together.
+ */
+export function resticCores(hostCores: number): number {
+  return hostCores === 1 ? 0.5 : Math.ceil(hostCores / 2);
+}
 
 export function notConfigured(): TepuiError {
   return new TepuiError(
@@ -90,7 +96,8 @@ export class Repositories {
   }
 
   async open(role: string, signal?: AbortSignal, area?: RepositoryArea): Promise<Repository> {
-    return new Repository(await this.access(role, area), this.workDir, signal, RESTIC_CORES);
+    const cores = resticCores(availableParallelism());
+    return new Repository(await this.access(role, area), this.workDir, signal, cores);
   }
 
   /**
