@@ -62,5 +62,5 @@ export function describeMisfit(agents: Iterable<HostedAgent>, record: TaskRecord
   if (reasons.size === 0) return 'the cluster has no active agent for this scheduler';
   const short = needs.find(({ wanted, largest }) => largest < wanted);
   if (short === undefined) return `it fits on no agent: none ${[...reasons].join(' and ')}`;
-  return `it fits on no agent: it needs ${short.wanted} ${short.name}, and the largest agent has ${short.largest}`;
+  return `it fits on no agent: it needs ${short.wanted} ${short.name}, and the largest agent has ${short.largest} that no other role has reserved`;
 }

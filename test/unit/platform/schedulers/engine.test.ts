@@ -139,7 +139,9 @@ describe("the masters' queue of a scheduler", () => {
   it('applies new limits to a waiting task, and refuses another identity', async () => {
     await rig.steps([submit('a', { cpus: 9, env: { A: '1', B: '2' } })]);
     await rig.pass(4_000);
-    assert.deepEqual(await reasons(), ['it fits on no agent: it needs 9 cpus, and the largest agent has 2']);
+    assert.deepEqual(await reasons(), [
+      'it fits on no agent: it needs 9 cpus, and the largest agent has 2 that no other role has reserved',
+    ]);
     const [other, smaller] = await rig.steps([
       submit('a', { env: { A: '2', B: '2' } }),
       submit('a', { env: { B: '2', A: '1' } }),
