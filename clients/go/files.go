@@ -66,6 +66,10 @@ func (s *Scheduler) Upload(ctx context.Context, path string, options ...Transfer
 				s.reporter.notify(Notice{Kind: "skipped", Message: fmt.Sprintf("the upload of %q leaves out %d special files, unusual "+
 					"names, or links that are broken or lead out, such as %q", path, len(skipped), skipped[0])})
 			}
+			if ignored := packed.GitIgnored; len(ignored) > 0 {
+				s.reporter.notify(Notice{Kind: "skipped", Message: fmt.Sprintf("the upload of %q leaves out %d paths that Git ignores, "+
+					"such as %q; to send an ignored file, write !NAME in .tepuiignore", path, len(ignored), ignored[0])})
+			}
 			file = &File{Size: uint64(packed.Size()), Directory: true}
 			return t.send(packed, file)
 		}

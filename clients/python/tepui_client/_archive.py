@@ -38,6 +38,8 @@ class Archive:
         self._root = root.resolve()
         #: The paths that an archive cannot hold, such as sockets and links that lead out.
         self.unfit: list[str] = []
+        #: The paths that are left out because of Git's ignore files.
+        self.git_ignored: list[str] = []
         self._has_ignored = False
         self._entries: list[tarfile.TarInfo] = []
         self._starts = [0]
@@ -60,6 +62,8 @@ class Archive:
             status = (path := directory / name).lstat()
             if rules and rules.ignores(path, stat.S_ISDIR(status.st_mode)):
                 self._has_ignored |= name != ".git"
+                if not rules.without_git().ignores(path, stat.S_ISDIR(status.st_mode)):
+                    self.git_ignored.append(path.relative_to(self._root).as_posix())
                 continue
             entry = tarfile.TarInfo(path.relative_to(self._root).as_posix())
             if stat.S_ISDIR(status.st_mode):

@@ -82,6 +82,9 @@ class IgnoreRules:
             _read(directory, ".tepuiignore") + self.own, _read(directory, ".gitignore") + self.git
         )
 
+    def without_git(self) -> IgnoreRules:
+        return IgnoreRules(self.own, [])
+
     def ignores(self, path: Path, is_directory: bool) -> bool:
         if path.name == ".git":
             return True

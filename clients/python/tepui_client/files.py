@@ -89,6 +89,10 @@ class FileClient:
         if archive.unfit:
             text = "%s: %d special files, odd names or links that lead out are not uploaded, such as %r"
             log.warning(text, path, len(archive.unfit), archive.unfit[0])
+        if archive.git_ignored:
+            text = "%s: %d paths that Git ignores are not uploaded, such as %r; %s"
+            remedy = "to send an ignored file, write !NAME in .tepuiignore"
+            log.warning(text, path, len(archive.git_ignored), archive.git_ignored[0], remedy)
         sha256 = await self._send(str(path), archive.read, archive.size, on_progress)
         return FileReference(sha256, archive.size, directory=True)
 

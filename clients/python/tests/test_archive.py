@@ -74,6 +74,11 @@ class ArchiveTest(unittest.TestCase):
         self.assertEqual(self.files(self.root), [".env.ok", "data/a"])
         self.assertEqual(len(Archive(self.root, ignoring=True).unfit), 5)
 
+    def test_it_lists_only_what_gits_ignore_files_leave_out_as_git_ignored(self):
+        self.write({".env": "", ".git/HEAD": "", "sub/a.csv": "", "b.csv": "", "c.csv": ""})
+        self.write({".gitignore": "*.csv", ".tepuiignore": "b.csv\n!c.csv"})
+        self.assertEqual(Archive(self.root, ignoring=True).git_ignored, ["sub/a.csv"])
+
     def test_a_directory_whose_files_are_all_ignored_is_refused(self):
         self.write({".gitignore": "*", "sub/a": ""})
         self.assertRaisesRegex(NotDoneError, "leave out all files", Archive, self.root, ignoring=True)

@@ -1,2 +1,3 @@
 export { FileClient } from './client.js';
+export { describeOmissions } from './omissions.js';
 export type * from './types.js';

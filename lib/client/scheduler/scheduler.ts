@@ -2,7 +2,12 @@ import { TepuiError, randomHex, type Random } from '../../base/primitives/index.
 import { asTepuiError } from '../../protocol/net/index.js';
 import type { Given, api } from '../../protocol/wire/index.js';
 import { systemPorts, type ClientPorts } from '../connection/connection.js';
-import type { DownloadOptions, FileReference, UploadOptions } from '../files/index.js';
+import {
+  describeOmissions,
+  type DownloadOptions,
+  type FileReference,
+  type UploadOptions,
+} from '../files/index.js';
 import {
   ANY,
   FLAG,
@@ -200,7 +205,15 @@ export class Scheduler {
    */
   async upload(path: string, options: UploadOptions = {}): Promise<FileReference> {
     checkOptions('upload', options, TRANSFER_OPTIONS);
-    return this.client.transfer((files) => files.upload(path, options));
+    return this.client.transfer((files) =>
+      files.upload(path, {
+        ...options,
+        onListed: (listing) => {
+          for (const message of describeOmissions(path, listing))
+            this.client.reporter.notify({ kind: 'skipped', message });
+        },
+      }),
+    );
   }
 
   /**

@@ -54,7 +54,7 @@ export interface SchedulerConnectOptions extends Omit<SchedulerOptions, 'replica
   readonly principal?: string;
 }
 
-/** Something that a `Scheduler` deals with by itself, but that explains a delay. */
+/** Something that a `Scheduler` deals with by itself, but that explains a delay or a missing file. */
 export interface SchedulerNotice {
   /**
    * - `standby`: another replica is active, and this one waits.
@@ -63,9 +63,10 @@ export interface SchedulerNotice {
    * - `idle`: the scheduler has had no task for 10 s, and the program has not called `finish`. It comes once.
    * - `retry`: an attempt has failed, and the task will run again.
    * - `trouble`: the masters are unreachable, or a write was refused. The scheduler keeps trying.
+   * - `skipped`: `upload` leaves out files that Git ignores, or that a stored directory cannot hold.
    * - `detached`: the program closes or is interrupted, and its tasks go on.
    */
-  readonly kind: 'standby' | 'active' | 'waiting' | 'idle' | 'retry' | 'trouble' | 'detached';
+  readonly kind: 'standby' | 'active' | 'waiting' | 'idle' | 'retry' | 'trouble' | 'skipped' | 'detached';
   /** One line of text. */
   readonly message: string;
   /** The id of the task that the notice is about. */

@@ -1,7 +1,7 @@
 // Tags: slow, ci
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
-import { chmodSync, existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { chmodSync, existsSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { shellLine } from '../../../lib/base/primitives/index.js';
 import {
@@ -368,6 +368,24 @@ describe('Scheduler, on a secure cluster', function () {
       }),
     );
     assert.deepEqual(outputs, { './a': file, 'dir/': directory });
+  });
+
+  it('says which files an upload leaves out, unless .tepuiignore or the defaults name them', async () => {
+    const scheduler = await start();
+    const data = `${dir}/data`;
+    for (const one of [data, `${dir}/.git`]) mkdirSync(one);
+    writeFileSync(`${dir}/.gitignore`, '*.csv');
+    writeFileSync(`${data}/.tepuiignore`, 'c.csv');
+    for (const one of ['a.csv', 'b.csv', 'c.csv', '.env']) writeFileSync(`${data}/${one}`, '');
+    symlinkSync('..', `${data}/out`);
+    await scheduler.upload(data);
+    assert.deepEqual(
+      notices.filter(({ kind }) => kind === 'skipped').map(({ message }) => message),
+      [
+        `the upload of "${data}" leaves out "a.csv" and 1 more by .gitignore; to send an ignored file, write !NAME in .tepuiignore`,
+        `the upload of "${data}" leaves out "out" as links that are broken or lead out of the directory`,
+      ],
+    );
   });
 
   it('replays a race whose branches each upload a file first', async () => {

@@ -49,6 +49,23 @@ describe("the commands for a scheduler's tasks", function () {
     directory.remove();
   });
 
+  it('say which files of an input are left out', async () => {
+    fs.mkdirSync(at('partial'));
+    fs.writeFileSync(at('partial/.gitignore'), 'rows');
+    fs.writeFileSync(at('partial/rows'), '');
+    const { stderr } = await attempt(
+      'submit',
+      'partial',
+      '--create',
+      '--input',
+      at('partial'),
+      '--wait',
+      '--',
+      'true',
+    );
+    assert.match(stderr, /^tepui: the upload of ".*partial" leaves out "rows" by \.gitignore/m);
+  });
+
   it('send files in, show the value, and download outputs without overwriting any', async () => {
     fs.mkdirSync(at('src'));
     fs.writeFileSync(at('src/words'), 'hello');

@@ -28,6 +28,8 @@ var ErrTooManyEntries = fmt.Errorf("it has more than %d files and directories", 
 type Archive struct {
 	// Skipped has the paths that were left out although no ignore rule names them.
 	Skipped []string
+	// GitIgnored has the paths that were left out because of Git's ignore files.
+	GitIgnored []string
 	// HasIgnored says whether an ignore rule has left something out, and HasFiles whether more than directories is left.
 	HasIgnored, HasFiles bool
 
@@ -75,7 +77,10 @@ func (a *Archive) visit(directory string, rules *ignoreRules) error {
 	for _, child := range children {
 		e := entry{name: path.Join(directory, child.Name()), start: a.end}
 		file := filepath.Join(a.root, e.name)
-		if rules.ignores(file, child.IsDir()) {
+		if ignored, byGit := rules.ignores(file, child.IsDir()); ignored {
+			if byGit {
+				a.GitIgnored = append(a.GitIgnored, e.name)
+			}
 			a.HasIgnored = a.HasIgnored || e.name != ".git"
 			continue
 		}

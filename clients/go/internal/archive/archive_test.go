@@ -61,6 +61,13 @@ func TestAnArchiveHasTheSameBytesAsInOtherLanguagesAndUnpacksToItself(t *testing
 	}
 }
 
+func TestOnlyWhatGitsIgnoreFilesLeaveOutIsListedAsGitIgnored(t *testing.T) {
+	a := must(Pack(directoryAfter(t, "mkdir .git; touch a.csv b.csv c.csv .env; echo '*.csv' > .gitignore; printf 'b.csv\\n!c.csv' > .tepuiignore"), true))
+	if !slices.Equal(a.GitIgnored, []string{"a.csv"}) {
+		t.Fatalf("listed %q", a.GitIgnored)
+	}
+}
+
 func TestPipesAndLinksThatLeadNowhereOrOutAreSkipped(t *testing.T) {
 	a := must(Pack(directoryAfter(t, "mkfifo pipe; ln -s .. out; ln -s missing broken; ln -s . self; touch 'a\nb'"), true))
 	if !slices.Equal(a.Skipped, []string{"a\nb", "broken", "out", "pipe"}) || !slices.Equal(filesOf(a), []string{"self"}) {

@@ -56,18 +56,19 @@ func (r *ignoreRules) enter(directory string) (*ignoreRules, error) {
 	return &ignoreRules{git: slices.Concat(r.git, git), own: slices.Concat(r.own, own)}, err
 }
 
-func (r *ignoreRules) ignores(file string, isDirectory bool) bool {
+// ignores says whether a file is left out, and whether one of Git's ignore files is the reason.
+func (r *ignoreRules) ignores(file string, isDirectory bool) (ignored, byGit bool) {
 	if r == nil || filepath.Base(file) == ".git" {
-		return r != nil
+		return r != nil, false
 	}
-	for _, patterns := range [][]pattern{r.own, r.git} {
+	for i, patterns := range [][]pattern{r.own, r.git} {
 		for _, p := range slices.Backward(patterns) {
 			if (isDirectory || !p.onlyDirectories) && p.matcher.MatchString(strings.TrimPrefix(file, p.base)) {
-				return !p.negated
+				return !p.negated, !p.negated && i > 0
 			}
 		}
 	}
-	return false
+	return false, false
 }
 
 func readPatterns(base, name string) ([]pattern, error) {

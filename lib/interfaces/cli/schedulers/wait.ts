@@ -11,7 +11,7 @@ export function note({ json, io }: Context, text: string): void {
   if (!json) io.err(`tepui: ${printable(text)}\n`);
 }
 
-/** Runs `action` with a Scheduler that prints only outages and notices about `taskId`. Ctrl-C closes that Scheduler. */
+/** Runs `action` with a Scheduler that prints only outages, skipped files and notices about `taskId`. Ctrl-C closes that Scheduler. */
 export function withScheduler(
   context: Context,
   options: Options,
@@ -25,7 +25,7 @@ export function withScheduler(
         ...options,
         signal,
         onNotice: ({ kind, id, message }) => {
-          if (kind === 'trouble' || id === taskId) note(context, message);
+          if (kind === 'trouble' || kind === 'skipped' || id === taskId) note(context, message);
         },
         onProgress: () => {},
       },
