@@ -1,4 +1,5 @@
 import {
+  authService,
   mesosOperatorService,
   operatorService,
   schedulersService,
@@ -73,11 +74,17 @@ export class Operator {
   /** The weights of roles in fair sharing. */
   readonly weights: Weights = new Weights((call) => this.call(call));
   /** The resources that agents reserve for roles. */
-  readonly reservations: Reservations = new Reservations((call) => this.call(call));
+  readonly reservations: Reservations = new Reservations(
+    (call) => this.call(call),
+    (request) => this.invoke(authService.methods.whoAmI, request),
+  );
   /**
    * Mesos's persistent volumes, addressed by agent and id. For the volumes of services and jobs, use `namedVolumes`.
    */
-  readonly volumes: Volumes = new Volumes((call) => this.call(call));
+  readonly volumes: Volumes = new Volumes(
+    (call) => this.call(call),
+    (request) => this.invoke(authService.methods.whoAmI, request),
+  );
   /** The volumes of services and jobs, addressed by name. */
   readonly namedVolumes: NamedVolumes = new NamedVolumes(
     (method, request, extraMs = 0) => this.invoke(method, request, this.timeoutMs + extraMs),

@@ -18,6 +18,7 @@ import {
 } from '../../../base/resources/index.js';
 import { agentResources, allAgentResources, diskRoot, type AgentResources } from './agent-resources.js';
 import type { SendCall } from './calls.js';
+import { defaultOwner, type AskIdentity } from './owner.js';
 
 /**
  * The resources that one agent reserves for one role, with the same type, principal and disk. `resources` is in Mesos's
@@ -50,16 +51,18 @@ export interface ReserveOptions extends UnreserveOptions {
    * used.
    */
   readonly from?: string | undefined;
-  /** The principal to record in the reservation. Default: none. */
+  /** The principal to record in the reservation. Default: none, or the caller if it may release only its own. */
   readonly principal?: string | undefined;
 }
 
 /** Reads and changes the resources that agents reserve for roles, as `operator.reservations`. */
 export class Reservations {
   private readonly send: SendCall;
+  private readonly askIdentity: AskIdentity;
 
-  constructor(send: SendCall) {
+  constructor(send: SendCall, askIdentity: AskIdentity) {
     this.send = send;
+    this.askIdentity = askIdentity;
   }
 
   /** Lists the reservations of all agents, including unreachable agents. */
@@ -77,8 +80,9 @@ export class Reservations {
     resources: string,
     options: ReserveOptions = {},
   ): Promise<void> {
-    const { from = null, principal = null } = options;
+    const { from = null } = options;
     checkRole(role);
+    const principal = options.principal ?? (await defaultOwner(this.askIdentity, 'reservation.delete', role));
     const source = await this.find(agentId, resources, options, {
       matches: (one) => reservedRole(one) === from,
       text: from === null ? 'unreserved' : `reserved for ${from}`,

@@ -11,6 +11,7 @@ import {
 import type { mesos } from '../../../protocol/wire/index.js';
 import { agentResources, allAgentResources, diskRoot } from './agent-resources.js';
 import type { SendCall } from './calls.js';
+import { defaultOwner, type AskIdentity } from './owner.js';
 
 /** A Mesos persistent volume on an agent. */
 export interface Volume {
@@ -50,9 +51,11 @@ export interface VolumeSpec {
 /** Reads and changes Mesos's persistent volumes, as `operator.volumes`. */
 export class Volumes {
   private readonly send: SendCall;
+  private readonly askIdentity: AskIdentity;
 
-  constructor(send: SendCall) {
+  constructor(send: SendCall, askIdentity: AskIdentity) {
     this.send = send;
+    this.askIdentity = askIdentity;
   }
 
   /** Lists the persistent volumes of all agents, including unreachable agents. */
@@ -93,9 +96,11 @@ export class Volumes {
       );
     }
     const space = sized(piece, sizeMb);
+    const principal = await defaultOwner(this.askIdentity, 'volume.delete', role);
+    const persistence = principal === null ? { id } : { id, principal };
     const volume: mesos.Resource = {
       ...space,
-      disk: { ...space.disk, persistence: { id }, volume: { container_path: path, mode: 'RW' } },
+      disk: { ...space.disk, persistence, volume: { container_path: path, mode: 'RW' } },
       ...(spec.shared === true ? { shared: {} } : {}),
     };
     await this.send({

@@ -1,4 +1,7 @@
 import { SeededRandom, TepuiError, TurnBudget } from '../../../../lib/base/primitives/index.js';
+import { withAdmission } from '../../../../lib/interfaces/api/admit.js';
+import { serve } from '../../../../lib/interfaces/api/index.js';
+import { authService } from '../../../../lib/protocol/wire/index.js';
 import { agentHandlers } from '../../../../lib/interfaces/api/grpc/agent.js';
 import { GrpcListener, type GrpcListenerOptions } from '../../../../lib/interfaces/api/grpc/listener.js';
 import { relayHandlers } from '../../../../lib/interfaces/api/grpc/relay.js';
@@ -6,7 +9,7 @@ import { AttemptFinder } from '../../../../lib/platform/schedulers/index.js';
 import { mesosOperatorHandlers } from '../../../../lib/interfaces/api/grpc/mesos-operator.js';
 import { schedulerHandlers } from '../../../../lib/interfaces/api/grpc/scheduler.js';
 import { CoordinationService, ZnodeServices } from '../../../../lib/cluster/coordination/index.js';
-import { ACCESS_NAMESPACES, encodeReport } from '../../../../lib/cluster/master/index.js';
+import { ACCESS_NAMESPACES, authHandlers, encodeReport } from '../../../../lib/cluster/master/index.js';
 import { GrpcChannel, channelCredentials, type ClientStream } from '../../../../lib/protocol/net/index.js';
 import type { Backup, BackupOptions } from '../../../../lib/consensus/replica/index.js';
 import { AgentWorld } from '../../cluster/master/agents/agent-world.js';
@@ -58,6 +61,12 @@ export class ListenerWorld extends AgentWorld {
       }),
       agents: agentHandlers(this.services[0]!, null),
       backups: { begin: (options) => this.beginBackup(options) },
+      more: [
+        withAdmission(
+          serve(authService, authHandlers(master.authority, this.replica, this.group.time)),
+          master.authority,
+        ),
+      ],
       warnings: () => this.warnings,
       wallMs: () => Date.now(),
       every: (ms, callback) => {

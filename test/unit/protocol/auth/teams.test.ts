@@ -108,6 +108,27 @@ describe('two teams on three masters', () => {
     return { agent_id: { value: agentId }, resources };
   }
 
+  describe('a token that may delete only what it owns', () => {
+    it("undoes its own reservation and volume, but not an admin's", async () => {
+      const fay = cluster.operator(await cluster.token('fay', ['framework']));
+      const name = { id: 'data', role: 'own' };
+      await fay.reservations.reserve(agentId, 'own', 'disk:20');
+      await fay.volumes.create(agentId, { ...name, sizeMb: 10 });
+      await fay.volumes.resize(agentId, name, 20);
+      await fay.volumes.destroy(agentId, name);
+      await fay.reservations.unreserve(agentId, 'own', 'disk:20');
+
+      await cluster.admin.reservations.reserve(agentId, 'own', 'disk:20');
+      const listed = (await cluster.admin.reservations.list()).filter(({ role }) => role === 'own');
+      assert.deepEqual(
+        listed.map(({ principal }) => principal),
+        [null],
+      );
+      await assert.rejects(fay.reservations.unreserve(agentId, 'own', 'disk:20'), DENIED);
+      await cluster.admin.reservations.unreserve(agentId, 'own', 'disk:20');
+    });
+  });
+
   describe("team A's token", () => {
     it("cannot subscribe in B's role, or in both", async () => {
       await assert.rejects(framework(tokenA, 'x', { roles: ['b'] }).framework.start(), DENIED);
