@@ -153,7 +153,10 @@ class GrpcConnection implements MasterConnection {
   /** A master with TLS drops a plaintext connection, whereas a stopped one lets the deadline pass. */
   private healthCheckError(error: TepuiError): TepuiError {
     if (this.usesTls || error.code !== 'UNREACHABLE') return this.handshakeError(error);
-    return unreachable(this.address, 'closed the connection, so it may need TLS');
+    return unreachable(
+      this.address,
+      "closed the connection, so it may need TLS with the cluster's CA (TEPUI_TLS_CA)",
+    );
   }
 
   private handshakeError(error: TepuiError): TepuiError {

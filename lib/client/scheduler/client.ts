@@ -237,7 +237,7 @@ export class SchedulerClient {
   private reportIdleness(): void {
     if (this.busyAt === Infinity) return;
     const now = this.ports.world.clock.monotonicMs();
-    if (this.openTasks() + this.results.size > 0) this.busyAt = now;
+    if (this.openTasks() + this.results.size > 0 || this.requests.isBusy) this.busyAt = now;
     if (now - this.busyAt < IDLE_NOTICE_MS) return;
     this.busyAt = Infinity;
     const message =

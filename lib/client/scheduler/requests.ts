@@ -52,6 +52,11 @@ export class SchedulerUnaryCalls {
     return this.track(work((this.fileClient ??= this.newFileClient())));
   }
 
+  /** Whether a call or a transfer of a file is under way. */
+  get isBusy(): boolean {
+    return this.callCount > 0;
+  }
+
   async remove(request: Given<api.RemoveSchedulerRequest>): Promise<void> {
     await this.track(this.requests.send(schedulersService.methods.removeScheduler, request, 'changes-once'));
   }

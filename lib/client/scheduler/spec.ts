@@ -148,9 +148,23 @@ export function wireSpecOf(given: RunSpec): Given<api.ScheduledTask> {
     inputs: inputs && Object.fromEntries(Object.entries(inputs).map(([path, file]) => [path, { ...file }])),
     outputs: spec.outputs?.slice(),
   } satisfies Record<keyof api.ScheduledTask, unknown>;
-  // Encoding checks the size.
-  scheduledTaskCodec.encode(wire as api.ScheduledTask);
+  checkSpecSize(wire as api.ScheduledTask);
   return wire;
+}
+
+function checkSpecSize(wire: api.ScheduledTask): void {
+  try {
+    scheduledTaskCodec.encode(wire);
+  } catch (cause) {
+    if (!(cause instanceof TepuiError && cause.code === 'TOO_LARGE')) throw cause;
+    const { fields } = cause;
+    const task = wire.id === '' ? 'a task' : `the task ${JSON.stringify(wire.id)}`;
+    throw new TepuiError(
+      'TOO_LARGE',
+      `${task} has ${String(fields['sizeBytes'])} bytes in its command, variables and other fields, and the limit is ${String(fields['limitBytes'])}. Upload large data, and pass it in \`inputs\``,
+      { cause, fields },
+    );
+  }
 }
 
 /** Returns a key that is equal for specs with an equal identity, whatever the order of their entries. */

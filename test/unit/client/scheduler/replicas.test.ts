@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { posix } from 'node:path';
-import { Tree, type Scheduler } from '../../../../lib/client/index.js';
+import { Scheduler, Tree, type SchedulerNotice } from '../../../../lib/client/index.js';
 import { schedulersService, znodesService } from '../../../../lib/protocol/wire/index.js';
 import { ClientRig, failureOf, task } from './rig.js';
 
@@ -204,6 +204,23 @@ describe("a Scheduler's replicas", () => {
     for (const id of ['a', 'b']) await rig.end(scheduler, id);
     await rig.awaited(Promise.all([chain, finished]));
     assert.deepEqual([scheduler.isFinished, scheduler.counts.succeeded], [true, 2]);
+  });
+
+  it('does not say that it is idle while it uploads', async () => {
+    const { dial, world } = rig.clientPorts;
+    const withSlowFiles: typeof dial = (address) => {
+      const connection = dial(address);
+      const call = connection.call.bind(connection);
+      connection.call = (method, ...rest) =>
+        method.path.endsWith('/WriteFile') ? new Promise(() => {}) : call(method, ...rest);
+      return connection;
+    };
+    const onNotice = (notice: SchedulerNotice) => void rig.notices.push(notice);
+    const options = { name: 's', addresses: ['m1:1'], onNotice };
+    const scheduler = await rig.awaited(Scheduler.start(options, { dial: withSlowFiles, world }));
+    scheduler.upload(import.meta.filename).catch(() => {});
+    await rig.pass(20_000);
+    assert.deepEqual(rig.noticeKinds, []);
   });
 
   it('says once that it is idle if the program calls neither run nor finish', async () => {

@@ -73,6 +73,9 @@ describe("the wire form of a task's spec", () => {
   });
 
   it('has at most 256 KiB', () => {
-    assert.throws(() => wireSpecOf({ ...PLAIN, env: { A: 'x'.repeat(256 << 10) } }), { code: 'TOO_LARGE' });
+    assert.throws(() => wireSpecOf({ ...PLAIN, id: 'big', env: { A: 'x'.repeat(256 << 10) } }), {
+      code: 'TOO_LARGE',
+      message: /^the task "big" has \d+ bytes .* the limit is 262144\. Upload large data/,
+    });
   });
 });
