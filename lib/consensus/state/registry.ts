@@ -39,7 +39,7 @@ import { TREE_CODECS } from './tree/codec.js';
  * of specs. Masters report their level in `member-info`, and a command is proposed only once every master has reached
  * the command's level.
  */
-export const COMMAND_LEVEL = 17;
+export const COMMAND_LEVEL = 18;
 
 /**
  * The lowest command level. It stands for what the previous release knows, which needs no check of its own, because

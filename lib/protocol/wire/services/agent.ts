@@ -36,7 +36,7 @@ import {
 } from '../struct.js';
 
 /** The agent protocol version of this release. `Register.protocol` in agent.proto lists what each version adds. */
-export const AGENT_PROTOCOL = 6;
+export const AGENT_PROTOCOL = 7;
 
 /** Identifies one run of an executor on an agent, from its start to its exit. */
 export interface ExecutorRun {
