@@ -86,15 +86,21 @@ class Reach:
             roots=self._own.roots(self.modules),
         )
 
+    def dynamic_imports(self) -> set[str]:
+        """Returns the words that may name a module, as in `importlib.import_module("yaml")`."""
+        return self._words.names if self._imports_dynamically() else set()
+
+    def _imports_dynamically(self) -> bool:
+        return any(one <= self._words.names for one in _DYNAMIC_IMPORTS)
+
     def _is_reached(self, module: str) -> bool:
         """The agent imports each such module, and may lack the libraries of a package's other modules."""
         return self._is_exposed(module) or any(f"{one}.".startswith(f"{module}.") for one in self.modules)
 
     def _is_exposed(self, module: str) -> bool:
         """Whether the code may have the module as an object."""
-        words = self._words
-        is_imported = module.rpartition(".")[2] in words.imports
-        return is_imported or module in self._exposed or any(one <= words.names for one in _DYNAMIC_IMPORTS)
+        is_imported = module.rpartition(".")[2] in self._words.imports
+        return is_imported or module in self._exposed or self._imports_dynamically()
 
     def _read(self, value: Any) -> None:
         if id(value) in self._seen:

@@ -119,12 +119,19 @@ class OwnModules:
         return {name: one for top in self.needed_by(names) for name, one in self._loaded.get(top, {}).items()}
 
     def needed_by(self, names: Iterable[str]) -> frozenset[str]:
+        return frozenset(name for name in self._imported_by(names) if self._read[name].files)
+
+    def libraries_of(self, names: Iterable[str]) -> set[str]:
+        """Returns the top-level modules that do not travel, among these and all that the caller's import."""
+        return {name for name in self._imported_by(names) if not self._read[name].files}
+
+    def _imported_by(self, names: Iterable[str]) -> set[str]:
         seen: set[str] = set()
         unseen = {name.partition(".")[0] for name in names}
         while unseen:
             seen.add(name := unseen.pop())
             unseen |= self._package(name).imports - seen
-        return frozenset(name for name in seen if self._read[name].files)
+        return seen
 
     def files(self, names: frozenset[str]) -> dict[str, bytes]:
         """Returns the sources and data files of these top-level modules, by their relative paths."""

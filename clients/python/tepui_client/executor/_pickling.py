@@ -24,6 +24,7 @@ from ._fingerprint import fingerprint
 from ._globals import Reach
 from ._modules import OwnModules
 from ._outcomes import ResultUnpickler
+from ._versions import Versions
 
 #: A larger argument or buffer is a file of its own, which calls share. Pickle's frames are smaller.
 _SHARED_BYTES = 256 << 10
@@ -46,6 +47,8 @@ class Call:
     inputs: dict[str, Blob]
     #: The classes that were sent as copies, by the names under which they come back.
     classes: dict[str, type]
+    #: The versions of the distributions that it imports. They are no part of the id.
+    versions: dict[str, str]
 
 
 class RemoteTraceback(Exception):
@@ -94,6 +97,9 @@ class _CallPickler(CopyingPickler):
             self.modules.update(_imported_by(value.__code__, value.__globals__.get("__package__") or ""))
         elif isinstance(value, type) and reduced is not NotImplemented and len(reduced) > 2:
             self.classes.append(value)
+        elif type(value).__name__ == "ufunc":
+            # SciPy's functions of this type do not name their module.
+            self.modules.add(pickle.whichmodule(value, value.__name__))  # type: ignore[attr-defined]
         elif isinstance(value, type) or callable(value):
             self.modules.add(str(getattr(value, "__module__", "")))
         return reduced
@@ -118,17 +124,22 @@ class Packer:
 
     With an `identity`, which stands for the executor's options, a call has the same id in every run.
     `variables` names the environment variables that its calls get with other values than this process has.
+    `libraries` has the directories of the distributions whose versions a call notes.
     """
 
     def __init__(
-        self, modules: Sequence[str], identity: object | None, variables: Collection[str] = ()
+        self,
+        modules: Sequence[str],
+        identity: object | None,
+        variables: Collection[str] = (),
+        libraries: Sequence[str] = (),
     ) -> None:
         self._lock = threading.RLock()
         self._blobs: WeakValueDictionary[str, Blob] = WeakValueDictionary()
         self._worker = self._share(worker_archive())
         self._own, self._always = OwnModules(), modules
         self._own.refresh()
-        self._variables = variables
+        self._variables, self._versions = variables, Versions(libraries)
         #: The digest and the archive of each set of top-level modules that a call has needed.
         self._archives: dict[frozenset[str], tuple[str, Blob | None]] = {}
         self._identity = identity
@@ -170,7 +181,8 @@ class Packer:
         inputs["worker.zip"] = self._worker
         if modules:
             inputs["modules.marshal"] = modules
-        return Call(id, pickle.dumps(pieces), inputs, classes)
+        libraries = self._own.libraries_of(pickler.modules | reach.modules) | reach.dynamic_imports()
+        return Call(id, pickle.dumps(pieces), inputs, classes, self._versions.of(libraries))
 
     def _id_suffix(self, call: object) -> str:
         if self._identity is None:
