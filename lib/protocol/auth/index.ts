@@ -48,6 +48,7 @@ export {
   schedulerPathOf,
   schedulersPathOf,
   teamSchedulerPathOf,
+  teamSchedulersPathOf,
 } from './scheduler-paths.js';
 export {
   DEFAULT_UIDS,

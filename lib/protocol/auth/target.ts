@@ -64,6 +64,8 @@ export interface Target {
    * describes only a target that the caller may read. Rules ignore it.
    */
   readonly requested?: boolean;
+  /** Set if the call changes the work of another team, which the audit log records whatever the action. Rules ignore it. */
+  readonly ofOtherTeam?: boolean;
 }
 
 export type TargetKind = 'role' | 'user' | 'framework' | 'owner' | 'name' | 'secret' | 'path';

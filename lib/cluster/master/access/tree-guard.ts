@@ -1,7 +1,14 @@
-import { HOST_LOCK, SCHEDULERS_PATH, isBelowSchedulers, type Access } from '../../../protocol/auth/index.js';
+import {
+  HOST_LOCK,
+  SCHEDULERS_PATH,
+  isBelowSchedulers,
+  schedulersPathOf,
+  teamSchedulersPathOf,
+  type Access,
+} from '../../../protocol/auth/index.js';
 import { TepuiError } from '../../../base/primitives/index.js';
 import type { Authority } from './authority.js';
-import { CallerAccess } from './caller-access.js';
+import { CallerAccess, teamsOf } from './caller-access.js';
 
 const ROUTE = 'reserved znodes';
 const QUOTAS = '/zookeeper/quota/';
@@ -42,7 +49,8 @@ export class TreeGuard {
     if (this.authority.mode === 'off') return null;
     if (!this.isMastersPath(path)) {
       try {
-        caller.access.check(action, { path });
+        const ofOtherTeam = action === 'tree.write' && isInOthersScheduler(caller.access, path);
+        caller.access.check(action, { path, ofOtherTeam });
       } catch (error) {
         if (error instanceof TepuiError) return error;
         throw error;
@@ -143,6 +151,12 @@ export class TreeGuard {
  */
 function operatesHosts(access: Access): boolean {
   return access.allows('agent.drain') || access.allows('leader.transfer');
+}
+
+function isInOthersScheduler(access: Access, path: string): boolean {
+  if (!isBelowSchedulers(path)) return false;
+  const own = [schedulersPathOf(access.principal.name), ...teamsOf(access).map(teamSchedulersPathOf)];
+  return !own.some((top) => isWithin(path, top));
 }
 
 function isWithin(path: string, top: string): boolean {

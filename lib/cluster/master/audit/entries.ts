@@ -1,16 +1,17 @@
-import { wordMatcher } from '../../../base/primitives/index.js';
+import { appendAt, remembered, wordMatcher } from '../../../base/primitives/index.js';
 import { matchesPattern } from '../../../protocol/auth/index.js';
 import type { Replica } from '../../../consensus/replica/index.js';
 import { ANY_VERSION, type RecordView, type RecordWrite } from '../../../consensus/state/index.js';
 import { ownCodec, type api } from '../../../protocol/wire/index.js';
 
 /**
- * The namespaces that hold audit entries. Each is a ring buffer with its own limit, so refusals cannot push out
- * changes, and anonymous refusals cannot push out those of known principals.
+ * The namespaces that hold audit entries. Each is a ring buffer with its own limit, so neither refusals nor the
+ * tasks of a scheduler can push out changes, and anonymous refusals cannot push out those of known principals.
  */
-export type Ring = 'audit-changes' | 'audit-refusals' | 'audit-anonymous';
+export type Ring = 'audit-changes' | 'audit-interventions' | 'audit-refusals' | 'audit-anonymous';
 
-export const RINGS: readonly Ring[] = ['audit-changes', 'audit-refusals', 'audit-anonymous'];
+const REFUSAL_RINGS: readonly Ring[] = ['audit-refusals', 'audit-anonymous'];
+export const RINGS: readonly Ring[] = ['audit-changes', 'audit-interventions', ...REFUSAL_RINGS];
 
 export type Capacities = Readonly<Record<Ring, number>>;
 
@@ -69,12 +70,10 @@ export class AuditEntries {
     return RINGS.flatMap((namespace) => {
       const records = this.recordsOf(namespace);
       const added = entries.filter(({ ring, key }) => ring === namespace && !records.has(key));
-      const writes: RecordWrite[] = [];
       const excess = Math.min(records.size + added.length - capacities[namespace], MOST_DELETIONS);
-      for (const key of records.keys()) {
-        if (writes.length >= excess) break;
-        writes.push({ namespace, key, expectedVersion: ANY_VERSION, value: null });
-      }
+      const writes = (excess > 0 ? evicted([...records.values()], excess) : []).map(
+        ({ key }): RecordWrite => ({ namespace, key, expectedVersion: ANY_VERSION, value: null }),
+      );
       for (const { key, entry } of added)
         writes.push({ namespace, key, expectedVersion: 0, value: ENTRY.encode(entry) });
       return writes;
@@ -85,7 +84,7 @@ export class AuditEntries {
     const { after, before, principal, action, refused } = request;
     const hasWords = wordMatcher(words.replaceAll(/\*(?!\S)/g, ''));
     const limit = Math.min(request.limit || DEFAULT_PAGE, LONGEST_PAGE);
-    const records = (refused ? RINGS.slice(1) : RINGS)
+    const records = (refused ? REFUSAL_RINGS : RINGS)
       .flatMap((ring) => [...this.recordsOf(ring).values()])
       .filter(({ version }) => version > (after ?? 0) && (before === 0 || version < before))
       .sort(oldestFirst);
@@ -115,6 +114,19 @@ export class AuditEntries {
     }
     return records;
   }
+}
+
+const principalOf = remembered(({ value }: RecordView) => ENTRY.decode(value).principal);
+
+/**
+ * Chooses `count` of a full ring's records, which come oldest first. A principal that has more than half of them loses its
+ * own, so that its flood leaves the other half to the others.
+ */
+function evicted(records: readonly RecordView[], count: number): RecordView[] {
+  const byPrincipal = new Map<string, RecordView[]>();
+  for (const record of records) appendAt(byPrincipal, principalOf(record), record);
+  const flood = [...byPrincipal.values()].find((own) => own.length > records.length / 2) ?? [];
+  return [...new Set([...flood.slice(0, count), ...records.slice(0, count)])].slice(0, count);
 }
 
 function searchedTexts(entry: api.AuditEntry): string[] {

@@ -46,6 +46,7 @@ export class AuditLog {
   private readonly refusals: RefusalTally = new RefusalTally();
   private readonly waiting: Record<Ring, Waiting[]> = {
     'audit-changes': [],
+    'audit-interventions': [],
     'audit-refusals': [],
     'audit-anonymous': [],
   };
@@ -61,6 +62,7 @@ export class AuditLog {
     this.enabled = enabled;
     this.capacities = {
       'audit-changes': maxChanges,
+      'audit-interventions': maxChanges,
       'audit-refusals': maxRefusals,
       'audit-anonymous': maxRefusals,
     };
@@ -98,6 +100,12 @@ export class AuditLog {
       });
       void this.write();
     });
+  }
+
+  /** Records a change to the tasks or znodes of another team's scheduler. */
+  intervention(facts: AuditFacts): void {
+    this.add('audit-interventions', this.entryOf(facts));
+    void this.write();
   }
 
   refusal(facts: AuditFacts): void {

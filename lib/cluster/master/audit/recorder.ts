@@ -19,10 +19,11 @@ type Result = Pick<AuditFacts, 'result' | 'code'>;
 const MOST_TARGETS = 100;
 const LONGEST_TEXT = 500;
 const DONE: Result = { result: 'done', code: '' };
+const ALLOWED: Result = { result: 'allowed', code: '' };
 
 /** Turns the authority's decisions into audit entries: every refusal, and the outcome of every audited action. */
 export class AuditRecorder implements AccessHooks {
-  private readonly log: Pick<AuditLog, 'change' | 'refusal'>;
+  private readonly log: Pick<AuditLog, 'change' | 'intervention' | 'refusal'>;
   private readonly replica: Pick<Replica, 'stateMachine'>;
   /** For each call in progress, the audited actions that have been allowed so far, with their targets. */
   private readonly allowed: WeakMap<AuthenticatedCall, Map<Action, Set<string>>> = new WeakMap();
@@ -33,18 +34,20 @@ export class AuditRecorder implements AccessHooks {
   }
 
   decided({ call, action, target, refusal, enforced }: AccessDecision): void {
-    if (refusal === null && ACTIONS[action].audited !== true) return;
+    const isIntervention = target?.ofOtherTeam === true;
+    if (refusal === null && ACTIONS[action].audited !== true && !isIntervention) return;
     const described = target === null ? '' : describeTarget(target);
     if (refusal !== null) {
       const result = enforced ? 'refused' : 'would-refuse';
       this.log.refusal(this.factsOf(call, action, described, { result, code: refusal.code }));
       if (enforced) return void this.allowed.delete(call);
     }
+    if (isIntervention) return this.log.intervention(this.factsOf(call, action, described, ALLOWED));
     if (ACTIONS[action].audited !== true) return;
     // Record only "allowed", because the outcome is not known when this call ends: it arrives later on a stream, or at
     // an agent.
     if (call.action === 'framework.call' || (call.stream && action !== call.action))
-      return void this.log.change(this.factsOf(call, action, described, { result: 'allowed', code: '' }));
+      return void this.log.change(this.factsOf(call, action, described, ALLOWED));
     const actions = this.allowed.get(call) ?? new Map<Action, Set<string>>();
     const targets = actions.get(action) ?? new Set();
     if (described !== '') targets.add(targets.size < MOST_TARGETS ? described : 'and more');

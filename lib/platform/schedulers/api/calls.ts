@@ -12,6 +12,7 @@ import { refusedStep } from '../engine/inbox.js';
 import { taskIdOf } from '../engine/steps.js';
 import { answersCodec, callCodec, type SchedulerHead } from '../records.js';
 import { checkId, checkSpec, derivedId } from '../spec.js';
+import { auditSteps } from './audit.js';
 import { checkSettingsAllowed } from './create.js';
 import { inSlices, type ApiContext } from './ports.js';
 
@@ -53,6 +54,7 @@ export async function takeSteps(
     );
   const prepared = await inSlices(context, caller, prepareAll(context, caller, head, source, steps));
   const forwarded = prepared.filter((one) => 'transaction' in one);
+  auditSteps(caller.access, head, forwarded);
   const decided =
     forwarded.length === 0
       ? await currentState(context.replica).then(() => [])

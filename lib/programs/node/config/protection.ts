@@ -13,7 +13,9 @@ export const auditSchema: z.ZodType<AuditConfig, object> = z.strictObject({
   enabled: z.boolean().optional().describe('Record changes and refusals. Default: on if `auth` is set.'),
   maxChanges: entries
     .default(10_000)
-    .describe('How many changes the cluster keeps. Give all masters the same value.'),
+    .describe(
+      "How many changes the cluster keeps, and as many interventions in other teams' schedulers. Give all masters the same value.",
+    ),
   maxRefusals: entries
     .default(1_000)
     .describe(
