@@ -4,7 +4,7 @@ import { execFile, execFileSync } from 'node:child_process';
 import fs from 'node:fs';
 import path from 'node:path';
 import { promisify } from 'node:util';
-import { createFile, openConfined, removeTree } from '../../../lib/agent/common/confined/index.js';
+import { createFile, giveFiles, openConfined, removeTree } from '../../../lib/agent/common/confined/index.js';
 import { whileSwapping } from '../../support/agent/link-swapper.js';
 import { markedDirectory } from '../../support/agent/markers.js';
 import { tempDirectory } from '../../support/temp-directory.js';
@@ -24,6 +24,25 @@ describe("root in a task's tree", () => {
     describeOutside = markedDirectory(at('outside'), ['marker']);
   });
   afterEach(() => temporary.remove());
+
+  it('gives away a link to a directory, and not that directory', async () => {
+    fs.symlinkSync(at('outside'), at('tree/link'));
+    const before = describeOutside();
+    await giveFiles(at('tree/link'), 'anyone', DAEMON);
+    assert.deepEqual([fs.lstatSync(at('tree/link')).uid, fs.statSync(at('outside')).uid], [DAEMON.uid, 0]);
+    assert.deepEqual(describeOutside(), before);
+  });
+
+  it("gives away only one user's files, and the top directory last", async () => {
+    const deep = at(`tree/dir${'/d'.repeat(1000)}`);
+    fs.mkdirSync(deep, { recursive: true });
+    const give = (): Promise<void> => giveFiles(at('tree'), DAEMON.uid, { uid: 2, gid: 2 });
+    await assert.rejects(give(), /nested over 1000 deep/);
+    assert.equal(fs.statSync(at('tree')).uid, DAEMON.uid);
+    await removeTree(at('tree/dir/d'));
+    await give();
+    assert.deepEqual([fs.statSync(at('tree')).uid, fs.statSync(at('tree/dir')).uid], [2, 0]);
+  });
 
   /** Repeats `mount` in a mount namespace of its own until it has often succeeded and been refused, and runs `check` after each success. */
   async function raceMounts(mount: string, check: string): Promise<void> {

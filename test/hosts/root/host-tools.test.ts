@@ -73,6 +73,11 @@ describe("the host's tools in place of Node", () => {
       assert.doesNotMatch(throughHostTools(given).argv.join(), /hush/);
     });
 
+    it("give `env` its option -S and the string as one argument, which uutils' `env` needs", () => {
+      const { argv } = throughHostTools(order(':'));
+      assert.equal(argv[argv.indexOf('env') + 1], '-S-i -- ${T0}');
+    });
+
     it("show the task's LD_PRELOAD only to the command", () => {
       const { stderr } = run(throughHostTools(order(':', { env: { LD_PRELOAD: '/absent.so' } })));
       assert.equal(stderr.match(/absent\.so/g)?.length, 1);

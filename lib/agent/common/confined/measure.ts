@@ -1,7 +1,7 @@
 import { DISK_WORK, ToolError, runTool } from '../../../base/tools/index.js';
 
 /**
- * Measures the bytes or inodes that each tree takes on its disk. GNU `du` walks by descriptor, follows no link and,
+ * Measures the bytes or inodes that each tree takes on its disk. `du` walks by descriptor, follows no link and,
  * with -x, enters no other file system. A tree is left out if it is missing, or if a rename in it made `du` give up.
  * Rejects with ENOENT without `du`.
  */

@@ -1,6 +1,5 @@
 import fs from 'node:fs';
 import path from 'node:path';
-import { DISK_WORK, runTool } from '../../../base/tools/index.js';
 import { Directory, hasCode, isRoot, within } from './directory.js';
 
 // Operations on a tree's top directory. Its parent belongs to the agent, so its own path can be trusted.
@@ -56,22 +55,6 @@ function needsOwner(root: string, owner: Partial<FileOwner>): owner is FileOwner
   if (owner.uid === undefined || owner.gid === undefined || !isRoot()) return false;
   const { uid, gid } = fs.statSync(root);
   return uid !== owner.uid || gid !== owner.gid;
-}
-
-/**
- * Gives all files of the user `former` in the tree to `owner`. GNU chown follows no link, and changes a directory after its
- * content, so the top directory shows whether an interrupted call has finished.
- */
-export async function giveFiles(
-  root: string,
-  former: number,
-  { uid, gid }: FileOwner,
-  signal: AbortSignal,
-): Promise<void> {
-  await runTool('chown', ['-hR', `--from=+${former}`, `+${uid}:+${gid}`, '--', root], {
-    ...DISK_WORK,
-    signal,
-  });
 }
 
 /** Lets every user of the host list and enter `root`. */

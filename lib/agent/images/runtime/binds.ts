@@ -1,8 +1,7 @@
 import fs from 'node:fs';
 import path from 'node:path';
-import { DISK_WORK, runTool } from '../../../base/tools/index.js';
 import { UPLOAD_DIRECTORY, type ValidatedContainer } from '../../../protocol/wire/index.js';
-import { makeDirectories, statEntry } from '../../common/confined/index.js';
+import { giveFiles, makeDirectories, statEntry } from '../../common/confined/index.js';
 import type { BindMount, ProcessUser, SpawnOrder } from '../../tasks/supervisor/port.js';
 import { prepareHostPath } from '../host-paths.js';
 import { SANDBOX } from '../../common/names.js';
@@ -48,7 +47,7 @@ export function hasFixedSources(binds: readonly BindMount[], { sandbox, mounts =
 
 /**
  * Makes the container's user the owner of fetched files, which were fetched before the image's user was known. This is
- * safe because no process has run in the sandbox yet, and `chown -h` follows no symlink.
+ * safe because no process has run in the sandbox yet.
  */
 export async function chownFetchedFiles(
   binds: readonly BindMount[],
@@ -62,8 +61,7 @@ export async function chownFetchedFiles(
   const fetched = [...binds.map(({ source }) => source), ...(startsInUpload ? [upload] : [])].filter(
     (source) => source !== real && contains(real, source) && fs.lstatSync(source).uid === 0,
   );
-  if (owner.uid === 0 || fetched.length === 0) return;
-  await runTool('chown', ['-hR', `${owner.uid}:${owner.gid}`, '--', ...fetched], DISK_WORK);
+  if (owner.uid !== 0) for (const file of fetched) await giveFiles(file, 'anyone', owner);
 }
 
 type Source = Omit<BindMount, 'target'>;

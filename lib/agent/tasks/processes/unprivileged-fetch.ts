@@ -1,5 +1,5 @@
-import { DISK_WORK, runTool } from '../../../base/tools/index.js';
 import { isHostFileUri } from '../../../protocol/wire/index.js';
+import { giveFiles } from '../../common/confined/index.js';
 import type { FetchRequest, Fetcher } from '../fetcher/index.js';
 
 /** The user that `fetchUnprivileged` fetches as. Debian and systemd give this id to no account, unlike that of `nobody`. */
@@ -14,9 +14,5 @@ export async function fetchUnprivileged(fetcher: Fetcher, request: FetchRequest)
   if (uris.some(({ value }) => isHostFileUri(value)))
     throw new Error('rootInImages allows no URI of a local file; serve the file over HTTP');
   await fetcher.fetch({ ...request, user: FETCH_USER });
-  // No process has run in the sandbox yet, and `chown` follows no link.
-  await runTool('chown', ['-hR', `+${user?.uid ?? 0}:+${user?.gid ?? 0}`, '--', sandbox], {
-    ...DISK_WORK,
-    signal,
-  });
+  await giveFiles(sandbox, 'anyone', user ?? { uid: 0, gid: 0 }, signal);
 }

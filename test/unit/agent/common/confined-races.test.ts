@@ -153,9 +153,7 @@ describe('while a task swaps the entries of its tree for links, nothing outside 
     admitOnly: () => confined.admitOnly(tree, [2]),
     dismiss: () => confined.dismiss(tree, 2),
     mayEnter: () => confined.mayEnter(tree, 2, []),
-    // `chown` fails on an entry that vanishes.
-    giveFiles: () =>
-      confined.giveFiles(tree, process.getuid!(), OWNER, new AbortController().signal).catch(() => {}),
+    giveFiles: () => confined.giveFiles(tree, process.getuid!(), OWNER),
   };
   const rounds: Partial<Record<string, number>> = {
     measureTrees: 20,

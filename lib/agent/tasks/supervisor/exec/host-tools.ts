@@ -57,10 +57,10 @@ export function throughHostTools(order: SpawnOrder): ProcessCommand {
     ...setRlimits(order),
     ...becomeUser(order),
     ...enterWorkingDir(order),
-    // `env -S` expands the renamed variables to `NAME=value` words before `-i` clears the environment.
+    // `env -S` expands the renamed variables to `NAME=value` words before `-i` clears the environment. The option and its
+    // string are one argument, since uutils' `env` misreads them as two.
     'env',
-    '-S',
-    ['-i', '--', ...hidden.map(([name]) => `\${${name}}`)].join(' '),
+    ['-S-i', '--', ...hidden.map(([name]) => `\${${name}}`)].join(' '),
     ...programWords(order),
   ];
   return { file: '/bin/sh', argv, env: { ...Object.fromEntries(hidden), PATH: SYSTEM_PATH } };
