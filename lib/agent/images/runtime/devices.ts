@@ -14,14 +14,12 @@ export interface OciDevice {
   readonly access?: string;
 }
 
-export function hostDevices(): string[] {
-  return fs
-    .readdirSync('/dev', { withFileTypes: true })
-    .filter(
-      (entry) =>
-        (entry.isCharacterDevice() || entry.isBlockDevice()) && !['ptmx', 'console'].includes(entry.name),
-    )
-    .map(({ name }) => path.join('/dev', name));
+/** The entries of /dev that a container has of its own, or that hold no devices of the host. */
+const NOT_SHARED = ['ptmx', 'console', 'pts', 'shm', 'fd', 'mqueue', '.lxc', '.lxd-mounts', '.udev'];
+
+/** Returns the devices that a privileged container gets. */
+export function hostDevices(directory = '/dev'): string[] {
+  return devicesBelow(directory, NOT_SHARED);
 }
 
 export function deviceOf(file: string): OciDevice[] {
@@ -62,9 +60,10 @@ export function withNamedDevices(
   return { ...edits, deviceNodes: [...edits.deviceNodes, ...nodes] };
 }
 
-function devicesBelow(directory: string): string[] {
+function devicesBelow(directory: string, skipped: readonly string[] = []): string[] {
   if (fs.statSync(directory, { throwIfNoEntry: false })?.isDirectory() !== true) return [];
   return fs.readdirSync(directory, { withFileTypes: true }).flatMap((entry) => {
+    if (skipped.includes(entry.name)) return [];
     const file = path.join(directory, entry.name);
     if (entry.isDirectory()) return devicesBelow(file);
     return entry.isCharacterDevice() || entry.isBlockDevice() ? [file] : [];
