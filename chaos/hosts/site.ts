@@ -56,7 +56,7 @@ interface Initialized {
 
 /**
  * A cluster of simulated hosts, by default three. Each has a master and an agent on one disk, set up by `tepui init`
- * and `tepui join` with the default settings. Use it only inside `runInBox`, after `createBridge`.
+ * and `tepui join` with the default settings, except that no limits are enforced. Use it only inside `runInBox`, after `createBridge`.
  */
 export class Site {
   readonly dir: string;
@@ -293,7 +293,9 @@ export class Site {
     flags: readonly string[],
   ): Promise<string> {
     const place = ['--dir', host.dir, '--no-start', '--json'];
-    const args = [...command.split(' ').slice(1), ...this.flags[role], ...flags, ...place];
+    // The hosts share one kernel, and so one tree of cgroups.
+    const limits = role === 'agent' ? ['--set', 'isolation.enforce=false'] : [];
+    const args = [...command.split(' ').slice(1), ...limits, ...this.flags[role], ...flags, ...place];
     const env = ['env', `HOME=${host.dir}`, 'XDG_CONFIG_HOME=', 'XDG_STATE_HOME=', 'TEPUI_TIMEOUT=60s'];
     const printed = await host.sh(shellLine([...env, process.execPath, this.program, ...args]));
     this.signal.throwIfAborted();

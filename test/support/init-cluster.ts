@@ -29,6 +29,8 @@ export class InitCluster extends LoopbackCluster {
     XDG_STATE_HOME: path.join(this.dir, 'state'),
   };
   initialized!: Initialized;
+  /** With false, agents enforce no limits, so that a test runs the same as root and as any other user. */
+  hasDefaultLimits = false;
   private readonly offsets = new Map<string, number>();
 
   /** Runs a `tepui` command, which finds the cluster through the context that `init` has saved. */
@@ -45,8 +47,9 @@ export class InitCluster extends LoopbackCluster {
   /** Returns the flags of `init` or `join` that give a process its id, directory and ports, and keep it from starting. */
   async flagsOf(role: Role, id: string, dir: string = id): Promise<string[]> {
     const shared = ['--id', id, '--dir', path.join(this.dir, dir), '--no-start'];
+    const limits = this.hasDefaultLimits ? [] : ['--set', 'isolation.enforce=false'];
     if (role === 'agent')
-      return [...shared, '--resources', 'cpus:4;mem:4096', '--set', 'listen.http=127.0.0.1:0'];
+      return [...shared, '--resources', 'cpus:4;mem:4096', '--set', 'listen.http=127.0.0.1:0', ...limits];
     if (!this.offsets.has(id)) this.offsets.set(id, await this.leasePorts(1));
     return [...shared, '--advertise', '127.0.0.1', '--port-offset', String(this.offsets.get(id))];
   }

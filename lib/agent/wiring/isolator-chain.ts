@@ -10,6 +10,7 @@ import type { Evictor } from '../tasks/eviction/evictor.js';
 import { AccessIsolator } from '../tasks/isolation/access.js';
 import { balancerSandboxIsolator } from '../tasks/isolation/balancer-sandbox.js';
 import { BalancerIsolator } from '../tasks/isolation/balancer.js';
+import { MemoryBorrowers } from '../tasks/isolation/cgroups/borrowers.js';
 import { CgroupsIsolator, openParents } from '../tasks/isolation/cgroups/isolator.js';
 import { MemoryProtection } from '../tasks/isolation/cgroups/protection.js';
 import { ClosedParentIsolator } from '../tasks/isolation/closed-parent.js';
@@ -102,6 +103,7 @@ export function isolatorChain(context: WiringContext, parts: IsolatorParts): Iso
     tasks.secrets,
     new UsageIsolator(clock, (container) => cgroups.contains(container)),
     cgroups,
+    new MemoryBorrowers(cgroups),
     new BalancerIsolator((container) => cgroups.cgroup(container)),
     balancerSandboxIsolator(directory.meta, logger),
     net.names.hostTasks,

@@ -75,11 +75,13 @@ export function agentMonitor(
     logger: file,
     config: () => redact(config, shapeOf(agentSchema)),
   });
+  const mayEnforce = process.platform === 'linux' && process.getuid?.() === 0;
   return new HostMonitor({
     release: release(),
     dataDir,
     tls: config.tls ?? null,
     checks: config.healthChecks,
+    limitsUnset: mayEnforce && config.tls?.managed === true && config.isolation.enforce === undefined,
     diagnose: async (question, metrics) =>
       JSON.stringify(await answer(JSON.parse(question) as ProcessQuestion, metrics)),
     timers: SYSTEM.timers,

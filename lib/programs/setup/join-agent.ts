@@ -29,6 +29,7 @@ import {
   earlierConfig,
   layoutOf,
   withAssignments,
+  withSections,
   writeConfig,
   type SetupLayout,
   type ConfigSettings,
@@ -43,6 +44,8 @@ export interface AgentSetupFlags extends SetupFlags {
 }
 
 const PROBE_MS = 5_000;
+/** Limits hold, and a task without a CPU limit may use idle CPUs, as under Docker and Kubernetes. */
+const ROOT_ISOLATION = { enforce: true, cpuQuota: false };
 
 /** `tepui join agent`. */
 export async function joinAgent(flags: JoinFlags & AgentSetupFlags, io: CliIo): Promise<void> {
@@ -55,7 +58,7 @@ export function agentSettings(
   layout: SetupLayout,
   masters: readonly string[],
 ): ConfigSettings {
-  return withAssignments(
+  const settings = withAssignments(
     {
       ...baseSettings(flags, layout),
       masters,
@@ -68,6 +71,8 @@ export function agentSettings(
     },
     flags.set,
   );
+  // A `--set` of the whole section keeps the keys that it does not name.
+  return process.getuid?.() === 0 ? withSections({ isolation: ROOT_ISOLATION }, settings) : settings;
 }
 
 /** A second run uses the token only if the cluster no longer accepts the agent's certificate. */

@@ -37,10 +37,7 @@ const IDLE = 'echo $$ > pid; exec sleep 600';
 function cgroupOf(pid: number | string, controller: Controller): string {
   const hierarchies = hierarchiesIn(fs.readFileSync('/proc/self/mountinfo', 'utf8'));
   const hierarchy = hierarchies.find(({ controllers }) => controllers.includes(controller))!;
-  const cgroup = directoryIn(hierarchy, fs.readFileSync(`/proc/${pid}/cgroup`, 'utf8'))!.replace(
-    /\/leaf$/,
-    '',
-  );
+  const cgroup = directoryIn(hierarchy, fs.readFileSync(`/proc/${pid}/cgroup`, 'utf8'))!;
   assert.match(cgroup, /\/tepui-[0-9a-f]{32}$/);
   return cgroup;
 }
@@ -107,6 +104,33 @@ describe('an agent that enforces limits', () => {
       const task = run(rig, `burst-${value}`, 'cpus:1;mem:64', HOG, { limits: { mem: { value } } });
       assert.equal((await ending(rig, task)).state, 'FINISHED');
     }
+  });
+
+  it('shows Node the memory limit of a task without an image', async () => {
+    run(rig, 'node', 'cpus:1;mem:256', `exec ${process.execPath} -p 'process.constrainedMemory()'`);
+    assert.equal(Number(await written(rig, 'node')) / MB, 256);
+  });
+
+  it("makes a borrower of memory the OOM killer's first choice, most of all while it exceeds its request", async () => {
+    const scoreOf = (pid: string): number => Number(readControl(`/proc/${pid}`, 'oom_score_adj'));
+    // `dd` holds its buffer until the pipe's reader ends.
+    const borrow = 'dd if=/dev/zero bs=100M count=1 | { read _ < back; }';
+    const script = `mkfifo go back; sleep 600 & echo $! > pid; read _ < go; ${borrow}; wait`;
+    const plain = run(rig, 'plain', 'cpus:1;mem:64', IDLE);
+    for (const value of [300, Infinity]) {
+      const id = `borrower-${value}`;
+      const task = run(rig, id, 'cpus:1;mem:64', script, { limits: { mem: { value } } });
+      const child = await written(rig, id, 'pid');
+      const isWithinRequest = (): boolean => scoreOf(child) > 900 && scoreOf(child) < 1000;
+      await eventually(isWithinRequest, WAIT_MS);
+      await fs.promises.writeFile(rig.sandbox(id, 'go'), '\n');
+      await eventually(() => scoreOf(child) === 1000, WAIT_MS);
+      await fs.promises.writeFile(rig.sandbox(id, 'back'), '\n');
+      await eventually(isWithinRequest, WAIT_MS);
+      rig.master.kill(task.task, 0);
+    }
+    assert.equal(scoreOf(await written(rig, 'plain', 'pid')), Math.max(0, scoreOf('self')));
+    rig.master.kill(plain.task, 0);
   });
 
   it('starts a program without a shell in its cgroups, with its own name and variables', async () => {

@@ -49,6 +49,11 @@ export function lowerOomScore(pid: number | 'self'): boolean {
   return WANTED.some((score) => score < present && setScore(pid, score));
 }
 
+/** Sets a process's OOM score, which its later children inherit. Returns whether the score changed. */
+export function replaceOomScore(pid: number, score: number): boolean {
+  return readScore(pid) !== score && setScore(pid, score);
+}
+
 /** Lowers this process's score. Returns that score and the one for children, or null if they are equal. */
 function protectSelf(): { own: number; children: number } | null {
   const children = unprotectedOomScore();

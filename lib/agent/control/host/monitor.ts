@@ -15,6 +15,8 @@ import { VolumeMeasurements } from './volume-use.js';
 
 export interface HostMonitorOptions extends HostSource {
   readonly checks: Readonly<Record<string, HostCheckSettings>>;
+  /** True if the agent joined as root, and its configuration does not say whether to enforce limits. */
+  readonly limitsUnset?: boolean;
   /** Answers a master's diagnostic question about this process. The question and the answer are JSON. */
   readonly diagnose: (question: string, metrics: (withTasks: boolean) => Promise<string>) => Promise<string>;
   readonly timers: Timers;
@@ -136,6 +138,7 @@ export class HostMonitor {
       ...this.shortages,
       ...this.images,
       ...this.copies,
+      ...(this.options.limitsUnset === true && { limits_unset: true }),
       volumes: this.volumes.report(),
       fault: this.fault,
     });

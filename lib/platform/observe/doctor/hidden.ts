@@ -184,6 +184,7 @@ const RULES: Readonly<Record<Finding['code'], Rule>> = {
   'agent-fault': ownHost,
   'host-unhealthy': ownHost,
   'reboot-due': hostReport,
+  'limits-not-enforced': hostReport,
   'host-lock-held': never,
   'network-not-joined': ownHost,
   // An agent probes only connected peers, so any agent that is down can hide this finding.

@@ -99,6 +99,22 @@ export function rebootFindings(
   ];
 }
 
+export function unsetLimitsFindings(host: DoctorHost, areUnset: boolean | undefined): Finding[] {
+  if (areUnset !== true) return [];
+  return [
+    {
+      code: 'limits-not-enforced',
+      severity: 'warning',
+      ...about(host),
+      summary: `Agent ${host.name} enforces no limits, so one task can take all memory or processes of its host`,
+      evidence: ['its configuration lacks `isolation.enforce`, which `tepui join` now sets for root'],
+      remedy:
+        "Check that its tasks stay within their `mem` and `disk`. Then add `isolation: {enforce: true, cpuQuota: false}` to the agent's configuration, and restart the agent and its tasks. `enforce: false` also ends this finding.",
+      command: `tepui top --agent ${shellWord(host.id)}`,
+    },
+  ];
+}
+
 /** Reports clock skew. `offsetMs` is the host's clock minus the clock of the master `reference`, give or take `errorMs`. */
 export function clockFindings(
   host: DoctorHost,

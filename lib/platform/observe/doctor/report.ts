@@ -19,6 +19,7 @@ import {
   clockFindings,
   diskFindings,
   rebootFindings,
+  unsetLimitsFindings,
   type DoctorHost,
 } from './hosts.js';
 import { agentAheadFindings } from './restores.js';
@@ -84,6 +85,7 @@ export async function ownReport(
         ...lowMemoryFindings(agent, report.shortages),
         ...fillingDiskFindings(agent, report.shortages),
         ...rebootFindings(agent, report, clock.wallMs()),
+        ...unsetLimitsFindings(agent, report.limits_unset),
         ...shippingFindings(agent, report.history_problem),
         ...firewallFindings(agent, report.firewall),
         ...hostRulesFindings(agent, report.host_rules, cluster),

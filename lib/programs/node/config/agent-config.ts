@@ -4,7 +4,6 @@ import type {
   EvictionSettings,
   AgentNetworkSettings,
   ContainerSettings,
-  IsolationSettings,
   LogSettings,
   SandboxSettings,
   VolumeSettings,
@@ -12,6 +11,7 @@ import type {
 import type { ExecutorTiming, FetcherLimits } from '../../../agent/index.js';
 import type { DiskConfig } from './disks.js';
 import type { DomainConfig } from './domain.js';
+import type { IsolationConfig } from './isolation.js';
 import type { HttpConfig } from './http.js';
 import type { SystemReserved } from './system-reserved.js';
 import type { AgentModulesConfig } from './modules.js';
@@ -53,7 +53,7 @@ export interface AgentConfig {
   readonly volumes: VolumeSettings;
   readonly executors: ExecutorTiming;
   readonly fetcher: FetcherLimits;
-  readonly isolation: IsolationSettings;
+  readonly isolation: IsolationConfig;
   readonly containers: ContainerSettings;
   readonly network: AgentNetworkSettings;
   readonly tls?: AgentTlsConfig | undefined;

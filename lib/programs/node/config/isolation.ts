@@ -8,12 +8,16 @@ const deviceName = z
   .regex(/^[a-z][a-z0-9_]*$/, 'must be lower-case letters, digits or "_"')
   .refine((name) => !NOT_DEVICES.has(name), 'is not a device; choose another name');
 
-/** The `isolation` section of an agent's configuration. */
-export const isolationSchema: z.ZodType<IsolationSettings, object> = z.strictObject({
+/** The `isolation` section of an agent's configuration. `enforce` is absent unless the operator has chosen a value. */
+export type IsolationConfig = Omit<IsolationSettings, 'enforce'> & { readonly enforce?: boolean };
+
+export const isolationSchema: z.ZodType<IsolationConfig, object> = z.strictObject({
   enforce: z
     .boolean()
-    .default(ISOLATION_SETTINGS.enforce)
-    .describe('Holds tasks to their CPUs, memory, disk and devices. All but disk need Linux and root.'),
+    .exactOptional()
+    .describe(
+      'Holds tasks to their CPUs, memory, processes, disk and devices. All but disk need Linux and root. Default: `false`, but `tepui join` as root writes `true`.',
+    ),
   cgroupParent: z
     .string()
     .regex(/^(\/(?!\.\.?(\/|$))[\w.@-]+)+$/, 'must be an absolute path of cgroups, such as /tepui')

@@ -15,9 +15,6 @@ export interface PlannedConfig<Config> {
   readonly isNew: boolean;
 }
 
-/** Limits hold, and a task without a CPU limit may use idle CPUs, as under Docker and Kubernetes. */
-const AGENT_DEFAULTS = ['isolation={enforce: true, cpuQuota: false}'];
-
 /** Throws USAGE or CONFIG. */
 export function planMaster(
   flags: HostSetupFlags,
@@ -46,7 +43,7 @@ export function planAgent(
 }
 
 export function agentFlags(flags: HostSetupFlags): AgentSetupFlags {
-  return { ...flags, set: [...AGENT_DEFAULTS, 'rejoinAfterRemoval=false', ...(flags.setAgent ?? [])] };
+  return { ...flags, set: ['rejoinAfterRemoval=false', ...(flags.setAgent ?? [])] };
 }
 
 /**

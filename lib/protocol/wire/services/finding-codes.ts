@@ -53,6 +53,7 @@ export const FINDING_CODES = [
   'agent-fault',
   'host-unhealthy',
   'reboot-due',
+  'limits-not-enforced',
   'host-lock-held',
   'network-not-joined',
   'network-blocked',

@@ -37,7 +37,8 @@ describe('the receiver of a cluster with a copied volume', () => {
     await site.start();
     for (const host of site.hosts) {
       // Turn on isolation, as `tepui init --host` does.
-      fs.appendFileSync(`${host.dir}/agent.yaml`, '\nisolation: { enforce: true, cpuQuota: false }\n');
+      const config = fs.readFileSync(`${host.dir}/agent.yaml`, 'utf8');
+      fs.writeFileSync(`${host.dir}/agent.yaml`, config.replace(/enforce: "?false"?/, 'enforce: true'));
       await host.stop('agent', 'SIGTERM');
       site.startDaemon(host, 'agent');
     }

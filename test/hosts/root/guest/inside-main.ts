@@ -9,6 +9,8 @@ import type { Selection } from './image.js';
 const SUITES: Readonly<Record<string, string>> = {
   systemd: './systemd-suite.js',
   limits: '../limits.test.js',
+  'joined-limits': '../joined-limits.test.js',
+  'out-of-memory': './out-of-memory-suite.js',
   usage: '../usage.test.js',
   images: '../images/agent-suite.js',
   'images-limits': '../images/limits-suite.js',

@@ -3,7 +3,7 @@
 import path from 'node:path';
 import { readControl, writeControl, type Cgroup } from '../../../common/platform/cgroup-files.js';
 
-/** The child cgroup that holds the processes with version 2, so that a container runtime can add cgroups beside it. */
+/** The child cgroup that holds an image's runtime with version 2, so that the runtime can add cgroups beside it. */
 export const LEAF = 'leaf';
 
 /** The control files that are not copied to the inner cgroup. Older JVMs would take a small CPU weight for a limit. */

@@ -2,6 +2,7 @@ import fs from 'node:fs';
 import { availableParallelism } from 'node:os';
 import path from 'node:path';
 import type { Logger } from '../../../../base/primitives/index.js';
+import { hasImage } from '../../../../protocol/wire/index.js';
 import type { Limitation, SpawnOrder } from '../../supervisor/port.js';
 import { oomMessage, processesIn, readControl, writeControl } from '../../../common/platform/cgroup-files.js';
 import { hasOwnLimit, isRevocable, limitOf, requestOf } from '../demand.js';
@@ -37,7 +38,6 @@ const BALANCER_CPUS = Math.max(10, 4 * availableParallelism());
  * or command.
  */
 const RUNTIME_THREADS = 32;
-const ENTRY = { 1: 'tasks', 2: `${LEAF}/cgroup.procs` } as const;
 /** For each limit, the control files of cgroups v1 and v2. The kernel can enforce the limit if it has either file. */
 const NEEDED_FILES = {
   cpus: ['cpu.shares', 'cpu.weight'],
@@ -188,7 +188,7 @@ export class CgroupsIsolator implements Isolator {
   private within(container: Container, order: SpawnOrder, limits: Limits | undefined): SpawnOrder {
     const cgroups = this.placementsOf(container).map(({ parent, cgroup }) => ({
       path: cgroup,
-      entry: ENTRY[parent.version],
+      entry: entryFile(parent, container),
       settings: limits === undefined ? [] : settingsOf(parent, limits),
     }));
     return { ...order, cgroups };
@@ -257,6 +257,12 @@ function openOrFallBack(hierarchy: Hierarchy, configured: string | undefined, lo
     logger.warn({ cause: String(error) }, `systemd delegated no scope: tasks go to ${DEFAULT_V2_PARENT}`);
     return parent;
   }
+}
+
+/** Without an image, the processes are in the cgroup that has the limits, since Node and the JVM look only at their own. */
+function entryFile({ version }: CgroupParent, { task, executor }: Container): string {
+  if (version === 1) return 'tasks';
+  return hasImage((task ?? executor)?.container) ? `${LEAF}/cgroup.procs` : 'cgroup.procs';
 }
 
 function nameOf({ id }: Container): string {

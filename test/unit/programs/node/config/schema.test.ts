@@ -216,7 +216,7 @@ describe("an agent's configuration", () => {
       dns: { domains: ['tepui', 'mesos', 'consul'], ttlSeconds: 1, allow: [] },
       executors: EXECUTOR_TIMING,
       fetcher: FETCHER_LIMITS,
-      isolation: ISOLATION_SETTINGS,
+      isolation: Object.fromEntries(Object.entries(ISOLATION_SETTINGS).filter(([key]) => key !== 'enforce')),
       containers: CONTAINER_SETTINGS,
       healthChecks: {},
       logRotation: { maxFileMb: 50, maxFiles: 5 },
