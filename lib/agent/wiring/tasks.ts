@@ -61,14 +61,13 @@ export function makeTaskRunners(
   data: AgentVolumeParts,
   containers: Containers,
 ): TaskRunners {
-  const { volumes } = data;
   const supervisor = limitStarts(
     options,
     new PreparingSupervisor(bareSupervisor, sandboxes, fetcher, containers, (name, bytes): void =>
       table.fetching(name, bytes),
     ),
   );
-  const fitness = makeFitness(options, { directory, checkpoint, fetcher, containers, sandboxes, volumes });
+  const fitness = makeFitness(options, { directory, checkpoint, fetcher, containers, sandboxes });
   const oversubscription = makeOversubscription(options, containers, records, bareSupervisor);
   const outbox = makeOutbox(options);
   const outputs = new OutputSender(directory.outputStaging, { ...FETCHER_LIMITS, ...options.fetcher });

@@ -420,7 +420,7 @@ export const CATALOGUE: Readonly<Record<ErrorCode, CatalogueEntry>> = {
     certainty: 'not-done',
     meaning: 'No connected agent has the volume in its trash.',
     remedy:
-      '`tepui volumes trash` lists what is there. An empty volume is not kept, and a full disk ends the time early.',
+      '`tepui volumes trash` lists what is there. An empty volume is not kept, and an entry expires after `volumes.trashMs`.',
   },
   VOLUME_IN_USE: {
     certainty: 'not-done',

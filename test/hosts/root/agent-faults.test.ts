@@ -124,6 +124,16 @@ describe('an agent that cannot work', function () {
     await reached(id, 'TASK_FINISHED');
   }
 
+  /** Leaves a volume with one file in the trash. */
+  async function trashVolume(): Promise<void> {
+    const command = `echo row > data/table; touch ${cluster.dir}/written; exec sleep 1000`;
+    const volumes = [{ path: 'data', size: 1 }];
+    await operator.services.apply([{ name: 'db', command, cpus: 0.1, mem: 32, volumes }]);
+    await eventually(() => fs.existsSync(path.join(cluster.dir, 'written')), TIMEOUT_MS);
+    await cli('services', 'remove', 'db', '--volumes', '--yes');
+    await eventually(async () => (await operator.volumeTrash.list()).entries.length === 1, TIMEOUT_MS);
+  }
+
   before(async () => {
     fs.mkdirSync(disk);
     mount('-t', 'tmpfs', '-o', 'size=64m,nr_inodes=1000', 'tmpfs', disk);
@@ -137,8 +147,9 @@ describe('an agent that cannot work', function () {
     startAgent = () => cluster.launch('agent', { id: 'a1', dataDir, masters: [grpc], ...settings });
     agent = startAgent();
     operator = new Operator({ addresses: [grpc], timeoutMs: TIMEOUT_MS });
-    await subscribe();
     await mode('active');
+    await trashVolume();
+    await subscribe();
   });
 
   after(async () => {
@@ -245,6 +256,15 @@ describe('an agent that cannot work', function () {
       { name: 'a1' },
       /agent unhealthy the agent cannot start tasks: [^\n]*inodes.*agent recovered/s,
     );
+  });
+
+  it('keeps a volume in the trash through every shortage of space and inodes', async () => {
+    const { entries } = await operator.volumeTrash.list();
+    assert.deepEqual(
+      entries.map(({ name }) => name),
+      ['db:0/data'],
+    );
+    assert.match(await cli('volumes', 'export', entries[0]!.id, '--from-trash'), /table.*row\n/s);
   });
 
   it('fails a start that its supervisor does not answer, and does not run it later', async () => {

@@ -4,7 +4,6 @@ import type { Containers } from '../../tasks/isolation/containers.js';
 import type { AgentDirectory } from '../../common/names.js';
 import type { AgentOptions } from '../../options.js';
 import type { Sandboxes } from '../../tasks/processes/sandboxes.js';
-import type { VolumeStore } from '../../data/volumes/store.js';
 import { probeDisk } from '../../common/disk-probe.js';
 import { AgentFitness } from './fitness.js';
 
@@ -14,25 +13,18 @@ interface Watched {
   readonly fetcher: Fetcher;
   readonly containers: Containers;
   readonly sandboxes: Sandboxes;
-  readonly volumes: VolumeStore;
 }
 
-/** Creates the `AgentFitness` that probes the disk. On a shortage it deletes caches, old sandboxes and trashed volumes. */
+/**
+ * Creates the `AgentFitness` that probes the disk. On a shortage it deletes caches and old sandboxes. It leaves the trash
+ * of volumes alone, since any team can cause a shortage.
+ */
 export function makeFitness(
   { diskPressure = {}, monitor, timers, logger }: AgentOptions,
-  { directory, checkpoint, fetcher, containers, sandboxes, volumes }: Watched,
+  { directory, checkpoint, fetcher, containers, sandboxes }: Watched,
 ): AgentFitness {
-  const reclaimTrash = async (): Promise<boolean> =>
-    volumes.trash.reclaim(
-      (await probeDisk(directory.meta, diskPressure, 1)) ? directory.meta : directory.tasks,
-    );
   // Delete what can be downloaded again before deleting the output of tasks.
-  const sources = [
-    () => fetcher.reclaim?.(),
-    () => containers.reclaim(),
-    () => sandboxes.reclaim(),
-    reclaimTrash,
-  ];
+  const sources = [() => fetcher.reclaim?.(), () => containers.reclaim(), () => sandboxes.reclaim()];
   return new AgentFitness({
     // `meta` and `tasks` may be on different file systems.
     probe: async (margin) =>

@@ -6,7 +6,7 @@ export interface FitnessOptions {
   readonly probe: (margin: number) => Promise<DiskFault | null>;
   /** Why the agent's log cannot be written; null if it can. */
   readonly logFault: () => string | null;
-  /** Deletes caches, old sandboxes and trashed volumes while `isShort` returns true. */
+  /** Deletes caches and old sandboxes while `isShort` returns true. */
   readonly collect: (isShort: () => Promise<boolean>) => Promise<void>;
   /** Called with the first result and with each change. `fault` is null if the agent can start tasks. */
   readonly onVerdict: (fault: string | null) => void;
@@ -50,7 +50,7 @@ export class AgentFitness {
     this.timer = null;
   }
 
-  /** Deletes caches, old sandboxes and trashed volumes while `isShort` returns true. */
+  /** Deletes caches and old sandboxes while `isShort` returns true. */
   reclaim(isShort: () => Promise<boolean>): Promise<void> {
     return this.options.collect(isShort);
   }

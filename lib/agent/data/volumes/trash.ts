@@ -15,7 +15,7 @@ import { makeRoot, measureTrees, moveRoot, removeTree } from '../../common/confi
 import { shortageIn } from '../../common/disk-probe.js';
 import { directoriesIn } from '../../common/names.js';
 import { withoutGate } from './gates.js';
-import { TRASH_MIN_FREE, type VolumeSettings } from './settings.js';
+import type { VolumeSettings } from './settings.js';
 
 /** The trash's directory. It lies beside the volumes, and so on their file system. No volume's name starts with a dot. */
 const TRASH = '.trash';
@@ -193,7 +193,7 @@ export class AgentTrash {
   }
 
   /**
-   * Deletes expired entries, and the oldest ones on a disk that is short of space: one at a time, since each may free
+   * Deletes expired entries, and the oldest ones on a disk with less than `trashMinFreeMb`: one at a time, since each may free
    * enough.
    */
   private async trim(): Promise<void> {
@@ -209,11 +209,9 @@ export class AgentTrash {
   }
 
   private isShortOfSpace(directory: string): boolean {
-    if (!fs.existsSync(directory)) return false;
-    const stats = fs.statfsSync(directory);
-    const shareMb = (TRASH_MIN_FREE.largestShare * stats.blocks * stats.bsize) / 2 ** 20;
-    const minFreeMb = this.settings.trashMinFreeMb ?? Math.min(TRASH_MIN_FREE.mb, shareMb);
-    return shortageIn(stats, { minFreeMb }, 1) !== null;
+    const { trashMinFreeMb: minFreeMb = 0 } = this.settings;
+    if (minFreeMb === 0 || !fs.existsSync(directory)) return false;
+    return shortageIn(fs.statfsSync(directory), { minFreeMb }, 1) !== null;
   }
 
   private delete(entry: Entry, why: string): Promise<void> {

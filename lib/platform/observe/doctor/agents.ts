@@ -115,7 +115,7 @@ function faulty(stateMachine: StateMachine, nowMs: number): Finding[] {
       summary: `Agent ${agentName(stateMachine, agentId)} cannot start tasks, and gets no offers`,
       evidence: [message, `for ${formatDuration(nowMs - sinceMs)}`],
       remedy:
-        'Repair the host; the agent returns by itself. See docs/operations/incidents.md#full-disk-or-memory.',
+        'Repair the host; the agent returns by itself. If its disk is full, look at `tepui volumes trash` too. See docs/operations/incidents.md#full-disk-or-memory.',
     };
   });
 }

@@ -40,7 +40,7 @@ export function diskFindings(
       ],
       remedy:
         dataDir === null
-          ? 'Free space on that host, or keep fewer sandboxes (`sandboxes`).'
+          ? 'Free space on that host, purge entries of `tepui volumes trash`, or keep fewer sandboxes (`sandboxes`).'
           : 'Free space on that host; see docs/operations/incidents.md#full-disk-or-memory.',
       command: dataDir === null ? `tepui top --agent ${shellWord(host.id)}` : `df -h ${shellWord(dataDir)}`,
     },

@@ -22,6 +22,6 @@ export const volumesSchema: z.ZodType<VolumeSettings, object> = z.strictObject({
     .min(0)
     .optional()
     .describe(
-      'While a disk has less free space, the oldest volumes in its trash are deleted early. Default: 5120, or 10% of a smaller disk.',
+      'While a disk has less free space, the oldest volumes in its trash are deleted early, whichever team owns them. By default, none is.',
     ),
 });

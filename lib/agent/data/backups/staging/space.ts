@@ -6,7 +6,7 @@ import {
   type EvictionSettings,
 } from '../../../tasks/eviction/settings.js';
 import type { DiskPressureSettings } from '../../../common/host-settings.js';
-import { TRASH_MIN_FREE, type VolumeSettings } from '../../volumes/settings.js';
+import type { VolumeSettings } from '../../volumes/settings.js';
 
 const MEGABYTE = 2 ** 20;
 /** Extra free space and inodes, for what tasks write between two checks. Each is capped at `largestShare` of the disk. */
@@ -33,7 +33,7 @@ export function diskReserve(directory: string, { eviction, diskPressure, volumes
   const levelMb = Math.max(
     eviction?.minFreeDiskMb ?? defaultMinFreeDiskMb(totalMb),
     diskPressure?.minFreeMb ?? 0,
-    volumes?.trashMinFreeMb ?? Math.min(TRASH_MIN_FREE.mb, totalMb * TRASH_MIN_FREE.largestShare),
+    volumes?.trashMinFreeMb ?? 0,
   );
   const inodes = Math.max(
     eviction?.minFreeInodes ?? defaultMinFreeInodes(files),

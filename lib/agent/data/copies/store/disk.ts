@@ -39,7 +39,7 @@ export class SetDisk {
     this.mount = path.join(directory, MOUNT);
     this.image = path.join(directory, 'image');
     this.subvolume = path.join(directory, 'host', 'subvolume');
-    // Reserve no space for the trash, which is emptied if a volume needs the space.
+    // A live volume may take the space below `trashMinFreeMb`, which the trash then gives up.
     this.settings = { ...settings, volumes: { trashMinFreeMb: 0 } };
   }
 
