@@ -2,7 +2,7 @@ import fs from 'node:fs';
 import { hostname as hostName } from 'node:os';
 import path from 'node:path';
 import { TepuiError, must } from '../../base/primitives/index.js';
-import { unkeptVolumes } from '../../workloads/spec/index.js';
+import { unkeptVolumeText, unkeptVolumes } from '../../workloads/spec/index.js';
 import { hasImage, type ValidatedContainer } from '../../protocol/wire/index.js';
 import { makeRoot } from '../common/confined/index.js';
 import type { ProcessCommand, BindMount, SpawnOrder } from '../tasks/supervisor/port.js';
@@ -208,6 +208,9 @@ export class RuntimeIsolator implements Isolator {
       ...[...spec.tmpfs, ...container.launch.network_shares].map((one) => one.path),
     ];
     checkProgram(rootfs, program, [...mountPoints, ...cdi.mounts.map((one) => one.containerPath)]);
+    const unkept = unkeptVolumes(config.volumes ?? [], mountPoints);
+    if (unkept.length > 0 && container.launch.requires_volumes === true)
+      throw new Error(`image: ${unkeptVolumeText(unkept)}. For a Compose file, apply it again instead`);
     const runtime = must(findRuntime(this.options.settings), 'the runtime was found before the pull');
     return {
       id: container.id,
@@ -219,7 +222,7 @@ export class RuntimeIsolator implements Isolator {
       ...(spec.type === 'DOCKER' && { dockerFiles: planDockerFiles(rootfs) }),
       input: tty ? 'terminal' : isInputOpen ? 'pipe' : undefined,
       healthcheck: config.healthcheck,
-      unkeptVolumes: unkeptVolumes(config.volumes ?? [], mountPoints),
+      unkeptVolumes: unkept,
       replacedVariables: replacedVariables(config.env, program.env, container.launch.port_variables?.names),
       process: ociProcess(
         spec.init ? { ...program, args: [INIT_PATH, '--', ...program.args] } : program,

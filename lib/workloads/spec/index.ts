@@ -107,5 +107,5 @@ export { absentFieldWarnings, type AbsentField } from './placement-fields.js';
 export { ALIAS } from './names.js';
 export { MOST_PORTS, type PortSpec } from './ports.js';
 export { withHiddenValues } from './hidden-values.js';
-export { unkeptVolumes } from './unkept-volumes.js';
+export { KEEPS_IMAGE_VOLUMES, unkeptVolumeText, unkeptVolumes } from './unkept-volumes.js';
 export { localUpload } from './compat/index.js';

@@ -13,6 +13,9 @@ describe('Compose files, in namespaces of their own', function () {
   it('passes the tests of compose/defaults-suite.ts', () =>
     runNetworkSuite(new URL('./compose/defaults-suite.js', import.meta.url)));
 
+  it('passes the tests of compose/image-volumes-suite.ts', () =>
+    runNetworkSuite(new URL('./compose/image-volumes-suite.js', import.meta.url)));
+
   it('passes the tests of compose/host-suite.ts', () =>
     runNetworkSuite(new URL('./compose/host-suite.js', import.meta.url)));
 

@@ -3,6 +3,7 @@ import { TepuiError, isPathWithin } from '../../../base/primitives/index.js';
 import type { Caller, Handlers } from '../../../protocol/net/index.js';
 import type { OrchestratorMethods, VolumesMethods, api } from '../../../protocol/wire/index.js';
 import {
+  KEEPS_IMAGE_VOLUMES,
   UNREAD_IMAGE_REMEDY,
   decodeSpec,
   inspectImage,
@@ -38,7 +39,11 @@ export async function readImages(
     imageStartSeconds[spec.name] = found.startSeconds;
     const running = found.paths.length === 0 ? undefined : await findRunningSpec(sources, spec.name, caller);
     // A new volume would replace the container that has those files. A new image does so anyway.
-    if (running !== undefined && running.image === spec.image)
+    if (
+      running !== undefined &&
+      running.image === spec.image &&
+      !(KEEPS_IMAGE_VOLUMES in running.annotations)
+    )
       pathsInContainers[spec.name] = found.paths.filter(
         (path) => !running.mounts.some((one) => isPathWithin(one.path, path)),
       );

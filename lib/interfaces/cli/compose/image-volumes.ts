@@ -1,7 +1,9 @@
 /** Has the agents find out which paths the project's images declare with VOLUME. */
+import { isDeepStrictEqual } from 'node:util';
 import { TepuiError, isPathWithin } from '../../../base/primitives/index.js';
 import type { Operator } from '../../../client/index.js';
 import {
+  KEEPS_IMAGE_VOLUMES,
   UNREAD_IMAGE_REMEDY,
   inspectImage,
   stopsBeforeSuccessor,
@@ -10,7 +12,11 @@ import {
   type ImageInspection,
   type Spec,
 } from '../../../workloads/spec/index.js';
-import { imageVolumePrefix, localImageName } from '../../../workloads/spec-files/read/index.js';
+import {
+  REPLICA_VOLUME_PREFIX,
+  imageVolumePrefix,
+  localImageName,
+} from '../../../workloads/spec-files/read/index.js';
 import { volumesService } from '../../../protocol/wire/index.js';
 import { findDestination } from '../build/destination.js';
 import { volumeAt } from './mount-changes.js';
@@ -71,23 +77,37 @@ export async function findImageVolumes(
   };
   const specs = project.loaded
     .map(({ spec }) => spec)
-    .filter(({ kind, image }) => kind === 'service' && image !== undefined);
+    .filter(
+      ({ kind, name, image }) =>
+        image !== undefined && (kind === 'service' || project.needs.imageVolumes.includes(name)),
+    );
   for (let at = 0; at < specs.length; at += LIMITS.atOnce)
     await Promise.all(specs.slice(at, at + LIMITS.atOnce).map(find));
   return { answers: { imageVolumes, pathsInContainers, imageStartSeconds }, notes: notes.sort() };
 }
 
-/** Whether the service is deployed with this image as a single instance, and gives up no mount that may cover a VOLUME. */
+/** Whether the workload is deployed with this image and its volumes, and gives up no mount that may cover a VOLUME. */
 function hasKnownVolumes({ project }: StepRun, spec: Spec): boolean {
   const stored = project.answers.deployed?.get(spec.name);
-  if (stored?.kind !== 'service' || stored.image !== spec.image) return false;
-  const isOfImage = (source: string): boolean =>
-    volumeAt(stored, source)?.startsWith(imageVolumePrefix(spec.name)) === true;
-  const ofImage = stored.mounts.filter(({ source }) => isOfImage(source));
+  if (stored?.kind !== spec.kind || stored.image !== spec.image) return false;
+  const ofImage = imageMounts(stored);
   const isKept = ({ path }: Spec['mounts'][number]): boolean =>
     [...ofImage, ...spec.mounts].some((one) => one.path === path);
-  const wasSingle = ofImage.length > 0 || stored.instances === 0 || stored.instances === 1;
-  return wasSingle && stored.mounts.every(isKept) && stored.tmpfs.every((one) => spec.tmpfs.includes(one));
+  const hasThem =
+    stored.kind === 'job' ||
+    KEEPS_IMAGE_VOLUMES in stored.annotations ||
+    ofImage.length > 0 ||
+    Number(stored.instances) <= 1;
+  return hasThem && stored.mounts.every(isKept) && stored.tmpfs.every((one) => spec.tmpfs.includes(one));
+}
+
+/** Returns the mounts that an apply has added for the VOLUME paths of the image. */
+function imageMounts(stored: Spec): Spec['mounts'] {
+  return stored.mounts.filter(
+    ({ source }) =>
+      source.startsWith(REPLICA_VOLUME_PREFIX) ||
+      volumeAt(stored, source)?.startsWith(imageVolumePrefix(stored.name)),
+  );
 }
 
 /** A single container stops before its successor pulls. Other failures may pass, or be those of one agent. */
@@ -124,25 +144,33 @@ async function refuseMissingBuild(run: StepRun, { name, image }: Spec, failure: 
 /** Empty if a new image replaces the container anyway, or if Docker's data is to take the place of its files. */
 async function findPathsInContainer(
   { operator, project, context }: StepRun,
-  { name, image }: Spec,
+  spec: Spec,
   paths: readonly string[],
 ): Promise<string[]> {
+  const { name, image } = spec;
   const stored = project.answers.deployed?.get(name);
-  if (stored?.kind !== 'service' || context.flags.fromDocker === true) return [];
+  if (stored?.kind !== spec.kind || context.flags.fromDocker === true) return [];
   const unmounted = paths.filter((path) => !stored.mounts.some((one) => isPathWithin(one.path, path)));
-  if (unmounted.length === 0) return [];
+  // With the annotation, no container has started with a VOLUME that lacks a mount.
+  if (unmounted.length === 0 || KEEPS_IMAGE_VOLUMES in stored.annotations) return [];
+  if (stored.kind === 'job') return runsAgainAnyway(stored, spec) ? [] : unmounted;
   const { instances, deployment } = await operator.services.get(name);
   // Until a deployment is complete, the container may have another image than the stored spec.
   const isReplaced = stored.image !== image && deployment?.state === 'complete';
   return isReplaced || instances.every(({ state }) => state === 'starting') ? [] : unmounted;
 }
 
+/** Compares only what no later step changes, since a mistake would repeat a job such as a migration. */
+function runsAgainAnyway(stored: Spec, spec: Spec): boolean {
+  return (
+    (['image', 'command', 'args'] as const).some((key) => !isDeepStrictEqual(stored[key], spec[key])) ||
+    Object.entries(spec.env).some(([name, value]) => stored.env[name] !== value)
+  );
+}
+
 async function keptPaths(operator: Operator, spec: Spec): Promise<string[]> {
   const stored = await findStoredSpec(operator, spec);
-  if (stored === undefined) return [];
-  return stored.mounts
-    .filter(({ source }) => volumeAt(stored, source)?.startsWith(imageVolumePrefix(spec.name)))
-    .map(({ path }) => path);
+  return stored === undefined ? [] : imageMounts(stored).map(({ path }) => path);
 }
 
 function inspect(operator: Operator, spec: Spec): Promise<ImageInspection> {

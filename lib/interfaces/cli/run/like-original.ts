@@ -1,7 +1,12 @@
 /** Finds the service or job that `tepui run --like` copies. */
 import { TepuiError } from '../../../base/primitives/index.js';
 import type { JobStatus, Operator, Service } from '../../../client/index.js';
-import { networksOpenTo, type ServiceInput, type Spec } from '../../../workloads/spec/index.js';
+import {
+  KEEPS_IMAGE_VOLUMES,
+  networksOpenTo,
+  type ServiceInput,
+  type Spec,
+} from '../../../workloads/spec/index.js';
 import { authService } from '../../../protocol/wire/index.js';
 
 export interface OriginalWorkload {
@@ -28,15 +33,17 @@ function fromService({
   lastFailure,
   restrictedAuthor,
 }: Service): OriginalWorkload {
-  if (spec === null || spec.volumes.length > 0)
+  if (spec === null || (spec.volumes.length > 0 && !(KEEPS_IMAGE_VOLUMES in spec.annotations)))
     throw new TepuiError(
       'USAGE',
       `${name} has volumes that only its own instances can write to; use \`tepui exec\`, or a job with volumesFrom`,
     );
   const host = (instances[0] ?? lastFailure)?.host;
   const needsHost = host && spec.mounts.some(({ source }) => source.startsWith('/'));
+  // As with `docker compose run`, the copy finds the image's own files where each Compose replica has its volume.
+  const mounts = spec.mounts.filter(({ source }) => !spec.volumes.some(({ path }) => path === source));
   return {
-    spec,
+    spec: { ...spec, volumes: [], mounts },
     keys: {
       image: pinnedImages.find((one) => one.startsWith(`${spec.image}@`)) ?? spec.image,
       ...(needsHost && { constraints: [{ field: 'hostname', operator: 'IS', value: host }] }),

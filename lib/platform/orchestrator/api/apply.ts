@@ -48,6 +48,7 @@ import {
   type Proposal,
 } from './references.js';
 import { checkWrite, inheritedGrant, mayWrite, renewedGrant } from './rights.js';
+import { requiresVolumes } from './required-volumes.js';
 import { servicePortFaults, withoutEchoedPorts } from './service-ports.js';
 import { sharingFaults } from './sharing-faults.js';
 import { borrowFaults, resizeFaults, volumeFaults } from './volume-faults.js';
@@ -418,6 +419,7 @@ function planSpec(
       spec,
       grant,
       mayGainPrivileges: true,
+      ...(requiresVolumes(world, spec, manager) && { requiresVolumes: true }),
       installation,
       hash,
       restart,

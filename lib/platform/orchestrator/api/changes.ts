@@ -119,6 +119,7 @@ export function restartWrites(situation: ApplyContext, { name }: api.ServiceName
       spec,
       grant,
       mayGainPrivileges: desired.mayGainPrivileges,
+      requiresVolumes: desired.requiresVolumes,
       installation: desired.installation,
       restart,
       hash: hashOf(spec, restart),

@@ -1,19 +1,19 @@
 // Refuses a service whose image declares a VOLUME at which nothing is mounted.
-import { parseTmpfs } from '../../../base/primitives/index.js';
 import type { Access } from '../../../protocol/auth/index.js';
 import {
-  containersOf,
   faultLine,
   inspectImage,
+  unkeptVolumeText,
   unkeptVolumes,
   type Spec,
 } from '../../../workloads/spec/index.js';
 import { ownerOf } from '../engine/records.js';
-import { isPackageManager } from '../rights/packages.js';
+import { ServiceRecords } from '../services/records.js';
 import type { VolumeParts } from '../volumes/agent-calls.js';
 import { listImageVolumes } from '../volumes/image-volumes.js';
 import type { ApplyInput } from './apply.js';
 import { liveRecord } from './references.js';
+import { layoutOf, mountsOf, needsOwnMounts } from './required-volumes.js';
 
 /**
  * How long an apply waits for agents to inspect images, and how many it inspects at once. The wait is short so that the client's
@@ -25,8 +25,8 @@ const LIMITS = { waitMs: 5_000, atOnce: 8 } as const;
 type ReadImage = (spec: Spec) => Promise<readonly string[] | undefined>;
 
 /**
- * Returns a fault for each VOLUME of an image that has no mount, unless the stored service lacked it too. An image that cannot be
- * read in time passes, and the running service then reports any such path as the problem `unkept-data`.
+ * Returns a fault for each VOLUME of an image that has no mount, unless the stored service runs without it too. An image that cannot
+ * be read in time passes, since the agent checks again before it starts the container.
  */
 export async function unkeptVolumeFaults(
   parts: VolumeParts,
@@ -35,11 +35,12 @@ export async function unkeptVolumeFaults(
 ): Promise<string[]> {
   const world = parts.view.world();
   const changed = specs.flatMap(({ spec, keepManager }) => {
-    if (spec.kind !== 'service' || spec.restart.keepFiles || spec.idle === true) return [];
-    if (mountsOf(spec).length === 0) return [];
+    if (spec.kind !== 'service') return [];
     const stored = liveRecord(world, ownerOf(spec.kind, spec.name));
-    if (decidesVolumes(keepManager === true ? (stored?.manager ?? manager) : manager)) return [];
-    return stored !== null && layoutOf(stored.spec) === layoutOf(spec) ? [] : { spec, stored: stored?.spec };
+    if (!needsOwnMounts(spec, keepManager === true ? (stored?.manager ?? manager) : manager)) return [];
+    if (stored !== null && layoutOf(stored.spec) === layoutOf(spec)) return [];
+    const isStrict = new ServiceRecords(world, spec.name).desired()?.requiresVolumes === true;
+    return { spec, stored: isStrict ? undefined : stored?.spec };
   });
   if (changed.length === 0) return [];
   const late = new AbortController();
@@ -52,14 +53,6 @@ export async function unkeptVolumeFaults(
   }
   timer.cancel();
   return faults;
-}
-
-/**
- * Whether specs from this manager skip the check of an image's VOLUMEs. Marathon starts each task with an empty VOLUME, and Compose
- * files and packages already say what is kept.
- */
-function decidesVolumes(manager: string): boolean {
-  return manager === 'marathon' || manager.startsWith('compose:') || isPackageManager(manager);
 }
 
 function imageReader(parts: VolumeParts, access: Access, late: AbortSignal): ReadImage {
@@ -88,24 +81,7 @@ async function newGaps(read: ReadImage, spec: Spec, stored: Spec | undefined): P
   const known = stored === undefined ? [] : ((await findUnkept(read, stored)) ?? unkept);
   return unkept
     .filter((path) => !known.includes(path))
-    .map((path) =>
-      faultLine(
-        spec,
-        `image: it declares a volume at ${path}, but none is mounted, so data there would be lost at each restart. Mount a volume there, or list the path in \`tmpfs\` if its data need not last`,
-      ),
-    );
-}
-
-function mountsOf(spec: Spec): { readonly image: string; readonly targets: string[] }[] {
-  return containersOf(spec).flatMap(({ image, mounts, tmpfs, networkShares }) => {
-    if (image === undefined) return [];
-    const all = [...mounts, ...networkShares, ...tmpfs.map(parseTmpfs)];
-    return { image, targets: all.flatMap((one) => ('path' in one ? one.path : [])) };
-  });
-}
-
-function layoutOf(spec: Spec): string {
-  return JSON.stringify(mountsOf(spec));
+    .map((path) => faultLine(spec, `image: ${unkeptVolumeText([path])}`));
 }
 
 /** Returns the paths that the spec's images declare and nothing keeps, or undefined if an image cannot be read. */

@@ -44,6 +44,8 @@ export interface TaskLaunchFacts {
   readonly allowed: AuthorGrant;
   /** Whether containers run without no_new_privs. Absent for specs stored by release 0.2.0 or earlier. */
   readonly mayGainPrivileges?: true | undefined;
+  /** Whether the agent refuses an image with a VOLUME at which nothing is mounted. */
+  readonly requiresVolumes?: true | undefined;
   /** The package installation whose uid the tasks run under, if they belong to a package. */
   readonly installation?: string | undefined;
 }
@@ -75,6 +77,7 @@ export function taskLaunch(
     directPorts = [],
     allowed,
     mayGainPrivileges,
+    requiresVolumes,
   }: TaskLaunchFacts,
   { isMain, isPod, portOf, portVariableNames }: Setting,
 ): api.TaskLaunch {
@@ -86,6 +89,7 @@ export function taskLaunch(
     ...(isService && { restart: restartPolicy(spec, isMain, filesId) }),
     ...(container.workingDir !== undefined && { working_dir: container.workingDir }),
     ...(isService && isMain && spec.idle === true && { idle: true }),
+    ...(requiresVolumes && container.image !== undefined && { requires_volumes: true }),
     ...(container.tty && { tty: true }),
     ...(container.stdinOpen && { stdin_open: true }),
     ...(allowed === UNRESTRICTED && container.readsSandboxes === true && { reads_sandboxes: true }),

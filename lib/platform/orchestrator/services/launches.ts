@@ -146,6 +146,7 @@ export function launchInstance(
         env,
         allowed,
         mayGainPrivileges,
+        requiresVolumes: launched.requiresVolumes,
         installation: launched.installation,
         pins,
         portCheck,

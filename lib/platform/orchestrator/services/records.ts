@@ -13,6 +13,8 @@ export interface VersionRecord {
   readonly spec: ServiceSpec;
   readonly grant: SpecGrant;
   readonly mayGainPrivileges?: true | undefined;
+  /** Whether agents refuse an image with a VOLUME at which nothing is mounted. Absent in what 0.6.0 or earlier stored. */
+  readonly requiresVolumes?: true | undefined;
   readonly installation?: string | undefined;
   readonly version: number;
   /** A hash of the spec and of `restart`. Instances record it, and those with another hash are replaced. */

@@ -8,7 +8,7 @@ const COUNTS_KEPT = 20;
 
 export type NewVersion = Pick<
   VersionRecord,
-  'spec' | 'grant' | 'mayGainPrivileges' | 'installation' | 'hash' | 'restart' | 'cause'
+  'spec' | 'grant' | 'mayGainPrivileges' | 'requiresVolumes' | 'installation' | 'hash' | 'restart' | 'cause'
 > &
   Partial<Pick<DesiredService, 'manager' | 'rollback' | 'jobs' | 'readable'>>;
 
@@ -29,6 +29,7 @@ export function versionWrites(records: ServiceRecords, next: NewVersion, nowMs: 
     spec,
     grant,
     ...(next.mayGainPrivileges && { mayGainPrivileges: true }),
+    ...(next.requiresVolumes && { requiresVolumes: true }),
     ...(next.installation !== undefined && { installation: next.installation }),
     hash,
     restart,
@@ -79,6 +80,7 @@ function archived({
   versionMs,
   firstInstances,
   mayGainPrivileges,
+  requiresVolumes,
   installation,
 }: VersionRecord): VersionRecord {
   const scaled = firstInstances !== undefined && { firstInstances };
@@ -92,13 +94,14 @@ function archived({
     versionMs,
     ...scaled,
     ...(mayGainPrivileges && { mayGainPrivileges }),
+    ...(requiresVolumes && { requiresVolumes }),
     ...(installation !== undefined && { installation }),
   };
 }
 
 /** Returns an earlier version as the next version. It keeps the current number of instances, unless either is `per-agent`. */
 export function revertedTo(
-  { spec: earlier, grant, mayGainPrivileges, installation, hash, restart }: VersionRecord,
+  { spec: earlier, grant, mayGainPrivileges, requiresVolumes, installation, hash, restart }: VersionRecord,
   current: DesiredService,
 ): Omit<NewVersion, 'cause'> {
   // If the hash is the same, restore the earlier routes as they were, since they may be the very change to undo.
@@ -108,6 +111,7 @@ export function revertedTo(
     spec: bothCounted ? { ...spec, instances: current.spec.instances } : spec,
     grant,
     mayGainPrivileges,
+    requiresVolumes,
     installation,
     hash,
     restart,

@@ -360,7 +360,7 @@ export function withPlaces(error: unknown, loaded: readonly LoadedSpec[]): unkno
 }
 export type { BuildNeed, VolumeNeed } from '../compose/map/index.js';
 export { DEFAULT_ROLE, type ComposeAnswers } from '../compose/map/index.js';
-export { imageVolumePrefix } from '../compose/map/names.js';
+export { REPLICA_VOLUME_PREFIX, imageVolumePrefix } from '../compose/map/names.js';
 export { ANCHOR_PATH, isHostDataPath } from '../compose/map/volumes/host-data.js';
 export { badSpecError } from './refusal.js';
 export { composeLines, composeSpecs, refuseUploads, type ComposeSpecs } from './compose.js';

@@ -50,7 +50,13 @@ function writesData({ draft }: ComposeWorkload): boolean {
   );
 }
 
-function mayFinish({ service: { restart = '', deploy }, instances, overrides }: ComposeWorkload): boolean {
+function mayFinish({
+  service: { restart = '', deploy },
+  instances,
+  overrides,
+  draft,
+}: ComposeWorkload): boolean {
+  if (draft.get('stateful') === true) return false;
   const condition = deploy?.restart_policy?.condition ?? restart;
   const isKeptUp = ['kind', 'stateful', 'volumes', 'autoscale'].some((key) => key in overrides);
   return !['always', 'unless-stopped', 'any'].includes(condition) && instances !== 'per-agent' && !isKeptUp;

@@ -29,7 +29,7 @@ export interface ComposeAnswers {
   readonly uploadIds?: Readonly<Record<string, string>>;
   /** The paths that the image of each service declares with VOLUME, by the service's name in the cluster. */
   readonly imageVolumes?: Readonly<Record<string, readonly string[]>>;
-  /** The paths in `imageVolumes` whose files exist only in a running container. Adding a volume would lose them. */
+  /** The paths in `imageVolumes` at which a new volume would lose a running container's files, or run a job again. */
   readonly pathsInContainers?: Readonly<Record<string, readonly string[]>>;
   /** The start period of the health check in each service's image, by the service's name in the cluster. */
   readonly imageStartSeconds?: Readonly<Record<string, number>>;
@@ -49,7 +49,7 @@ export interface ComposeNeeds {
   readonly secrets: SecretNeed[];
   readonly volumes: VolumeNeed[];
   readonly uploads: UploadNeed[];
-  /** The names in the cluster of the services that get a volume for each VOLUME of their image. */
+  /** The names in the cluster of the services and jobs that get a volume for each VOLUME of their image. */
   readonly imageVolumes: string[];
 }
 

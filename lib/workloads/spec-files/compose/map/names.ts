@@ -22,3 +22,6 @@ export function referenceTo({ kind, name }: { readonly kind: string; readonly na
 export function imageVolumePrefix(service: string): string {
   return `${service.replace('/', '/volumes/')}/`;
 }
+
+/** How the path of a replica's own volume for a VOLUME of its image begins. */
+export const REPLICA_VOLUME_PREFIX = 'image-';

@@ -85,7 +85,14 @@ export function overridesFor(
   const shared = Object.entries(overridesIn(project)).filter(
     ([key]) => own.includes(key) || !(other.includes(key) || COPY_KEYS.includes(key)),
   );
-  return overlaid(Object.fromEntries(shared), overridesIn(service));
+  const { stateful: _, ...withoutStateful } = overridesIn(service);
+  const isJobOptOut = kind === 'job' && isStateless(project, service);
+  return overlaid(Object.fromEntries(shared), isJobOptOut ? withoutStateful : overridesIn(service));
+}
+
+/** Whether `x-tepui` has `stateful: false`. A job's spec has no such key, but the job then gets no volume for a VOLUME. */
+export function isStateless(project: Extensions, service: Extensions): boolean {
+  return overrideValue({ ...overridesIn(project), ...overridesIn(service) }, 'service', 'stateful') === false;
 }
 
 /** Returns the value of one key of `x-tepui`, converted to the schema's type where that is possible. */

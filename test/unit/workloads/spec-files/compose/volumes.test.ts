@@ -194,9 +194,12 @@ describe("a Compose file's volumes and local files", () => {
       [{ scale: 0 }, ['shop/volumes/db/var-db'], /stays on one agent/],
       [{ volumes: ['/var'] }, ['shop/volumes/db-var'], /^$/],
       [{ tmpfs: '/var/db/' }, [], /^$/],
-      [{ scale: 2 }, [], /several replicas/],
+      [{ scale: 2 }, [], /for each replica/],
+      [{ scale: 2, 'x-tepui': { stateful: false } }, [], /x-tepui.stateful/],
+      [{ restart: 'no', command: 'x' }, ['shop/volumes/db/var-db'], /the job stays/],
+      [{ restart: 'no', command: 'x', 'x-tepui': { stateful: false } }, [], /x-tepui.stateful/],
       [{ deploy: { mode: 'global' } }, [], /several replicas/],
-      [{ 'x-tepui': { instances: 2 } }, [], /several replicas/],
+      [{ 'x-tepui': { instances: 2 } }, [], /for each replica/],
       [{ 'x-tepui': { stateful: false } }, [], /x-tepui.stateful/],
       [{ 'x-tepui': { rebalance: true } }, [], /x-tepui.rebalance/],
       [{ 'x-tepui': { unreachable: { replaceWhenGone: 'true' } } }, [], /x-tepui.unreachable/],
@@ -214,6 +217,64 @@ describe("a Compose file's volumes and local files", () => {
       assert.deepEqual(usesOf(specs['db']!), volumes, JSON.stringify(keys));
       assert.match(notes, note);
     }
+  });
+
+  describe("with an image's VOLUME", () => {
+    const KEEPS = 'compose.keeps-image-volumes';
+
+    function readDb(keys: object, stored?: ServiceSpec, paths = ['/var/db']): ServiceSpec {
+      const deployed = new Map(stored && [['shop/db', stored]]);
+      const services = { db: { image, ...keys }, other: { image } };
+      return read({ services }, { imageVolumes: { 'shop/db': paths }, deployed }).specs['db']!;
+    }
+
+    const ownVolumes = ({ volumes, mounts }: ServiceSpec): string[] =>
+      volumes.map(({ path, size }) => `${mounts.find(({ source }) => source === path)?.path} ${size}`);
+
+    it('give each replica its own volume, and keep it after a resize and with one replica', () => {
+      const first = readDb({ scale: 2 });
+      assert.deepEqual([first.stateful, ownVolumes(first)], [true, ['/var/db 1024']]);
+      const resized = { ...first, volumes: first.volumes.map((one) => ({ ...one, size: 5000 })) };
+      const single = readDb({}, resized);
+      assert.deepEqual([ownVolumes(single), usesOf(single)], [['/var/db 5000'], []]);
+    });
+
+    it('leave replicas stateless if the image has no VOLUME', () => {
+      assert.equal(readDb({ scale: 2 }, undefined, []).stateful, false);
+    });
+
+    it('refuse replicas that cannot each have a volume', () => {
+      const cases: [object, ServiceSpec | undefined, RegExp][] = [
+        [{}, readDb({}), /run `tepui services remove shop\/db` first/],
+        [{}, readDb({ scale: 2 }, undefined, []), /run `tepui services remove shop\/db` first/],
+        [{ restart: 'no', command: 'x' }, undefined, /replicas of a job/],
+        [{ network_mode: 'service:other' }, undefined, /share another service's network/],
+        [{ ports: ['53:53/udp'] }, undefined, /UDP ports/],
+      ];
+      for (const [keys, stored, message] of cases)
+        assert.throws(() => readDb({ ...keys, scale: 2 }, stored), message);
+    });
+
+    it('change nothing in what an earlier release deployed', () => {
+      const replicas = read({ services: { db: { image, scale: 2 }, other: { image } } }).specs['db']!;
+      assert.deepEqual(readDb({ scale: 2 }, replicas), replicas);
+      const single = { ...readDb({}), annotations: {} };
+      assert.deepEqual(readDb({}, single), single);
+    });
+
+    it('have agents refuse a later VOLUME, from the first apply or the next image on', () => {
+      const earlier = { ...readDb({}), annotations: {} };
+      const specs = [
+        readDb({}, undefined, []),
+        readDb({}, readDb({})),
+        readDb({ image: 'app:2' }, earlier),
+        readDb({ 'x-tepui': { stateful: false } }),
+      ];
+      assert.deepEqual(
+        specs.map(({ annotations }) => KEEPS in annotations),
+        [true, true, true, false],
+      );
+    });
   });
 
   it('carry binary files, the executable bit, links, long names and empty directories, and no template', () => {

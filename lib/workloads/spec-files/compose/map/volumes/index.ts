@@ -71,7 +71,11 @@ function mapMounts(
   const digests = volumes.flatMap(([name]) => frame.answers.bindDigests?.[name] ?? []);
   if (workload.kind === 'job' && digests.length > 0)
     draft.put('env', 'TEPUI_FILES_DIGEST', digests.sort().join(' '), [...workload.at, 'volumes']);
+  const ofReplicas = new Set(draft.get('volumes')?.map(({ path }) => path));
   const others = [
+    ...(draft.get('mounts') ?? []).flatMap((one) =>
+      typeof one !== 'string' && ofReplicas.has(one.source) ? one.path : [],
+    ),
     ...(service.tmpfs ?? []).map((one) => one.split(':')[0]!),
     ...uses.flatMap(({ mount, target }) => (mount.type === 'tmpfs' || isShare(frame, mount) ? target : [])),
   ];
