@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Callable
+from contextlib import suppress
 from typing import Any, cast
 from urllib.parse import unquote
 
@@ -24,18 +25,28 @@ _MESSAGE_BYTES = 64 << 20
 _UNIMPLEMENTED = "12"
 
 
+class _Http(H2Connection):
+    """h2 takes each GOAWAY for the connection's end, although earlier streams go on (RFC 9113, 6.8)."""
+
+    def _receive_goaway_frame(self, frame: Any) -> tuple[list[Any], list[events.Event]]:
+        event = events.ConnectionTerminated()
+        event.error_code, event.last_stream_id = frame.error_code, frame.last_stream_id
+        return [], [event]
+
+
 class Stream:
     """One call. `send` never waits, so its callers limit what is in flight. `receive` may raise to end it."""
 
     def __init__(self, channel: Channel, id: int, reply: type[Message], receive: Callable[[Any], object]):
         self.id, self.address = id, channel.address
         self.ended = End()
-        #: Whether the master has refused the call as a whole, without looking at its messages.
+        #: Whether the master or a proxy has refused the call as a whole, without looking at its messages.
         self.is_rejected = False
         self.unsent = bytearray()
         self.has_last = False
         self._channel, self._reply, self._receive = channel, reply, receive
         self._unread = bytearray()
+        self._has_headers = False
 
     def send(self, message: Message, *, is_last: bool = False) -> None:
         if not self.ended.error:
@@ -47,6 +58,11 @@ class Stream:
     def close(self, cause: TepuiError | None = None) -> None:
         self.ended.set(cause or unreachable("the stream was closed"))
         self._channel.forget(self)
+
+    def reject(self) -> None:
+        """Ends a call that the server says it has not processed."""
+        self.is_rejected = not self._has_headers
+        self.close(unreachable(f"{self.address} has not accepted the call"))
 
     def data_received(self, data: bytes) -> None:
         unread = self._unread
@@ -69,6 +85,7 @@ class Stream:
 
     def headers_received(self, raw: Any, *, are_first: bool) -> None:
         headers = {name.decode("latin-1"): value.decode("latin-1") for name, value in raw}
+        self._has_headers = True
         address, details = self.address, unquote(headers.get("grpc-message", ""))
         if code := headers.get("tepui-code"):
             retry = getattr(Refusal, headers.get("tepui-retry", "").upper().replace("-", "_"), None)
@@ -98,8 +115,10 @@ class Channel(asyncio.Protocol):
         self.disconnected = asyncio.Event()
         #: Whether a master has sent a reply or a refusal.
         self.has_answered = False
+        #: Whether the server has sent GOAWAY. The connection then closes with the last of its calls.
+        self.is_draining = False
         self._uses_tls = uses_tls
-        self._http = H2Connection(H2Configuration(client_side=True))
+        self._http = _Http(H2Configuration(client_side=True))
         self._streams: dict[int, Stream] = {}
 
     def open(
@@ -110,6 +129,8 @@ class Channel(asyncio.Protocol):
         receive: Callable[[Any], object],
     ) -> Stream:
         self.ended.check()
+        if self.is_draining:
+            raise unreachable(f"{self.address} takes no further call on this connection")
         headers = [
             (":method", "POST"),
             (":scheme", "https" if self._uses_tls else "http"),
@@ -141,11 +162,10 @@ class Channel(asyncio.Protocol):
 
     def forget(self, stream: Stream) -> None:
         if self._streams.pop(stream.id, None) and not self.ended.error:
-            try:
+            with suppress(H2Error):
                 self._http.reset_stream(stream.id, ErrorCodes.CANCEL)
-            except H2Error:
-                return
             self._flush()
+            self._close_if_drained()
 
     def close(self, reason: str = "the connection was closed") -> None:
         self.ended.set(error := unreachable(f"{self.address}: {reason}"))
@@ -193,11 +213,28 @@ class Channel(asyncio.Protocol):
             for one in sorted(self._streams.values(), key=lambda one: len(one.unsent)):
                 self.send(one)
         elif isinstance(event, events.ConnectionTerminated):
-            self.close("the master has closed the connection")
+            self._drain(event)
         elif stream and isinstance(event, events.ResponseReceived | events.TrailersReceived):
             stream.headers_received(event.headers, are_first=isinstance(event, events.ResponseReceived))
+        elif (
+            stream and isinstance(event, events.StreamReset) and event.error_code == ErrorCodes.REFUSED_STREAM
+        ):
+            stream.reject()
         elif stream and isinstance(event, events.StreamEnded | events.StreamReset):
             stream.close(unreachable(f"{self.address}: the master has ended the stream"))
+
+    def _drain(self, goaway: events.ConnectionTerminated) -> None:
+        """A server may send a second GOAWAY with a lower id. After one with an error, it answers no call."""
+        self.is_draining = True
+        for stream in [one for id, one in self._streams.items() if id > (goaway.last_stream_id or 0)]:
+            stream.reject()
+        if goaway.error_code != ErrorCodes.NO_ERROR:
+            self.close("the master has closed the connection")
+        self._close_if_drained()
+
+    def _close_if_drained(self) -> None:
+        if self.is_draining and not self._streams:
+            self.close("the master has closed the connection")
 
     def _flush(self) -> None:
         if (data := self._http.data_to_send()) and not self._transport.is_closing():

@@ -66,7 +66,7 @@ class Rotation:
 
 
 class Master:
-    """One connection. After a failure it gets no new calls, and closes with the last of its old ones."""
+    """One connection. After a failure or a GOAWAY it gets no new calls, and closes with its last one."""
 
     def __init__(self, connection: Connection, rotation: Rotation) -> None:
         self.address, self.ip = rotation.next()
@@ -138,12 +138,18 @@ class Masters:
         finally:
             self.has_answered |= bool(master.channel and master.channel.has_answered)
             master.users -= 1
-            if master is not self._current and master.users == 0 and not self.closed.is_inherited:
-                self._open.discard(master)
-                master.close()
+            self._close_if_unused(master)
+
+    def _close_if_unused(self, master: Master) -> None:
+        if master is not self._current and master.users == 0 and not self.closed.is_inherited:
+            self._open.discard(master)
+            master.close()
 
     def _pick(self) -> Master:
         self.closed.check()
+        if (old := self._current) and old.channel and old.channel.is_draining:
+            self._current = None
+            self._close_if_unused(old)
         self._current = self._current or Master(self._connection, self._rotation)
         self._open.add(self._current)
         return self._current
