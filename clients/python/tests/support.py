@@ -1,4 +1,4 @@
-"""What the tests share. They need the cluster of test/compat/clients/conformance/package-python.test.ts."""
+"""What the tests share. They need the variables of test/compat/clients/conformance/python-tests.ts."""
 
 import asyncio
 import os
@@ -10,6 +10,8 @@ from contextlib import suppress
 from tepui_client import NotDoneError, Tree
 
 HOST, PORT = os.environ["TEPUI_MASTERS"].split(":")
+#: With these variables, a path in one task's temporary directory leads nowhere in another, as on two hosts.
+OWN_TEMPORARY_DIRECTORY = {"TMPDIR": "/proc/self/cwd"}
 
 
 async def until(condition):

@@ -1,39 +1,9 @@
 """What a call sees of the caller's own modules. The worker runs here, so it needs no cluster."""
 
-import os
-import subprocess
-import sys
-import tempfile
 import textwrap
 import unittest
-from pathlib import Path
 
-HEAD = """
-import importlib, io, os, pathlib, subprocess, sys, tempfile, threading, time
-from tepui_client.executor._pickling import Packer, load_outcome
-
-sys.dont_write_bytecode = True
-packer = Packer([], "options")
-
-def call(function, *arguments):
-    packed = packer.pack(function, arguments, {})
-    with tempfile.TemporaryDirectory() as sandbox:
-        pathlib.Path(sandbox, "call.pickle").write_bytes(packed.pieces)
-        for name, blob in packed.inputs.items():
-            pathlib.Path(sandbox, name).write_bytes(blob.data)
-        env = {"TEPUI_RESULT": "value", "PLACE": "agent"}
-        subprocess.run([sys.executable, "worker.zip"], cwd=sandbox, env=env, check=True, timeout=60)
-        value, error = load_outcome(io.BytesIO(pathlib.Path(sandbox, "value").read_bytes()), packed, "here")
-    if error:
-        raise error
-    return value
-
-def failure(function):
-    try:
-        call(function)
-    except (TypeError, ValueError) as error:
-        return error
-"""
+from worker_support import output
 
 CONF = """
 import dataclasses, logging, os, random, threading, time
@@ -128,16 +98,7 @@ class Colour(enum.Enum):
 
 class StateTest(unittest.TestCase):
     def output(self, program, **modules):
-        with tempfile.TemporaryDirectory() as directory:
-            files = {"main": HEAD + textwrap.dedent(program), "conf": CONF, **modules}
-            for name, text in files.items():
-                (path := Path(directory, name if "." in name else f"{name}.py")).parent.mkdir(
-                    parents=True, exist_ok=True
-                )
-                path.write_text(text)
-            command = [sys.executable, f"{directory}/main.py"]
-            env = {name: value for name, value in os.environ.items() if name != "PLACE"}
-            return subprocess.check_output(command, cwd=directory, env=env, text=True).splitlines()
+        return output(program, conf=CONF, **modules)
 
     def test_a_plain_call_imports_no_costly_module(self):
         program = """
@@ -243,6 +204,49 @@ class StateTest(unittest.TestCase):
             print(call(late), call(lambda: "{0.LR}".format(conf)), call("{0.LR}".format, conf))
         """
         self.assertEqual(self.output(program, late="from conf import LR as RATE"), ["0.5 0.5 0.5"])
+
+    def test_a_change_is_seen_however_a_function_imports_a_module_and_passes_it_on(self):
+        program = """
+            import conf, pkg.deep
+            conf.LR = pkg.deep.LR = 0.5
+            def second(name="", template="{1.LR}"):
+                import conf
+                return template.format(name, conf)
+            def first(name="", template="{0.LR}"):
+                import conf
+                return str.format(template, *(conf, name))
+            def same_line():
+                import conf; pair = conf, 0; return "{0[0].LR}".format(pair)
+            def renamed():
+                import conf as settings
+                return (lambda: "{0.LR}".format(settings))()
+            def renamed_part():
+                from pkg import deep as settings
+                return "{0.LR}".format(settings)
+            def renamed_path():
+                import pkg.deep as settings
+                return "{0.LR}".format(settings)
+            print(*map(call, (second, first, same_line, renamed, renamed_part, renamed_path)))
+            import body
+            print(call(body.in_class))
+        """
+        body = "import conf as c\ndef in_class():\n class A: text = '{0.LR}'.format(c)\n return A.text"
+        self.assertEqual(
+            self.output(program, body=body, **{"pkg/deep": "LR = 0"}), [" ".join(["0.5"] * 6), "0.5"]
+        )
+
+    def test_the_main_scripts_models_and_type_aliases_travel(self):
+        program = """
+            import pydantic, typing
+            Id = Ids = typing.NewType("Id", int)
+            if sys.version_info >= (3, 12):
+                exec("type Ids = Id | list[Id]")
+            class Order(pydantic.BaseModel):
+                id: Id
+                parts: Ids
+            print(call(lambda one: Order(id=str(Id(one.id + 1)), parts=3), Order(id=1, parts=2)))
+        """
+        self.assertEqual(self.output(program), ["id=2 parts=3"])
 
     def test_only_a_global_that_is_imported_from_a_library_stays_the_agents(self):
         program = """

@@ -15,7 +15,8 @@ import uuid
 from concurrent.futures import CancelledError, wait
 from pathlib import Path
 
-from support import Proxy
+import partd
+from support import OWN_TEMPORARY_DIRECTORY, Proxy
 
 from tepui_client import Executor, NotDoneError, TaskFailedError
 from tepui_client._masters import Masters
@@ -125,6 +126,28 @@ class ExecutorTest(unittest.TestCase):
         self.assertRegex(str(errors[0].__cause__), r'test_executor.py", line \d+, in refuse')
         self.assertRegex(str(errors[3]), "on the agent.*image")
         self.assertIsInstance(executor.submit(id, (one for one in calls)).exception(), TypeError)
+
+    def test_calls_share_a_temporary_store_of_partd_and_a_retry_appends_once(self):
+        def create():
+            (store := partd.Python(partd.File())).append({"a": [0]})
+            return store
+
+        def append(store, marker):
+            store.append({"a": [1], ("b", 1): [2], "c": [3]})
+            store.delete("c")
+            if not marker.exists():
+                marker.touch()
+                raise ValueError("the first attempt")
+
+        executor = self.open(python=sys.executable, env=OWN_TEMPORARY_DIRECTORY, retries=1)
+        store = executor.submit(create).result()
+        executor.submit(append, store, self.directory / "failed").result()
+        one_key = executor.submit(store.get, "a")
+        each_key = executor.submit(lambda: [store.get(key) for key in ("a", ("b", 1), "c")])
+        self.assertEqual((one_key.result(), each_key.result()), ([0, 1], [[0, 1], [2], []]))
+
+    def test_all_calls_give_a_string_the_same_hash(self):
+        self.assertEqual(len(set(self.open().map(hash, ["text"] * 2))), 1)
 
     def test_retries_cover_exceptions_and_crashes_together(self):
         def flaky(path):

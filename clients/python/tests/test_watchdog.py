@@ -1,4 +1,4 @@
-"""When a Watchdog gives a master up. The event loop here has a simulated clock."""
+"""When a Watchdog gives a master up. The event loop has a simulated clock. It needs no cluster."""
 
 import asyncio
 import math

@@ -18,7 +18,7 @@ import cloudpickle  # type: ignore[import-untyped]
 
 from ._modules import module_name
 
-_WORKER_FILES = ("_worker.py", "_plain.py", "_state.py", "_outcomes.py", "_caches.py")
+_WORKER_FILES = "_worker _plain _state _outcomes _exceptions _caches _stores _loans".split()
 #: The flags of a .pyc file that names its source by a hash, and not by a time (PEP 552).
 _CHECKED_HASH = (0b11).to_bytes(4, "little")
 
@@ -28,7 +28,7 @@ def worker_archive() -> bytes:
     """Returns the zip application that runs a call. It has no times, so the masters keep one copy."""
     library, here = Path(cloudpickle.__path__[0]), Path(__file__).parent
     files = {f"cloudpickle/{file.name}": file.read_bytes() for file in library.glob("*.py")}
-    files |= {f"_tepui_worker/{name}": (here / name).read_bytes() for name in _WORKER_FILES}
+    files |= {f"_tepui_worker/{name}.py": (here / f"{name}.py").read_bytes() for name in _WORKER_FILES}
     files["_tepui_worker/__init__.py"] = b""
     files["__main__.py"] = b"from _tepui_worker._worker import main\nif __name__ == '__main__': main()\n"
     files |= {f"{path}c": _bytecode(f"worker.zip/{path}", source) for path, source in files.items()}

@@ -22,6 +22,7 @@ from ..files import FileReference
 from ..results import TaskResult
 from ..scheduler import Scheduler
 from ._pickling import Blob, Call, load_outcome
+from ._stores import apply_changes, read_all, read_keys
 
 #: A smaller call travels in a variable. The masters keep a task's variables in memory.
 _INLINE_BYTES = 8 << 10
@@ -69,7 +70,25 @@ class CallRunner:
             self._forgetting.cancel()
 
     async def run(self, call: Call) -> tuple[Any, BaseException | None]:
-        """Returns the call's value or exception. For the masters, the task succeeds with either."""
+        """Returns the call's value or exception."""
+        report, error = await self._run_with_retries(call)
+        if not call.stores:
+            return report, error
+        # A task of Dask reads once. A call that reads again gets all data, so it starts at most three times.
+        if error is None and (missing := report[0]):
+            data = await asyncio.to_thread(read_keys, call.stores, missing)
+            report, error = await self._run_with_retries(call.with_data(data))
+        if error is None and report[0]:
+            data = await asyncio.to_thread(read_all, call.stores)
+            report, error = await self._run_with_retries(call.with_data(data))
+        if error is not None:
+            return None, error
+        _, changes, value = report
+        await asyncio.to_thread(apply_changes, call.stores, changes)
+        return value, None
+
+    async def _run_with_retries(self, call: Call) -> tuple[Any, BaseException | None]:
+        """For the masters, the task succeeds with a value or with an exception."""
         retries = self._spec.get("retries", 0)
         while True:
             result = await self._run_task(call, retries)

@@ -2,9 +2,11 @@
 
 from __future__ import annotations
 
+import functools
 import random
 import sys
 import threading
+import typing
 from collections.abc import Callable
 from contextlib import suppress
 from types import CellType, FunctionType, ModuleType
@@ -13,6 +15,7 @@ from weakref import WeakKeyDictionary, WeakValueDictionary
 
 from ._caches import Pickler
 from ._modules import OwnModules
+from ._stores import is_temporary_store, reduce_to_loan
 from ._words import words_of
 
 _FUNCTION_STATE = (
@@ -24,6 +27,7 @@ _FUNCTION_STATE = (
     "__annotations__",
 )
 _RANDOM_MODULES = ("random", "numpy.random")
+_ALIASES = (typing.NewType, getattr(typing, "TypeAliasType", None))
 #: A call gets new objects of these types: free locks and, like any new thread, no thread-local values.
 _RENEWED: dict[type, Callable[[], object]] = {
     type(threading.Lock()): threading.Lock,
@@ -67,6 +71,17 @@ def is_generator(kind: type) -> bool:
     )
 
 
+def _reduce_alias(alias: Any) -> tuple[Any, ...]:
+    """Pickle would send only the name of a `NewType` or of a `type` statement, which the agent lacks."""
+    kind: Any = type(alias)
+    if hasattr(alias, "__supertype__"):
+        return kind, (alias.__name__, alias.__supertype__), {"__module__": alias.__module__}
+    return functools.partial(kind, type_params=alias.__type_params__), (
+        alias.__name__,
+        alias.__value__,
+    )
+
+
 class CopyingPickler(Pickler):
     """Calls `note` with each function, class, module and random generator that it meets."""
 
@@ -74,6 +89,8 @@ class CopyingPickler(Pickler):
         super().__init__(file, protocol=5)
         self._own, self._note = own, note
         self._cells: set[int] = set()
+        #: The temporary stores of partd that the pickle borrows.
+        self.stores: list[Any] = []
 
     def reducer_override(self, value: Any) -> Any:
         kind = type(value)
@@ -90,6 +107,11 @@ class CopyingPickler(Pickler):
             return _RENEWED[kind], ()
         if kind in (WeakKeyDictionary, WeakValueDictionary):
             return kind, (), None, None, iter(list(value.items()))
+        if kind in _ALIASES and value.__module__ == "__main__":
+            return _reduce_alias(value)
+        if is_temporary_store(value):
+            self.stores.append(value)
+            return reduce_to_loan(len(self.stores) - 1)
         if place := self._own.libraries.singleton(value):
             return getattr, place
         return super().reducer_override(value)

@@ -98,6 +98,8 @@ class Executor(concurrent.futures.Executor):
         variables = [key for key, value in spec["env"].items() if os.environ.get(key) != value]
         # Numeric libraries would otherwise start a thread for each of the host's cores.
         spec["env"].setdefault("OMP_NUM_THREADS", str(max(1, math.ceil(cpus))))
+        # Calls that partition data by `hash`, as some of Dask's do, must agree on a string's hash.
+        spec["env"].setdefault("PYTHONHASHSEED", "1")
         self._packer = Packer(
             as_list("modules", modules), identity if name else None, [*variables, *spec["secrets"]]
         )

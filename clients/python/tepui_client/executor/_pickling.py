@@ -12,7 +12,7 @@ import uuid
 from collections import Counter
 from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 from contextlib import suppress
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from functools import lru_cache
 from types import CodeType, FunctionType, ModuleType
 from typing import Any, BinaryIO
@@ -20,6 +20,7 @@ from weakref import WeakValueDictionary
 
 from ._archives import files_digest, modules_archive, worker_archive
 from ._copying import CopyingPickler
+from ._exceptions import stand_in
 from ._fingerprint import fingerprint
 from ._globals import Reach
 from ._modules import OwnModules
@@ -45,14 +46,23 @@ class Call:
     #: The pickled list of the pieces, where a string names one of `inputs`.
     pieces: bytes
     inputs: dict[str, Blob]
-    #: The classes that were sent as copies, by the names under which they come back.
-    classes: dict[str, type]
+    #: The classes that were sent as copies, and the stores, by the names under which they come back.
+    classes: dict[str, Any]
+    #: The temporary stores of partd that it borrows.
+    stores: list[Any]
     #: The versions of the distributions that it imports. They are no part of the id.
     versions: dict[str, str]
 
+    def with_data(self, data: bytes) -> Call:
+        """Returns the call that can read this data from its stores."""
+        blob = Blob(data, hashlib.sha256(data).hexdigest())
+        return replace(
+            self, id=f"{self.id}-{blob.sha256[:32]}", inputs={**self.inputs, "stores.pickle": blob}
+        )
+
 
 class RemoteTraceback(Exception):
-    """The `__cause__` of an exception that a call has raised on an agent."""
+    """The `__cause__` of an exception that a call has raised on an agent. Its cause is the original one."""
 
 
 class _Pieces:
@@ -167,7 +177,8 @@ class Packer:
         file.cut()
         named = [(f"{one.__module__}.{one.__qualname__}", one) for one in pickler.classes]
         counts = Counter(name for name, _ in named)
-        pickler.dump(classes := {name: one for name, one in named if counts[name] == 1})
+        classes: dict[str, Any] = {name: one for name, one in named if counts[name] == 1}
+        pickler.dump(classes := classes | {f"store {n}": one for n, one in enumerate(pickler.stores)})
         copies = [one for one in pickler.definitions if isinstance(one, FunctionType | type)]
         pickler.dump(
             [one for one in copies if one.__module__ == "__main__" and one.__qualname__.isidentifier()]
@@ -177,12 +188,15 @@ class Packer:
         inputs = {f"{one.sha256}.part": one for one in file.pieces if isinstance(one, Blob)}
         pieces = [f"{one.sha256}.part" if isinstance(one, Blob) else one for one in file.pieces]
         name = re.sub(r"[^\w.]", "", str(getattr(function, "__name__", "")), flags=re.ASCII)[:60] or "call"
+        if name == "batch_execute_tasks" and "partd.file" in pickler.modules:
+            # The stored result of release 0.6.0 for this task of Dask is a directory on one agent.
+            name = "create_store"
         id = f"{name}-{self._id_suffix((function, arguments, keywords, digest, state['values']))}"
         inputs["worker.zip"] = self._worker
         if modules:
             inputs["modules.marshal"] = modules
         libraries = self._own.libraries_of(pickler.modules | reach.modules) | reach.dynamic_imports()
-        return Call(id, pickle.dumps(pieces), inputs, classes, self._versions.of(libraries))
+        return Call(id, pickle.dumps(pieces), inputs, classes, pickler.stores, self._versions.of(libraries))
 
     def _id_suffix(self, call: object) -> str:
         if self._identity is None:
@@ -208,10 +222,10 @@ def load_outcome(file: BinaryIO, call: Call, place: str) -> tuple[Any, BaseExcep
     if has_returned:
         return outcome, None
     pickled, summary, text = outcome
-    error: BaseException = RuntimeError(
-        f"the call has raised an exception that cannot be loaded here: {summary}"
-    )
+    error: BaseException = stand_in(summary)
     with suppress(Exception):
         error = ResultUnpickler(io.BytesIO(pickled), call.classes).load()
-    error.__cause__ = RemoteTraceback(f"{place}:\n{text.rstrip()}")
+    remote = RemoteTraceback(f"{place}:\n{text.rstrip()}")
+    remote.__cause__ = error.__cause__
+    object.__setattr__(error, "__cause__", remote)
     return None, error

@@ -145,7 +145,7 @@ def main() -> None:
     inline, import_outcomes = os.environ.pop("TEPUI_CALL", ""), _outcomes_importer()
     pieces = CallUnpickler(io.BytesIO(binascii.a2b_base64(inline) if inline else _read("call.pickle"))).load()
     _prepare_imports(directory := os.path.abspath("modules"))
-    classes: dict[str, type] = {}
+    classes: dict[str, Any] = {}
     try:
         unpickler = CallUnpickler(io.BufferedReader(_Concatenation(pieces)))
         count, keywords = unpickler.load()
@@ -154,6 +154,8 @@ def main() -> None:
         # The standard pickle, which `multiprocessing` uses, looks for the script's definitions here.
         vars(sys.modules["__main__"]).update({one.__qualname__: one for one in unpickler.load()})
         del unpickler
+        if loans := [one for one in classes.values() if not isinstance(one, type)]:
+            function = sys.modules[f"{__package__}._loans"].reporting(function, loans)
         with applied(state, directory):
             result = function(*arguments[:count], **dict(zip(keywords, arguments[count:], strict=True)))
         with open(output, "wb") as file:
