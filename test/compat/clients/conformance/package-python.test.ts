@@ -3,13 +3,12 @@ import assert from 'node:assert/strict';
 import { cpSync, mkdirSync, readFileSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { Scheduler } from '../../../../lib/client/index.js';
-import { tlsFiles } from '../../../../lib/programs/dev/plan.js';
-import { authority, certificate } from '../../../support/certificates.js';
 import { DevCluster } from '../../../support/dev-cluster.js';
 import { blocksOf } from '../../../support/document.js';
 import { Program } from '../../../support/program.js';
 import { tempDirectory } from '../../../support/temp-directory.js';
 import { python } from '../../frameworks/install.js';
+import { clusterVariables, runPythonTests } from './python-tests.js';
 import { PYTHON_CLIENT, oldestPython, toolsPython } from './python-tools.js';
 
 const EXAMPLES = blocksOf('clients/python/README.md').filter(({ language }) => language === 'python');
@@ -161,24 +160,6 @@ asyncio.run(main())`;
   });
 
   it('passes its own tests on Python 3.10, with its oldest libraries', async () => {
-    const issued = await cluster.runCli(['certificates', 'issue', 'alice', '--out', at('alice'), '--json']);
-    const { cert, key } = JSON.parse(issued.stdout) as { cert: string; key: string };
-    const { items: agents } = await cluster.operator.agents();
-    const agent = tlsFiles(cluster.dataDir(agents[0]!.name));
-    const ca = authority('An operator');
-    const server = certificate('m1', ['127.0.0.1', 'tepui://master/m1'], ca, 'An operator');
-    const file = (name: string, pem: Buffer): string => (writeFileSync(at(name), pem), at(name));
-    await run(oldestPython(), ['-m', 'unittest', 'discover', '-v', '-s', path.join(PYTHON_CLIENT, 'tests')], {
-      ...cluster.env,
-      PYTHONPATH: PYTHON_CLIENT,
-      CERT: cert,
-      KEY: key,
-      AGENT_CERT: agent.cert,
-      AGENT_KEY: agent.key,
-      OPERATOR_CA: file('operator-ca.pem', ca.cert),
-      OPERATOR_CERT: file('operator-cert.pem', server.cert),
-      OPERATOR_KEY: file('operator-key.pem', server.key),
-      AGENT_PIDS: JSON.stringify(Object.fromEntries(agents.map(({ id, name }) => [id, cluster.pid(name)]))),
-    });
+    await runPythonTests(oldestPython(), ['discover'], await clusterVariables(cluster, directory.path));
   });
 });
