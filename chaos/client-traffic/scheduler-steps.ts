@@ -23,7 +23,7 @@ export function stepsDecoder(methodPath: string, stream: number, emit: EmitDecod
   if (methodPath !== removeScheduler.path) return null;
   // A removal tears the framework down, as the step `finish` does.
   const removal = {
-    request: { decode: () => ({ steps: [{ finish: { retention_ms: 0 } }] }) },
+    request: { decode: () => ({ steps: [{ finish: { retention_ms: 0, leave_open_tasks: false } }] }) },
     response: { decode: () => ({ answers: [{ id: '' }] }) },
   };
   return new StepsDecoder(removal, stream, emit);

@@ -120,6 +120,15 @@ func (r *reporter) notifyOpenTasks(count int) {
 		"its open tasks (%d) go on without this program; to cancel them, run: %s", count, r.cancelCommand())})
 }
 
+func (r *reporter) notifyEarlierResults(count uint64) {
+	results := "results"
+	if count == 1 {
+		results = "result"
+	}
+	r.notify(Notice{Kind: "reuse", Message: fmt.Sprintf(
+		"took %d %s from earlier runs; give Reuse: new(false) to a task that must run every time", count, results)})
+}
+
 // stop waits for the last reports, but not for ever, because the program's function may itself be closing the Scheduler.
 func (r *reporter) stop() {
 	r.update(func() { r.stopping = true })

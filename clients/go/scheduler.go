@@ -32,6 +32,8 @@ type Scheduler struct {
 	summary         atomic.Pointer[pb.SchedulerSummary]
 	commits         atomic.Uint64 // counts the successful commits of WithResult's operations
 	removing        atomic.Bool
+	keepsRuns       atomic.Bool   // whether all masters know runs
+	earlierResults  atomic.Uint64 // counts the calls that have got a result of an earlier run
 
 	mu   sync.Mutex
 	open *pb.AttachRequest_Open
@@ -54,6 +56,11 @@ func ConnectScheduler(ctx context.Context, config Config, options SchedulerOptio
 func newScheduler(ctx context.Context, config Config, options SchedulerOptions, replicaID string) (*Scheduler, error) {
 	settings, err := options.settings()
 	open := &pb.AttachRequest_Open{Scheduler: &pb.SchedulerName{Name: options.Name}, Settings: settings, ReplicaId: replicaID, User: options.User}
+	if replicaID != "" {
+		open.Run = options.runName()
+	} else if options.Run != "" {
+		return nil, newError(ErrInvalidArgument, "only a replica has a Run; use StartScheduler instead of ConnectScheduler")
+	}
 	if options.Principal != "" {
 		open.Scheduler.Principal = &options.Principal
 	}
@@ -108,6 +115,9 @@ func (s *Scheduler) Submit(ctx context.Context, task Task) (string, error) {
 func (s *Scheduler) submit(ctx context.Context, task Task, results chan<- outcome) (id string, taken *occurrence, err error) {
 	if err := cmp.Or(checkOps(task.WithLaunch), checkDurations("Timeout and KillGrace", task.Timeout, task.KillGrace)); err != nil {
 		return "", nil, err
+	}
+	if task.Reuse != nil && !*task.Reuse && !s.keepsRuns.Load() {
+		return "", nil, runsUnsupported("Reuse")
 	}
 	spec, identity := task.spec()
 	submit := &pb.SchedulerStep_Submit{Spec: spec, WithLaunch: task.WithLaunch}
@@ -221,7 +231,7 @@ func (s *Scheduler) Finish(ctx context.Context, retention time.Duration) error {
 		} else if open > asked && !noticeAt.IsZero() && time.Now().After(noticeAt) {
 			noticeAt = time.Time{}
 			s.reporter.notify(Notice{Kind: "waiting", Message: fmt.Sprintf("Finish waits for %d tasks that this program has not asked for; "+
-				"if an earlier version of the program left them, run: %s", open-asked, s.reporter.cancelCommand())})
+				"to cancel them, run: %s", open-asked, s.reporter.cancelCommand())})
 		}
 		if _, err := receive(ctx, s, replied); err != nil {
 			return err
@@ -296,6 +306,10 @@ func (s *Scheduler) Fence() (Op, error) {
 func (s *Scheduler) name() *pb.SchedulerName {
 	summary := s.summary.Load()
 	return &pb.SchedulerName{Name: summary.Name, Principal: &summary.Principal, Id: summary.Id}
+}
+
+func runsUnsupported(option string) error {
+	return newError("UNSUPPORTED", "%s needs masters of release 0.7.0 or later; upgrade all masters first", option)
 }
 
 // receive waits for a value, and prefers it to the end of ctx or of the Scheduler. Tasks outlive both, so the outcome is

@@ -84,6 +84,9 @@ func (s *Scheduler) run() {
 	if c := s.Counts(); c.Waiting+c.Running > 0 && isClosed(s.started) && s.Err() == nil && !s.removing.Load() {
 		s.reporter.notifyOpenTasks(c.Waiting + c.Running)
 	}
+	if count := s.earlierResults.Load(); count > 0 {
+		s.reporter.notifyEarlierResults(count)
+	}
 	s.reporter.stop()
 	close(s.closed)
 }
@@ -161,10 +164,18 @@ func (s *Scheduler) handle(reply *pb.AttachReply) {
 	defer s.mu.Unlock()
 	s.summary.Store(reply.Scheduler)
 	s.open.Scheduler, s.seenIndex = s.name(), max(s.seenIndex, reply.Index)
+	if reply.KeepsRuns {
+		s.keepsRuns.Store(true)
+	} else if s.reporter.options.Run != "" && !s.keepsRuns.Load() {
+		s.masters.end(runsUnsupported("Run"))
+	}
 	for _, task := range reply.Tasks {
 		s.taskEnded(task)
 	}
 	for _, answer := range reply.Answers[:min(len(reply.Answers), s.inFlight)] {
+		if answer.GetEarlierRun() {
+			s.earlierResults.Add(1)
+		}
 		st := s.steps[0]
 		if s.steps[0], s.steps, s.inFlight = nil, s.steps[1:], s.inFlight-1; st.onAnswer != nil {
 			st.onAnswer(answer)

@@ -3,6 +3,7 @@ package tepui
 import (
 	"context"
 	"crypto/sha256"
+	"os"
 	"slices"
 	"time"
 
@@ -18,6 +19,9 @@ type SchedulerOptions struct {
 	Name string
 	// Principal names the scheduler's creator, for ConnectScheduler. Default: the caller or its team.
 	Principal string
+	// Run names the run of a replica. If the scheduler's latest run has another name, a new run begins, even if that one is
+	// unfinished. Default: under a job, the job's run. Otherwise a new run begins only after Finish.
+	Run string
 	// ReplicaName is what operators see of this replica. Default: HOSTNAME:PID.
 	ReplicaName string
 	// User runs the tasks that name no user and have no image. Default: this process's user where the caller's policies
@@ -69,6 +73,8 @@ type Task struct {
 	// Inputs appear in the sandbox at these relative paths, and Outputs are stored from there after a success.
 	Inputs  map[string]*File
 	Outputs []string
+	// Reuse is new(false) for a task that reads the outside world. Its result then holds only within the run.
+	Reuse *bool
 	// Retries is how many attempts may follow the first. With the default of 0, the task never starts twice.
 	Retries uint32
 	// Timeout limits each attempt. KillGrace is the time between SIGTERM and SIGKILL, by default 3 s.
@@ -117,7 +123,7 @@ type Counts struct{ Waiting, Running, Uncommitted, Succeeded, Failed int }
 
 // Notice is something that a Scheduler deals with by itself, but that explains a delay.
 type Notice struct {
-	// Kind is "standby", "active", "waiting", "retry", "trouble", "skipped" (Upload has left files out) or "detached" (tasks go
+	// Kind is "standby", "active", "waiting", "reuse", "retry", "trouble", "skipped" (Upload has left files out) or "detached" (tasks go
 	// on after Close).
 	Kind string
 	// Message is one line of text. ID is the task that the notice is about, and Err the cause of trouble.
@@ -133,6 +139,15 @@ func (o SchedulerOptions) settings() (*pb.SchedulerSettings, error) {
 	}, checkDurations("TaskRetention and LostAfter", o.TaskRetention, o.LostAfter)
 }
 
+// runName returns the name of a replica's run. All attempts of a job's run share the default.
+func (o SchedulerOptions) runName() string {
+	number, due := os.Getenv("TEPUI_JOB_RUN"), os.Getenv("TEPUI_JOB_DUE")
+	if o.Run != "" || number == "" || due == "" {
+		return o.Run
+	}
+	return "job run " + number + ", due " + due
+}
+
 // spec also returns a hash of the task's identity.
 func (t Task) spec() (spec *pb.ScheduledTask, identity [sha256.Size]byte) {
 	spec = &pb.ScheduledTask{
@@ -143,7 +158,7 @@ func (t Task) spec() (spec *pb.ScheduledTask, identity [sha256.Size]byte) {
 	encoded, _ := proto.MarshalOptions{Deterministic: true}.Marshal(spec)
 	spec.Id, spec.Name, spec.Cpus, spec.MemMb, spec.Scalars = t.ID, t.Name, t.CPUs, t.MemMB, t.Scalars
 	spec.Retries, spec.TimeoutMs, spec.KillGraceMs = t.Retries, uint64(t.Timeout.Milliseconds()), optionalMs(t.KillGrace)
-	spec.Priority, spec.Constraints, spec.Group = t.Priority, t.Constraints, t.Group
+	spec.Priority, spec.Constraints, spec.Group, spec.Reuse = t.Priority, t.Constraints, t.Group, t.Reuse
 	return spec, sha256.Sum256(encoded)
 }
 

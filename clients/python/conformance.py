@@ -203,7 +203,8 @@ async def scheduler_mode() -> None:
 
     first = json.loads(await asyncio.to_thread(sys.stdin.buffer.readline))
     create = Scheduler if first["op"] == "start" else Scheduler.connect
-    client = create(first["name"], user="nobody", session_timeout=3, max_running=first.get("maxRunning"))
+    options = {"max_running": first.get("maxRunning"), **({"run": first["run"]} if "run" in first else {})}
+    client = create(first["name"], user="nobody", session_timeout=3, **options)
     running = [asyncio.create_task(answer(client, first))]
     while line := await asyncio.to_thread(sys.stdin.buffer.readline):
         running.append(asyncio.create_task(answer(client, json.loads(line))))

@@ -220,6 +220,7 @@ export class Agent {
       drills: parts.drills,
       copies: parts.copyCalls,
       declaredVolumes: parts.images.declaredVolumes,
+      tags: parts.images.tags,
       earlyPulls: parts.images.earlyPulls,
       tunnels: parts.tunnels,
       network: parts.network,

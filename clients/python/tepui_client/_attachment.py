@@ -110,6 +110,8 @@ class Attachment:
         self.background = Background(self.ended)
         #: As of the latest reply.
         self.summary = SchedulerSummary()
+        #: Whether all masters know runs, and how many calls have got a result of an earlier one.
+        self.keeps_runs, self.earlier_results = False, 0
         #: The step that begins each stream while this replica holds the lock, and the fence that it yields.
         self.activation: SchedulerStep | None = None
         self.fence: Operation | None = None
@@ -265,6 +267,7 @@ class Attachment:
 
     def _receive(self, reply: AttachReply) -> None:
         self._index, self.summary = max(self._index, reply.index), reply.scheduler
+        self.keeps_runs |= reply.keeps_runs
         # The masters count an uncommitted task as running too.
         self.summary.progress.running -= self.summary.progress.uncommitted
         # A message keeps the memory of every value that it has had.
@@ -293,6 +296,7 @@ class Attachment:
             error.operation = answer.failed_operation if answer.HasField("failed_operation") else None
             step.fail(error)
             return
+        self.earlier_results += answer.earlier_run
         if answer.HasField("fence"):
             self.fence = answer.fence
         if step.answer and not step.answer.done():

@@ -45,6 +45,10 @@ class TaskOptions(TypedDict, total=False):
     inputs: Mapping[str, FileReference]
     #: The paths in the working directory that are stored when the task succeeds.
     outputs: Sequence[str]
+    #: False for a task that reads the outside world. Its result then holds only within the run.
+    reuse: bool
+    #: Only an Executor sets this: the version of each distribution that its call imports.
+    versions: Mapping[str, str]
 
 
 def task_spec(

@@ -59,6 +59,7 @@ class Scheduler:
         self,
         name: str,
         *,
+        run: str | None = None,
         user: str | None = None,
         roles: Sequence[str] = ("*",),
         gpus: bool = False,
@@ -78,6 +79,8 @@ class Scheduler:
             raise TypeError(f"the masters place a Scheduler's tasks, and cannot call your function; {remedy}")
         if not (max_running is None or (isinstance(max_running, int) and max_running > 0)):
             raise ValueError(f"max_running must be 1 or more, or None for no limit, not {max_running!r}")
+        if not (run is None or (isinstance(run, str) and run)):
+            raise ValueError(f"run must be a name that is not empty, not {run!r}")
         check_plain_function("on_progress", on_progress)
         settings = SchedulerSettings(
             roles=as_list("roles", roles),
@@ -93,6 +96,7 @@ class Scheduler:
         self._opening = schedulers.AttachRequest.Open(
             scheduler={"name": name}, settings=settings, user=user, replica_id=uuid.uuid4().hex
         )
+        self._opening.run, self._is_run_named = run or _job_run_name(), run is not None
         # The user of a container's process may have no name.
         with suppress(KeyError, OSError):
             self._opening.process_user = getpass.getuser()
@@ -115,6 +119,8 @@ class Scheduler:
         self._detaching: asyncio.Task[None] | None = None
         self._principal: str | None = None
         self._is_removing = False
+        #: Whether the ids are digests of the work, as a named Executor's are.
+        self._derives_ids = False
 
     @classmethod
     def connect(cls, name: str, *, principal: str | None = None, **options: Any) -> Scheduler:
@@ -122,6 +128,8 @@ class Scheduler:
 
         The options count only if it creates the scheduler. `principal` names another owner's scheduler.
         """
+        if "run" in options:
+            raise TypeError("only a replica has a run; use Scheduler(name, run=…) instead of connect")
         scheduler = cls(name, **options)
         scheduler._opening.replica_id, scheduler._principal = "", principal
         scheduler._opening.scheduler.MergeFrom(schedulers.SchedulerName(principal=principal))
@@ -134,6 +142,8 @@ class Scheduler:
         self._detaching = asyncio.create_task(self._detach_at_end())
         try:
             await self._attachment.start()
+            if self._is_run_named:
+                self._check_keeps_runs("the option run")
             if self._opening.replica_id:
                 self._attachment.background.start(self._replica.campaign())
                 await race(self._replica.activated.wait(), self._attachment.ended)
@@ -270,7 +280,7 @@ class Scheduler:
         )
 
     async def finish(self, *, retention: float | None = None) -> None:
-        """Waits for all results, and removes the framework. `retention` limits how long they stay."""
+        """Waits for all results, and ends the run. `retention` limits how long the results stay."""
         self._check_started()
         step = SchedulerStep(finish={"retention_ms": _milliseconds("retention", retention)})
         attachment, warn_at = self._attachment, monotonic() + 2
@@ -331,9 +341,25 @@ class Scheduler:
         error = await self._attachment.ended.wait()
         return None if error.code == "SHUTTING_DOWN" or self._is_removing else error
 
+    async def _end_run(self) -> None:
+        """Ends this replica's run at once, and lets open tasks go on. It needs no election.
+
+        Raises FENCED if another replica has been active since.
+        """
+        if not self._detaching:
+            self._detaching = asyncio.create_task(self._detach_at_end())
+            self._opening.ClearField("settings")
+            await self._attachment.start()
+        await self._attachment.ask(SchedulerStep(finish={"leave_open_tasks": True}))
+
     async def _detach_at_end(self) -> None:
         await self._attachment.ended.wait()
         self._line.end()
+        if count := self._attachment.earlier_results:
+            self._attachment.earlier_results = 0
+            remedy = "" if self._derives_ids else "; give reuse=False to a task that must run every time"
+            results = "result" if count == 1 else "results"
+            log.warning("%s: took %d %s from earlier runs%s", self._attachment.name.name, count, results, remedy)
         await self._attachment.background.stop()
         await self.tree.close()
 
@@ -352,7 +378,10 @@ class Scheduler:
     ) -> tuple[SchedulerStep, Occurrence | None]:
         self._check_started()
         spec = task_spec(id, **task)
+        if spec.HasField("reuse") and not spec.reuse:
+            self._check_keeps_runs("reuse=False")
         step = SchedulerStep(submit={"spec": spec, "with_launch": own_operations("with_launch", with_launch)})
+        step.submit.client_derived = self._derives_ids
         if not spec.id and not self._opening.replica_id:
             step.submit.spec.id = str(uuid.uuid4())
         if step.submit.spec.id:
@@ -370,6 +399,11 @@ class Scheduler:
         if not self._attachment.summary.path:
             raise RuntimeError("use the scheduler in `async with`, which starts it")
 
+    def _check_keeps_runs(self, option: str) -> None:
+        if not self._attachment.keeps_runs:
+            remedy = "upgrade all masters first"
+            raise NotDoneError("UNSUPPORTED", f"{option} needs masters of release 0.7.0 or later; {remedy}")
+
     def _write_checks(self) -> list[Operation]:
         self._attachment.ended.check()
         return [self._attachment.fence] if self._attachment.fence else []
@@ -383,6 +417,12 @@ class Scheduler:
     def _cancel_command(self) -> str:
         owner = ["--principal", self._principal] if self._principal else []
         return shlex.join(["tepui", "schedulers", "cancel", self._attachment.name.name, *owner, "--all"])
+
+
+def _job_run_name() -> str:
+    """Returns a name for the run of the job that this process belongs to. All attempts of that run share it."""
+    number, due = os.environ.get("TEPUI_JOB_RUN"), os.environ.get("TEPUI_JOB_DUE")
+    return f"job run {number}, due {due}" if number and due else ""
 
 
 def _milliseconds(option: str, seconds: float | None) -> int:

@@ -1,20 +1,20 @@
 import path from 'node:path';
 import { parseContainerSpec, type api } from '../../protocol/wire/index.js';
-import { unlessAborted } from '../common/abort.js';
 import type { ContainerSettings } from '../common/container-settings.js';
+import { PolledLookups } from './polled-lookups.js';
 import { imageSourceOf } from './store/source.js';
 import type { ImageStore } from './store/store.js';
 import { imageObstacle } from './tools.js';
 
 type Answer = Partial<api.ImageVolumes>;
 
-const LIMITS = { lookups: 16, lookupMs: 30_000, paths: 32, characters: 1000, startSeconds: 86_400 } as const;
+const LIMITS = { paths: 32, characters: 1000, startSeconds: 86_400 } as const;
 
 /** Looks up an image's VOLUME paths and its health check's start period. A lookup can outlast the call that began it. */
 export class DeclaredVolumes {
   private readonly store: ImageStore;
   private readonly settings: ContainerSettings;
-  private readonly lookups: Map<string, Promise<Answer>> = new Map();
+  private readonly lookups = new PolledLookups<Answer>((failure) => ({ done: true, failure }));
 
   constructor(store: ImageStore, settings: ContainerSettings) {
     this.store = store;
@@ -24,29 +24,19 @@ export class DeclaredVolumes {
   /** Starts or joins the lookup of the image. If the signal aborts first, the answer is not `done`. */
   async list(image: string, role: string | undefined, signal: AbortSignal): Promise<Answer> {
     const key = `${image} ${role ?? ''}`;
-    if (!this.lookups.has(key)) {
-      if (this.lookups.size >= LIMITS.lookups)
-        return { done: true, failure: `the agent is inspecting ${LIMITS.lookups} other images` };
-      this.lookups.set(
-        key,
-        this.lookUp(image, role).finally(() => this.lookups.delete(key)),
-      );
-    }
-    return (await unlessAborted(this.lookups.get(key)!, signal)) ?? {};
+    return (await this.lookups.poll(key, signal, (late) => this.lookUp(image, role, late))) ?? {};
   }
 
-  private async lookUp(image: string, role: string | undefined): Promise<Answer> {
+  private async lookUp(image: string, role: string | undefined, late: AbortSignal): Promise<Answer> {
     const obstacle = imageObstacle(this.settings);
     if (obstacle !== undefined) return { done: true, failure: obstacle };
-    const late = new AbortController();
-    const timer = setTimeout(() => late.abort(), LIMITS.lookupMs);
     try {
       const source = imageSourceOf(
         parseContainerSpec({ type: 'DOCKER', docker: { image } }),
         this.settings,
         role,
       );
-      const { volumes = [], healthcheck } = await this.store.describe(source, late.signal);
+      const { volumes = [], healthcheck } = await this.store.describe(source, late);
       const paths = [...new Set(volumes.map((one) => path.posix.resolve('/', one)))];
       const usable = paths.filter((one) => one !== '/' && one.length <= LIMITS.characters);
       const startSeconds = Math.ceil(Math.max(0, healthcheck?.StartPeriod ?? 0) / 1e9);
@@ -56,12 +46,7 @@ export class DeclaredVolumes {
         start_period_seconds: Math.min(startSeconds, LIMITS.startSeconds),
       };
     } catch (error) {
-      return {
-        done: true,
-        failure: late.signal.aborted ? 'the registry did not answer' : (error as Error).message,
-      };
-    } finally {
-      clearTimeout(timer);
+      return { done: true, failure: (error as Error).message };
     }
   }
 }

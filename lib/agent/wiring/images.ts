@@ -2,6 +2,7 @@
 import path from 'node:path';
 import { probeDisk } from '../common/disk-probe.js';
 import { DeclaredVolumes } from '../images/declared-volumes.js';
+import { TagResolver } from '../images/tag-resolver.js';
 import { EarlyPulls } from '../images/early-pulls.js';
 import { KeptLayers } from '../images/kept-layers.js';
 import { CONTAINER_SETTINGS } from '../common/container-settings.js';
@@ -19,6 +20,7 @@ export interface ImageCache {
   readonly store: ImageStore;
   readonly prefetcher: ImagePrefetcher;
   readonly declaredVolumes: DeclaredVolumes;
+  readonly tags: TagResolver;
   readonly earlyPulls: EarlyPulls;
   readonly keptLayers: KeptLayers;
 }
@@ -53,6 +55,7 @@ export function makeImageCache({ options, directory, questions, later }: WiringC
     store,
     prefetcher,
     declaredVolumes: new DeclaredVolumes(store, settings),
+    tags: new TagResolver(store, settings),
     earlyPulls: new EarlyPulls(store, settings, timers),
     keptLayers,
   };

@@ -47,6 +47,9 @@ export const LEVEL_OF = {
   sandboxReaders: 17,
   /** The leader runs the queues of schedulers, as hosted frameworks. */
   schedulerQueues: 17,
+
+  /** Schedulers have runs, which pin images and decide what is reused. */
+  schedulerRuns: 18,
 } as const;
 
 /** The protocol that an agent needs before it gets a feature. */
@@ -70,4 +73,6 @@ export const PROTOCOL_OF = {
   taskFiles: 6,
   /** A task's upload is in the store of files. */
   storedUploads: 6,
+
+  tagLookups: 7,
 } as const;

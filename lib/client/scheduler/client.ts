@@ -9,7 +9,7 @@ import { Tree, fenceWrites } from '../tree/tree.js';
 import type { CheckOperation } from '../tree/types.js';
 import { ReplicaElection } from './election.js';
 import { withEndingError } from './ending-tree.js';
-import { settingsOf } from './options.js';
+import { jobRunName, settingsOf } from './options.js';
 import { SchedulerReporter } from './reporter.js';
 import { SchedulerUnaryCalls } from './requests.js';
 import { AwaitedResults } from './results.js';
@@ -22,7 +22,7 @@ const IDLE_NOTICE_MS = 10_000;
 
 export interface SchedulerClientMode {
   readonly isReplica: boolean;
-  /** Whether the client may draw on the process's terminal, and listen for Ctrl-C. */
+  /** Whether the client may read the process's variables, draw on its terminal, and listen for Ctrl-C. */
   readonly usesProcess: boolean;
 }
 
@@ -55,6 +55,7 @@ export class SchedulerClient {
   /** When the scheduler was last seen busy. Infinity once no `idle` notice is due any more. */
   private busyAt = 0;
   private isInOutage = false;
+  private keepsRuns = false;
   /** The calls of `remove` that wait for their reply. */
   private removals = 0;
   /** Why this client has ended, or null. */
@@ -71,6 +72,7 @@ export class SchedulerClient {
       replica_id: isReplica ? randomHex(random, 16) : '',
       user: options.user,
       process_user: ownUser(),
+      run: isReplica ? (options.run ?? (usesProcess ? jobRunName(process.env) : undefined)) : undefined,
     };
     this.options = options;
     this.ports = ports;
@@ -138,6 +140,12 @@ export class SchedulerClient {
     if (this.failure !== null) throw inDoubt(this.failure);
   }
 
+  /** Returns the error for an option that the masters would ignore, or null if they all know it. */
+  runsFault(option: string): TepuiError | null {
+    const message = `${option} needs masters of release 0.7.0 or later; upgrade all masters first`;
+    return this.keepsRuns ? null : new TepuiError('UNSUPPORTED', message);
+  }
+
   /** Sends a step that waits for no result, and resolves with what `done` makes of its task's id. */
   send<T>(wire: Step['wire'], done: (id: string) => T): Promise<T> {
     this.checkOpen();
@@ -186,17 +194,28 @@ export class SchedulerClient {
     await this.ended.promise;
   }
 
-  private receive({ index, scheduler, tasks, notices }: api.AttachReply): void {
+  private receive({
+    index,
+    scheduler,
+    tasks,
+    answers,
+    notices,
+    keeps_runs: keepsRuns,
+  }: api.AttachReply): void {
     const isFirst = this.summary === null;
     this.summary = scheduler!;
+    this.keepsRuns ||= keepsRuns;
+    const fault = this.options.run === undefined ? null : this.runsFault('the option run');
+    if (fault !== null) return this.end(fault);
+    for (const answer of answers) if (answer.earlier_run === true) this.reporter.earlierResults++;
     if (isFirst && this.election !== null) void this.election.run(`${scheduler!.path}/lock`);
     if (isFirst && this.election === null) this.begin(index);
     // A replica says so when it is activated again.
     if (this.isInOutage && this.election === null) this.reporter.active('the masters answer again');
     this.isInOutage = false;
+    for (const { kind, id, message } of notices)
+      this.reporter.notify({ kind: kind as SchedulerNotice['kind'], message, ...(id !== '' && { id }) });
     if (this.sinceIndex > 0) {
-      for (const { kind, id, message } of notices)
-        this.reporter.notify({ kind: kind as SchedulerNotice['kind'], message, ...(id !== '' && { id }) });
       this.reporter.progress(scheduler!.progress!);
       this.reportIdleness();
     }
@@ -267,7 +286,7 @@ export class SchedulerClient {
       else if (open === 0 && (await this.tryFinish(retentionMs)) && this.results.size === 0) return;
       else if (open > 0 && clock.monotonicMs() >= leftoversAt) {
         leftoversAt = Infinity;
-        const message = `finish waits for ${open} ${open === 1 ? 'task' : 'tasks'} that this run has not asked for; if an earlier version of the program left them, run: ${this.reporter.cancelCommand}`;
+        const message = `finish waits for ${open} ${open === 1 ? 'task' : 'tasks'} that this program has not asked for; to cancel them, run: ${this.reporter.cancelCommand}`;
         this.reporter.notify({ kind: 'waiting', message });
       }
       this.settled = new Deferred();

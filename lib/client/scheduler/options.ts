@@ -49,7 +49,7 @@ const SHARED: OptionRules = {
 };
 
 const RULES = {
-  start: { ...SHARED, replicaName: TEXT },
+  start: { ...SHARED, replicaName: TEXT, run: TEXT },
   connect: { ...SHARED, principal: { expected: 'a string', accepts: isText } },
 } as const;
 
@@ -59,6 +59,12 @@ export function checkSchedulerOptions(method: keyof typeof RULES, options: Sched
   checkArgument('the name of a scheduler', options.name, TEXT);
   checkArgument('the option addresses', options.addresses, TEXTS);
   checkAddresses(options.addresses);
+}
+
+/** Returns a name for the run of the job that this process belongs to, or undefined. All attempts of that run share it. */
+export function jobRunName(env: NodeJS.ProcessEnv): string | undefined {
+  const { TEPUI_JOB_RUN: number, TEPUI_JOB_DUE: due } = env;
+  return number && due ? `job run ${number}, due ${due}` : undefined;
 }
 
 /** Throws INVALID_ARGUMENT for a fitness function of the program's own. */

@@ -27,6 +27,8 @@ export interface SchedulerReporterPorts {
 /** Reports notices and progress to the program's callbacks, or else to standard error. */
 export class SchedulerReporter {
   counts: SchedulerCounts = { waiting: 0, running: 0, uncommitted: 0, succeeded: 0, failed: 0 };
+  /** How many of the program's calls have got a result of an earlier run. */
+  earlierResults: number = 0;
   private readonly options: SchedulerConnectOptions;
   private readonly ports: SchedulerReporterPorts;
   /** The latest notice about the client's own state, so that none is repeated. */
@@ -94,6 +96,11 @@ export class SchedulerReporter {
     this.eraseLine();
     if (interruptible.delete(this.interrupted) && interruptible.size === 0)
       process.off('SIGINT', onInterrupt);
+    const count = this.earlierResults;
+    if (count > 0) {
+      const message = `took ${count} ${count === 1 ? 'result' : 'results'} from earlier runs; give reuse: false to a task that must run every time`;
+      this.notify({ kind: 'reuse', message });
+    }
     const notice = tasksGoOn ? this.takeOpenTasksNotice() : null;
     if (notice !== null) this.notify(notice);
   }

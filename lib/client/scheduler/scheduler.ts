@@ -138,7 +138,8 @@ export class Scheduler {
   /**
    * Submits a task, and resolves with its result. If the scheduler has a task with this id, it joins that task or returns
    * the stored result, a failure too. Changed resources, retries, priority and time limit apply to attempts that have not
-   * begun.
+   * begun. A result of an earlier run does not count if the spec has `reuse: false`, or if it has no id and its image or a
+   * secret has changed.
    *
    * Rejects with:
    * - TASK_FAILED if the last attempt fails, is lost or is cancelled. The error's `fields` are the {@link TaskResult}.
@@ -248,7 +249,7 @@ export class Scheduler {
   /**
    * Waits until every task has a result, marks the scheduler as finished, removes its framework, and closes this client.
    * The results stay, so a standby or a later start gets them from `run`. Rejects with RESULT_PENDING if a result waits
-   * for a `withResult` that this program has not given.
+   * for a `withResult` that this program has not given. It ends the run, and deletes the waiting tasks that are held back.
    */
   async finish(options: FinishOptions = {}): Promise<void> {
     checkOptions('finish', options, { retentionMs: wholeNumber(1) });
@@ -305,6 +306,8 @@ export class Scheduler {
     const spec = wireSpecOf(given);
     const submit = { spec, with_launch: ownOperations('withLaunch', withLaunch) };
     this.client.checkOpen();
+    const fault = spec.reuse === false ? this.client.runsFault('reuse: false') : null;
+    if (fault !== null) throw fault;
     if (spec.id !== '') return { submit, occurrence: null };
     if (this.client.election === null)
       return { submit: { ...submit, spec: { ...spec, id: randomHex(this.random, 12) } }, occurrence: null };

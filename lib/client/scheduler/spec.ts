@@ -4,6 +4,7 @@ import { TepuiError } from '../../base/primitives/index.js';
 import { scheduledTaskCodec, type Given, type api } from '../../protocol/wire/index.js';
 import type { ImageTaskSpec } from '../framework/tasks.js';
 import {
+  FLAG,
   checkOptions,
   isRecord,
   wholeNumber,
@@ -89,6 +90,7 @@ const FIELDS: OptionRules = {
   killGraceMs: between(0, 9e12),
   inputs: recordOf("files' references", REFERENCE.accepts),
   outputs: TEXTS,
+  reuse: FLAG,
 };
 
 const STRING: ArgumentRule = { expected: 'a string', accepts: isText };
@@ -147,6 +149,8 @@ export function wireSpecOf(given: RunSpec): Given<api.ScheduledTask> {
     kill_grace_ms: spec.killGraceMs,
     inputs: inputs && Object.fromEntries(Object.entries(inputs).map(([path, file]) => [path, { ...file }])),
     outputs: spec.outputs?.slice(),
+    versions: undefined as Given<api.ScheduledTask>['versions'],
+    reuse: spec.reuse,
   } satisfies Record<keyof api.ScheduledTask, unknown>;
   checkSpecSize(wire as api.ScheduledTask);
   return wire;

@@ -16,6 +16,11 @@ export interface SchedulerOptions
    * tasks and results.
    */
   readonly name: string;
+  /**
+   * The name of this run, of at most 255 bytes. If the scheduler's latest run has another name, a new run begins, even if
+   * that one is unfinished. Default: under a job, the job's run. Otherwise a new run begins only after `finish`.
+   */
+  readonly run?: string;
   /** What operators see of this replica. Default: `HOSTNAME:PID`. */
   readonly replicaName?: string;
   /**
@@ -49,7 +54,7 @@ export interface SchedulerOptions
 }
 
 /** The options of `Scheduler.connect`. Settings such as `maxRunning` count only if the call creates the scheduler. */
-export interface SchedulerConnectOptions extends Omit<SchedulerOptions, 'replicaName'> {
+export interface SchedulerConnectOptions extends Omit<SchedulerOptions, 'replicaName' | 'run'> {
   /** The principal that created the scheduler. Default: the caller's own scheduler, or else that of its team. */
   readonly principal?: string;
 }
@@ -61,12 +66,14 @@ export interface SchedulerNotice {
    * - `active`: this replica has taken over, or the masters answer again, after a `standby` or `trouble` notice.
    * - `waiting`: a task has found no agent for 2 s or waits for `withResult`, or `finish` waits for others' tasks.
    * - `idle`: the scheduler has had no task for 10 s, and the program has not called `finish`. It comes once.
+   * - `reuse`: the program continues an unfinished run, has taken results of earlier runs, or runs such tasks again.
    * - `retry`: an attempt has failed, and the task will run again.
    * - `trouble`: the masters are unreachable, or a write was refused. The scheduler keeps trying.
    * - `skipped`: `upload` leaves out files that Git ignores, or that a stored directory cannot hold.
    * - `detached`: the program closes or is interrupted, and its tasks go on.
    */
-  readonly kind: 'standby' | 'active' | 'waiting' | 'idle' | 'retry' | 'trouble' | 'skipped' | 'detached';
+  readonly kind:
+    'standby' | 'active' | 'waiting' | 'idle' | 'reuse' | 'retry' | 'trouble' | 'skipped' | 'detached';
   /** One line of text. */
   readonly message: string;
   /** The id of the task that the notice is about. */
@@ -86,6 +93,11 @@ export interface SchedulingSpec {
   readonly inputs?: Readonly<Record<string, FileReference>>;
   /** The relative paths of the files and directories to store when the task succeeds. A missing one fails the task. */
   readonly outputs?: readonly string[];
+  /**
+   * Give false for a task that reads the outside world, such as a download. Its result then holds only within the run,
+   * and a later run starts the task again. Default: true.
+   */
+  readonly reuse?: boolean;
   /** The time between SIGTERM and SIGKILL when an attempt is cancelled or times out, in ms. Default: 3,000. */
   readonly killGraceMs?: number;
   /**

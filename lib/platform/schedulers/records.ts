@@ -31,9 +31,10 @@ export interface StoredTask {
 
 /**
  * The keys of a scheduler's bookkeeping records. The version of `forgotten` is the revision at which a client last deleted
- * a task, and that of `missed` the one at which a client last tried to cancel an unknown id.
+ * a task, and that of `missed` the one at which a client last tried to cancel an unknown id. `held` counts the tasks that
+ * are held back, and `pins` has the digests of the run's images.
  */
-export type NoteKey = 'counters' | 'waits' | 'forgotten' | 'missed';
+export type NoteKey = 'counters' | 'waits' | 'forgotten' | 'missed' | 'held' | 'pins';
 
 const LETTERS = {
   WAITING: 'w',
@@ -65,7 +66,8 @@ export const taskCodec: MessageCodec<TaskRecord> = codec('QueuedTask');
 export const countersCodec: MessageCodec<api.SchedulerCounters> = codec('SchedulerCounters');
 export const progressCodec: MessageCodec<api.SchedulerProgress> = codec('SchedulerProgress');
 export const callCodec: MessageCodec<api.SchedulerCall> = codec('SchedulerCall');
-export const answersCodec: MessageCodec<api.UpdateSchedulerReply> = codec('UpdateSchedulerReply');
+export const answersCodec: MessageCodec<api.SchedulerCallReply> = codec('SchedulerCallReply');
+export const pinsCodec: MessageCodec<api.ImagePins> = codec('ImagePins');
 
 /** Returns a message with the given fields, and the defaults of all others. */
 export function withDefaults<T>(messageCodec: MessageCodec<T>, fields: Partial<T>): T {

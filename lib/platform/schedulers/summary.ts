@@ -4,6 +4,7 @@ import { LockQueue } from '../../cluster/coordination/index.js';
 import type { StateMachine, TreeView } from '../../consensus/state/index.js';
 import type { api } from '../../protocol/wire/index.js';
 import {
+  countIn,
   expiryOf,
   idsIn,
   isPaused,
@@ -34,10 +35,17 @@ export function replicasOf(tree: TreeView, path: string): string[] {
   });
 }
 
-/** Returns the summary of a scheduler, without its `replicas`. */
-export function summarize(state: StateMachine, head: SchedulerHead): api.SchedulerSummary {
+/**
+ * Returns the summary of a scheduler, without its `replicas`. For a program it leaves out the tasks that are held back, since
+ * `finish` must not wait for them.
+ */
+export function summarize(
+  state: StateMachine,
+  head: SchedulerHead,
+  reader: 'operator' | 'program' = 'operator',
+): api.SchedulerSummary {
   const { id, name, principal, path, czxid, settings, framework_id: frameworkId } = head;
-  const progress = progressOf(state, id);
+  const progress = progressOf(state, id, reader === 'operator');
   return {
     id,
     name,
@@ -62,20 +70,36 @@ function stateOf(
   if (head.removing) return 'removing';
   if (head.finished_ms > 0) return 'finished';
   if (waiting > 0 && isPaused(state, head)) return 'paused';
-  return waiting + running + contenderCount(state.tree, head.path) > 0 ? 'running' : 'idle';
+  const open = countIn(state, head.id, ['WAITING']) - heldCount(state, head.id) + running;
+  return open + contenderCount(state.tree, head.path) > 0 ? 'running' : 'idle';
 }
 
-function progressOf(state: StateMachine, id: string): api.SchedulerProgress {
+function progressOf(state: StateMachine, id: string, withHeld: boolean): api.SchedulerProgress {
   const count = (phase: TaskPhase): number => idsIn(state, id, phase).size;
   const waiting = count('WAITING');
-  const waits = waiting === 0 ? null : readNote(state, id, 'waits');
+  const held = waitsIn(state, id, 'held');
+  const active = Math.max(0, waiting - (held[0]?.tasks ?? 0));
   return {
-    waiting,
+    waiting: withHeld ? waiting : active,
     running: count('RUNNING') + count('UNCOMMITTED'),
     succeeded: count('SUCCEEDED'),
     failed: count('FAILED'),
     uncommitted: count('UNCOMMITTED'),
     expired: count('EXPIRED'),
-    waits: waits === null ? [] : progressCodec.decode(waits.value).waits,
+    waits: [...(active > 0 ? waitsIn(state, id, 'waits') : []), ...(withHeld && waiting > 0 ? held : [])],
   };
+}
+
+/** Returns how many waiting tasks are held back, as the leader last stored it. */
+export function heldCount(state: StateMachine, id: string): number {
+  return waitsIn(state, id, 'held')[0]?.tasks ?? 0;
+}
+
+function waitsIn(
+  state: StateMachine,
+  id: string,
+  key: 'waits' | 'held',
+): readonly api.SchedulerProgressWait[] {
+  const note = readNote(state, id, key);
+  return note === null ? [] : progressCodec.decode(note.value).waits;
 }

@@ -266,6 +266,7 @@ export class MasterProcess {
       ...context,
       replica,
       master,
+      relay: agents.relay,
       budget: LOOP_BUDGET,
       treeCallerOf: (caller) => znodeCallerOf(caller, protection.tree),
       readFile: (reference) => files.readSmall(reference),

@@ -21,6 +21,7 @@ describe('container images, in namespaces and cgroups of their own', function ()
     'gpus',
     'shares',
     'work',
+    'tags',
   ]) {
     it(`pass the tests of images/${suite}-suite.ts`, async () => {
       const file = new URL(`./images/${suite}-suite.js`, import.meta.url);

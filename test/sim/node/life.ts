@@ -154,6 +154,7 @@ export class Life {
       const schedulers = new SchedulersService({
         ...context,
         master,
+        relay: agents.relay,
         budget: new TurnBudget(context),
         treeCallerOf: (caller) => znodeCallerOf(caller, undefined),
         readFile: () => Promise.reject(new Error('simulated tasks store no files')),

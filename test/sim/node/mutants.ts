@@ -691,6 +691,12 @@ const SCHEDULERS: readonly Mutant[] = [
     'a late copy of a forget deletes a later result',
     [`${ENGINE}/steps`, 'call.seen_index < task.version', 'false'],
   ),
+  schedulerMutant(
+    'scheduler-held',
+    'nothing-held-back',
+    "a new replica lets an earlier one's waiting tasks start",
+    [`${ENGINE}/held-tasks`, 'const isHeld = isHeldBack(head, task);', 'const isHeld = false;'],
+  ),
   schedulerMutant('scheduler-limit', 'one-over-max-running', 'maxRunning allows one task more', [
     `${ENGINE}/launcher`,
     '.size + endedAttempts',

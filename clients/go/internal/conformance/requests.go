@@ -20,6 +20,7 @@ type request struct {
 	Sequential, Ephemeral, Parents, Shared bool
 
 	Name, Task, State, WithLaunch, WithResult string
+	Run                                       string
 	MaxRunning                                uint32
 	Spec                                      tepui.Task
 	Specs                                     []tepui.Task

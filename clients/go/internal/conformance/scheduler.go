@@ -95,7 +95,7 @@ func (server *schedulerServer) opened(s *tepui.Scheduler, err error) (fields, er
 }
 
 func (r request) options() tepui.SchedulerOptions {
-	return tepui.SchedulerOptions{Name: r.Name, User: "nobody", MaxRunning: r.MaxRunning}
+	return tepui.SchedulerOptions{Name: r.Name, User: "nobody", MaxRunning: r.MaxRunning, Run: r.Run}
 }
 
 func (r request) task(task tepui.Task) tepui.Task {

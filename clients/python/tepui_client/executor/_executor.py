@@ -54,6 +54,7 @@ class Executor(concurrent.futures.Executor):
         self,
         name: str | None = None,
         *,
+        run: str | None = None,
         max_workers: int = 1000,
         cpus: float = 1,
         mem_mb: float = 1024,
@@ -79,6 +80,8 @@ class Executor(concurrent.futures.Executor):
             raise ModuleNotFoundError(f"Executor needs {error.name}; {remedy}", name=error.name) from None
         if not (name is None or (isinstance(name, str) and name)):
             raise TypeError(f"the first argument is a name, not {name!r}; give a number as max_workers")
+        if not (run is None or (name and isinstance(run, str) and run)):
+            raise ValueError(f"run must be a name that is not empty, for an executor with a name, not {run!r}")
         if not (isinstance(max_workers, int) and max_workers > 0):
             raise ValueError("max_workers must be greater than 0")
         # Bad options fail here, and not in the thread that opens the scheduler.
@@ -106,6 +109,7 @@ class Executor(concurrent.futures.Executor):
         self._name, self._spec = name, spec
         self._options: dict[str, Any] = {"user": user, "roles": as_list("roles", roles), **connection}
         self._options |= {
+            "run": run,
             "gpus": "gpus" in spec["scalars"],
             "abandoned_after": None if name else abandoned_after,
         }
@@ -116,9 +120,11 @@ class Executor(concurrent.futures.Executor):
         self._stopped = threading.Condition(self._lock)
         self._pending: deque[tuple[Future[Any], Call]] = deque()
         self._thread: threading.Thread | None = None
-        self._wake: Callable[[], object] = lambda: None
+        self._wake: Callable[[], object] = self._stopped.notify_all
         self._is_shut_down = self._is_interrupted = False
         self._totals = SchedulerProgress()
+        #: An idle executor lets go of its scheduler, and returns as the same replica, within the same run.
+        self._replica_id, self._is_in_run = uuid.uuid4().hex, False
         _EXECUTORS.add(self)
 
     def submit(self, fn: Callable[P, T], /, *args: P.args, **kwargs: P.kwargs) -> Future[T]:
@@ -183,6 +189,11 @@ class Executor(concurrent.futures.Executor):
                 while pending := self._next_pending():
                     pending[0].set_exception(error)
             with self._lock:
+                self._stopped.wait_for(lambda: self._pending or self._is_shut_down or not self._is_in_run)
+                ends_run = self._is_in_run and not self._pending
+            if ends_run:
+                asyncio.run(self._leave(self._new_scheduler(self._name or "", lambda _: None)))
+            with self._lock:
                 if not self._pending:
                     self._thread = None
                     self._stopped.notify_all()
@@ -211,8 +222,9 @@ class Executor(concurrent.futures.Executor):
         with self._lock:
             self._wake = lambda: changed.is_set() or loop.call_soon_threadsafe(changed.set)
         try:
-            scheduler = Scheduler(name, on_progress=lambda _: changed.set(), **self._options)
+            scheduler = self._new_scheduler(name, lambda _: changed.set())
             if await self._start(scheduler, changed):
+                self._is_in_run = bool(self._name)
                 runner = CallRunner(scheduler, self._spec, keeps_results=bool(self._name))
                 try:
                     await self._dispatch(scheduler, runner, changed, line)
@@ -222,7 +234,12 @@ class Executor(concurrent.futures.Executor):
                     await self._leave(scheduler)
         finally:
             with self._lock:
-                self._wake = lambda: None
+                self._wake = self._stopped.notify_all
+
+    def _new_scheduler(self, name: str, on_progress: Callable[[SchedulerProgress], object]) -> Scheduler:
+        scheduler = Scheduler(name, on_progress=on_progress, **self._options)
+        scheduler._opening.replica_id, scheduler._derives_ids = self._replica_id, bool(self._name)
+        return scheduler
 
     async def _start(self, scheduler: Scheduler, changed: asyncio.Event) -> bool:
         """The masters may be unreachable for any time, so it gives up when all calls are cancelled."""
@@ -290,8 +307,9 @@ class Executor(concurrent.futures.Executor):
         try:
             if not self._name:
                 await race(scheduler.remove(), timeout=10)
-            elif not (self._is_interrupted or scheduler.counts.waiting or scheduler.counts.running):
-                await race(scheduler.finish(), timeout=10)
+            elif self._is_shut_down and not self._has_pending():
+                self._is_in_run = False
+                await race(scheduler._end_run(), timeout=10)
         except (TepuiError, TimeoutError) as error:
             log.info("the executor has left its scheduler as it is: %r", error)
         finally:

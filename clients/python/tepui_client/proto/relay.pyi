@@ -44,7 +44,14 @@ class ReadLogsReply(_message.Message):
     def __init__(self, stdout: _Optional[bytes] = ..., stderr: _Optional[bytes] = ..., truncated: _Optional[bool] = ..., ended: _Optional[bool] = ..., framework_id: _Optional[str] = ..., task_id: _Optional[str] = ..., agent_id: _Optional[str] = ...) -> None: ...
 
 class AgentRequest(_message.Message):
-    __slots__ = ("agent_id", "task", "call", "read_output", "read_session", "write_session", "diagnose", "volume", "tunnel", "rewrite", "probe", "search", "without_root")
+    __slots__ = ("agent_id", "task", "call", "read_output", "read_session", "write_session", "diagnose", "volume", "tunnel", "rewrite", "probe", "search", "resolve_tag", "without_root")
+    class ResolveTag(_message.Message):
+        __slots__ = ("image", "role")
+        IMAGE_FIELD_NUMBER: _ClassVar[int]
+        ROLE_FIELD_NUMBER: _ClassVar[int]
+        image: str
+        role: str
+        def __init__(self, image: _Optional[str] = ..., role: _Optional[str] = ...) -> None: ...
     class ReadOutput(_message.Message):
         __slots__ = ("stderr", "cursor", "tail_lines", "wait", "timed", "tail_bytes")
         STDERR_FIELD_NUMBER: _ClassVar[int]
@@ -95,6 +102,7 @@ class AgentRequest(_message.Message):
     REWRITE_FIELD_NUMBER: _ClassVar[int]
     PROBE_FIELD_NUMBER: _ClassVar[int]
     SEARCH_FIELD_NUMBER: _ClassVar[int]
+    RESOLVE_TAG_FIELD_NUMBER: _ClassVar[int]
     WITHOUT_ROOT_FIELD_NUMBER: _ClassVar[int]
     agent_id: str
     task: TaskTarget
@@ -108,8 +116,9 @@ class AgentRequest(_message.Message):
     rewrite: bytes
     probe: ProbeCall
     search: SearchCall
+    resolve_tag: AgentRequest.ResolveTag
     without_root: bool
-    def __init__(self, agent_id: _Optional[str] = ..., task: _Optional[_Union[TaskTarget, _Mapping]] = ..., call: _Optional[_Union[_agent_pb2.Call, _Mapping]] = ..., read_output: _Optional[_Union[AgentRequest.ReadOutput, _Mapping]] = ..., read_session: _Optional[_Union[AgentRequest.ReadSession, _Mapping]] = ..., write_session: _Optional[_Union[AgentRequest.WriteSession, _Mapping]] = ..., diagnose: _Optional[str] = ..., volume: _Optional[bytes] = ..., tunnel: _Optional[_Union[TunnelCall, _Mapping]] = ..., rewrite: _Optional[bytes] = ..., probe: _Optional[_Union[ProbeCall, _Mapping]] = ..., search: _Optional[_Union[SearchCall, _Mapping]] = ..., without_root: _Optional[bool] = ...) -> None: ...
+    def __init__(self, agent_id: _Optional[str] = ..., task: _Optional[_Union[TaskTarget, _Mapping]] = ..., call: _Optional[_Union[_agent_pb2.Call, _Mapping]] = ..., read_output: _Optional[_Union[AgentRequest.ReadOutput, _Mapping]] = ..., read_session: _Optional[_Union[AgentRequest.ReadSession, _Mapping]] = ..., write_session: _Optional[_Union[AgentRequest.WriteSession, _Mapping]] = ..., diagnose: _Optional[str] = ..., volume: _Optional[bytes] = ..., tunnel: _Optional[_Union[TunnelCall, _Mapping]] = ..., rewrite: _Optional[bytes] = ..., probe: _Optional[_Union[ProbeCall, _Mapping]] = ..., search: _Optional[_Union[SearchCall, _Mapping]] = ..., resolve_tag: _Optional[_Union[AgentRequest.ResolveTag, _Mapping]] = ..., without_root: _Optional[bool] = ...) -> None: ...
 
 class ProbeCall(_message.Message):
     __slots__ = ("address", "router")
@@ -241,7 +250,18 @@ class TaskTarget(_message.Message):
     def __init__(self, framework_id: _Optional[str] = ..., task_id: _Optional[str] = ..., executor_id: _Optional[str] = ..., launch_revision: _Optional[int] = ..., terminal: _Optional[bool] = ...) -> None: ...
 
 class AgentReply(_message.Message):
-    __slots__ = ("response", "output", "session", "busy", "tunnel", "probe")
+    __slots__ = ("response", "output", "session", "busy", "tunnel", "probe", "resolved_tag")
+    class ResolvedTag(_message.Message):
+        __slots__ = ("digest", "refusal", "trouble", "obstacle")
+        DIGEST_FIELD_NUMBER: _ClassVar[int]
+        REFUSAL_FIELD_NUMBER: _ClassVar[int]
+        TROUBLE_FIELD_NUMBER: _ClassVar[int]
+        OBSTACLE_FIELD_NUMBER: _ClassVar[int]
+        digest: str
+        refusal: str
+        trouble: str
+        obstacle: str
+        def __init__(self, digest: _Optional[str] = ..., refusal: _Optional[str] = ..., trouble: _Optional[str] = ..., obstacle: _Optional[str] = ...) -> None: ...
     class Output(_message.Message):
         __slots__ = ("data", "cursor", "more", "ended", "skipped", "times", "tail_cut")
         DATA_FIELD_NUMBER: _ClassVar[int]
@@ -288,13 +308,15 @@ class AgentReply(_message.Message):
     BUSY_FIELD_NUMBER: _ClassVar[int]
     TUNNEL_FIELD_NUMBER: _ClassVar[int]
     PROBE_FIELD_NUMBER: _ClassVar[int]
+    RESOLVED_TAG_FIELD_NUMBER: _ClassVar[int]
     response: _agent_pb2.Response
     output: AgentReply.Output
     session: AgentReply.SessionOutput
     busy: bool
     tunnel: TunnelBatch
     probe: ProbeReply
-    def __init__(self, response: _Optional[_Union[_agent_pb2.Response, _Mapping]] = ..., output: _Optional[_Union[AgentReply.Output, _Mapping]] = ..., session: _Optional[_Union[AgentReply.SessionOutput, _Mapping]] = ..., busy: _Optional[bool] = ..., tunnel: _Optional[_Union[TunnelBatch, _Mapping]] = ..., probe: _Optional[_Union[ProbeReply, _Mapping]] = ...) -> None: ...
+    resolved_tag: AgentReply.ResolvedTag
+    def __init__(self, response: _Optional[_Union[_agent_pb2.Response, _Mapping]] = ..., output: _Optional[_Union[AgentReply.Output, _Mapping]] = ..., session: _Optional[_Union[AgentReply.SessionOutput, _Mapping]] = ..., busy: _Optional[bool] = ..., tunnel: _Optional[_Union[TunnelBatch, _Mapping]] = ..., probe: _Optional[_Union[ProbeReply, _Mapping]] = ..., resolved_tag: _Optional[_Union[AgentReply.ResolvedTag, _Mapping]] = ...) -> None: ...
 
 class RewriteCall(_message.Message):
     __slots__ = ("task_id", "revision", "files", "secrets", "signal", "release", "pull", "probe")

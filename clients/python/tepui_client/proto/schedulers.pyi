@@ -68,20 +68,22 @@ class SchedulerSettings(_message.Message):
 class AttachRequest(_message.Message):
     __slots__ = ("open", "steps", "seen_index")
     class Open(_message.Message):
-        __slots__ = ("scheduler", "settings", "replica_id", "since_index", "user", "process_user")
+        __slots__ = ("scheduler", "settings", "replica_id", "since_index", "user", "process_user", "run")
         SCHEDULER_FIELD_NUMBER: _ClassVar[int]
         SETTINGS_FIELD_NUMBER: _ClassVar[int]
         REPLICA_ID_FIELD_NUMBER: _ClassVar[int]
         SINCE_INDEX_FIELD_NUMBER: _ClassVar[int]
         USER_FIELD_NUMBER: _ClassVar[int]
         PROCESS_USER_FIELD_NUMBER: _ClassVar[int]
+        RUN_FIELD_NUMBER: _ClassVar[int]
         scheduler: SchedulerName
         settings: SchedulerSettings
         replica_id: str
         since_index: int
         user: str
         process_user: str
-        def __init__(self, scheduler: _Optional[_Union[SchedulerName, _Mapping]] = ..., settings: _Optional[_Union[SchedulerSettings, _Mapping]] = ..., replica_id: _Optional[str] = ..., since_index: _Optional[int] = ..., user: _Optional[str] = ..., process_user: _Optional[str] = ...) -> None: ...
+        run: str
+        def __init__(self, scheduler: _Optional[_Union[SchedulerName, _Mapping]] = ..., settings: _Optional[_Union[SchedulerSettings, _Mapping]] = ..., replica_id: _Optional[str] = ..., since_index: _Optional[int] = ..., user: _Optional[str] = ..., process_user: _Optional[str] = ..., run: _Optional[str] = ...) -> None: ...
     OPEN_FIELD_NUMBER: _ClassVar[int]
     STEPS_FIELD_NUMBER: _ClassVar[int]
     SEEN_INDEX_FIELD_NUMBER: _ClassVar[int]
@@ -93,18 +95,20 @@ class AttachRequest(_message.Message):
 class SchedulerStep(_message.Message):
     __slots__ = ("submit", "watch", "cancel", "forget", "commit", "activate", "finish")
     class Submit(_message.Message):
-        __slots__ = ("spec", "occurrence", "watch", "with_launch", "with_result")
+        __slots__ = ("spec", "occurrence", "watch", "with_launch", "with_result", "client_derived")
         SPEC_FIELD_NUMBER: _ClassVar[int]
         OCCURRENCE_FIELD_NUMBER: _ClassVar[int]
         WATCH_FIELD_NUMBER: _ClassVar[int]
         WITH_LAUNCH_FIELD_NUMBER: _ClassVar[int]
         WITH_RESULT_FIELD_NUMBER: _ClassVar[int]
+        CLIENT_DERIVED_FIELD_NUMBER: _ClassVar[int]
         spec: ScheduledTask
         occurrence: int
         watch: bool
         with_launch: _containers.RepeatedCompositeFieldContainer[_znodes_pb2.Operation]
         with_result: bool
-        def __init__(self, spec: _Optional[_Union[ScheduledTask, _Mapping]] = ..., occurrence: _Optional[int] = ..., watch: _Optional[bool] = ..., with_launch: _Optional[_Iterable[_Union[_znodes_pb2.Operation, _Mapping]]] = ..., with_result: _Optional[bool] = ...) -> None: ...
+        client_derived: bool
+        def __init__(self, spec: _Optional[_Union[ScheduledTask, _Mapping]] = ..., occurrence: _Optional[int] = ..., watch: _Optional[bool] = ..., with_launch: _Optional[_Iterable[_Union[_znodes_pb2.Operation, _Mapping]]] = ..., with_result: _Optional[bool] = ..., client_derived: _Optional[bool] = ...) -> None: ...
     class Commit(_message.Message):
         __slots__ = ("id", "operations")
         ID_FIELD_NUMBER: _ClassVar[int]
@@ -120,10 +124,12 @@ class SchedulerStep(_message.Message):
         token: int
         def __init__(self, contender: _Optional[str] = ..., token: _Optional[int] = ...) -> None: ...
     class Finish(_message.Message):
-        __slots__ = ("retention_ms",)
+        __slots__ = ("retention_ms", "leave_open_tasks")
         RETENTION_MS_FIELD_NUMBER: _ClassVar[int]
+        LEAVE_OPEN_TASKS_FIELD_NUMBER: _ClassVar[int]
         retention_ms: int
-        def __init__(self, retention_ms: _Optional[int] = ...) -> None: ...
+        leave_open_tasks: bool
+        def __init__(self, retention_ms: _Optional[int] = ..., leave_open_tasks: _Optional[bool] = ...) -> None: ...
     SUBMIT_FIELD_NUMBER: _ClassVar[int]
     WATCH_FIELD_NUMBER: _ClassVar[int]
     CANCEL_FIELD_NUMBER: _ClassVar[int]
@@ -141,23 +147,25 @@ class SchedulerStep(_message.Message):
     def __init__(self, submit: _Optional[_Union[SchedulerStep.Submit, _Mapping]] = ..., watch: _Optional[str] = ..., cancel: _Optional[str] = ..., forget: _Optional[str] = ..., commit: _Optional[_Union[SchedulerStep.Commit, _Mapping]] = ..., activate: _Optional[_Union[SchedulerStep.Activate, _Mapping]] = ..., finish: _Optional[_Union[SchedulerStep.Finish, _Mapping]] = ...) -> None: ...
 
 class StepAnswer(_message.Message):
-    __slots__ = ("refusal", "failed_operation", "id", "task", "fence", "joined")
+    __slots__ = ("refusal", "failed_operation", "id", "task", "fence", "joined", "earlier_run")
     REFUSAL_FIELD_NUMBER: _ClassVar[int]
     FAILED_OPERATION_FIELD_NUMBER: _ClassVar[int]
     ID_FIELD_NUMBER: _ClassVar[int]
     TASK_FIELD_NUMBER: _ClassVar[int]
     FENCE_FIELD_NUMBER: _ClassVar[int]
     JOINED_FIELD_NUMBER: _ClassVar[int]
+    EARLIER_RUN_FIELD_NUMBER: _ClassVar[int]
     refusal: _common_pb2.Refusal
     failed_operation: int
     id: str
     task: ScheduledTaskInfo
     fence: _znodes_pb2.Operation
     joined: bool
-    def __init__(self, refusal: _Optional[_Union[_common_pb2.Refusal, _Mapping]] = ..., failed_operation: _Optional[int] = ..., id: _Optional[str] = ..., task: _Optional[_Union[ScheduledTaskInfo, _Mapping]] = ..., fence: _Optional[_Union[_znodes_pb2.Operation, _Mapping]] = ..., joined: _Optional[bool] = ...) -> None: ...
+    earlier_run: bool
+    def __init__(self, refusal: _Optional[_Union[_common_pb2.Refusal, _Mapping]] = ..., failed_operation: _Optional[int] = ..., id: _Optional[str] = ..., task: _Optional[_Union[ScheduledTaskInfo, _Mapping]] = ..., fence: _Optional[_Union[_znodes_pb2.Operation, _Mapping]] = ..., joined: _Optional[bool] = ..., earlier_run: _Optional[bool] = ...) -> None: ...
 
 class AttachReply(_message.Message):
-    __slots__ = ("index", "scheduler", "tasks", "answers", "notices")
+    __slots__ = ("index", "scheduler", "tasks", "answers", "notices", "keeps_runs")
     class Notice(_message.Message):
         __slots__ = ("kind", "id", "message")
         KIND_FIELD_NUMBER: _ClassVar[int]
@@ -172,12 +180,14 @@ class AttachReply(_message.Message):
     TASKS_FIELD_NUMBER: _ClassVar[int]
     ANSWERS_FIELD_NUMBER: _ClassVar[int]
     NOTICES_FIELD_NUMBER: _ClassVar[int]
+    KEEPS_RUNS_FIELD_NUMBER: _ClassVar[int]
     index: int
     scheduler: SchedulerSummary
     tasks: _containers.RepeatedCompositeFieldContainer[ScheduledTaskInfo]
     answers: _containers.RepeatedCompositeFieldContainer[StepAnswer]
     notices: _containers.RepeatedCompositeFieldContainer[AttachReply.Notice]
-    def __init__(self, index: _Optional[int] = ..., scheduler: _Optional[_Union[SchedulerSummary, _Mapping]] = ..., tasks: _Optional[_Iterable[_Union[ScheduledTaskInfo, _Mapping]]] = ..., answers: _Optional[_Iterable[_Union[StepAnswer, _Mapping]]] = ..., notices: _Optional[_Iterable[_Union[AttachReply.Notice, _Mapping]]] = ...) -> None: ...
+    keeps_runs: bool
+    def __init__(self, index: _Optional[int] = ..., scheduler: _Optional[_Union[SchedulerSummary, _Mapping]] = ..., tasks: _Optional[_Iterable[_Union[ScheduledTaskInfo, _Mapping]]] = ..., answers: _Optional[_Iterable[_Union[StepAnswer, _Mapping]]] = ..., notices: _Optional[_Iterable[_Union[AttachReply.Notice, _Mapping]]] = ..., keeps_runs: _Optional[bool] = ...) -> None: ...
 
 class UpdateSchedulerRequest(_message.Message):
     __slots__ = ("scheduler", "steps", "settings")
@@ -477,7 +487,7 @@ class TaskRecord(_message.Message):
     def __init__(self, spec: _Optional[_Union[ScheduledTask, _Mapping]] = ..., phase: _Optional[_Union[TaskRecord.Phase, str]] = ..., attempts: _Optional[int] = ..., task_id: _Optional[str] = ..., agent: _Optional[_Union[TaskRecord.Agent, _Mapping]] = ..., outcome: _Optional[_Union[TaskRecord.Outcome, _Mapping]] = ..., cancelled: _Optional[bool] = ..., has_result_writes: _Optional[bool] = ...) -> None: ...
 
 class ScheduledTask(_message.Message):
-    __slots__ = ("id", "name", "shell", "arguments", "image", "user", "cpus", "mem_mb", "env", "secrets", "scalars", "ports", "container_ports", "volumes", "retries", "timeout_ms", "priority", "constraints", "group", "role", "kill_grace_ms", "inputs", "outputs")
+    __slots__ = ("id", "name", "shell", "arguments", "image", "user", "cpus", "mem_mb", "env", "secrets", "scalars", "ports", "container_ports", "volumes", "retries", "timeout_ms", "priority", "constraints", "group", "role", "kill_grace_ms", "inputs", "outputs", "versions", "reuse")
     class EnvEntry(_message.Message):
         __slots__ = ("key", "value")
         KEY_FIELD_NUMBER: _ClassVar[int]
@@ -506,6 +516,13 @@ class ScheduledTask(_message.Message):
         key: str
         value: _files_pb2.FileReference
         def __init__(self, key: _Optional[str] = ..., value: _Optional[_Union[_files_pb2.FileReference, _Mapping]] = ...) -> None: ...
+    class VersionsEntry(_message.Message):
+        __slots__ = ("key", "value")
+        KEY_FIELD_NUMBER: _ClassVar[int]
+        VALUE_FIELD_NUMBER: _ClassVar[int]
+        key: str
+        value: str
+        def __init__(self, key: _Optional[str] = ..., value: _Optional[str] = ...) -> None: ...
     class Constraint(_message.Message):
         __slots__ = ("field", "operator", "value")
         FIELD_FIELD_NUMBER: _ClassVar[int]
@@ -538,6 +555,8 @@ class ScheduledTask(_message.Message):
     KILL_GRACE_MS_FIELD_NUMBER: _ClassVar[int]
     INPUTS_FIELD_NUMBER: _ClassVar[int]
     OUTPUTS_FIELD_NUMBER: _ClassVar[int]
+    VERSIONS_FIELD_NUMBER: _ClassVar[int]
+    REUSE_FIELD_NUMBER: _ClassVar[int]
     id: str
     name: str
     shell: str
@@ -561,4 +580,6 @@ class ScheduledTask(_message.Message):
     kill_grace_ms: int
     inputs: _containers.MessageMap[str, _files_pb2.FileReference]
     outputs: _containers.RepeatedScalarFieldContainer[str]
-    def __init__(self, id: _Optional[str] = ..., name: _Optional[str] = ..., shell: _Optional[str] = ..., arguments: _Optional[_Iterable[str]] = ..., image: _Optional[str] = ..., user: _Optional[str] = ..., cpus: _Optional[float] = ..., mem_mb: _Optional[float] = ..., env: _Optional[_Mapping[str, str]] = ..., secrets: _Optional[_Mapping[str, str]] = ..., scalars: _Optional[_Mapping[str, float]] = ..., ports: _Optional[_Iterable[int]] = ..., container_ports: _Optional[_Iterable[int]] = ..., volumes: _Optional[_Iterable[str]] = ..., retries: _Optional[int] = ..., timeout_ms: _Optional[int] = ..., priority: _Optional[int] = ..., constraints: _Optional[_Iterable[_Union[ScheduledTask.Constraint, _Mapping]]] = ..., group: _Optional[str] = ..., role: _Optional[str] = ..., kill_grace_ms: _Optional[int] = ..., inputs: _Optional[_Mapping[str, _files_pb2.FileReference]] = ..., outputs: _Optional[_Iterable[str]] = ...) -> None: ...
+    versions: _containers.ScalarMap[str, str]
+    reuse: bool
+    def __init__(self, id: _Optional[str] = ..., name: _Optional[str] = ..., shell: _Optional[str] = ..., arguments: _Optional[_Iterable[str]] = ..., image: _Optional[str] = ..., user: _Optional[str] = ..., cpus: _Optional[float] = ..., mem_mb: _Optional[float] = ..., env: _Optional[_Mapping[str, str]] = ..., secrets: _Optional[_Mapping[str, str]] = ..., scalars: _Optional[_Mapping[str, float]] = ..., ports: _Optional[_Iterable[int]] = ..., container_ports: _Optional[_Iterable[int]] = ..., volumes: _Optional[_Iterable[str]] = ..., retries: _Optional[int] = ..., timeout_ms: _Optional[int] = ..., priority: _Optional[int] = ..., constraints: _Optional[_Iterable[_Union[ScheduledTask.Constraint, _Mapping]]] = ..., group: _Optional[str] = ..., role: _Optional[str] = ..., kill_grace_ms: _Optional[int] = ..., inputs: _Optional[_Mapping[str, _files_pb2.FileReference]] = ..., outputs: _Optional[_Iterable[str]] = ..., versions: _Optional[_Mapping[str, str]] = ..., reuse: _Optional[bool] = ...) -> None: ...

@@ -17,6 +17,7 @@ import type { RequestedProbes } from '../../network/requested-probes.js';
 import type { Rewrites } from '../../tasks/rewrites.js';
 import type { Tunnels } from '../../network/tunnels/tunnels.js';
 import type { DeclaredVolumes } from '../../images/declared-volumes.js';
+import type { TagResolver } from '../../images/tag-resolver.js';
 import type { EarlyPulls } from '../../images/early-pulls.js';
 import type { CopyCalls } from '../../data/copies/calls.js';
 import type { VolumeTransfers } from '../../data/volumes/transfers.js';
@@ -32,6 +33,7 @@ export interface CallContext {
   /** How many files log rotation keeps for each of stdout and stderr. */
   readonly maxLogFiles: number;
   readonly declaredVolumes: DeclaredVolumes;
+  readonly tags: TagResolver;
   readonly earlyPulls: EarlyPulls;
   readonly transfers: VolumeTransfers;
   readonly backups: AgentBackups;

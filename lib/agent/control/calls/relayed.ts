@@ -119,6 +119,10 @@ async function serve(
   }
   if (request.diagnose !== undefined) return { output: await diagnose(request.diagnose, context) };
   if (request.probe) return { probe: await context.probes.serve(request.probe) };
+  if (request.resolve_tag) {
+    const resolved = await context.tags.resolve(request.resolve_tag, signal);
+    return { resolved_tag: resolved, busy: resolved === undefined };
+  }
   if (request.volume) {
     const answer = await serveVolumes(volumeCall.decode(request.volume), context, signal);
     return { output: wholeOutput(volumeAnswer.encode(answer as api.VolumeAnswer)) };

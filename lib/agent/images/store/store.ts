@@ -112,14 +112,12 @@ export class ImageStore {
     const directory = this.findAllowed(source, wanted);
     const facts = directory === undefined ? undefined : readImageFacts(directory);
     if (facts?.digest !== undefined) return facts.config;
-    const scratch = this.directories.makeScratch();
-    try {
-      const progress = new PullProgress(path.join(scratch, 'downloads'), this.settings.pullTimeoutMs);
-      const { pull, digest } = await this.beginPull(source, scratch, progress, signal);
-      return await pull.describe(digest);
-    } finally {
-      void this.directories.discard(scratch);
-    }
+    return this.askRegistry(source, signal, (digest, pull) => pull.describe(digest));
+  }
+
+  /** Returns the digest that the image's tag has in the registry now. */
+  async resolve(wanted: ImageSource, signal: AbortSignal): Promise<string> {
+    return this.askRegistry(await this.forRole(wanted, signal), signal, (digest) => digest);
   }
 
   release(containerId: string): void {
@@ -192,6 +190,21 @@ export class ImageStore {
     await this.directories.remove(oldest.directory);
     await this.directories.collectLayers('delete');
     return true;
+  }
+
+  private async askRegistry<T>(
+    source: ImageSource,
+    signal: AbortSignal,
+    ask: (digest: string, pull: Pull) => T | Promise<T>,
+  ): Promise<T> {
+    const scratch = this.directories.makeScratch();
+    try {
+      const progress = new PullProgress(path.join(scratch, 'downloads'), this.settings.pullTimeoutMs);
+      const { pull, digest } = await this.beginPull(source, scratch, progress, signal);
+      return await ask(digest, pull);
+    } finally {
+      void this.directories.discard(scratch);
+    }
   }
 
   private async awaitPull(containerId: string, source: ImageSource, signal: AbortSignal): Promise<string> {

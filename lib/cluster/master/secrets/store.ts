@@ -1,5 +1,5 @@
 import { createHash, timingSafeEqual } from 'node:crypto';
-import { TepuiError, type Clock } from '../../../base/primitives/index.js';
+import { TepuiError, orElse, type Clock } from '../../../base/primitives/index.js';
 import { sealedKeyId, type KeyRing } from '../../pki/index.js';
 import { commit, currentState, updateRecords, type Replica } from '../../../consensus/replica/index.js';
 import type { StateMachine, RecordView, RecordWrite } from '../../../consensus/state/index.js';
@@ -49,10 +49,16 @@ export class SecretStore {
       );
     const sealed = await this.ring.seal(value, contextOf(name));
     const nowMs = this.clock.wallMs();
-    const stored = { sealed, created_ms: nowMs, updated_ms: nowMs, updated_by: principal };
+    const stored = { sealed, created_ms: nowMs, updated_ms: nowMs, changed_ms: nowMs, updated_by: principal };
     const index = await updateRecords(this.replica, (stateMachine) => {
       const former = stateMachine.store.get(NAMESPACE, name);
-      stored.created_ms = former === null ? nowMs : STORED.decode(former.value).created_ms;
+      if (former !== null) {
+        const before = STORED.decode(former.value);
+        const plain = orElse(null, () => this.ring.open(before.sealed, contextOf(name)));
+        const changedMs = valueChangedMs(stateMachine, name);
+        stored.created_ms = before.created_ms;
+        stored.changed_ms = plain?.equals(value) === true ? changedMs : Math.max(nowMs, changedMs + 1);
+      }
       return [writeOf(name, former, stored), ...alongside(stateMachine)];
     });
     return infoOf(name, index, stored);
@@ -150,6 +156,13 @@ export function secretVersion({ store }: StateMachine, name: string): number | n
   return record && STORED.decode(record.value).updated_ms;
 }
 
+/** Returns when the secret last got another value, or 0 if it does not exist. Setting the same value does not count. */
+export function valueChangedMs({ store }: StateMachine, name: string): number {
+  const record = store.get(NAMESPACE, name);
+  const stored = record && STORED.decode(record.value);
+  return stored?.changed_ms ?? stored?.updated_ms ?? 0;
+}
+
 /**
  * Returns the associated data that is authenticated together with a secret's value, so that a ciphertext cannot be
  * decrypted under another name.
@@ -167,6 +180,7 @@ function writeOf(key: string, former: RecordView | null, stored: api.StoredSecre
   };
 }
 
-function infoOf(name: string, index: number, { sealed, ...rest }: api.StoredSecret): api.SecretInfo {
-  return { name, index, ...rest, key_id: sealedKeyId(sealed) };
+function infoOf(name: string, index: number, stored: api.StoredSecret): api.SecretInfo {
+  const { sealed, created_ms, updated_ms, updated_by } = stored;
+  return { name, index, created_ms, updated_ms, updated_by, key_id: sealedKeyId(sealed) };
 }

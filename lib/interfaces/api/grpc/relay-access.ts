@@ -121,6 +121,8 @@ export async function checkAgentRequest(
       'INVALID_ARGUMENT',
       'only masters send `probe`; use `tepui doctor` to test the network',
     );
+  if (request.resolve_tag !== undefined)
+    throw new TepuiError('INVALID_ARGUMENT', 'only masters send `resolve_tag`');
   if (request.volume !== undefined)
     throw new TepuiError('INVALID_ARGUMENT', 'use the Volumes service instead of `volume`');
   if (request.rewrite !== undefined)

@@ -10,7 +10,8 @@ import type { api } from '../../../protocol/wire/index.js';
 import { checkScheduler } from '../directory.js';
 import { refusedStep } from '../engine/inbox.js';
 import { taskIdOf } from '../engine/steps.js';
-import { answersCodec, callCodec, type SchedulerHead } from '../records.js';
+import { answersCodec, callCodec, hexDigest, readTask, type SchedulerHead } from '../records.js';
+import { askedByAfterWatch } from '../runs.js';
 import { checkId, checkSpec, derivedId } from '../spec.js';
 import { auditSteps } from './audit.js';
 import { checkSettingsAllowed } from './create.js';
@@ -20,10 +21,18 @@ const STEPS_PER_REQUEST = 500;
 const OWN_OPERATIONS = 100;
 const OWN_BYTES = 1 << 20;
 const USER_BYTES = 255;
+/** How often a step that waits for a registry is sent again. */
+const POSTPONED_MS = 100;
 const NO_TRANSACTION = new Uint8Array(0);
 
 /** The fields of a call to the leader that describe its sender: identity, replica, stream, settings and seen revisions. */
 export type CallSource = Omit<api.SchedulerCall, 'scheduler_id' | 'steps'>;
+
+/** The client's stream, which gets the leader's notices while its steps are taken. */
+export interface StepsListener {
+  readonly isClosed: boolean;
+  notify(notices: readonly api.AttachReplyNotice[]): void;
+}
 
 export function originOf({ access }: Caller, user: string, processUser: string): api.TaskOrigin {
   const fault = userFault(user);
@@ -46,6 +55,7 @@ export async function takeSteps(
   head: SchedulerHead,
   source: CallSource,
   steps: readonly api.SchedulerStep[],
+  listener?: StepsListener,
 ): Promise<api.StepAnswer[]> {
   if (steps.length > STEPS_PER_REQUEST)
     throw new TepuiError(
@@ -55,14 +65,48 @@ export async function takeSteps(
   const prepared = await inSlices(context, caller, prepareAll(context, caller, head, source, steps));
   const forwarded = prepared.filter((one) => 'transaction' in one);
   auditSteps(caller.access, head, forwarded);
-  const decided =
-    forwarded.length === 0
-      ? await currentState(context.replica).then(() => [])
-      : await askLeader(context, { ...source, scheduler_id: head.id, steps: forwarded });
+  const call = { ...source, scheduler_id: head.id };
+  const decided: api.StepAnswer[] = [];
+  if (forwarded.length === 0) await currentState(context.replica);
+  while (decided.length < forwarded.length) {
+    const { answers, notices } = await askLeader(context, {
+      ...call,
+      steps: forwarded.slice(decided.length),
+    });
+    decided.push(...answers);
+    listener?.notify(notices);
+    if (decided.length === forwarded.length) break;
+    await new Promise<void>((resolve) => context.timers.after(POSTPONED_MS, resolve));
+    if (listener?.isClosed !== false) throw new TepuiError('OUTCOME_UNKNOWN', 'the client has left');
+  }
+  if (listener !== undefined) await releaseWatched(context, caller, head, call, steps);
   let next = 0;
   return prepared.map((one, i) =>
     'transaction' in one ? namingOperation(steps[i]!, decided[next++]!) : one,
   );
+}
+
+/** Has the leader release the watched tasks that are held back, or could be later. This master's state must be current. */
+async function releaseWatched(
+  context: ApiContext,
+  caller: Caller,
+  head: SchedulerHead,
+  call: Omit<api.SchedulerCall, 'steps'>,
+  steps: readonly api.SchedulerStep[],
+): Promise<void> {
+  const watches = steps.filter(({ watch }) => watch !== undefined);
+  if (watches.length === 0) return;
+  const releases: api.SchedulerCallStep[] = [];
+  function* findReleases(): Generator<void> {
+    for (const step of watches) {
+      const task = readTask(context.replica.stateMachine, head.id, step.watch!, ['WAITING', 'RUNNING']);
+      if (task !== null && askedByAfterWatch(head, task, call.replica_id) !== task.record.asked_by)
+        releases.push({ step, derived: false, transaction: NO_TRANSACTION });
+      yield;
+    }
+  }
+  await inSlices(context, caller, findReleases());
+  if (releases.length > 0) await askLeader(context, { ...call, steps: releases });
 }
 
 function* prepareAll(
@@ -84,7 +128,9 @@ function* prepareAll(
       mayChange ||= step.watch === undefined;
       checkStep(caller, head, source, step);
       prepared.push(
-        step.watch === undefined ? withTransaction(context, caller, step, derived) : { id: step.watch },
+        step.watch === undefined
+          ? withBareSpec(withTransaction(context, caller, step, derived))
+          : { id: step.watch },
       );
     } catch (error) {
       if (!(error instanceof TepuiError) || error.code === 'NO_LEADER') throw error;
@@ -165,6 +211,23 @@ function withTransaction(
   return { step: bare, derived, transaction: encodeCommand({ kind: 'tree-transaction', ...authorized }) };
 }
 
+/** Moves `versions` and `reuse` out of a submission's spec. They decide only whether a result holds, and are not stored. */
+function withBareSpec(
+  prepared: api.SchedulerCallStep | api.StepAnswer,
+): api.SchedulerCallStep | api.StepAnswer {
+  const submit = 'transaction' in prepared ? prepared.step!.submit : undefined;
+  if (submit === undefined) return prepared;
+  const { versions, reuse, ...spec } = submit.spec!;
+  const sorted = Object.entries(versions).sort(([a], [b]) => (a < b ? -1 : 1));
+  if (sorted.length === 0 && reuse === undefined && !submit.client_derived) return prepared;
+  return {
+    ...prepared,
+    step: { submit: { ...submit, spec: { ...spec, versions: {} } } },
+    ...(submit.client_derived && { versions: hexDigest(JSON.stringify(sorted), 16) }),
+    ...(reuse !== undefined && { reuse }),
+  };
+}
+
 function namingOperation(step: api.SchedulerStep, answer: api.StepAnswer): api.StepAnswer {
   const { refusal, failed_operation: position } = answer;
   if (refusal === undefined || position === undefined) return answer;
@@ -173,13 +236,10 @@ function namingOperation(step: api.SchedulerStep, answer: api.StepAnswer): api.S
   return { ...answer, refusal: { ...refusal, message: `${refusal.message} (${option}, ${operation})` } };
 }
 
-async function askLeader(
-  { replica }: ApiContext,
-  call: api.SchedulerCall,
-): Promise<readonly api.StepAnswer[]> {
+async function askLeader({ replica }: ApiContext, call: api.SchedulerCall): Promise<api.SchedulerCallReply> {
   const reply = await new Promise<CallReply>((resolve) =>
     replica.callLeader(CALL_METHODS.schedulerSteps, callCodec.encode(call), resolve),
   );
-  if (reply.ok) return answersCodec.decode(reply.body).answers;
+  if (reply.ok) return answersCodec.decode(reply.body);
   throw new TepuiError(reply.code, reply.message, { inDoubt: reply.unknown });
 }

@@ -10,6 +10,8 @@ import { infoBytes, readResult } from './results.js';
 const ITEMS_PER_REPLY = 250;
 const BYTES_PER_REPLY = 1 << 20;
 const REASONS_REMEMBERED = 100;
+/** What differs between two reports of one cause: a count of agents, or the local port in a network error. */
+const VARYING_PARTS = /\(\d+ agents?\)|:\d+->/g;
 
 type ReplyContent = Pick<api.AttachReply, 'tasks' | 'answers' | 'notices'>;
 
@@ -27,6 +29,8 @@ export class ReplyQueue {
   private readonly changed: Set<string> = new Set();
   private readonly answers: { readonly step: api.SchedulerStep; readonly answer: api.StepAnswer }[] = [];
   private readonly toldReasons: Set<string> = new Set();
+  private readonly notices: api.AttachReplyNotice[] = [];
+  private readonly toldNotices: Set<string> = new Set();
 
   constructor(context: ApiContext) {
     this.context = context;
@@ -42,6 +46,17 @@ export class ReplyQueue {
 
   addAnswers(steps: readonly api.SchedulerStep[], answers: readonly api.StepAnswer[]): void {
     for (const [i, step] of steps.entries()) this.answers.push({ step, answer: answers[i]! });
+  }
+
+  /** Queues the notices that this stream has not sent before. Returns whether any notice waits. */
+  addNotices(notices: readonly api.AttachReplyNotice[]): boolean {
+    for (const notice of notices) {
+      const key = notice.message.replaceAll(VARYING_PARTS, '');
+      if (this.toldNotices.has(key) || this.toldNotices.size === REASONS_REMEMBERED) continue;
+      this.toldNotices.add(key);
+      this.notices.push(notice);
+    }
+    return this.notices.length > 0;
   }
 
   /** Notes a change of a task's record. Returns whether the client watches the task, and should get a reply at once. */
@@ -66,7 +81,7 @@ export class ReplyQueue {
       return { tasks: [], answers: this.answers.splice(0).map(({ answer }) => answer), notices: [] };
     const tasks: Promise<api.ScheduledTaskInfo>[] = [];
     const answers: Promise<api.StepAnswer>[] = [];
-    const notices: api.AttachReplyNotice[] = [];
+    const notices = this.notices.splice(0);
     let [items, bytes] = [0, 0];
     const hasSpace = (): boolean => items++ < ITEMS_PER_REPLY && bytes < BYTES_PER_REPLY;
     const describe = (
@@ -132,7 +147,7 @@ export class ReplyQueue {
     const { toldReasons } = this;
     if (waiting === 0) toldReasons.clear();
     for (const { id, tasks, reason } of this.watched.size === 0 ? [] : waits) {
-      const kind = reason.replaceAll(/\(\d+ agents?\)/g, '');
+      const kind = reason.replaceAll(VARYING_PARTS, '');
       if (toldReasons.has(kind) || toldReasons.size === REASONS_REMEMBERED) continue;
       toldReasons.add(kind);
       const who = tasks === 1 ? 'waits' : `and ${tasks - 1} like it wait`;

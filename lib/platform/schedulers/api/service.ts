@@ -114,6 +114,7 @@ export class SchedulersService {
       since_index: 0,
       seen_index: 0,
       stream: '',
+      run: '',
     };
     const answers = await takeSteps(context, caller, head, source, steps);
     const state = context.replica.stateMachine;

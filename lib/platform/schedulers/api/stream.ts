@@ -1,4 +1,5 @@
 import {
+  LEVEL_OF,
   TepuiError,
   equalBytes,
   randomHex,
@@ -17,7 +18,7 @@ import { refusedStep } from '../engine/inbox.js';
 import { clientFault, lockLostError, removedError, restoredError } from '../engine/steps.js';
 import type { RecordGroup, SchedulerHead } from '../records.js';
 import { checkedSettings } from '../spec.js';
-import { summarize } from '../summary.js';
+import { heldCount, summarize } from '../summary.js';
 import { masterTransaction, deleteZnodeOp, fencePath, holdsLock } from '../znodes.js';
 import { originOf, takeSteps, type CallSource } from './calls.js';
 import { openScheduler, commitUntilResult, type SchedulerPlace } from './open.js';
@@ -79,6 +80,14 @@ export class AttachedStream {
     });
   }
 
+  get isClosed(): boolean {
+    return this.stream.closed;
+  }
+
+  notify(notices: readonly api.AttachReplyNotice[]): void {
+    if (this.replies.addNotices(notices)) this.sendWithin(COUNTS_MS);
+  }
+
   recordChanged(group: RecordGroup, key: string): void {
     this.sendWithin(group !== 'NOTES' && this.replies.taskChanged(group, key) ? 0 : COUNTS_MS);
   }
@@ -118,6 +127,8 @@ export class AttachedStream {
     const { replica_id: replicaId, since_index: sinceIndex, scheduler = { name: '', id: '' } } = open;
     if (replicaId.length > 255)
       throw new TepuiError('INVALID_ARGUMENT', 'replica_id has more than 255 characters');
+    if (Buffer.byteLength(open.run) > 255)
+      throw new TepuiError('INVALID_ARGUMENT', 'the name of a run may have at most 255 bytes');
     const settings = open.settings && checkedSettings(open.settings);
     const origin = originOf(stream.caller, open.user, open.process_user);
     const place = await openScheduler(context, stream.caller.access, { ...open, scheduler, settings });
@@ -127,6 +138,7 @@ export class AttachedStream {
       replica_id: replicaId,
       since_index: sinceIndex === 0 && replicaId === '' ? context.replica.stateMachine.revision : sinceIndex,
       seen_index: 0,
+      run: open.run,
       stream: randomHex(context.random, 8),
       ...(settings && { settings }),
     };
@@ -165,7 +177,21 @@ export class AttachedStream {
     const { source } = this.opened!;
     const head = this.currentHead(context.replica.stateMachine) ?? (await this.adopt(steps[0]!.activate));
     if (head instanceof TepuiError) return steps.map((step) => refusedStep(step, head));
-    return takeSteps(context, stream.caller, head, { ...source, seen_index: seenIndex }, steps);
+    const finish = steps.findIndex((step) => step.finish !== undefined);
+    const held = finish < 0 ? 0 : heldCount(context.replica.stateMachine, head.id);
+    const answers = await takeSteps(
+      context,
+      stream.caller,
+      head,
+      { ...source, seen_index: seenIndex },
+      steps,
+      this,
+    );
+    if (held > 0 && answers[finish]!.refusal === undefined) {
+      const message = `deleted ${held} waiting ${held === 1 ? 'task' : 'tasks'} that only an earlier replica had asked for`;
+      this.notify([{ kind: 'reuse', id: '', message }]);
+    }
+    return answers;
   }
 
   /**
@@ -252,7 +278,7 @@ export class AttachedStream {
     const head = this.currentHead(state);
     const index = state.revision;
     const scheduler = head
-      ? summarize(state, head)
+      ? summarize(state, head, 'program')
       : summarizeZnodes(state, readZnodeScheduler(state.tree, this.opened!.place.path)!);
     const content = await replies.take(
       state,
@@ -263,7 +289,7 @@ export class AttachedStream {
     this.timer?.handle.cancel();
     this.timer = null;
     this.sentMs = clock.monotonicMs();
-    if (!stream.write({ index, scheduler, ...content }))
+    if (!stream.write({ index, scheduler, keeps_runs: replica.allKnow(LEVEL_OF.schedulerRuns), ...content }))
       await new Promise<void>((resolve) => stream.drained(resolve));
   }
 

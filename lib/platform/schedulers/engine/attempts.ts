@@ -22,6 +22,7 @@ import { teamFileFault } from '../../store/index.js';
 import type { StoredTask, TaskRecord } from '../records.js';
 import { placementRequestOf } from '../spec.js';
 import { producedFiles, type CommitDraft } from './draft.js';
+import { hasTag, releasePin } from './image-tags.js';
 import { withRights } from './launch-info.js';
 import { timeLimit, type SchedulerPorts } from './ports.js';
 
@@ -29,6 +30,7 @@ const DEFAULT_LOST_AFTER_MS = 30_000;
 const MESSAGE_CHARACTERS = 500;
 /** A task's record remembers the agents of at most this many failed attempts, so that retries can avoid them. */
 const FAILURES_KEPT = 32;
+const DIGEST_CHARACTERS = 71;
 const INLINE_BYTES = 1_024;
 const SLICE_MS = 4;
 /** The longest timer. A longer wait is split into parts, since the wall clock can jump. */
@@ -46,6 +48,8 @@ const UNKNOWN_TO_MASTERS: api.TaskRecordOutcome = {
 interface Ending {
   readonly outcome: api.TaskRecordOutcome;
   readonly produced?: api.TaskProducts | undefined;
+  /** The build that the agent has reported. */
+  readonly digest?: string | undefined;
 }
 
 interface RunningTask {
@@ -254,34 +258,39 @@ export class RunningAttempts {
     const lost = (message: string): Ending => ({ outcome: { state: 'TASK_LOST', reason: '', message } });
     if (succeeded && status === undefined)
       return lost('it succeeded, but its framework was torn down with its result');
-    const produced = status && orElse(undefined, () => readStatusDetails(status).produced);
+    const details = status && orElse(undefined, () => readStatusDetails(status));
+    const produced = details?.produced;
+    const digest = hasTag(record.spec) ? details?.image_digest?.slice(0, DIGEST_CHARACTERS) : undefined;
     const missing =
       succeeded && record.spec.outputs.find((path) => !Object.hasOwn(produced?.outputs ?? {}, path));
     if (missing) return lost(`it succeeded, but its agent has not stored the output ${missing}`);
-    if (produced === undefined) return { outcome };
+    if (produced === undefined) return { outcome, digest };
     const files = producedFiles(produced);
     const team = files.length === 0 ? '' : (teamOf(withRights(this.ports, head, record).access) ?? '');
     const isWhole =
       files.every((file) => teamFileFault(state, team, file) === null) &&
       Math.max(produced.value?.length ?? 0, produced.stderr.length) <= INLINE_BYTES &&
       Object.keys(produced.outputs).length <= record.spec.outputs.length;
-    if (isWhole) return { outcome, produced };
+    if (isWhole) return { outcome, produced, digest };
     if (succeeded) return lost('it succeeded, but the masters no longer have the files that it stored');
-    return { outcome, produced: { stderr: produced.stderr.subarray(-INLINE_BYTES), outputs: {} } };
+    return { outcome, digest, produced: { stderr: produced.stderr.subarray(-INLINE_BYTES), outputs: {} } };
   }
 }
 
 /** Stores how the running attempt has ended, and puts the task back into the queue if it has a retry left. */
-function endAttempt(draft: CommitDraft, task: StoredTask, { outcome, produced }: Ending): void {
+function endAttempt(draft: CommitDraft, task: StoredTask, { outcome, produced, digest }: Ending): void {
   const { id, hostname } = task.record.agent!;
   const record = {
     ...task.record,
     agent: { id, hostname, attributes: {} },
     outcome,
     ...(produced && { produced }),
+    ...(digest !== undefined && { used: { ...task.record.used, image_digest: digest } }),
   };
   const runsAgain =
     outcome.state !== 'TASK_FINISHED' && !record.cancelled && record.attempts <= record.spec.retries;
+  const isFaulty = !record.cancelled && !['TASK_FINISHED', 'TASK_LOST'].includes(outcome.state);
+  if (!runsAgain && isFaulty) releasePin(draft, task.record);
   if (!runsAgain) return draft.end(task, record);
   const failedOn = [...record.failed_on, id].slice(-FAILURES_KEPT);
   draft.put(task, 'WAITING', { ...record, failed_on: failedOn, ended_ms: draft.nowMs });

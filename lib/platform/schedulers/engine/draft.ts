@@ -17,11 +17,13 @@ import {
   headWrite,
   hexDigest,
   namespaceOf,
+  pinsCodec,
   readNote,
   readTask,
   taskCodec,
 } from '../records.js';
 import type { NoteKey, SchedulerHead, StoredTask, TaskPhase, TaskRecord } from '../records.js';
+import { runNumber } from '../runs.js';
 import { withZnodes } from '../znodes.js';
 
 /** The sizes at which a commit takes no further task. The task that crosses a limit still fits into a command. */
@@ -50,12 +52,14 @@ export class CommitDraft {
   readonly nowMs: number;
   /** The ids of the tasks that the draft changes or deletes. */
   readonly touched: Set<string> = new Set();
-  /** The ids of the tasks that the draft queues: new ones, and failed ones with a derived id, resubmitted with other limits. */
+  /** The ids of the tasks that the draft queues: new ones, and ended ones that run again. */
   readonly enqueued: Set<string> = new Set();
   /** How many tasks the draft adds, and how much of the memory budget they need. */
   readonly added: { tasks: number; bytes: number } = { tasks: 0, bytes: 0 };
   /** How many running tasks the draft ends. */
   endedAttempts = 0;
+  /** The `sequence` of the latest task that was stored before this draft. */
+  readonly storedSequence: number;
   private readonly commands: PlannedCommand[] = [];
   private writes: RecordWrite[] = [];
   private listeners: Decided[] = [];
@@ -63,6 +67,7 @@ export class CommitDraft {
   private writtenCounters: api.SchedulerCounters;
   private size = { bytes: 0, writes: 0 };
   private changesHead = false;
+  private knownPins: api.ImagePins['pins'] | null = null;
 
   constructor(state: StateMachine, head: SchedulerHead, term: number, nowMs: number) {
     this.state = state;
@@ -72,6 +77,14 @@ export class CommitDraft {
     this.counters = this.writtenCounters = countersCodec.decode(
       readNote(state, head.id, 'counters')?.value ?? NOTHING,
     );
+    this.storedSequence = this.counters.sequence;
+  }
+
+  /** The pins of the latest run, with those that this draft sets. */
+  get pins(): api.ImagePins['pins'] {
+    if (this.knownPins !== null) return this.knownPins;
+    const { run, pins } = pinsCodec.decode(readNote(this.state, this.head.id, 'pins')?.value ?? NOTHING);
+    return (this.knownPins = run === runNumber(this.head) ? pins : {});
   }
 
   get isEmpty(): boolean {
@@ -141,6 +154,11 @@ export class CommitDraft {
 
   setNote(key: NoteKey, value: Uint8Array | null): void {
     this.write({ namespace: namespaceOf(this.head.id, 'NOTES'), key, expectedVersion: ANY_VERSION, value });
+  }
+
+  setPin(key: string, pin: api.ImagePinsPin): void {
+    this.knownPins = { ...this.pins, [key]: pin };
+    this.setNote('pins', pinsCodec.encode({ run: runNumber(this.head), pins: this.knownPins }));
   }
 
   setHead(head: SchedulerHead | null): void {

@@ -5,8 +5,8 @@ import { answersCodec } from '../records.js';
 import { taskLabel } from '../task-info.js';
 import type { CommitDraft } from './draft.js';
 import { ForgottenIds, StaleRequest } from './forgotten.js';
-import { timeLimit, type SchedulerPorts } from './ports.js';
-import type { QueueQuota } from './quota.js';
+import type { PlanningParts, StepRemarks } from './planning.js';
+import { timeLimit } from './ports.js';
 import { clientFault, planStep, taskIdOf } from './steps.js';
 
 const WAITING_CALLS = 1_000;
@@ -17,9 +17,17 @@ interface OpenCall {
   readonly reply: (reply: CallReply) => void;
   /** An answer for each step that has been planned. */
   readonly answers: api.StepAnswer[];
+  /** The notices for the client, by their text. */
+  readonly notices: Map<string, api.AttachReplyNotice>;
+  /** Whether the next step waits for a registry, so that the call ends with the answers before it. */
+  isPostponed: boolean;
   /** Whether a command of the call's last step has been applied, which shows that this master still led then. */
   isConfirmed: boolean;
   failure: TepuiError | null;
+}
+
+function isComplete({ call, answers, isPostponed, failure }: OpenCall): boolean {
+  return failure !== null || isPostponed || answers.length === call.steps.length;
 }
 
 export function failedCall({ code, message, certainty }: TepuiError): CallReply {
@@ -41,14 +49,12 @@ export function refusedStep(step: api.SchedulerStep, error: TepuiError): api.Ste
 
 /** Queues clients' calls for one scheduler's next commit. Their steps are planned in the order of arrival. */
 export class Inbox {
-  private readonly ports: SchedulerPorts;
-  private readonly quota: QueueQuota;
+  private readonly parts: PlanningParts;
   private readonly forgotten = new ForgottenIds();
   private readonly calls: OpenCall[] = [];
 
-  constructor(ports: SchedulerPorts, quota: QueueQuota) {
-    this.ports = ports;
-    this.quota = quota;
+  constructor(parts: PlanningParts) {
+    this.parts = parts;
   }
 
   get isEmpty(): boolean {
@@ -57,34 +63,43 @@ export class Inbox {
 
   add(call: api.SchedulerCall, reply: OpenCall['reply']): void {
     if (this.calls.length < WAITING_CALLS)
-      this.calls.push({ call, reply, answers: [], isConfirmed: false, failure: null });
+      this.calls.push({
+        call,
+        reply,
+        answers: [],
+        notices: new Map(),
+        isPostponed: false,
+        isConfirmed: false,
+        failure: null,
+      });
     else reply(failedCall(new TepuiError('OVERLOADED', `${WAITING_CALLS} calls wait for this scheduler`)));
   }
 
   /** Plans the waiting calls' steps, until the draft is full, a step must wait for the next commit, or the time slice is over. */
   plan(draft: CommitDraft): void {
-    const hasTime = timeLimit(this.ports, SLICE_MS);
+    const hasTime = timeLimit(this.parts.ports, SLICE_MS);
     for (const open of this.calls) {
-      const { call, answers } = open;
-      open.failure ??= clientFault(draft.state, draft.head, call);
-      while (open.failure === null && answers.length < call.steps.length)
-        if (draft.isFull || !this.planNext(draft, open) || !hasTime()) return;
+      open.failure ??= clientFault(draft.state, draft.head, open.call);
+      while (!isComplete(open)) if (draft.isFull || !this.planNext(draft, open) || !hasTime()) return;
     }
   }
 
   /** Answers the calls that are complete. Call it when every command of the draft has been decided. */
   settle(): void {
-    const { replica } = this.ports;
-    const isComplete = ({ call, answers, failure }: OpenCall): boolean =>
-      failure !== null || answers.length === call.steps.length;
+    const { replica } = this.parts.ports;
     while (this.calls[0] !== undefined && isComplete(this.calls[0])) {
-      const { reply, answers, failure, isConfirmed } = this.calls.shift()!;
+      const { reply, answers, notices, failure, isConfirmed } = this.calls.shift()!;
       const { revision } = replica.stateMachine;
       const answer = (isLeader: boolean): void => {
         if (!isLeader)
           reply(failedCall(new TepuiError('OUTCOME_UNKNOWN', 'the leader has lost its leadership')));
         else if (failure !== null) reply(failedCall(failure));
-        else reply({ ok: true, revision, body: answersCodec.encode({ index: revision, answers }) });
+        else
+          reply({
+            ok: true,
+            revision,
+            body: answersCodec.encode({ answers, notices: [...notices.values()] }),
+          });
       };
       if (isConfirmed && failure === null) answer(true);
       else replica.verifyLeadership(answer);
@@ -96,8 +111,8 @@ export class Inbox {
   }
 
   private planNext(draft: CommitDraft, open: OpenCall): boolean {
-    const { ports, quota, forgotten } = this;
-    const { call, answers } = open;
+    const { parts, forgotten } = this;
+    const { call, answers, notices } = open;
     const position = answers.length;
     const prepared = call.steps[position]!;
     const step = prepared.step!;
@@ -116,10 +131,18 @@ export class Inbox {
       else if (retryAdviceOf(error.code) === 'NEVER') answers[position] = refusedStep(step, error);
       else open.failure ??= error;
     };
+    const remarks: StepRemarks = {
+      isEarlierResult: false,
+      isPostponed: false,
+      notify: (kind, message) => notices.set(message, { kind, id: '', message }),
+    };
     try {
-      if (!planStep({ ports, draft, call, quota, forgotten, listener }, prepared)) return false;
+      const isPlanned = planStep({ draft, call, forgotten, remarks, listener, ...parts }, prepared);
+      open.isPostponed = remarks.isPostponed;
+      if (!isPlanned) return open.isPostponed;
       const id = taskIdOf(step);
-      answers.push(step.submit !== undefined && !draft.enqueued.has(id) ? { id, joined: true } : { id });
+      if (step.submit === undefined || draft.enqueued.has(id)) answers.push({ id });
+      else answers.push({ id, joined: true, ...(remarks.isEarlierResult && { earlier_run: true }) });
     } catch (error) {
       if (!(error instanceof TepuiError)) throw error;
       if (error instanceof StaleRequest) open.failure = error;

@@ -15,8 +15,9 @@ import { fileFault } from '../../store/index.js';
 import { hexDigest, readNote, type SchedulerHead, type TaskRecord } from '../records.js';
 import { checkAgainstSettings } from '../spec.js';
 import type { SchedulerPorts } from './ports.js';
+import type { TagAnswer } from './tag-lookup.js';
 
-/** The bytes reserved in a TaskInfo for what only an attempt has: its agent, reservations, ports and uid. */
+/** The bytes reserved in a TaskInfo for what only an attempt has: its agent, reservations, ports, uid and digest. */
 const ATTEMPT_BYTES = 1_024;
 
 export function frameworkInfo(
@@ -78,15 +79,20 @@ export function withRights(
 export interface PlannedAttempt extends AuthorizedTask {
   readonly taskId: string;
   readonly ports: readonly number[];
+  readonly build: TagAnswer;
 }
 
 /** Returns the TaskInfo of each attempt, with its share of the offer. */
 export function attemptInfos(offer: mesos.Offer, attempts: readonly PlannedAttempt[]): mesos.TaskInfo[] {
   return taskInfos(offer, attempts.map(taskSpecOf)).map((info, i) => {
-    const { record, access } = attempts[i]!;
+    const { record, access, build } = attempts[i]!;
     const { timeout_ms: timeoutMs, kill_grace_ms: graceMs, inputs, outputs } = record.spec;
     const limited = {
       ...info,
+      // The task's own agent may have a login that the others lack. It must not take an old build from its cache.
+      ...(build.kind === 'refused' && {
+        container: { ...info.container!, docker: { ...info.container!.docker!, force_pull_image: true } },
+      }),
       ...(timeoutMs > 0 && { max_completion_time: toNanoseconds(timeoutMs) }),
       ...(graceMs !== undefined && { kill_policy: { grace_period: toNanoseconds(graceMs) } }),
     };
@@ -98,7 +104,7 @@ export function attemptInfos(offer: mesos.Offer, attempts: readonly PlannedAttem
 }
 
 function taskSpecOf(attempt: PlannedAttempt): TaskSpec | ImageTaskSpec {
-  const { record, taskId, ports } = attempt;
+  const { record, taskId, ports, build } = attempt;
   const { spec } = record;
   const {
     shell,
@@ -122,7 +128,7 @@ function taskSpecOf(attempt: PlannedAttempt): TaskSpec | ImageTaskSpec {
     ports,
     volumes,
     command: shell || (argv.length > 0 ? argv : undefined),
-    image: image || undefined,
+    image: build.kind === 'digest' ? `${image}@${build.digest}` : image || undefined,
     user: spec.user || (image === '' ? defaultUser(attempt) : userInImage(attempt)),
     containerPorts: containerPorts.length > 0 ? containerPorts : undefined,
   } as TaskSpec | ImageTaskSpec;
@@ -160,7 +166,7 @@ export function checkLaunchable(ports: SchedulerPorts, head: SchedulerHead, reco
   const anyAgent = { id: { value: '' }, framework_id: { value: '' }, agent_id: { value: '' }, hostname: '' };
   const hostPorts = spec.ports.map((_, i) => 30_000 + i);
   const [info] = attemptInfos(anyAgent, [
-    { ...task, taskId: attemptId(state, head, record), ports: hostPorts },
+    { ...task, taskId: attemptId(state, head, record), ports: hostPorts, build: { kind: 'unknown' } },
   ]);
   const launch = ports.master.hosted.check(task.access, head.framework_id, task.roles, info!);
   const limit = state.limits.specBytes - ATTEMPT_BYTES;

@@ -20,10 +20,13 @@ import { idsIn, type StoredTask } from '../records.js';
 import type { RunningAttempts } from './attempts.js';
 import { describeMisfit, hasUntriedAgent } from './capacity.js';
 import type { CommitDraft } from './draft.js';
+import type { ImageTags } from './image-tags.js';
 import { errorOfOutcome } from './inbox.js';
 import { attemptId, attemptInfos, checkInputs, withRights } from './launch-info.js';
 import { placeWaiting, type RoundResult, type TaskRequest } from './placement.js';
 import { timeLimit, type SchedulerPorts } from './ports.js';
+import { secretsUsed } from './reuse.js';
+import type { TagAnswer } from './tag-lookup.js';
 import { WaitingIndex, type TaskKind } from './waiting.js';
 
 const SLICE_MS = 4;
@@ -50,6 +53,7 @@ export interface LauncherHost {
 interface Launch {
   readonly task: StoredTask;
   readonly accepted: AcceptTask;
+  readonly build: TagAnswer;
 }
 
 /** Keeps one scheduler's waiting tasks, asks for offers while there are any, and launches them. */
@@ -61,6 +65,7 @@ export class Launcher implements HostedDemand {
   private readonly ports: SchedulerPorts;
   private readonly host: LauncherHost;
   private readonly attempts: RunningAttempts;
+  private readonly images: ImageTags;
   /** Maps the id of each task that waits to be retried to the timer that ends its back-off. */
   private readonly delayed: Map<string, TimerHandle> = new Map();
   /** The ids of the tasks of a joint launch that was refused without naming the task at fault. Each is next launched alone. */
@@ -74,10 +79,11 @@ export class Launcher implements HostedDemand {
   private failures = 0;
   private pause: TimerHandle | null = null;
 
-  constructor(ports: SchedulerPorts, host: LauncherHost, attempts: RunningAttempts) {
+  constructor(ports: SchedulerPorts, host: LauncherHost, attempts: RunningAttempts, images: ImageTags) {
     this.ports = ports;
     this.host = host;
     this.attempts = attempts;
+    this.images = images;
   }
 
   wants({ cpus, mem, disk }: DemandAmounts): boolean {
@@ -213,20 +219,24 @@ export class Launcher implements HostedDemand {
     { offer, agent, tasks }: Assignment<TaskRequest>,
   ): void {
     const { state, head } = draft;
-    const planned = tasks.map(({ request: { task }, ports }) => ({
-      ...withRights(this.ports, head, task.record),
-      taskId: attemptId(state, head, task.record),
-      ports,
-      task,
-    }));
+    const planned = tasks.flatMap(({ request: { task }, ports }) => {
+      // The build is unknown again if its pin was released, or the run has changed, since the task was indexed.
+      const build = this.images.resolve(draft, task.record);
+      if (build === null) this.host.reread(task.id);
+      const taskId = attemptId(state, head, task.record);
+      return build === null
+        ? []
+        : { ...withRights(this.ports, head, task.record), taskId, ports, task, build };
+    });
     const infos = attemptInfos(offer, planned);
     const launches: Launch[] = [];
     for (const [i, attempt] of planned.entries()) {
-      const { task, access, roles } = attempt;
+      const { task, access, roles, build } = attempt;
       try {
         checkInputs(state, attempt);
         launches.push({
           task,
+          build,
           accepted: this.ports.master.hosted.prepare(access, head.framework_id, roles, infos[i]!),
         });
       } catch (error) {
@@ -262,11 +272,17 @@ export class Launcher implements HostedDemand {
       launches.map(({ accepted }) => accepted),
     );
     draft.withCommand(command, () => {
-      for (const { task, accepted } of launches) {
+      for (const { task, accepted, build } of launches) {
         const { outcome: _outcome, produced: _produced, ...record } = task.record;
         const attempt = { task_id: accepted.taskId, framework_id: draft.head.framework_id, agent };
         const times = { started_ms: draft.nowMs, ended_ms: 0 };
-        draft.put(task, 'RUNNING', { ...record, ...attempt, ...times, attempts: record.attempts + 1 });
+        // The agent gets these values of the secrets or later ones, so a result never seems newer than it is.
+        const used = {
+          ...record.used,
+          ...secretsUsed(draft.state, record.spec),
+          ...(build.kind === 'digest' && { image_digest: build.digest }),
+        };
+        draft.put(task, 'RUNNING', { ...record, ...attempt, ...times, used, attempts: record.attempts + 1 });
       }
       draft.whenDecided((outcome) => {
         settle(outcome);

@@ -1,4 +1,5 @@
 import type { Clock, Logger, Random, Timers, TurnBudget } from '../../../base/primitives/index.js';
+import type { AgentService } from '../../../cluster/master/agents/index.js';
 import type { Master } from '../../../cluster/master/index.js';
 import type { Replica } from '../../../consensus/replica/index.js';
 
@@ -6,6 +7,7 @@ import type { Replica } from '../../../consensus/replica/index.js';
 export interface SchedulerPorts {
   readonly replica: Replica;
   readonly master: Pick<Master, 'authority' | 'hosted'>;
+  readonly relay: Pick<AgentService['relay'], 'call'>;
   readonly clock: Clock;
   readonly timers: Timers;
   readonly random: Random;

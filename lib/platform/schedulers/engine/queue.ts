@@ -16,6 +16,8 @@ import type { RecordGroup, SchedulerHead } from '../records.js';
 import { contenderCount } from '../summary.js';
 import { RunningAttempts } from './attempts.js';
 import { CommitDraft } from './draft.js';
+import { HeldTasks } from './held-tasks.js';
+import { ImageTags } from './image-tags.js';
 import { Inbox, errorOfOutcome } from './inbox.js';
 import { frameworkInfo } from './launch-info.js';
 import { Launcher, launchCapacity } from './launcher.js';
@@ -59,6 +61,8 @@ export class SchedulerQueue {
   private readonly context: QueueContext;
   private readonly attempts: RunningAttempts;
   private readonly launcher: Launcher;
+  private readonly images: ImageTags;
+  private readonly held = new HeldTasks();
   private readonly sweep = new ResultSweep();
   /** The team or principal that this queue's CPU time is charged to, so that teams take turns however many schedulers each has. */
   private readonly source: string;
@@ -74,6 +78,8 @@ export class SchedulerQueue {
   private tickMs = 0;
   private waitsDueMs = 0;
   private agentEpoch: number;
+  /** The `replica_number` for which the waiting tasks are indexed. */
+  private replicaNumber: number;
   private attendedMs: number;
   private hasInverseOffers = true;
   private failures = 0;
@@ -87,12 +93,21 @@ export class SchedulerQueue {
     this.id = head.id;
     this.name = head.name;
     this.source = head.team || head.principal;
-    this.inbox = new Inbox(ports, context.quota);
+    this.replicaNumber = head.replica_number;
+    this.images = new ImageTags(ports, {
+      reread: (ids) => {
+        for (const id of ids) this.unread.add(id);
+        this.waitsDueMs = 0;
+        this.wake();
+      },
+    });
+    this.inbox = new Inbox({ ports, quota: context.quota, held: this.held, images: this.images });
     this.attempts = new RunningAttempts(ports, this.wake);
     this.launcher = new Launcher(
       ports,
       { wake: this.wake, reread: (id) => this.unread.add(id) },
       this.attempts,
+      this.images,
     );
     const ids = (group: RecordGroup): Iterator<string> => idsIn(state, head.id, group).values();
     this.unloaded = { running: ids('RUNNING'), waiting: ids('WAITING') };
@@ -131,6 +146,7 @@ export class SchedulerQueue {
     this.timer?.handle.cancel();
     this.attempts.stop();
     this.launcher.stop();
+    this.images.clear();
     this.inbox.failAll(error);
   }
 
@@ -143,6 +159,7 @@ export class SchedulerQueue {
     const draft = new CommitDraft(state, head, term, this.context.nowMs());
     const hasMore =
       head.removing || head.adoption !== undefined ? this.planTransition(draft) : this.plan(draft);
+    this.images.startLookups(draft);
     if (!draft.isEmpty) return this.commit(draft);
     this.inbox.settle();
     if (hasMore || !this.inbox.isEmpty) this.wake();
@@ -172,9 +189,12 @@ export class SchedulerQueue {
     const { ports } = this.context;
     const { state, head } = draft;
     if (this.reconcile(draft)) return true;
+    if (head.replica_number !== this.replicaNumber) this.replicaChanged(head);
     const isIndexed = this.index(draft);
+    this.held.isComplete = isIndexed && unloaded.waiting === null;
     this.inbox.plan(draft);
     if (!isIndexed) return true;
+    this.held.plan(draft);
     attempts.plan(draft);
     const isLoading = unloaded.waiting !== null && ports.clock.monotonicMs() - this.startedMs < LOADING_MS;
     const mayLaunch = !isLoading && head.finished_ms === 0 && !isPaused(state, head);
@@ -190,6 +210,13 @@ export class SchedulerQueue {
       this.unread.size > 0 ||
       this.sweep.dueMs <= draft.nowMs
     );
+  }
+
+  /** No task is launched until those of the earlier replica have been read again, and so are held back. */
+  private replicaChanged(head: SchedulerHead): void {
+    this.replicaNumber = head.replica_number;
+    for (const id of this.held.candidates) this.unread.add(id);
+    this.images.clear();
   }
 
   /** Creates, updates or tears down the framework to match the scheduler's record. Returns whether that needs a commit. */
@@ -251,8 +278,10 @@ export class SchedulerQueue {
     const task = draft.read(id, ['WAITING', 'RUNNING']);
     launcher.delete(id);
     if (attempts.delete(id) || task?.phase === 'RUNNING') launcher.runningChanged();
+    const isHeld = this.held.sort(draft.head, id, task);
+    const awaitsImage = this.images.sort(draft, id, isHeld ? null : task);
     if (task?.phase === 'RUNNING') attempts.add(task);
-    else if (task !== null) launcher.add(task, draft.nowMs);
+    else if (task !== null && !isHeld && !awaitsImage) launcher.add(task, draft.nowMs);
   }
 
   private planPeriodic(draft: CommitDraft): void {
@@ -268,7 +297,7 @@ export class SchedulerQueue {
       this.agentEpoch = epoch;
       this.attempts.acknowledgeRunning(state, head.framework_id);
       if (haveAgentsChanged || nowMs >= this.waitsDueMs)
-        this.waitsDueMs = planWaits(ports, draft, this.launcher) ? nowMs + SETTLED_WAITS_MS : 0;
+        this.waitsDueMs = planWaits(ports, draft, this.launcher, this.images) ? nowMs + SETTLED_WAITS_MS : 0;
       if (contenderCount(state.tree, head.path) > 0) this.attendedMs = nowMs;
     }
     const { abandoned_after_ms: abandonedMs } = head.settings;
@@ -304,7 +333,7 @@ export class SchedulerQueue {
     const hasWork =
       countIn(state, head.id, ['WAITING', 'RUNNING']) +
         state.tasks.countOfFramework(head.framework_id as FrameworkId) >
-      0;
+      this.held.ids.size;
     const ticks = hasWork || head.settings.abandoned_after_ms > 0;
     const monotonicMs = clock.monotonicMs();
     const waitMs = Math.min(

@@ -62,7 +62,9 @@ export class ResultSweep {
         this.earliestMs = Math.min(this.earliestMs, endedMs);
       else {
         const identity = identityDigest(head.salt, task.record.spec);
-        draft.put(task, 'EXPIRED', withDefaults(taskCodec, { order, ended_ms: endedMs, identity }));
+        const { run, with_result: withResult, result_written: isWritten = withResult } = task.record;
+        const kept = { order, ended_ms: endedMs, identity, run, ...(isWritten && { result_written: true }) };
+        draft.put(task, 'EXPIRED', withDefaults(taskCodec, kept));
       }
       if (!hasTime()) return;
     }

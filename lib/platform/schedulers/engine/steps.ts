@@ -1,42 +1,23 @@
 // Plans the steps that a scheduler's clients send, such as submit, cancel and forget. Each step is safe to repeat.
-import { isDeepStrictEqual } from 'node:util';
-import { TepuiError, randomHex, utf8Encode } from '../../../base/primitives/index.js';
+import { LEVEL_OF, TepuiError, utf8Encode } from '../../../base/primitives/index.js';
 import {
   decodeCommand,
-  historyStart,
   wasRolledBackSince,
   type StateMachine,
   type TreeTransaction,
 } from '../../../consensus/state/index.js';
 import type { api } from '../../../protocol/wire/index.js';
-import {
-  OPEN_PHASES,
-  countIn,
-  hasLostFramework,
-  idsIn,
-  isPaused,
-  taskCodec,
-  withDefaults,
-} from '../records.js';
-import type { SchedulerHead, StoredTask, TaskRecord } from '../records.js';
-import { differingField, hasOtherLimits, identityDigest } from '../spec.js';
+import { OPEN_PHASES, countIn, hasLostFramework, idsIn, isPaused } from '../records.js';
+import type { SchedulerHead, StoredTask } from '../records.js';
+import { askedByAfterWatch, describeContinuation, isInRun, runFields, withRunEnded } from '../runs.js';
 import { unknownTask } from '../task-info.js';
 import { masterTransaction, createZnodeOp, deleteZnodeOp, fencePath, holdsLock } from '../znodes.js';
-import type { CommitDraft, Decided } from './draft.js';
-import { StaleRequest, type ForgottenIds } from './forgotten.js';
-import { checkLaunchable } from './launch-info.js';
-import type { SchedulerPorts } from './ports.js';
-import type { QueueQuota } from './quota.js';
+import { StaleRequest } from './forgotten.js';
+import { resumed, write, type PlanningContext } from './planning.js';
+import { timeLimit } from './ports.js';
+import { planSubmission } from './submissions.js';
 
-export interface PlanningContext {
-  readonly ports: SchedulerPorts;
-  readonly draft: CommitDraft;
-  readonly call: api.SchedulerCall;
-  readonly quota: QueueQuota;
-  readonly forgotten: ForgottenIds;
-  /** Returns a listener that turns the outcome of the step's command into the step's answer. A step calls it at most once. */
-  readonly listener: () => Decided;
-}
+const SLICE_MS = 4;
 
 type Caller = Pick<api.SchedulerCall, 'replica_id' | 'since_index'>;
 
@@ -86,10 +67,10 @@ export function planStep(context: PlanningContext, prepared: api.SchedulerCallSt
   const task = draft.read(id);
   const transaction =
     prepared.transaction.length === 0 ? null : (decodeCommand(prepared.transaction) as TreeTransaction);
+  if (step.watch !== undefined) return planRelease(context, task);
   if (step.forget !== undefined && task === null) return true;
   context.forgotten.checkNotSince(draft, id, call.seen_index);
-  if (submit !== undefined)
-    return planSubmission(context, task, { ...submit, derived: prepared.derived, transaction });
+  if (submit !== undefined) return planSubmission(context, task, { ...submit, prepared, transaction });
   if (step.commit !== undefined) {
     // Reset `ended_ms`, since the retention counts from it, and must not have run out while the result was uncommitted.
     if (task?.phase === 'UNCOMMITTED')
@@ -103,30 +84,9 @@ export function planStep(context: PlanningContext, prepared: api.SchedulerCallSt
   return true;
 }
 
-function write(
-  { draft, listener }: PlanningContext,
-  transaction: TreeTransaction | null,
-  plan: () => void,
-): void {
-  const planAndListen = (): void => {
-    plan();
-    draft.whenDecided(listener());
-  };
-  if (transaction === null) planAndListen();
-  else draft.transact(() => transaction, planAndListen);
-}
-
-/** Returns the record of a finished or paused scheduler that resumes, with a new framework if the old one has ended. */
-function resumed({ draft: { state, head }, ports }: PlanningContext): SchedulerHead {
-  const needsFramework = head.finished_ms > 0 || hasLostFramework(state, head);
-  const frameworkId = needsFramework ? randomHex(ports.random, 16) : head.framework_id;
-  const open = { finished_ms: 0, retention_ms: 0, paused: false, history_start: historyStart(state) };
-  return { ...head, ...open, framework_id: frameworkId };
-}
-
 function planActivation(context: PlanningContext, { contender, token }: api.SchedulerStepActivate): boolean {
-  const { draft, call } = context;
-  const { state, head } = draft;
+  const { ports, draft, call, remarks } = context;
+  const { state, head, nowMs } = draft;
   const { tree } = state;
   if (!holdsLock(tree, head.path, { contender, token })) throw lockLostError(head.name);
   const [fence, data, stream] = [fencePath(head.path), `${head.path}/data`, utf8Encode(call.stream)];
@@ -139,21 +99,34 @@ function planActivation(context: PlanningContext, { contender, token }: api.Sche
     ...(tree.exists(data) === null ? [createZnodeOp(data)] : []),
   ]);
   const base = isPaused(state, head) ? resumed(context) : head;
+  const replica = { ...call, token };
+  // A leader of release 0.6.0 would drop the run from the record.
+  const run = ports.replica.allKnow(LEVEL_OF.schedulerRuns) ? runFields(head, replica, nowMs) : null;
+  const continuation = run && describeContinuation(head, replica, nowMs);
+  if (continuation !== null) remarks.notify('reuse', continuation);
   write(context, transaction, () =>
-    draft.setHead({ ...base, replica_id: call.replica_id, settings: call.settings! }),
+    draft.setHead({ ...base, ...run, replica_id: call.replica_id, settings: call.settings! }),
   );
   return true;
 }
 
-function planFinish(
-  context: PlanningContext,
-  { retention_ms: retentionMs }: api.SchedulerStepFinish,
-): boolean {
-  const { draft, call } = context;
+function planFinish(context: PlanningContext, finish: api.SchedulerStepFinish): boolean {
+  const { draft, call, held } = context;
   const { state, head } = draft;
-  if (head.finished_ms > 0) return true;
-  const open = countIn(state, head.id, OPEN_PHASES);
+  const ended = withRunEnded(head, state.revision);
+  const endRun = (): boolean => {
+    if (isInRun(head)) write(context, null, () => draft.setHead(ended));
+    return true;
+  };
+  if (head.finished_ms > 0) return endRun();
+  if (!held.isComplete) return false;
+  const open = countIn(state, head.id, OPEN_PHASES) - held.ids.size;
   const uncommitted = idsIn(state, head.id, 'UNCOMMITTED');
+  if (held.ids.size > 0 && (open === 0 || finish.leave_open_tasks)) {
+    deleteHeldTasks(context);
+    return false;
+  }
+  if (open > 0 && finish.leave_open_tasks) return endRun();
   if (open > 0 && open === uncommitted.size && call.replica_id !== '') {
     const [id] = uncommitted;
     const which = `task ${JSON.stringify(id)}${open === 1 ? '' : ` and ${open - 1} more`}`;
@@ -163,105 +136,28 @@ function planFinish(
   if (open > 0)
     throw new TepuiError('NOT_EMPTY', `scheduler ${head.name} has ${open} tasks without a result`);
   write(context, null, () =>
-    draft.setHead({ ...head, finished_ms: Math.max(1, draft.nowMs), retention_ms: retentionMs }),
+    draft.setHead({ ...ended, finished_ms: Math.max(1, draft.nowMs), retention_ms: finish.retention_ms }),
   );
   return true;
 }
 
-interface Submission extends api.SchedulerStepSubmit {
-  readonly derived: boolean;
-  readonly transaction: TreeTransaction | null;
+/** Deletes as many of the tasks that are held back as fit into the commit and into a slice of time. */
+function deleteHeldTasks({ ports, draft, held, forgotten }: PlanningContext): void {
+  const hasTime = timeLimit(ports, SLICE_MS);
+  for (const id of held.ids) {
+    forgotten.add(draft, id);
+    draft.delete(draft.read(id, ['WAITING'])!);
+    if (draft.isFull || !hasTime()) return;
+  }
 }
 
-function planSubmission(context: PlanningContext, task: StoredTask | null, submission: Submission): boolean {
-  const { draft, call, ports } = context;
-  const { state, head } = draft;
-  const spec = submission.spec!;
-  if (task?.phase === 'EXPIRED') {
-    if (task.record.identity === identityDigest(head.salt, spec)) return true;
-    const message =
-      'it was already given for other work, whose result has expired; use a new id, or forget the task';
-    throw new TepuiError('INVALID_ARGUMENT', message);
-  }
-  const field = task && differingField(task.record.spec, spec);
-  if (field !== null) {
-    const message = `it was already given with another value for ${field}; use a new id for other work, or forget the task`;
-    throw new TepuiError('INVALID_ARGUMENT', message);
-  }
-  const runsAgain =
-    task?.phase === 'FAILED' &&
-    submission.derived &&
-    task.record.derived &&
-    hasOtherLimits(task.record.spec, spec);
-  if (task !== null && !runsAgain)
-    return (OPEN_PHASES.includes(task.phase) ? planJoin : planLateWrites)(context, task, submission);
-  const resumes = head.finished_ms > 0 || isPaused(state, head);
-  if (resumes && !draft.isEmpty) return false;
-  const origin = { ...call.origin!, user: call.origin!.user || head.settings.user };
-  const { derived, with_result: withResult } = submission;
-  const fresh = withDefaults(taskCodec, {
-    spec,
-    origin,
-    derived,
-    with_result: withResult,
-    submitted_ms: draft.nowMs,
-  });
-  const record = { ...fresh, agent_protocol: checkLaunchable(ports, head, fresh) };
-  context.quota.checkSpace(draft);
-  // Leave out the program's writes for a repeated task, since they committed with its first submission.
-  write(context, task === null ? submission.transaction : null, () => {
-    if (task !== null) context.forgotten.add(draft, task.id);
-    if (resumes) draft.setHead(resumed(context));
-    draft.enqueue(task, record);
-  });
-  return true;
-}
-
-/**
- * Handles a repeated submission of a task that has no result yet. Later attempts get the new spec's limits, provided that
- * the caller could launch the task.
- */
-function planJoin(context: PlanningContext, task: StoredTask, submission: Submission): boolean {
-  const { draft, call, ports } = context;
-  const { state, head } = draft;
-  const { phase, record } = task;
-  if (record.with_result && !submission.with_result && submission.watch && call.replica_id !== '')
-    throw new TepuiError(
-      'RESULT_PENDING',
-      'it was submitted with withResult; give that again, or forget the task',
-    );
-  const resumes = isPaused(state, head);
-  if (resumes && !draft.isEmpty) return false;
-  const spec = phase === 'UNCOMMITTED' ? record.spec : submission.spec!;
-  const origin = { ...call.origin!, user: record.origin.user, process_user: record.origin.process_user };
-  // A program's tasks move to its new token, so that revoking the old token does not fail them.
-  const isOwn = origin.principal === record.origin.principal;
-  let next: TaskRecord = { ...record, with_result: record.with_result || submission.with_result };
-  if (
-    !isDeepStrictEqual(spec, record.spec) ||
-    (isOwn && phase !== 'UNCOMMITTED' && !isDeepStrictEqual(origin, record.origin))
-  ) {
-    next = { ...next, spec, ...(isOwn && { origin }) };
-    checkLaunchable(ports, head, { ...next, origin });
-  }
-  if (!resumes && isDeepStrictEqual(next, record)) return true;
-  write(context, null, () => {
-    if (resumes) draft.setHead(resumed(context));
-    draft.put(task, phase, next);
-  });
-  return true;
-}
-
-/**
- * Handles a repeated submission of a task that has a result. If it is the first with `withResult`, and the scheduler is not
- * finished, the task becomes UNCOMMITTED, so that those writes commit too.
- */
-function planLateWrites(context: PlanningContext, task: StoredTask, submission: Submission): boolean {
-  const { draft } = context;
-  if (submission.with_result && !task.record.with_result && draft.head.finished_ms === 0)
-    write(context, null, () =>
-      draft.put(task, 'UNCOMMITTED', { ...task.record, with_result: true, order: 0 }),
-    );
+/** Releases an open task that a client now waits for, if a replica holds it back or could later. */
+function planRelease(context: PlanningContext, task: StoredTask | null): boolean {
+  const { draft, call } = context;
+  if (task?.phase !== 'WAITING' && task?.phase !== 'RUNNING') return true;
+  const askedBy = askedByAfterWatch(draft.head, task, call.replica_id);
+  if (askedBy !== task.record.asked_by)
+    write(context, null, () => draft.put(task, task.phase, { ...task.record, asked_by: askedBy }));
   return true;
 }
 

@@ -3,6 +3,7 @@ import { equalBytes } from '../../../base/primitives/index.js';
 import type { api } from '../../../protocol/wire/index.js';
 import { isPaused, progressCodec, readNote, withDefaults } from '../records.js';
 import type { CommitDraft } from './draft.js';
+import type { ImageTags } from './image-tags.js';
 import { launchCapacity, type Launcher } from './launcher.js';
 import { timeLimit, type SchedulerPorts } from './ports.js';
 
@@ -17,7 +18,12 @@ const SLICE_MS = 2;
  * Plans the write of the record that says why tasks wait. Returns true if that record is already current, and every
  * examined group of tasks has a reason.
  */
-export function planWaits(ports: SchedulerPorts, draft: CommitDraft, launcher: Launcher): boolean {
+export function planWaits(
+  ports: SchedulerPorts,
+  draft: CommitDraft,
+  launcher: Launcher,
+  images: ImageTags,
+): boolean {
   const hasTime = timeLimit(ports, SLICE_MS);
   const [misfits, others]: [api.SchedulerProgressWait[], api.SchedulerProgressWait[]] = [[], []];
   const hold = describeHold(draft);
@@ -36,12 +42,12 @@ export function planWaits(ports: SchedulerPorts, draft: CommitDraft, launcher: L
     });
     if (!hasTime()) break;
   }
-  const waits = [...misfits, ...others].slice(0, WAITS_REPORTED);
+  const waits = [...images.waits(), ...misfits, ...others].slice(0, WAITS_REPORTED);
   const before = readNote(draft.state, draft.head.id, 'waits')?.value;
   const value = waits.length === 0 ? null : progressCodec.encode(withDefaults(progressCodec, { waits }));
   const hasChanged = value === null ? before !== undefined : !before || !equalBytes(before, value);
   if (hasChanged) draft.setNote('waits', value);
-  return !hasChanged && misfits.length + others.length === kinds.length;
+  return !hasChanged && !images.isLooking && misfits.length + others.length === kinds.length;
 }
 
 function describeHold(draft: CommitDraft): string | null {

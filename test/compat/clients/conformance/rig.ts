@@ -58,8 +58,12 @@ export class ConformanceRig {
     op: 'start' | 'connect',
     name: string,
     settings: object = {},
+    env: Record<string, string> = {},
   ): Promise<SchedulerProgram> {
-    const program = startProgram([...this.command, 'scheduler'], replicaEnv(this.cluster, replica));
+    const program = startProgram([...this.command, 'scheduler'], {
+      ...replicaEnv(this.cluster, replica),
+      ...env,
+    });
     this.defer(() => program.kill());
     const client = new SchedulerProgram(program);
     return client.opened(client.send(op, { name, ...settings }));

@@ -161,6 +161,7 @@ interface SchedulerRequest {
   readonly op: string;
   readonly name: string;
   readonly maxRunning?: number;
+  readonly run?: string;
   readonly spec: RunSpec;
   readonly specs: readonly RunSpec[];
   readonly withLaunch?: string;
@@ -181,7 +182,7 @@ async function resultFields(result: Promise<TaskResult>): Promise<object> {
 async function serveScheduler(): Promise<void> {
   let scheduler!: Scheduler;
   await serve(async (request: SchedulerRequest): Promise<object | void> => {
-    const { op, name, maxRunning, withLaunch, withResult, task, path, data } = request;
+    const { op, name, maxRunning, run, withLaunch, withResult, task, path, data } = request;
     const spec = { ...request.spec, ...RESOURCES };
     switch (op) {
       case 'start':
@@ -192,6 +193,7 @@ async function serveScheduler(): Promise<void> {
           user: 'nobody',
           sessionTimeoutMs,
           ...(maxRunning && { maxRunning }),
+          ...(run && { run }),
         });
         return { dataPath: scheduler.dataPath, finished: scheduler.isFinished };
       case 'run':

@@ -44,7 +44,7 @@ export class Registry {
       60_000,
       'the registry listens',
     );
-    this.makeBase();
+    if (!fs.existsSync(this.path('layout'))) this.makeBase();
   }
 
   /** Pushes BusyBox with these options of `umoci config`, and returns its reference. */

@@ -80,6 +80,15 @@ export class CallLog {
       .flatMap(({ calls }) => calls.filter((call) => kinds.includes(call.kind) && call.label === label));
   }
 
+  /** Returns whether a task must be held back: only its result matters, and the active replica has not asked for it. */
+  isUnwanted(scheduler: KnownScheduler, label: string): boolean {
+    const { isDerived, withLaunch, withResult } = this.planOf(scheduler, label);
+    const isAsked = this.find(scheduler, ['run'], label).some(
+      ({ run }) => run.replicaId === scheduler.head.replica_id,
+    );
+    return isDerived && !withLaunch && !withResult && !isAsked;
+  }
+
   planOf({ head }: KnownScheduler, label: string): TaskPlan {
     return must(this.plans.get(`${head.name} ${label}`), `no program of ${head.name} knows ${label}`);
   }

@@ -50,6 +50,7 @@ export const RARE_SCHEDULER_COUNTS = [
   'absences of an hour',
   'late forgets after a new result',
   'finish refused for an open result',
+  'held tasks deleted',
   'excused: a duration while clocks jump',
   'excused: refused for a full disk',
   'excused: remove failed',

@@ -110,6 +110,9 @@ export class FenceRules {
     if (before === null) {
       this.expectCall(callsOf('run', 'submit'), what('submitted'));
       if (forgottenAt !== undefined) this.count('tasks submitted again');
+    } else if (task.deletedAt === revision && !scheduler.head.removing && task.phase === 'WAITING') {
+      this.expectCall(this.log.find(scheduler, ['finish']), what('deleted while it is held back'));
+      this.count('held tasks deleted');
     } else if (task.deletedAt === revision && !scheduler.head.removing) {
       this.expectCall(callsOf('forget'), what('forgotten'));
       this.count('tasks forgotten');

@@ -147,7 +147,12 @@ export class TaskRules {
       });
     if (task.deletedAt === revision) {
       const hasEnded = phase !== 'WAITING' && phase !== 'RUNNING';
-      return expect(hasEnded || scheduler.head.removing, 'scheduler-result', 'an open task is deleted');
+      const isHeld = phase === 'WAITING' && this.log.isUnwanted(scheduler, label);
+      return expect(
+        hasEnded || isHeld || scheduler.head.removing,
+        'scheduler-result',
+        'an open task is deleted',
+      );
     }
     if (before !== null && !OPEN_PHASES.includes(before.phase))
       return this.checkExpiry({ scheduler, task, before, expect });
@@ -189,6 +194,11 @@ export class TaskRules {
     expect(attempts <= retries + 1, 'scheduler-attempts', `over ${retries} retries`);
     expect(!this.usedAttemptIds.has(attemptId), 'scheduler-attempts', "an attempt's id is used twice");
     expect(maxRunning === 0 || running <= maxRunning, 'scheduler-limit', `${running} of ${maxRunning} run`);
+    expect(
+      !this.log.isUnwanted(scheduler, label),
+      'scheduler-held',
+      'only an earlier replica has asked for it',
+    );
     const isResumed = this.history.restoredAt === 0 || head.history_start > 0;
     expect(isResumed, 'scheduler-restore', 'it is launched before a program has started again');
     this.usedAttemptIds.add(attemptId);

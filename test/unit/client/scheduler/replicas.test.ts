@@ -192,7 +192,7 @@ describe("a Scheduler's replicas", () => {
     const finished = scheduler.finish();
     await rig.pass(5_000);
     assert.deepEqual(rig.noticeKinds, ['waiting']);
-    assert.match(rig.notices[0]!.message, /^finish waits for 1 task that this run has not asked for/);
+    assert.match(rig.notices[0]!.message, /^finish waits for 1 task that this program has not asked for/);
     await rig.end(scheduler, 'old');
     await rig.awaited(finished);
   });

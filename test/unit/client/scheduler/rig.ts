@@ -25,9 +25,9 @@ export function failureOf(promise: Promise<unknown>): Promise<TepuiError> {
 
 /** A master and the agent `a1` in virtual time, with clients of the scheduler `s`. */
 export class ClientRig extends SchedulerRig {
-  constructor() {
+  constructor(agentProtocol?: number) {
     super();
-    keepAlive(this, [this.addAgent('a1')]);
+    keepAlive(this, [this.addAgent('a1', undefined, 1, [], agentProtocol)]);
   }
 
   /** Starts a replica, without letting time pass. */

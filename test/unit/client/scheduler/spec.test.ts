@@ -32,6 +32,7 @@ const FULL: RunSpec = {
   containerPorts: [80],
   timeoutMs: 5000,
   killGraceMs: 0,
+  reuse: false,
 };
 
 /** Returns a value and all objects and lists inside it, or nothing if the value is no object. */
@@ -56,6 +57,8 @@ describe("the wire form of a task's spec", () => {
       container_ports: [80],
       timeout_ms: 5000,
       kill_grace_ms: 0,
+      versions: {},
+      reuse: false,
     });
   });
 

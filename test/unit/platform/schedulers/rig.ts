@@ -10,7 +10,12 @@ import { masterTransaction } from '../../../../lib/platform/schedulers/znodes.js
 import { OPEN_ACL, TASK_STATE } from '../../../../lib/consensus/state/index.js';
 import { schedulerHandlers } from '../../../../lib/interfaces/api/grpc/scheduler.js';
 import { serve } from '../../../../lib/interfaces/api/services.js';
-import { schedulerService, schedulersService } from '../../../../lib/protocol/wire/index.js';
+import {
+  agentReply,
+  schedulerService,
+  schedulersService,
+  type api,
+} from '../../../../lib/protocol/wire/index.js';
 import { SimConnection, type OpenLine } from '../../../sim/node/znodes/connection.js';
 import { ZnodeListener } from '../../../sim/node/znodes/listener.js';
 import { quiet } from '../../../support/quiet.js';
@@ -24,6 +29,10 @@ export class SchedulerRig extends World {
   readonly replyDelaysMs: Map<string, number> = new Map();
   /** The paths of the methods whose requests are lost. */
   readonly lostMethods: Set<string> = new Set();
+  /** What the agents answer for each `TAG`, or `AGENT TAG`. They never answer for a tag that is missing. */
+  readonly registry: Map<string, api.AgentReplyResolvedTag> = new Map();
+  /** The agent and the tag of each lookup. */
+  readonly lookups: string[] = [];
   /** The masters have the seeds from 1 up, and would draw the same framework ids. */
   private readonly random = new SeededRandom(1_000);
   private readonly listener: ZnodeListener;
@@ -48,6 +57,7 @@ export class SchedulerRig extends World {
           ...ports,
           replica: this.group.member(i + 1),
           master,
+          relay: { call: (request, done) => this.relayed(request, done) },
           logger: quiet,
           budget: new TurnBudget(ports),
           treeCallerOf: (caller) => znodeCallerOf(caller, undefined),
@@ -123,6 +133,17 @@ export class SchedulerRig extends World {
 
   has(path: string): boolean {
     return this.stateMachine.tree.exists(path) !== null;
+  }
+
+  private relayed(request: Omit<api.AgentRequest, 'without_root'>, done: (reply: Uint8Array) => void): void {
+    const { image } = request.resolve_tag!;
+    const resolved = this.registry.get(`${request.agent_id} ${image}`) ?? this.registry.get(image);
+    this.lookups.push(`${request.agent_id} ${image}`);
+    const reply = agentReply.encode({
+      busy: resolved === undefined,
+      ...(resolved && { resolved_tag: resolved }),
+    });
+    this.group.time.after(resolved === undefined ? 1_000 : 20, () => done(reply));
   }
 
   private readonly openLine: OpenLine = (method, listener) => {

@@ -333,6 +333,7 @@ type AgentRequest struct {
 	//	*AgentRequest_Rewrite
 	//	*AgentRequest_Probe
 	//	*AgentRequest_Search
+	//	*AgentRequest_ResolveTag_
 	Request isAgentRequest_Request `protobuf_oneof:"request"`
 	// True if the caller may not run commands as root. The agent then refuses the call if the user of `task` has uid 0 or
 	// group 0, whatever its name. The master sets this field, and ignores the client's value.
@@ -482,6 +483,15 @@ func (x *AgentRequest) GetSearch() *SearchCall {
 	return nil
 }
 
+func (x *AgentRequest) GetResolveTag() *AgentRequest_ResolveTag {
+	if x != nil {
+		if x, ok := x.Request.(*AgentRequest_ResolveTag_); ok {
+			return x.ResolveTag
+		}
+	}
+	return nil
+}
+
 func (x *AgentRequest) GetWithoutRoot() bool {
 	if x != nil {
 		return x.WithoutRoot
@@ -544,6 +554,11 @@ type AgentRequest_Search struct {
 	Search *SearchCall `protobuf:"bytes,32,opt,name=search,proto3,oneof"`
 }
 
+type AgentRequest_ResolveTag_ struct {
+	// Only masters send it, and only to agents of protocol level 7 or higher.
+	ResolveTag *AgentRequest_ResolveTag `protobuf:"bytes,33,opt,name=resolve_tag,json=resolveTag,proto3,oneof"`
+}
+
 func (*AgentRequest_Call) isAgentRequest_Request() {}
 
 func (*AgentRequest_ReadOutput_) isAgentRequest_Request() {}
@@ -563,6 +578,8 @@ func (*AgentRequest_Rewrite) isAgentRequest_Request() {}
 func (*AgentRequest_Probe) isAgentRequest_Request() {}
 
 func (*AgentRequest_Search) isAgentRequest_Request() {}
+
+func (*AgentRequest_ResolveTag_) isAgentRequest_Request() {}
 
 // Asks an agent to check whether another host answers network probes. The agent sends up to 12 probes, 150 ms apart.
 type ProbeCall struct {
@@ -1032,8 +1049,9 @@ type AgentReply struct {
 	// again. See also `RewriteCall.pull`.
 	Busy bool `protobuf:"varint,4,opt,name=busy,proto3" json:"busy,omitempty"`
 	// The frames that `tunnel.read` asked for.
-	Tunnel        *TunnelBatch `protobuf:"bytes,5,opt,name=tunnel,proto3" json:"tunnel,omitempty"`
-	Probe         *ProbeReply  `protobuf:"bytes,31,opt,name=probe,proto3" json:"probe,omitempty"`
+	Tunnel        *TunnelBatch            `protobuf:"bytes,5,opt,name=tunnel,proto3" json:"tunnel,omitempty"`
+	Probe         *ProbeReply             `protobuf:"bytes,31,opt,name=probe,proto3" json:"probe,omitempty"`
+	ResolvedTag   *AgentReply_ResolvedTag `protobuf:"bytes,33,opt,name=resolved_tag,json=resolvedTag,proto3" json:"resolved_tag,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1106,6 +1124,13 @@ func (x *AgentReply) GetTunnel() *TunnelBatch {
 func (x *AgentReply) GetProbe() *ProbeReply {
 	if x != nil {
 		return x.Probe
+	}
+	return nil
+}
+
+func (x *AgentReply) GetResolvedTag() *AgentReply_ResolvedTag {
+	if x != nil {
+		return x.ResolvedTag
 	}
 	return nil
 }
@@ -1294,6 +1319,60 @@ func (x *MpiRelease) GetPeers() []*MpiRelease_Peer {
 	return nil
 }
 
+// Asks the image's registry which build its tag names now. While the reply has `busy`, send the request again.
+type AgentRequest_ResolveTag struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	Image string                 `protobuf:"bytes,1,opt,name=image,proto3" json:"image,omitempty"`
+	// The role whose login the agent uses.
+	Role          string `protobuf:"bytes,2,opt,name=role,proto3" json:"role,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *AgentRequest_ResolveTag) Reset() {
+	*x = AgentRequest_ResolveTag{}
+	mi := &file_tepui_v1_relay_proto_msgTypes[12]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *AgentRequest_ResolveTag) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*AgentRequest_ResolveTag) ProtoMessage() {}
+
+func (x *AgentRequest_ResolveTag) ProtoReflect() protoreflect.Message {
+	mi := &file_tepui_v1_relay_proto_msgTypes[12]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use AgentRequest_ResolveTag.ProtoReflect.Descriptor instead.
+func (*AgentRequest_ResolveTag) Descriptor() ([]byte, []int) {
+	return file_tepui_v1_relay_proto_rawDescGZIP(), []int{2, 0}
+}
+
+func (x *AgentRequest_ResolveTag) GetImage() string {
+	if x != nil {
+		return x.Image
+	}
+	return ""
+}
+
+func (x *AgentRequest_ResolveTag) GetRole() string {
+	if x != nil {
+		return x.Role
+	}
+	return ""
+}
+
 // Reads the stdout or stderr of `task`, across rotated files.
 type AgentRequest_ReadOutput struct {
 	state  protoimpl.MessageState `protogen:"open.v1"`
@@ -1317,7 +1396,7 @@ type AgentRequest_ReadOutput struct {
 
 func (x *AgentRequest_ReadOutput) Reset() {
 	*x = AgentRequest_ReadOutput{}
-	mi := &file_tepui_v1_relay_proto_msgTypes[12]
+	mi := &file_tepui_v1_relay_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1329,7 +1408,7 @@ func (x *AgentRequest_ReadOutput) String() string {
 func (*AgentRequest_ReadOutput) ProtoMessage() {}
 
 func (x *AgentRequest_ReadOutput) ProtoReflect() protoreflect.Message {
-	mi := &file_tepui_v1_relay_proto_msgTypes[12]
+	mi := &file_tepui_v1_relay_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1342,7 +1421,7 @@ func (x *AgentRequest_ReadOutput) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AgentRequest_ReadOutput.ProtoReflect.Descriptor instead.
 func (*AgentRequest_ReadOutput) Descriptor() ([]byte, []int) {
-	return file_tepui_v1_relay_proto_rawDescGZIP(), []int{2, 0}
+	return file_tepui_v1_relay_proto_rawDescGZIP(), []int{2, 1}
 }
 
 func (x *AgentRequest_ReadOutput) GetStderr() bool {
@@ -1400,7 +1479,7 @@ type AgentRequest_TimedRead struct {
 
 func (x *AgentRequest_TimedRead) Reset() {
 	*x = AgentRequest_TimedRead{}
-	mi := &file_tepui_v1_relay_proto_msgTypes[13]
+	mi := &file_tepui_v1_relay_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1412,7 +1491,7 @@ func (x *AgentRequest_TimedRead) String() string {
 func (*AgentRequest_TimedRead) ProtoMessage() {}
 
 func (x *AgentRequest_TimedRead) ProtoReflect() protoreflect.Message {
-	mi := &file_tepui_v1_relay_proto_msgTypes[13]
+	mi := &file_tepui_v1_relay_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1425,7 +1504,7 @@ func (x *AgentRequest_TimedRead) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AgentRequest_TimedRead.ProtoReflect.Descriptor instead.
 func (*AgentRequest_TimedRead) Descriptor() ([]byte, []int) {
-	return file_tepui_v1_relay_proto_rawDescGZIP(), []int{2, 1}
+	return file_tepui_v1_relay_proto_rawDescGZIP(), []int{2, 2}
 }
 
 func (x *AgentRequest_TimedRead) GetSinceMs() uint64 {
@@ -1456,7 +1535,7 @@ type AgentRequest_ReadSession struct {
 
 func (x *AgentRequest_ReadSession) Reset() {
 	*x = AgentRequest_ReadSession{}
-	mi := &file_tepui_v1_relay_proto_msgTypes[14]
+	mi := &file_tepui_v1_relay_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1468,7 +1547,7 @@ func (x *AgentRequest_ReadSession) String() string {
 func (*AgentRequest_ReadSession) ProtoMessage() {}
 
 func (x *AgentRequest_ReadSession) ProtoReflect() protoreflect.Message {
-	mi := &file_tepui_v1_relay_proto_msgTypes[14]
+	mi := &file_tepui_v1_relay_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1481,7 +1560,7 @@ func (x *AgentRequest_ReadSession) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AgentRequest_ReadSession.ProtoReflect.Descriptor instead.
 func (*AgentRequest_ReadSession) Descriptor() ([]byte, []int) {
-	return file_tepui_v1_relay_proto_rawDescGZIP(), []int{2, 2}
+	return file_tepui_v1_relay_proto_rawDescGZIP(), []int{2, 3}
 }
 
 func (x *AgentRequest_ReadSession) GetContainer() string {
@@ -1512,7 +1591,7 @@ type AgentRequest_WriteSession struct {
 
 func (x *AgentRequest_WriteSession) Reset() {
 	*x = AgentRequest_WriteSession{}
-	mi := &file_tepui_v1_relay_proto_msgTypes[15]
+	mi := &file_tepui_v1_relay_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1524,7 +1603,7 @@ func (x *AgentRequest_WriteSession) String() string {
 func (*AgentRequest_WriteSession) ProtoMessage() {}
 
 func (x *AgentRequest_WriteSession) ProtoReflect() protoreflect.Message {
-	mi := &file_tepui_v1_relay_proto_msgTypes[15]
+	mi := &file_tepui_v1_relay_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1537,7 +1616,7 @@ func (x *AgentRequest_WriteSession) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AgentRequest_WriteSession.ProtoReflect.Descriptor instead.
 func (*AgentRequest_WriteSession) Descriptor() ([]byte, []int) {
-	return file_tepui_v1_relay_proto_rawDescGZIP(), []int{2, 3}
+	return file_tepui_v1_relay_proto_rawDescGZIP(), []int{2, 4}
 }
 
 func (x *AgentRequest_WriteSession) GetContainer() string {
@@ -1578,7 +1657,7 @@ type SearchCall_Selector struct {
 
 func (x *SearchCall_Selector) Reset() {
 	*x = SearchCall_Selector{}
-	mi := &file_tepui_v1_relay_proto_msgTypes[16]
+	mi := &file_tepui_v1_relay_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1590,7 +1669,7 @@ func (x *SearchCall_Selector) String() string {
 func (*SearchCall_Selector) ProtoMessage() {}
 
 func (x *SearchCall_Selector) ProtoReflect() protoreflect.Message {
-	mi := &file_tepui_v1_relay_proto_msgTypes[16]
+	mi := &file_tepui_v1_relay_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1663,7 +1742,7 @@ type SearchCall_Range struct {
 
 func (x *SearchCall_Range) Reset() {
 	*x = SearchCall_Range{}
-	mi := &file_tepui_v1_relay_proto_msgTypes[17]
+	mi := &file_tepui_v1_relay_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1675,7 +1754,7 @@ func (x *SearchCall_Range) String() string {
 func (*SearchCall_Range) ProtoMessage() {}
 
 func (x *SearchCall_Range) ProtoReflect() protoreflect.Message {
-	mi := &file_tepui_v1_relay_proto_msgTypes[17]
+	mi := &file_tepui_v1_relay_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1739,7 +1818,7 @@ type TunnelBatch_Frame struct {
 
 func (x *TunnelBatch_Frame) Reset() {
 	*x = TunnelBatch_Frame{}
-	mi := &file_tepui_v1_relay_proto_msgTypes[18]
+	mi := &file_tepui_v1_relay_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1751,7 +1830,7 @@ func (x *TunnelBatch_Frame) String() string {
 func (*TunnelBatch_Frame) ProtoMessage() {}
 
 func (x *TunnelBatch_Frame) ProtoReflect() protoreflect.Message {
-	mi := &file_tepui_v1_relay_proto_msgTypes[18]
+	mi := &file_tepui_v1_relay_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1795,6 +1874,123 @@ func (x *TunnelBatch_Frame) GetCredit() uint64 {
 	return 0
 }
 
+type AgentReply_ResolvedTag struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Types that are valid to be assigned to Outcome:
+	//
+	//	*AgentReply_ResolvedTag_Digest
+	//	*AgentReply_ResolvedTag_Refusal
+	//	*AgentReply_ResolvedTag_Trouble
+	//	*AgentReply_ResolvedTag_Obstacle
+	Outcome       isAgentReply_ResolvedTag_Outcome `protobuf_oneof:"outcome"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *AgentReply_ResolvedTag) Reset() {
+	*x = AgentReply_ResolvedTag{}
+	mi := &file_tepui_v1_relay_proto_msgTypes[20]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *AgentReply_ResolvedTag) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*AgentReply_ResolvedTag) ProtoMessage() {}
+
+func (x *AgentReply_ResolvedTag) ProtoReflect() protoreflect.Message {
+	mi := &file_tepui_v1_relay_proto_msgTypes[20]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use AgentReply_ResolvedTag.ProtoReflect.Descriptor instead.
+func (*AgentReply_ResolvedTag) Descriptor() ([]byte, []int) {
+	return file_tepui_v1_relay_proto_rawDescGZIP(), []int{9, 0}
+}
+
+func (x *AgentReply_ResolvedTag) GetOutcome() isAgentReply_ResolvedTag_Outcome {
+	if x != nil {
+		return x.Outcome
+	}
+	return nil
+}
+
+func (x *AgentReply_ResolvedTag) GetDigest() string {
+	if x != nil {
+		if x, ok := x.Outcome.(*AgentReply_ResolvedTag_Digest); ok {
+			return x.Digest
+		}
+	}
+	return ""
+}
+
+func (x *AgentReply_ResolvedTag) GetRefusal() string {
+	if x != nil {
+		if x, ok := x.Outcome.(*AgentReply_ResolvedTag_Refusal); ok {
+			return x.Refusal
+		}
+	}
+	return ""
+}
+
+func (x *AgentReply_ResolvedTag) GetTrouble() string {
+	if x != nil {
+		if x, ok := x.Outcome.(*AgentReply_ResolvedTag_Trouble); ok {
+			return x.Trouble
+		}
+	}
+	return ""
+}
+
+func (x *AgentReply_ResolvedTag) GetObstacle() string {
+	if x != nil {
+		if x, ok := x.Outcome.(*AgentReply_ResolvedTag_Obstacle); ok {
+			return x.Obstacle
+		}
+	}
+	return ""
+}
+
+type isAgentReply_ResolvedTag_Outcome interface {
+	isAgentReply_ResolvedTag_Outcome()
+}
+
+type AgentReply_ResolvedTag_Digest struct {
+	Digest string `protobuf:"bytes,1,opt,name=digest,proto3,oneof"`
+}
+
+type AgentReply_ResolvedTag_Refusal struct {
+	// Why the registry has refused, as for an unknown tag or a wrong password.
+	Refusal string `protobuf:"bytes,2,opt,name=refusal,proto3,oneof"`
+}
+
+type AgentReply_ResolvedTag_Trouble struct {
+	// Why there is no answer, although a later try may get one.
+	Trouble string `protobuf:"bytes,3,opt,name=trouble,proto3,oneof"`
+}
+
+type AgentReply_ResolvedTag_Obstacle struct {
+	// Why this agent can run no image.
+	Obstacle string `protobuf:"bytes,4,opt,name=obstacle,proto3,oneof"`
+}
+
+func (*AgentReply_ResolvedTag_Digest) isAgentReply_ResolvedTag_Outcome() {}
+
+func (*AgentReply_ResolvedTag_Refusal) isAgentReply_ResolvedTag_Outcome() {}
+
+func (*AgentReply_ResolvedTag_Trouble) isAgentReply_ResolvedTag_Outcome() {}
+
+func (*AgentReply_ResolvedTag_Obstacle) isAgentReply_ResolvedTag_Outcome() {}
+
 type AgentReply_Output struct {
 	state  protoimpl.MessageState `protogen:"open.v1"`
 	Data   []byte                 `protobuf:"bytes,1,opt,name=data,proto3" json:"data,omitempty"`
@@ -1817,7 +2013,7 @@ type AgentReply_Output struct {
 
 func (x *AgentReply_Output) Reset() {
 	*x = AgentReply_Output{}
-	mi := &file_tepui_v1_relay_proto_msgTypes[19]
+	mi := &file_tepui_v1_relay_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1829,7 +2025,7 @@ func (x *AgentReply_Output) String() string {
 func (*AgentReply_Output) ProtoMessage() {}
 
 func (x *AgentReply_Output) ProtoReflect() protoreflect.Message {
-	mi := &file_tepui_v1_relay_proto_msgTypes[19]
+	mi := &file_tepui_v1_relay_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1842,7 +2038,7 @@ func (x *AgentReply_Output) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AgentReply_Output.ProtoReflect.Descriptor instead.
 func (*AgentReply_Output) Descriptor() ([]byte, []int) {
-	return file_tepui_v1_relay_proto_rawDescGZIP(), []int{9, 0}
+	return file_tepui_v1_relay_proto_rawDescGZIP(), []int{9, 1}
 }
 
 func (x *AgentReply_Output) GetData() []byte {
@@ -1904,7 +2100,7 @@ type AgentReply_OutputTimes struct {
 
 func (x *AgentReply_OutputTimes) Reset() {
 	*x = AgentReply_OutputTimes{}
-	mi := &file_tepui_v1_relay_proto_msgTypes[20]
+	mi := &file_tepui_v1_relay_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1916,7 +2112,7 @@ func (x *AgentReply_OutputTimes) String() string {
 func (*AgentReply_OutputTimes) ProtoMessage() {}
 
 func (x *AgentReply_OutputTimes) ProtoReflect() protoreflect.Message {
-	mi := &file_tepui_v1_relay_proto_msgTypes[20]
+	mi := &file_tepui_v1_relay_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1929,7 +2125,7 @@ func (x *AgentReply_OutputTimes) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AgentReply_OutputTimes.ProtoReflect.Descriptor instead.
 func (*AgentReply_OutputTimes) Descriptor() ([]byte, []int) {
-	return file_tepui_v1_relay_proto_rawDescGZIP(), []int{9, 1}
+	return file_tepui_v1_relay_proto_rawDescGZIP(), []int{9, 2}
 }
 
 func (x *AgentReply_OutputTimes) GetMarks() []*AgentReply_OutputMark {
@@ -1953,7 +2149,7 @@ type AgentReply_OutputMark struct {
 
 func (x *AgentReply_OutputMark) Reset() {
 	*x = AgentReply_OutputMark{}
-	mi := &file_tepui_v1_relay_proto_msgTypes[21]
+	mi := &file_tepui_v1_relay_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1965,7 +2161,7 @@ func (x *AgentReply_OutputMark) String() string {
 func (*AgentReply_OutputMark) ProtoMessage() {}
 
 func (x *AgentReply_OutputMark) ProtoReflect() protoreflect.Message {
-	mi := &file_tepui_v1_relay_proto_msgTypes[21]
+	mi := &file_tepui_v1_relay_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1978,7 +2174,7 @@ func (x *AgentReply_OutputMark) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AgentReply_OutputMark.ProtoReflect.Descriptor instead.
 func (*AgentReply_OutputMark) Descriptor() ([]byte, []int) {
-	return file_tepui_v1_relay_proto_rawDescGZIP(), []int{9, 2}
+	return file_tepui_v1_relay_proto_rawDescGZIP(), []int{9, 3}
 }
 
 func (x *AgentReply_OutputMark) GetOffset() uint64 {
@@ -2014,7 +2210,7 @@ type AgentReply_SessionOutput struct {
 
 func (x *AgentReply_SessionOutput) Reset() {
 	*x = AgentReply_SessionOutput{}
-	mi := &file_tepui_v1_relay_proto_msgTypes[22]
+	mi := &file_tepui_v1_relay_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2026,7 +2222,7 @@ func (x *AgentReply_SessionOutput) String() string {
 func (*AgentReply_SessionOutput) ProtoMessage() {}
 
 func (x *AgentReply_SessionOutput) ProtoReflect() protoreflect.Message {
-	mi := &file_tepui_v1_relay_proto_msgTypes[22]
+	mi := &file_tepui_v1_relay_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2039,7 +2235,7 @@ func (x *AgentReply_SessionOutput) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AgentReply_SessionOutput.ProtoReflect.Descriptor instead.
 func (*AgentReply_SessionOutput) Descriptor() ([]byte, []int) {
-	return file_tepui_v1_relay_proto_rawDescGZIP(), []int{9, 3}
+	return file_tepui_v1_relay_proto_rawDescGZIP(), []int{9, 4}
 }
 
 func (x *AgentReply_SessionOutput) GetChunks() []*agent.ProcessIO_Data {
@@ -2072,7 +2268,7 @@ type RewriteCall_Probe struct {
 
 func (x *RewriteCall_Probe) Reset() {
 	*x = RewriteCall_Probe{}
-	mi := &file_tepui_v1_relay_proto_msgTypes[23]
+	mi := &file_tepui_v1_relay_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2084,7 +2280,7 @@ func (x *RewriteCall_Probe) String() string {
 func (*RewriteCall_Probe) ProtoMessage() {}
 
 func (x *RewriteCall_Probe) ProtoReflect() protoreflect.Message {
-	mi := &file_tepui_v1_relay_proto_msgTypes[23]
+	mi := &file_tepui_v1_relay_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2120,7 +2316,7 @@ type RewriteCall_Pull struct {
 
 func (x *RewriteCall_Pull) Reset() {
 	*x = RewriteCall_Pull{}
-	mi := &file_tepui_v1_relay_proto_msgTypes[24]
+	mi := &file_tepui_v1_relay_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2132,7 +2328,7 @@ func (x *RewriteCall_Pull) String() string {
 func (*RewriteCall_Pull) ProtoMessage() {}
 
 func (x *RewriteCall_Pull) ProtoReflect() protoreflect.Message {
-	mi := &file_tepui_v1_relay_proto_msgTypes[24]
+	mi := &file_tepui_v1_relay_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2184,7 +2380,7 @@ type RewriteCall_Release struct {
 
 func (x *RewriteCall_Release) Reset() {
 	*x = RewriteCall_Release{}
-	mi := &file_tepui_v1_relay_proto_msgTypes[25]
+	mi := &file_tepui_v1_relay_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2196,7 +2392,7 @@ func (x *RewriteCall_Release) String() string {
 func (*RewriteCall_Release) ProtoMessage() {}
 
 func (x *RewriteCall_Release) ProtoReflect() protoreflect.Message {
-	mi := &file_tepui_v1_relay_proto_msgTypes[25]
+	mi := &file_tepui_v1_relay_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2245,7 +2441,7 @@ type RewriteCall_File struct {
 
 func (x *RewriteCall_File) Reset() {
 	*x = RewriteCall_File{}
-	mi := &file_tepui_v1_relay_proto_msgTypes[26]
+	mi := &file_tepui_v1_relay_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2257,7 +2453,7 @@ func (x *RewriteCall_File) String() string {
 func (*RewriteCall_File) ProtoMessage() {}
 
 func (x *RewriteCall_File) ProtoReflect() protoreflect.Message {
-	mi := &file_tepui_v1_relay_proto_msgTypes[26]
+	mi := &file_tepui_v1_relay_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2309,7 +2505,7 @@ type MpiRelease_Peer struct {
 
 func (x *MpiRelease_Peer) Reset() {
 	*x = MpiRelease_Peer{}
-	mi := &file_tepui_v1_relay_proto_msgTypes[28]
+	mi := &file_tepui_v1_relay_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2321,7 +2517,7 @@ func (x *MpiRelease_Peer) String() string {
 func (*MpiRelease_Peer) ProtoMessage() {}
 
 func (x *MpiRelease_Peer) ProtoReflect() protoreflect.Message {
-	mi := &file_tepui_v1_relay_proto_msgTypes[28]
+	mi := &file_tepui_v1_relay_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2384,7 +2580,7 @@ const file_tepui_v1_relay_proto_rawDesc = "" +
 	"\x05ended\x18\x04 \x01(\bR\x05ended\x12!\n" +
 	"\fframework_id\x18\x05 \x01(\tR\vframeworkId\x12\x17\n" +
 	"\atask_id\x18\x06 \x01(\tR\x06taskId\x12\x19\n" +
-	"\bagent_id\x18\a \x01(\tR\aagentId\"\xe2\b\n" +
+	"\bagent_id\x18\a \x01(\tR\aagentId\"\xe0\t\n" +
 	"\fAgentRequest\x12\x19\n" +
 	"\bagent_id\x18\x01 \x01(\tR\aagentId\x12(\n" +
 	"\x04task\x18\x02 \x01(\v2\x14.tepui.v1.TaskTargetR\x04task\x12*\n" +
@@ -2398,8 +2594,14 @@ const file_tepui_v1_relay_proto_rawDesc = "" +
 	"\x06tunnel\x18\r \x01(\v2\x14.tepui.v1.TunnelCallH\x00R\x06tunnel\x12\x1a\n" +
 	"\arewrite\x18\x14 \x01(\fH\x00R\arewrite\x12+\n" +
 	"\x05probe\x18\x1f \x01(\v2\x13.tepui.v1.ProbeCallH\x00R\x05probe\x12.\n" +
-	"\x06search\x18  \x01(\v2\x14.tepui.v1.SearchCallH\x00R\x06search\x12!\n" +
-	"\fwithout_root\x18\b \x01(\bR\vwithoutRoot\x1a\xee\x01\n" +
+	"\x06search\x18  \x01(\v2\x14.tepui.v1.SearchCallH\x00R\x06search\x12D\n" +
+	"\vresolve_tag\x18! \x01(\v2!.tepui.v1.AgentRequest.ResolveTagH\x00R\n" +
+	"resolveTag\x12!\n" +
+	"\fwithout_root\x18\b \x01(\bR\vwithoutRoot\x1a6\n" +
+	"\n" +
+	"ResolveTag\x12\x14\n" +
+	"\x05image\x18\x01 \x01(\tR\x05image\x12\x12\n" +
+	"\x04role\x18\x02 \x01(\tR\x04role\x1a\xee\x01\n" +
 	"\n" +
 	"ReadOutput\x12\x16\n" +
 	"\x06stderr\x18\x01 \x01(\bR\x06stderr\x12\x16\n" +
@@ -2491,7 +2693,7 @@ const file_tepui_v1_relay_proto_rawDesc = "" +
 	"\vexecutor_id\x18\x03 \x01(\tR\n" +
 	"executorId\x12'\n" +
 	"\x0flaunch_revision\x18\x04 \x01(\x04R\x0elaunchRevision\x12\x1a\n" +
-	"\bterminal\x18\x05 \x01(\bR\bterminal\"\xbf\x06\n" +
+	"\bterminal\x18\x05 \x01(\bR\bterminal\"\x8f\b\n" +
 	"\n" +
 	"AgentReply\x124\n" +
 	"\bresponse\x18\x01 \x01(\v2\x18.mesos.v1.agent.ResponseR\bresponse\x123\n" +
@@ -2499,7 +2701,14 @@ const file_tepui_v1_relay_proto_rawDesc = "" +
 	"\asession\x18\x03 \x01(\v2\".tepui.v1.AgentReply.SessionOutputR\asession\x12\x12\n" +
 	"\x04busy\x18\x04 \x01(\bR\x04busy\x12-\n" +
 	"\x06tunnel\x18\x05 \x01(\v2\x15.tepui.v1.TunnelBatchR\x06tunnel\x12*\n" +
-	"\x05probe\x18\x1f \x01(\v2\x14.tepui.v1.ProbeReplyR\x05probe\x1a\xdd\x01\n" +
+	"\x05probe\x18\x1f \x01(\v2\x14.tepui.v1.ProbeReplyR\x05probe\x12C\n" +
+	"\fresolved_tag\x18! \x01(\v2 .tepui.v1.AgentReply.ResolvedTagR\vresolvedTag\x1a\x88\x01\n" +
+	"\vResolvedTag\x12\x18\n" +
+	"\x06digest\x18\x01 \x01(\tH\x00R\x06digest\x12\x1a\n" +
+	"\arefusal\x18\x02 \x01(\tH\x00R\arefusal\x12\x1a\n" +
+	"\atrouble\x18\x03 \x01(\tH\x00R\atrouble\x12\x1c\n" +
+	"\bobstacle\x18\x04 \x01(\tH\x00R\bobstacleB\t\n" +
+	"\aoutcome\x1a\xdd\x01\n" +
 	"\x06Output\x12\x12\n" +
 	"\x04data\x18\x01 \x01(\fR\x04data\x12\x16\n" +
 	"\x06cursor\x18\x02 \x01(\tR\x06cursor\x12\x12\n" +
@@ -2579,7 +2788,7 @@ func file_tepui_v1_relay_proto_rawDescGZIP() []byte {
 }
 
 var file_tepui_v1_relay_proto_enumTypes = make([]protoimpl.EnumInfo, 2)
-var file_tepui_v1_relay_proto_msgTypes = make([]protoimpl.MessageInfo, 29)
+var file_tepui_v1_relay_proto_msgTypes = make([]protoimpl.MessageInfo, 31)
 var file_tepui_v1_relay_proto_goTypes = []any{
 	(SearchCall_Step)(0),              // 0: tepui.v1.SearchCall.Step
 	(TunnelBatch_Type)(0),             // 1: tepui.v1.TunnelBatch.Type
@@ -2595,71 +2804,75 @@ var file_tepui_v1_relay_proto_goTypes = []any{
 	(*AgentReply)(nil),                // 11: tepui.v1.AgentReply
 	(*RewriteCall)(nil),               // 12: tepui.v1.RewriteCall
 	(*MpiRelease)(nil),                // 13: tepui.v1.MpiRelease
-	(*AgentRequest_ReadOutput)(nil),   // 14: tepui.v1.AgentRequest.ReadOutput
-	(*AgentRequest_TimedRead)(nil),    // 15: tepui.v1.AgentRequest.TimedRead
-	(*AgentRequest_ReadSession)(nil),  // 16: tepui.v1.AgentRequest.ReadSession
-	(*AgentRequest_WriteSession)(nil), // 17: tepui.v1.AgentRequest.WriteSession
-	(*SearchCall_Selector)(nil),       // 18: tepui.v1.SearchCall.Selector
-	(*SearchCall_Range)(nil),          // 19: tepui.v1.SearchCall.Range
-	(*TunnelBatch_Frame)(nil),         // 20: tepui.v1.TunnelBatch.Frame
-	(*AgentReply_Output)(nil),         // 21: tepui.v1.AgentReply.Output
-	(*AgentReply_OutputTimes)(nil),    // 22: tepui.v1.AgentReply.OutputTimes
-	(*AgentReply_OutputMark)(nil),     // 23: tepui.v1.AgentReply.OutputMark
-	(*AgentReply_SessionOutput)(nil),  // 24: tepui.v1.AgentReply.SessionOutput
-	(*RewriteCall_Probe)(nil),         // 25: tepui.v1.RewriteCall.Probe
-	(*RewriteCall_Pull)(nil),          // 26: tepui.v1.RewriteCall.Pull
-	(*RewriteCall_Release)(nil),       // 27: tepui.v1.RewriteCall.Release
-	(*RewriteCall_File)(nil),          // 28: tepui.v1.RewriteCall.File
-	nil,                               // 29: tepui.v1.RewriteCall.Release.EnvEntry
-	(*MpiRelease_Peer)(nil),           // 30: tepui.v1.MpiRelease.Peer
-	(*SchedulerName)(nil),             // 31: tepui.v1.SchedulerName
-	(*agent.Call)(nil),                // 32: mesos.v1.agent.Call
-	(*agent.Response)(nil),            // 33: mesos.v1.agent.Response
-	(*agent.ProcessIO)(nil),           // 34: mesos.v1.agent.ProcessIO
-	(*agent.ProcessIO_Data)(nil),      // 35: mesos.v1.agent.ProcessIO.Data
+	(*AgentRequest_ResolveTag)(nil),   // 14: tepui.v1.AgentRequest.ResolveTag
+	(*AgentRequest_ReadOutput)(nil),   // 15: tepui.v1.AgentRequest.ReadOutput
+	(*AgentRequest_TimedRead)(nil),    // 16: tepui.v1.AgentRequest.TimedRead
+	(*AgentRequest_ReadSession)(nil),  // 17: tepui.v1.AgentRequest.ReadSession
+	(*AgentRequest_WriteSession)(nil), // 18: tepui.v1.AgentRequest.WriteSession
+	(*SearchCall_Selector)(nil),       // 19: tepui.v1.SearchCall.Selector
+	(*SearchCall_Range)(nil),          // 20: tepui.v1.SearchCall.Range
+	(*TunnelBatch_Frame)(nil),         // 21: tepui.v1.TunnelBatch.Frame
+	(*AgentReply_ResolvedTag)(nil),    // 22: tepui.v1.AgentReply.ResolvedTag
+	(*AgentReply_Output)(nil),         // 23: tepui.v1.AgentReply.Output
+	(*AgentReply_OutputTimes)(nil),    // 24: tepui.v1.AgentReply.OutputTimes
+	(*AgentReply_OutputMark)(nil),     // 25: tepui.v1.AgentReply.OutputMark
+	(*AgentReply_SessionOutput)(nil),  // 26: tepui.v1.AgentReply.SessionOutput
+	(*RewriteCall_Probe)(nil),         // 27: tepui.v1.RewriteCall.Probe
+	(*RewriteCall_Pull)(nil),          // 28: tepui.v1.RewriteCall.Pull
+	(*RewriteCall_Release)(nil),       // 29: tepui.v1.RewriteCall.Release
+	(*RewriteCall_File)(nil),          // 30: tepui.v1.RewriteCall.File
+	nil,                               // 31: tepui.v1.RewriteCall.Release.EnvEntry
+	(*MpiRelease_Peer)(nil),           // 32: tepui.v1.MpiRelease.Peer
+	(*SchedulerName)(nil),             // 33: tepui.v1.SchedulerName
+	(*agent.Call)(nil),                // 34: mesos.v1.agent.Call
+	(*agent.Response)(nil),            // 35: mesos.v1.agent.Response
+	(*agent.ProcessIO)(nil),           // 36: mesos.v1.agent.ProcessIO
+	(*agent.ProcessIO_Data)(nil),      // 37: mesos.v1.agent.ProcessIO.Data
 }
 var file_tepui_v1_relay_proto_depIdxs = []int32{
-	31, // 0: tepui.v1.ReadLogsRequest.scheduler:type_name -> tepui.v1.SchedulerName
+	33, // 0: tepui.v1.ReadLogsRequest.scheduler:type_name -> tepui.v1.SchedulerName
 	10, // 1: tepui.v1.AgentRequest.task:type_name -> tepui.v1.TaskTarget
-	32, // 2: tepui.v1.AgentRequest.call:type_name -> mesos.v1.agent.Call
-	14, // 3: tepui.v1.AgentRequest.read_output:type_name -> tepui.v1.AgentRequest.ReadOutput
-	16, // 4: tepui.v1.AgentRequest.read_session:type_name -> tepui.v1.AgentRequest.ReadSession
-	17, // 5: tepui.v1.AgentRequest.write_session:type_name -> tepui.v1.AgentRequest.WriteSession
+	34, // 2: tepui.v1.AgentRequest.call:type_name -> mesos.v1.agent.Call
+	15, // 3: tepui.v1.AgentRequest.read_output:type_name -> tepui.v1.AgentRequest.ReadOutput
+	17, // 4: tepui.v1.AgentRequest.read_session:type_name -> tepui.v1.AgentRequest.ReadSession
+	18, // 5: tepui.v1.AgentRequest.write_session:type_name -> tepui.v1.AgentRequest.WriteSession
 	8,  // 6: tepui.v1.AgentRequest.tunnel:type_name -> tepui.v1.TunnelCall
 	5,  // 7: tepui.v1.AgentRequest.probe:type_name -> tepui.v1.ProbeCall
 	7,  // 8: tepui.v1.AgentRequest.search:type_name -> tepui.v1.SearchCall
-	0,  // 9: tepui.v1.SearchCall.step:type_name -> tepui.v1.SearchCall.Step
-	18, // 10: tepui.v1.SearchCall.selector:type_name -> tepui.v1.SearchCall.Selector
-	19, // 11: tepui.v1.SearchCall.range:type_name -> tepui.v1.SearchCall.Range
-	9,  // 12: tepui.v1.TunnelCall.write:type_name -> tepui.v1.TunnelBatch
-	20, // 13: tepui.v1.TunnelBatch.frames:type_name -> tepui.v1.TunnelBatch.Frame
-	33, // 14: tepui.v1.AgentReply.response:type_name -> mesos.v1.agent.Response
-	21, // 15: tepui.v1.AgentReply.output:type_name -> tepui.v1.AgentReply.Output
-	24, // 16: tepui.v1.AgentReply.session:type_name -> tepui.v1.AgentReply.SessionOutput
-	9,  // 17: tepui.v1.AgentReply.tunnel:type_name -> tepui.v1.TunnelBatch
-	6,  // 18: tepui.v1.AgentReply.probe:type_name -> tepui.v1.ProbeReply
-	28, // 19: tepui.v1.RewriteCall.files:type_name -> tepui.v1.RewriteCall.File
-	27, // 20: tepui.v1.RewriteCall.release:type_name -> tepui.v1.RewriteCall.Release
-	26, // 21: tepui.v1.RewriteCall.pull:type_name -> tepui.v1.RewriteCall.Pull
-	25, // 22: tepui.v1.RewriteCall.probe:type_name -> tepui.v1.RewriteCall.Probe
-	30, // 23: tepui.v1.MpiRelease.peers:type_name -> tepui.v1.MpiRelease.Peer
-	15, // 24: tepui.v1.AgentRequest.ReadOutput.timed:type_name -> tepui.v1.AgentRequest.TimedRead
-	34, // 25: tepui.v1.AgentRequest.WriteSession.input:type_name -> mesos.v1.agent.ProcessIO
-	1,  // 26: tepui.v1.TunnelBatch.Frame.type:type_name -> tepui.v1.TunnelBatch.Type
-	22, // 27: tepui.v1.AgentReply.Output.times:type_name -> tepui.v1.AgentReply.OutputTimes
-	23, // 28: tepui.v1.AgentReply.OutputTimes.marks:type_name -> tepui.v1.AgentReply.OutputMark
-	35, // 29: tepui.v1.AgentReply.SessionOutput.chunks:type_name -> mesos.v1.agent.ProcessIO.Data
-	29, // 30: tepui.v1.RewriteCall.Release.env:type_name -> tepui.v1.RewriteCall.Release.EnvEntry
-	13, // 31: tepui.v1.RewriteCall.Release.mpi:type_name -> tepui.v1.MpiRelease
-	4,  // 32: tepui.v1.Relay.CallAgent:input_type -> tepui.v1.AgentRequest
-	2,  // 33: tepui.v1.Relay.ReadLogs:input_type -> tepui.v1.ReadLogsRequest
-	11, // 34: tepui.v1.Relay.CallAgent:output_type -> tepui.v1.AgentReply
-	3,  // 35: tepui.v1.Relay.ReadLogs:output_type -> tepui.v1.ReadLogsReply
-	34, // [34:36] is the sub-list for method output_type
-	32, // [32:34] is the sub-list for method input_type
-	32, // [32:32] is the sub-list for extension type_name
-	32, // [32:32] is the sub-list for extension extendee
-	0,  // [0:32] is the sub-list for field type_name
+	14, // 9: tepui.v1.AgentRequest.resolve_tag:type_name -> tepui.v1.AgentRequest.ResolveTag
+	0,  // 10: tepui.v1.SearchCall.step:type_name -> tepui.v1.SearchCall.Step
+	19, // 11: tepui.v1.SearchCall.selector:type_name -> tepui.v1.SearchCall.Selector
+	20, // 12: tepui.v1.SearchCall.range:type_name -> tepui.v1.SearchCall.Range
+	9,  // 13: tepui.v1.TunnelCall.write:type_name -> tepui.v1.TunnelBatch
+	21, // 14: tepui.v1.TunnelBatch.frames:type_name -> tepui.v1.TunnelBatch.Frame
+	35, // 15: tepui.v1.AgentReply.response:type_name -> mesos.v1.agent.Response
+	23, // 16: tepui.v1.AgentReply.output:type_name -> tepui.v1.AgentReply.Output
+	26, // 17: tepui.v1.AgentReply.session:type_name -> tepui.v1.AgentReply.SessionOutput
+	9,  // 18: tepui.v1.AgentReply.tunnel:type_name -> tepui.v1.TunnelBatch
+	6,  // 19: tepui.v1.AgentReply.probe:type_name -> tepui.v1.ProbeReply
+	22, // 20: tepui.v1.AgentReply.resolved_tag:type_name -> tepui.v1.AgentReply.ResolvedTag
+	30, // 21: tepui.v1.RewriteCall.files:type_name -> tepui.v1.RewriteCall.File
+	29, // 22: tepui.v1.RewriteCall.release:type_name -> tepui.v1.RewriteCall.Release
+	28, // 23: tepui.v1.RewriteCall.pull:type_name -> tepui.v1.RewriteCall.Pull
+	27, // 24: tepui.v1.RewriteCall.probe:type_name -> tepui.v1.RewriteCall.Probe
+	32, // 25: tepui.v1.MpiRelease.peers:type_name -> tepui.v1.MpiRelease.Peer
+	16, // 26: tepui.v1.AgentRequest.ReadOutput.timed:type_name -> tepui.v1.AgentRequest.TimedRead
+	36, // 27: tepui.v1.AgentRequest.WriteSession.input:type_name -> mesos.v1.agent.ProcessIO
+	1,  // 28: tepui.v1.TunnelBatch.Frame.type:type_name -> tepui.v1.TunnelBatch.Type
+	24, // 29: tepui.v1.AgentReply.Output.times:type_name -> tepui.v1.AgentReply.OutputTimes
+	25, // 30: tepui.v1.AgentReply.OutputTimes.marks:type_name -> tepui.v1.AgentReply.OutputMark
+	37, // 31: tepui.v1.AgentReply.SessionOutput.chunks:type_name -> mesos.v1.agent.ProcessIO.Data
+	31, // 32: tepui.v1.RewriteCall.Release.env:type_name -> tepui.v1.RewriteCall.Release.EnvEntry
+	13, // 33: tepui.v1.RewriteCall.Release.mpi:type_name -> tepui.v1.MpiRelease
+	4,  // 34: tepui.v1.Relay.CallAgent:input_type -> tepui.v1.AgentRequest
+	2,  // 35: tepui.v1.Relay.ReadLogs:input_type -> tepui.v1.ReadLogsRequest
+	11, // 36: tepui.v1.Relay.CallAgent:output_type -> tepui.v1.AgentReply
+	3,  // 37: tepui.v1.Relay.ReadLogs:output_type -> tepui.v1.ReadLogsReply
+	36, // [36:38] is the sub-list for method output_type
+	34, // [34:36] is the sub-list for method input_type
+	34, // [34:34] is the sub-list for extension type_name
+	34, // [34:34] is the sub-list for extension extendee
+	0,  // [0:34] is the sub-list for field type_name
 }
 
 func init() { file_tepui_v1_relay_proto_init() }
@@ -2679,6 +2892,7 @@ func file_tepui_v1_relay_proto_init() {
 		(*AgentRequest_Rewrite)(nil),
 		(*AgentRequest_Probe)(nil),
 		(*AgentRequest_Search)(nil),
+		(*AgentRequest_ResolveTag_)(nil),
 	}
 	file_tepui_v1_relay_proto_msgTypes[4].OneofWrappers = []any{}
 	file_tepui_v1_relay_proto_msgTypes[6].OneofWrappers = []any{
@@ -2687,16 +2901,22 @@ func file_tepui_v1_relay_proto_init() {
 		(*TunnelCall_Write)(nil),
 		(*TunnelCall_Close)(nil),
 	}
-	file_tepui_v1_relay_proto_msgTypes[12].OneofWrappers = []any{}
-	file_tepui_v1_relay_proto_msgTypes[19].OneofWrappers = []any{}
-	file_tepui_v1_relay_proto_msgTypes[22].OneofWrappers = []any{}
+	file_tepui_v1_relay_proto_msgTypes[13].OneofWrappers = []any{}
+	file_tepui_v1_relay_proto_msgTypes[20].OneofWrappers = []any{
+		(*AgentReply_ResolvedTag_Digest)(nil),
+		(*AgentReply_ResolvedTag_Refusal)(nil),
+		(*AgentReply_ResolvedTag_Trouble)(nil),
+		(*AgentReply_ResolvedTag_Obstacle)(nil),
+	}
+	file_tepui_v1_relay_proto_msgTypes[21].OneofWrappers = []any{}
+	file_tepui_v1_relay_proto_msgTypes[24].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_tepui_v1_relay_proto_rawDesc), len(file_tepui_v1_relay_proto_rawDesc)),
 			NumEnums:      2,
-			NumMessages:   29,
+			NumMessages:   31,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -527,6 +527,7 @@ type SchedulerStep_Submit_ struct {
 
 type SchedulerStep_Watch struct {
 	// Asks for the task with this id. The answer has the task if it has ended. Otherwise the stream sends it when it ends.
+	// On a stream, it also releases a task that is held back.
 	Watch string `protobuf:"bytes,2,opt,name=watch,proto3,oneof"`
 }
 
@@ -582,7 +583,9 @@ type StepAnswer struct {
 	// each of its transactions with it.
 	Fence *Operation `protobuf:"bytes,5,opt,name=fence,proto3" json:"fence,omitempty"`
 	// For `submit`: whether the task was known before.
-	Joined        *bool `protobuf:"varint,6,opt,name=joined,proto3,oneof" json:"joined,omitempty"`
+	Joined *bool `protobuf:"varint,6,opt,name=joined,proto3,oneof" json:"joined,omitempty"`
+	// For a replica's `submit`: whether the task's result is that of an earlier run.
+	EarlierRun    *bool `protobuf:"varint,7,opt,name=earlier_run,json=earlierRun,proto3,oneof" json:"earlier_run,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -659,19 +662,29 @@ func (x *StepAnswer) GetJoined() bool {
 	return false
 }
 
+func (x *StepAnswer) GetEarlierRun() bool {
+	if x != nil && x.EarlierRun != nil {
+		return *x.EarlierRun
+	}
+	return false
+}
+
 // Everything in one reply is as of its `index`. A client handles `tasks` first, and then `answers`. When it gets a result, it
 // has got every earlier result that it was watching.
 type AttachReply struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Index uint64                 `protobuf:"varint,1,opt,name=index,proto3" json:"index,omitempty"`
-	// The scheduler's present state, in every reply. It has no `replicas`.
+	// The scheduler's present state, in every reply. It has no `replicas`, and does not count the tasks that are held back.
 	Scheduler *SchedulerSummary `protobuf:"bytes,2,opt,name=scheduler,proto3" json:"scheduler,omitempty"`
 	// The watched tasks that have ended or were forgotten. A watch ends with that, unless the task is UNCOMMITTED.
 	Tasks []*ScheduledTaskInfo `protobuf:"bytes,3,rep,name=tasks,proto3" json:"tasks,omitempty"`
 	// The answers to the next steps, in order.
 	Answers []*StepAnswer `protobuf:"bytes,4,rep,name=answers,proto3" json:"answers,omitempty"`
 	// What the program's operator should know.
-	Notices       []*AttachReply_Notice `protobuf:"bytes,5,rep,name=notices,proto3" json:"notices,omitempty"`
+	Notices []*AttachReply_Notice `protobuf:"bytes,5,rep,name=notices,proto3" json:"notices,omitempty"`
+	// False while a master of release 0.6.0 is a member. Such a master ignores `Open.run` and `ScheduledTask.reuse`, so a
+	// client must refuse them.
+	KeepsRuns     bool `protobuf:"varint,6,opt,name=keeps_runs,json=keepsRuns,proto3" json:"keeps_runs,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -739,6 +752,13 @@ func (x *AttachReply) GetNotices() []*AttachReply_Notice {
 		return x.Notices
 	}
 	return nil
+}
+
+func (x *AttachReply) GetKeepsRuns() bool {
+	if x != nil {
+		return x.KeepsRuns
+	}
+	return false
 }
 
 type UpdateSchedulerRequest struct {
@@ -2034,7 +2054,12 @@ type ScheduledTask struct {
 	// The files and directories that each attempt finds in its sandbox, by their relative paths.
 	Inputs map[string]*FileReference `protobuf:"bytes,22,rep,name=inputs,proto3" json:"inputs,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
 	// The relative paths of the files and directories that are stored when an attempt succeeds.
-	Outputs       []string `protobuf:"bytes,23,rep,name=outputs,proto3" json:"outputs,omitempty"`
+	Outputs []string `protobuf:"bytes,23,rep,name=outputs,proto3" json:"outputs,omitempty"`
+	// With `Submit.client_derived`, the version of each library that the task uses. A later run repeats the task if they differ.
+	Versions map[string]string `protobuf:"bytes,24,rep,name=versions,proto3" json:"versions,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
+	// If it is false, a result of an earlier run does not count, and the task runs again. While the scheduler has no run, that
+	// holds for a result from before the client's `since_index`. Default: true.
+	Reuse         *bool `protobuf:"varint,25,opt,name=reuse,proto3,oneof" json:"reuse,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2230,6 +2255,20 @@ func (x *ScheduledTask) GetOutputs() []string {
 	return nil
 }
 
+func (x *ScheduledTask) GetVersions() map[string]string {
+	if x != nil {
+		return x.Versions
+	}
+	return nil
+}
+
+func (x *ScheduledTask) GetReuse() bool {
+	if x != nil && x.Reuse != nil {
+		return *x.Reuse
+	}
+	return false
+}
+
 type SchedulerSettings_Fitness struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// "binPacking" or "spreading", as in docs/reference/placement.md.
@@ -2307,7 +2346,9 @@ type AttachRequest_Open struct {
 	User string `protobuf:"bytes,5,opt,name=user,proto3" json:"user,omitempty"`
 	// The user of the client's process. If nothing names a user, tasks run as this one where the caller's policies allow
 	// it, and otherwise as the team's user.
-	ProcessUser   string `protobuf:"bytes,6,opt,name=process_user,json=processUser,proto3" json:"process_user,omitempty"`
+	ProcessUser string `protobuf:"bytes,6,opt,name=process_user,json=processUser,proto3" json:"process_user,omitempty"`
+	// A replica's name for its run, of at most 255 bytes. If the latest run has another name, the replica begins a new one.
+	Run           string `protobuf:"bytes,7,opt,name=run,proto3" json:"run,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2384,6 +2425,13 @@ func (x *AttachRequest_Open) GetProcessUser() string {
 	return ""
 }
 
+func (x *AttachRequest_Open) GetRun() string {
+	if x != nil {
+		return x.Run
+	}
+	return ""
+}
+
 // Stores a task, or joins the task that has its id. If that task has another identity, the step is refused with
 // INVALID_ARGUMENT. The other fields of the spec replace those of a task that has not ended. A new id opens a finished
 // scheduler again.
@@ -2399,7 +2447,10 @@ type SchedulerStep_Submit struct {
 	WithLaunch []*Operation `protobuf:"bytes,4,rep,name=with_launch,json=withLaunch,proto3" json:"with_launch,omitempty"`
 	// Whether the task stays UNCOMMITTED when it ends, until a `commit`. Only a replica may set it. A replica's step with
 	// `watch` and without this field is refused with RESULT_PENDING if the task waits for such a `commit`.
-	WithResult    bool `protobuf:"varint,5,opt,name=with_result,json=withResult,proto3" json:"with_result,omitempty"`
+	WithResult bool `protobuf:"varint,5,opt,name=with_result,json=withResult,proto3" json:"with_result,omitempty"`
+	// True if the client has derived the spec's id from the work, as Python's Executor does. The id alone then identifies
+	// the task, and the rules for derived ids apply to it.
+	ClientDerived bool `protobuf:"varint,6,opt,name=client_derived,json=clientDerived,proto3" json:"client_derived,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2465,6 +2516,13 @@ func (x *SchedulerStep_Submit) GetWithLaunch() []*Operation {
 func (x *SchedulerStep_Submit) GetWithResult() bool {
 	if x != nil {
 		return x.WithResult
+	}
+	return false
+}
+
+func (x *SchedulerStep_Submit) GetClientDerived() bool {
+	if x != nil {
+		return x.ClientDerived
 	}
 	return false
 }
@@ -2580,13 +2638,15 @@ func (x *SchedulerStep_Activate) GetToken() uint64 {
 }
 
 // Marks the scheduler as finished, and removes its framework. It is refused with NOT_EMPTY while a task has no result.
-// A replica gets RESULT_PENDING instead if all of those tasks are UNCOMMITTED.
+// A replica gets RESULT_PENDING instead if all of those tasks are UNCOMMITTED. It deletes the tasks that are held back.
 type SchedulerStep_Finish struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// How long the finished scheduler is kept, in ms, or 0 for ever.
-	RetentionMs   uint64 `protobuf:"varint,1,opt,name=retention_ms,json=retentionMs,proto3" json:"retention_ms,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	RetentionMs uint64 `protobuf:"varint,1,opt,name=retention_ms,json=retentionMs,proto3" json:"retention_ms,omitempty"`
+	// If tasks are still open, the step is not refused. It ends only the run, and those tasks go on.
+	LeaveOpenTasks bool `protobuf:"varint,2,opt,name=leave_open_tasks,json=leaveOpenTasks,proto3" json:"leave_open_tasks,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *SchedulerStep_Finish) Reset() {
@@ -2626,9 +2686,16 @@ func (x *SchedulerStep_Finish) GetRetentionMs() uint64 {
 	return 0
 }
 
+func (x *SchedulerStep_Finish) GetLeaveOpenTasks() bool {
+	if x != nil {
+		return x.LeaveOpenTasks
+	}
+	return false
+}
+
 type AttachReply_Notice struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// "waiting" or "retry".
+	// "waiting", "retry" or "reuse".
 	Kind string `protobuf:"bytes,1,opt,name=kind,proto3" json:"kind,omitempty"`
 	// The id of the task that the notice is about.
 	Id string `protobuf:"bytes,2,opt,name=id,proto3" json:"id,omitempty"`
@@ -2912,7 +2979,7 @@ type ScheduledTask_Constraint struct {
 
 func (x *ScheduledTask_Constraint) Reset() {
 	*x = ScheduledTask_Constraint{}
-	mi := &file_tepui_v1_schedulers_proto_msgTypes[39]
+	mi := &file_tepui_v1_schedulers_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2924,7 +2991,7 @@ func (x *ScheduledTask_Constraint) String() string {
 func (*ScheduledTask_Constraint) ProtoMessage() {}
 
 func (x *ScheduledTask_Constraint) ProtoReflect() protoreflect.Message {
-	mi := &file_tepui_v1_schedulers_proto_msgTypes[39]
+	mi := &file_tepui_v1_schedulers_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2937,7 +3004,7 @@ func (x *ScheduledTask_Constraint) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ScheduledTask_Constraint.ProtoReflect.Descriptor instead.
 func (*ScheduledTask_Constraint) Descriptor() ([]byte, []int) {
-	return file_tepui_v1_schedulers_proto_rawDescGZIP(), []int{21, 4}
+	return file_tepui_v1_schedulers_proto_rawDescGZIP(), []int{21, 5}
 }
 
 func (x *ScheduledTask_Constraint) GetField() string {
@@ -2993,12 +3060,12 @@ const file_tepui_v1_schedulers_proto_rawDesc = "" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x1c\n" +
 	"\tresources\x18\x02 \x03(\tR\tresources\x12\x16\n" +
 	"\x06weight\x18\x03 \x01(\x01R\x06weightB\x10\n" +
-	"\x0e_lost_after_ms\"\xff\x02\n" +
+	"\x0e_lost_after_ms\"\x91\x03\n" +
 	"\rAttachRequest\x120\n" +
 	"\x04open\x18\x01 \x01(\v2\x1c.tepui.v1.AttachRequest.OpenR\x04open\x12-\n" +
 	"\x05steps\x18\x02 \x03(\v2\x17.tepui.v1.SchedulerStepR\x05steps\x12\x1d\n" +
 	"\n" +
-	"seen_index\x18\x03 \x01(\x04R\tseenIndex\x1a\xed\x01\n" +
+	"seen_index\x18\x03 \x01(\x04R\tseenIndex\x1a\xff\x01\n" +
 	"\x04Open\x125\n" +
 	"\tscheduler\x18\x01 \x01(\v2\x17.tepui.v1.SchedulerNameR\tscheduler\x127\n" +
 	"\bsettings\x18\x02 \x01(\v2\x1b.tepui.v1.SchedulerSettingsR\bsettings\x12\x1d\n" +
@@ -3007,7 +3074,8 @@ const file_tepui_v1_schedulers_proto_rawDesc = "" +
 	"\vsince_index\x18\x04 \x01(\x04R\n" +
 	"sinceIndex\x12\x12\n" +
 	"\x04user\x18\x05 \x01(\tR\x04user\x12!\n" +
-	"\fprocess_user\x18\x06 \x01(\tR\vprocessUser\"\xd2\x05\n" +
+	"\fprocess_user\x18\x06 \x01(\tR\vprocessUser\x12\x10\n" +
+	"\x03run\x18\a \x01(\tR\x03run\"\xa3\x06\n" +
 	"\rSchedulerStep\x128\n" +
 	"\x06submit\x18\x01 \x01(\v2\x1e.tepui.v1.SchedulerStep.SubmitH\x00R\x06submit\x12\x16\n" +
 	"\x05watch\x18\x02 \x01(\tH\x00R\x05watch\x12\x18\n" +
@@ -3015,7 +3083,7 @@ const file_tepui_v1_schedulers_proto_rawDesc = "" +
 	"\x06forget\x18\x04 \x01(\tH\x00R\x06forget\x128\n" +
 	"\x06commit\x18\x05 \x01(\v2\x1e.tepui.v1.SchedulerStep.CommitH\x00R\x06commit\x12>\n" +
 	"\bactivate\x18\x06 \x01(\v2 .tepui.v1.SchedulerStep.ActivateH\x00R\bactivate\x128\n" +
-	"\x06finish\x18\a \x01(\v2\x1e.tepui.v1.SchedulerStep.FinishH\x00R\x06finish\x1a\xc2\x01\n" +
+	"\x06finish\x18\a \x01(\v2\x1e.tepui.v1.SchedulerStep.FinishH\x00R\x06finish\x1a\xe9\x01\n" +
 	"\x06Submit\x12+\n" +
 	"\x04spec\x18\x01 \x01(\v2\x17.tepui.v1.ScheduledTaskR\x04spec\x12\x1e\n" +
 	"\n" +
@@ -3025,7 +3093,8 @@ const file_tepui_v1_schedulers_proto_rawDesc = "" +
 	"\vwith_launch\x18\x04 \x03(\v2\x13.tepui.v1.OperationR\n" +
 	"withLaunch\x12\x1f\n" +
 	"\vwith_result\x18\x05 \x01(\bR\n" +
-	"withResult\x1aM\n" +
+	"withResult\x12%\n" +
+	"\x0eclient_derived\x18\x06 \x01(\bR\rclientDerived\x1aM\n" +
 	"\x06Commit\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x123\n" +
 	"\n" +
@@ -3033,10 +3102,11 @@ const file_tepui_v1_schedulers_proto_rawDesc = "" +
 	"operations\x1a>\n" +
 	"\bActivate\x12\x1c\n" +
 	"\tcontender\x18\x01 \x01(\tR\tcontender\x12\x14\n" +
-	"\x05token\x18\x02 \x01(\x04R\x05token\x1a+\n" +
+	"\x05token\x18\x02 \x01(\x04R\x05token\x1aU\n" +
 	"\x06Finish\x12!\n" +
-	"\fretention_ms\x18\x01 \x01(\x04R\vretentionMsB\x06\n" +
-	"\x04kind\"\x92\x02\n" +
+	"\fretention_ms\x18\x01 \x01(\x04R\vretentionMs\x12(\n" +
+	"\x10leave_open_tasks\x18\x02 \x01(\bR\x0eleaveOpenTasksB\x06\n" +
+	"\x04kind\"\xc8\x02\n" +
 	"\n" +
 	"StepAnswer\x12+\n" +
 	"\arefusal\x18\x01 \x01(\v2\x11.tepui.v1.RefusalR\arefusal\x12.\n" +
@@ -3044,15 +3114,20 @@ const file_tepui_v1_schedulers_proto_rawDesc = "" +
 	"\x02id\x18\x03 \x01(\tR\x02id\x12/\n" +
 	"\x04task\x18\x04 \x01(\v2\x1b.tepui.v1.ScheduledTaskInfoR\x04task\x12)\n" +
 	"\x05fence\x18\x05 \x01(\v2\x13.tepui.v1.OperationR\x05fence\x12\x1b\n" +
-	"\x06joined\x18\x06 \x01(\bH\x01R\x06joined\x88\x01\x01B\x13\n" +
+	"\x06joined\x18\x06 \x01(\bH\x01R\x06joined\x88\x01\x01\x12$\n" +
+	"\vearlier_run\x18\a \x01(\bH\x02R\n" +
+	"earlierRun\x88\x01\x01B\x13\n" +
 	"\x11_failed_operationB\t\n" +
-	"\a_joined\"\xc0\x02\n" +
+	"\a_joinedB\x0e\n" +
+	"\f_earlier_run\"\xdf\x02\n" +
 	"\vAttachReply\x12\x14\n" +
 	"\x05index\x18\x01 \x01(\x04R\x05index\x128\n" +
 	"\tscheduler\x18\x02 \x01(\v2\x1a.tepui.v1.SchedulerSummaryR\tscheduler\x121\n" +
 	"\x05tasks\x18\x03 \x03(\v2\x1b.tepui.v1.ScheduledTaskInfoR\x05tasks\x12.\n" +
 	"\aanswers\x18\x04 \x03(\v2\x14.tepui.v1.StepAnswerR\aanswers\x126\n" +
-	"\anotices\x18\x05 \x03(\v2\x1c.tepui.v1.AttachReply.NoticeR\anotices\x1aF\n" +
+	"\anotices\x18\x05 \x03(\v2\x1c.tepui.v1.AttachReply.NoticeR\anotices\x12\x1d\n" +
+	"\n" +
+	"keeps_runs\x18\x06 \x01(\bR\tkeepsRuns\x1aF\n" +
 	"\x06Notice\x12\x12\n" +
 	"\x04kind\x18\x01 \x01(\tR\x04kind\x12\x0e\n" +
 	"\x02id\x18\x02 \x01(\tR\x02id\x12\x18\n" +
@@ -3204,7 +3279,8 @@ const file_tepui_v1_schedulers_proto_rawDesc = "" +
 	"\x11PHASE_UNSPECIFIED\x10\x00\x12\v\n" +
 	"\aRUNNING\x10\x01\x12\f\n" +
 	"\bRETRYING\x10\x02\x12\b\n" +
-	"\x04DONE\x10\x03\"\xfa\b\n" +
+	"\x04DONE\x10\x03\"\x9f\n" +
+	"\n" +
 	"\rScheduledTask\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x14\n" +
@@ -3230,7 +3306,9 @@ const file_tepui_v1_schedulers_proto_rawDesc = "" +
 	"\x04role\x18\x14 \x01(\tR\x04role\x12'\n" +
 	"\rkill_grace_ms\x18\x15 \x01(\x04H\x00R\vkillGraceMs\x88\x01\x01\x12;\n" +
 	"\x06inputs\x18\x16 \x03(\v2#.tepui.v1.ScheduledTask.InputsEntryR\x06inputs\x12\x18\n" +
-	"\aoutputs\x18\x17 \x03(\tR\aoutputs\x1a6\n" +
+	"\aoutputs\x18\x17 \x03(\tR\aoutputs\x12A\n" +
+	"\bversions\x18\x18 \x03(\v2%.tepui.v1.ScheduledTask.VersionsEntryR\bversions\x12\x19\n" +
+	"\x05reuse\x18\x19 \x01(\bH\x01R\x05reuse\x88\x01\x01\x1a6\n" +
 	"\bEnvEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\x1a:\n" +
@@ -3242,13 +3320,17 @@ const file_tepui_v1_schedulers_proto_rawDesc = "" +
 	"\x05value\x18\x02 \x01(\x01R\x05value:\x028\x01\x1aR\n" +
 	"\vInputsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12-\n" +
-	"\x05value\x18\x02 \x01(\v2\x17.tepui.v1.FileReferenceR\x05value:\x028\x01\x1aT\n" +
+	"\x05value\x18\x02 \x01(\v2\x17.tepui.v1.FileReferenceR\x05value:\x028\x01\x1a;\n" +
+	"\rVersionsEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\x1aT\n" +
 	"\n" +
 	"Constraint\x12\x14\n" +
 	"\x05field\x18\x01 \x01(\tR\x05field\x12\x1a\n" +
 	"\boperator\x18\x02 \x01(\tR\boperator\x12\x14\n" +
 	"\x05value\x18\x03 \x01(\tR\x05valueB\x10\n" +
-	"\x0e_kill_grace_ms2\x82\x04\n" +
+	"\x0e_kill_grace_msB\b\n" +
+	"\x06_reuse2\x82\x04\n" +
 	"\n" +
 	"Schedulers\x12<\n" +
 	"\x06Attach\x12\x17.tepui.v1.AttachRequest\x1a\x15.tepui.v1.AttachReply(\x010\x01\x12S\n" +
@@ -3271,7 +3353,7 @@ func file_tepui_v1_schedulers_proto_rawDescGZIP() []byte {
 }
 
 var file_tepui_v1_schedulers_proto_enumTypes = make([]protoimpl.EnumInfo, 2)
-var file_tepui_v1_schedulers_proto_msgTypes = make([]protoimpl.MessageInfo, 40)
+var file_tepui_v1_schedulers_proto_msgTypes = make([]protoimpl.MessageInfo, 41)
 var file_tepui_v1_schedulers_proto_goTypes = []any{
 	(ScheduledTaskInfo_Phase)(0),      // 0: tepui.v1.ScheduledTaskInfo.Phase
 	(TaskRecord_Phase)(0),             // 1: tepui.v1.TaskRecord.Phase
@@ -3314,11 +3396,12 @@ var file_tepui_v1_schedulers_proto_goTypes = []any{
 	nil,                               // 38: tepui.v1.ScheduledTask.SecretsEntry
 	nil,                               // 39: tepui.v1.ScheduledTask.ScalarsEntry
 	nil,                               // 40: tepui.v1.ScheduledTask.InputsEntry
-	(*ScheduledTask_Constraint)(nil),  // 41: tepui.v1.ScheduledTask.Constraint
-	(*Refusal)(nil),                   // 42: tepui.v1.Refusal
-	(*Operation)(nil),                 // 43: tepui.v1.Operation
-	(*Fence)(nil),                     // 44: tepui.v1.Fence
-	(*FileReference)(nil),             // 45: tepui.v1.FileReference
+	nil,                               // 41: tepui.v1.ScheduledTask.VersionsEntry
+	(*ScheduledTask_Constraint)(nil),  // 42: tepui.v1.ScheduledTask.Constraint
+	(*Refusal)(nil),                   // 43: tepui.v1.Refusal
+	(*Operation)(nil),                 // 44: tepui.v1.Operation
+	(*Fence)(nil),                     // 45: tepui.v1.Fence
+	(*FileReference)(nil),             // 46: tepui.v1.FileReference
 }
 var file_tepui_v1_schedulers_proto_depIdxs = []int32{
 	24, // 0: tepui.v1.SchedulerSettings.labels:type_name -> tepui.v1.SchedulerSettings.LabelsEntry
@@ -3329,9 +3412,9 @@ var file_tepui_v1_schedulers_proto_depIdxs = []int32{
 	28, // 5: tepui.v1.SchedulerStep.commit:type_name -> tepui.v1.SchedulerStep.Commit
 	29, // 6: tepui.v1.SchedulerStep.activate:type_name -> tepui.v1.SchedulerStep.Activate
 	30, // 7: tepui.v1.SchedulerStep.finish:type_name -> tepui.v1.SchedulerStep.Finish
-	42, // 8: tepui.v1.StepAnswer.refusal:type_name -> tepui.v1.Refusal
+	43, // 8: tepui.v1.StepAnswer.refusal:type_name -> tepui.v1.Refusal
 	12, // 9: tepui.v1.StepAnswer.task:type_name -> tepui.v1.ScheduledTaskInfo
-	43, // 10: tepui.v1.StepAnswer.fence:type_name -> tepui.v1.Operation
+	44, // 10: tepui.v1.StepAnswer.fence:type_name -> tepui.v1.Operation
 	17, // 11: tepui.v1.AttachReply.scheduler:type_name -> tepui.v1.SchedulerSummary
 	12, // 12: tepui.v1.AttachReply.tasks:type_name -> tepui.v1.ScheduledTaskInfo
 	6,  // 13: tepui.v1.AttachReply.answers:type_name -> tepui.v1.StepAnswer
@@ -3344,13 +3427,13 @@ var file_tepui_v1_schedulers_proto_depIdxs = []int32{
 	0,  // 20: tepui.v1.ListScheduledTasksRequest.phases:type_name -> tepui.v1.ScheduledTaskInfo.Phase
 	12, // 21: tepui.v1.ListScheduledTasksReply.items:type_name -> tepui.v1.ScheduledTaskInfo
 	0,  // 22: tepui.v1.ScheduledTaskInfo.phase:type_name -> tepui.v1.ScheduledTaskInfo.Phase
-	42, // 23: tepui.v1.ScheduledTaskInfo.error:type_name -> tepui.v1.Refusal
+	43, // 23: tepui.v1.ScheduledTaskInfo.error:type_name -> tepui.v1.Refusal
 	32, // 24: tepui.v1.ScheduledTaskInfo.outputs:type_name -> tepui.v1.ScheduledTaskInfo.OutputsEntry
 	20, // 25: tepui.v1.OpenSchedulerReply.head:type_name -> tepui.v1.SchedulerHead
 	17, // 26: tepui.v1.ListSchedulersReply.items:type_name -> tepui.v1.SchedulerSummary
 	21, // 27: tepui.v1.SchedulerSummary.progress:type_name -> tepui.v1.SchedulerProgress
 	3,  // 28: tepui.v1.SchedulerSummary.settings:type_name -> tepui.v1.SchedulerSettings
-	44, // 29: tepui.v1.RemoveSchedulerRequest.fence:type_name -> tepui.v1.Fence
+	45, // 29: tepui.v1.RemoveSchedulerRequest.fence:type_name -> tepui.v1.Fence
 	33, // 30: tepui.v1.SchedulerProgress.waits:type_name -> tepui.v1.SchedulerProgress.Wait
 	23, // 31: tepui.v1.TaskRecord.spec:type_name -> tepui.v1.ScheduledTask
 	1,  // 32: tepui.v1.TaskRecord.phase:type_name -> tepui.v1.TaskRecord.Phase
@@ -3359,33 +3442,34 @@ var file_tepui_v1_schedulers_proto_depIdxs = []int32{
 	37, // 35: tepui.v1.ScheduledTask.env:type_name -> tepui.v1.ScheduledTask.EnvEntry
 	38, // 36: tepui.v1.ScheduledTask.secrets:type_name -> tepui.v1.ScheduledTask.SecretsEntry
 	39, // 37: tepui.v1.ScheduledTask.scalars:type_name -> tepui.v1.ScheduledTask.ScalarsEntry
-	41, // 38: tepui.v1.ScheduledTask.constraints:type_name -> tepui.v1.ScheduledTask.Constraint
+	42, // 38: tepui.v1.ScheduledTask.constraints:type_name -> tepui.v1.ScheduledTask.Constraint
 	40, // 39: tepui.v1.ScheduledTask.inputs:type_name -> tepui.v1.ScheduledTask.InputsEntry
-	2,  // 40: tepui.v1.AttachRequest.Open.scheduler:type_name -> tepui.v1.SchedulerName
-	3,  // 41: tepui.v1.AttachRequest.Open.settings:type_name -> tepui.v1.SchedulerSettings
-	23, // 42: tepui.v1.SchedulerStep.Submit.spec:type_name -> tepui.v1.ScheduledTask
-	43, // 43: tepui.v1.SchedulerStep.Submit.with_launch:type_name -> tepui.v1.Operation
-	43, // 44: tepui.v1.SchedulerStep.Commit.operations:type_name -> tepui.v1.Operation
-	45, // 45: tepui.v1.ScheduledTaskInfo.OutputsEntry.value:type_name -> tepui.v1.FileReference
-	36, // 46: tepui.v1.TaskRecord.Agent.attributes:type_name -> tepui.v1.TaskRecord.Agent.AttributesEntry
-	45, // 47: tepui.v1.ScheduledTask.InputsEntry.value:type_name -> tepui.v1.FileReference
-	4,  // 48: tepui.v1.Schedulers.Attach:input_type -> tepui.v1.AttachRequest
-	8,  // 49: tepui.v1.Schedulers.UpdateScheduler:input_type -> tepui.v1.UpdateSchedulerRequest
-	10, // 50: tepui.v1.Schedulers.ListScheduledTasks:input_type -> tepui.v1.ListScheduledTasksRequest
-	15, // 51: tepui.v1.Schedulers.ListSchedulers:input_type -> tepui.v1.ListSchedulersRequest
-	18, // 52: tepui.v1.Schedulers.RemoveScheduler:input_type -> tepui.v1.RemoveSchedulerRequest
-	13, // 53: tepui.v1.Schedulers.OpenScheduler:input_type -> tepui.v1.OpenSchedulerRequest
-	7,  // 54: tepui.v1.Schedulers.Attach:output_type -> tepui.v1.AttachReply
-	9,  // 55: tepui.v1.Schedulers.UpdateScheduler:output_type -> tepui.v1.UpdateSchedulerReply
-	11, // 56: tepui.v1.Schedulers.ListScheduledTasks:output_type -> tepui.v1.ListScheduledTasksReply
-	16, // 57: tepui.v1.Schedulers.ListSchedulers:output_type -> tepui.v1.ListSchedulersReply
-	19, // 58: tepui.v1.Schedulers.RemoveScheduler:output_type -> tepui.v1.RemoveSchedulerReply
-	14, // 59: tepui.v1.Schedulers.OpenScheduler:output_type -> tepui.v1.OpenSchedulerReply
-	54, // [54:60] is the sub-list for method output_type
-	48, // [48:54] is the sub-list for method input_type
-	48, // [48:48] is the sub-list for extension type_name
-	48, // [48:48] is the sub-list for extension extendee
-	0,  // [0:48] is the sub-list for field type_name
+	41, // 40: tepui.v1.ScheduledTask.versions:type_name -> tepui.v1.ScheduledTask.VersionsEntry
+	2,  // 41: tepui.v1.AttachRequest.Open.scheduler:type_name -> tepui.v1.SchedulerName
+	3,  // 42: tepui.v1.AttachRequest.Open.settings:type_name -> tepui.v1.SchedulerSettings
+	23, // 43: tepui.v1.SchedulerStep.Submit.spec:type_name -> tepui.v1.ScheduledTask
+	44, // 44: tepui.v1.SchedulerStep.Submit.with_launch:type_name -> tepui.v1.Operation
+	44, // 45: tepui.v1.SchedulerStep.Commit.operations:type_name -> tepui.v1.Operation
+	46, // 46: tepui.v1.ScheduledTaskInfo.OutputsEntry.value:type_name -> tepui.v1.FileReference
+	36, // 47: tepui.v1.TaskRecord.Agent.attributes:type_name -> tepui.v1.TaskRecord.Agent.AttributesEntry
+	46, // 48: tepui.v1.ScheduledTask.InputsEntry.value:type_name -> tepui.v1.FileReference
+	4,  // 49: tepui.v1.Schedulers.Attach:input_type -> tepui.v1.AttachRequest
+	8,  // 50: tepui.v1.Schedulers.UpdateScheduler:input_type -> tepui.v1.UpdateSchedulerRequest
+	10, // 51: tepui.v1.Schedulers.ListScheduledTasks:input_type -> tepui.v1.ListScheduledTasksRequest
+	15, // 52: tepui.v1.Schedulers.ListSchedulers:input_type -> tepui.v1.ListSchedulersRequest
+	18, // 53: tepui.v1.Schedulers.RemoveScheduler:input_type -> tepui.v1.RemoveSchedulerRequest
+	13, // 54: tepui.v1.Schedulers.OpenScheduler:input_type -> tepui.v1.OpenSchedulerRequest
+	7,  // 55: tepui.v1.Schedulers.Attach:output_type -> tepui.v1.AttachReply
+	9,  // 56: tepui.v1.Schedulers.UpdateScheduler:output_type -> tepui.v1.UpdateSchedulerReply
+	11, // 57: tepui.v1.Schedulers.ListScheduledTasks:output_type -> tepui.v1.ListScheduledTasksReply
+	16, // 58: tepui.v1.Schedulers.ListSchedulers:output_type -> tepui.v1.ListSchedulersReply
+	19, // 59: tepui.v1.Schedulers.RemoveScheduler:output_type -> tepui.v1.RemoveSchedulerReply
+	14, // 60: tepui.v1.Schedulers.OpenScheduler:output_type -> tepui.v1.OpenSchedulerReply
+	55, // [55:61] is the sub-list for method output_type
+	49, // [49:55] is the sub-list for method input_type
+	49, // [49:49] is the sub-list for extension type_name
+	49, // [49:49] is the sub-list for extension extendee
+	0,  // [0:49] is the sub-list for field type_name
 }
 
 func init() { file_tepui_v1_schedulers_proto_init() }
@@ -3420,7 +3504,7 @@ func file_tepui_v1_schedulers_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_tepui_v1_schedulers_proto_rawDesc), len(file_tepui_v1_schedulers_proto_rawDesc)),
 			NumEnums:      2,
-			NumMessages:   40,
+			NumMessages:   41,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -35,6 +35,9 @@ const (
 // place and retry its attempts, and keep its result. Programs submit by id, and follow the results. The SDK's class
 // `Scheduler` is a client of this service, and docs/reference/client-protocol.md says how to write another.
 //
+// A run begins when a replica becomes active in a new or finished scheduler, and lasts until `finish`. Within a run, an
+// image's tag means one build, and no task runs again. docs/guides/run-a-pipeline.md says what a later run reuses.
+//
 // A scheduler belongs to the team that created it. A caller needs these actions on the scheduler's framework, for which
 // each member of the team counts as the owner: `framework.read` to see the scheduler and its tasks, `framework.call` to
 // change them, and `framework.teardown` to remove it. To other callers the scheduler is unknown.
@@ -142,6 +145,9 @@ func (c *schedulersClient) OpenScheduler(ctx context.Context, in *OpenSchedulerR
 // A scheduler is a durable queue of tasks that the masters run as a framework. They store a task when it is submitted,
 // place and retry its attempts, and keep its result. Programs submit by id, and follow the results. The SDK's class
 // `Scheduler` is a client of this service, and docs/reference/client-protocol.md says how to write another.
+//
+// A run begins when a replica becomes active in a new or finished scheduler, and lasts until `finish`. Within a run, an
+// image's tag means one build, and no task runs again. docs/guides/run-a-pipeline.md says what a later run reuses.
 //
 // A scheduler belongs to the team that created it. A caller needs these actions on the scheduler's framework, for which
 // each member of the team counts as the owner: `framework.read` to see the scheduler and its tasks, `framework.call` to

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import type { ConformanceRig } from '../rig.js';
+import type { SchedulerProgram } from '../scheduler-program.js';
 
 const refused = (error: string): object => ({ error, unknown: false });
 
@@ -40,6 +41,50 @@ export function schedulerCases(rig: ConformanceRig): void {
     for (const [i, request] of requests.entries())
       assert.equal((await replay.ask('run', request))['task'], results[i]!['task']);
     assert.deepEqual([replay.finished, gates.starts.length], [true, 3]);
+  });
+
+  it("fetches once in each of a job's runs, also after a night that did not finish, and says what it reuses", async () => {
+    const gates = rig.gates();
+    for (const name of ['fetch', 'build']) gates.open(name);
+    const night = async (number: string, settings: object = {}): Promise<SchedulerProgram> => {
+      const env = { TEPUI_JOB_RUN: number, TEPUI_JOB_DUE: `2030-01-0${number}T00:00:00.000Z` };
+      const replica = await rig.scheduler('r1', 'start', 'nightly', settings, env);
+      await replica.ask('run', { spec: { command: gates.command('fetch'), reuse: false } });
+      await replica.ask('run', { spec: { command: gates.command('build') } });
+      return replica;
+    };
+    const says = ({ program }: SchedulerProgram, text: string): Promise<unknown> =>
+      program.until(() => program.stderr.includes(text), `the notice "${text}"`);
+    await (await night('1')).program.kill();
+    const retry = await night('1');
+    await says(retry, 'continues the unfinished run "job run 1');
+    await retry.program.kill();
+    assert.deepEqual(gates.starts, ['build', 'fetch']);
+    const second = await night('2');
+    await second.ask('finish', {});
+    await says(second, 'took 1 result from earlier runs');
+    await night('2', { run: 'by hand' });
+    assert.deepEqual(gates.starts, ['build', 'fetch', 'fetch', 'fetch']);
+  });
+
+  it('starts no waiting task of a killed replica that its successor does not ask for', async () => {
+    const [buggy, gates] = [await rig.scheduler('r1', 'start', 'fixed', { maxRunning: 1 }), rig.gates()];
+    const run = (replica: SchedulerProgram, name: string): number =>
+      replica.send('run', { spec: { command: gates.command(name) } });
+    run(buggy, 'first');
+    await buggy.program.until(() => gates.starts.length === 1, 'the start of a task');
+    for (const name of ['bug-1', 'bug-2', 'kept']) run(buggy, name);
+    await buggy.program.until(
+      async () => (await buggy.ask('counts', {}))['waiting'] === 3,
+      'the waiting tasks',
+    );
+    await buggy.program.kill();
+    const fixed = await rig.scheduler('r2', 'start', 'fixed', { maxRunning: 1 });
+    for (const name of ['first', 'bug-1', 'bug-2', 'kept']) gates.open(name);
+    await fixed.reply(run(fixed, 'kept'));
+    assert.deepEqual(await fixed.ask('finish', {}), {});
+    await fixed.program.until(() => fixed.program.stderr.includes('deleted 2 waiting tasks'), 'the notice');
+    assert.deepEqual(gates.starts, ['first', 'kept']);
   });
 
   it('picks the same winner of a race on a replay', async () => {
