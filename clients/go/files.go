@@ -39,23 +39,43 @@ func OnTransfer(report func(doneBytes, totalBytes int64)) TransferOption {
 // Replace lets Download delete a directory that has other content.
 func Replace() TransferOption { return func(t *transfer) { t.replace = true } }
 
+// Choice is what Upload does with the files that Git ignores: [Send] or [Skip].
+type Choice string
+
+// The choices of [GitIgnored].
+const (
+	Send Choice = "send"
+	Skip Choice = "skip"
+)
+
+// GitIgnored decides about the files of a directory that Git ignores, other than .env and caches such as node_modules.
+// By default Upload fails and names them, unless .tepuiignore decides about each.
+func GitIgnored(choice Choice) TransferOption { return func(t *transfer) { t.gitIgnored = choice } }
+
+var ignoringFor = map[Choice]archive.Ignoring{"": archive.RefuseGitIgnored, Send: archive.SendGitIgnored, Skip: archive.SkipGitIgnored}
+
 type transfer struct {
-	ctx     context.Context
-	masters *masters
-	report  func(doneBytes, totalBytes int64)
-	replace bool
+	ctx        context.Context
+	masters    *masters
+	report     func(doneBytes, totalBytes int64)
+	replace    bool
+	gitIgnored Choice
 }
 
 // Upload stores a file or a directory in the masters, for [Task.Inputs]. Of a directory it leaves out .git, .env and what
-// .gitignore and .tepuiignore name. Content that the team has stored before is not sent again.
+// .tepuiignore names; see also [GitIgnored]. Content that the team has stored before is not sent again.
 func (s *Scheduler) Upload(ctx context.Context, path string, options ...TransferOption) (file *File, err error) {
 	err = s.transfer(ctx, "upload", path, options, func(t *transfer) error {
+		ignoring, isKnown := ignoringFor[t.gitIgnored]
+		if !isKnown {
+			return fmt.Errorf("GitIgnored takes tepui.Send or tepui.Skip, not %q", t.gitIgnored)
+		}
 		info, err := os.Stat(path)
 		if err != nil {
 			return err
 		}
 		if info.IsDir() {
-			packed, err := archive.Pack(path, true)
+			packed, err := archive.Pack(path, ignoring)
 			if err != nil {
 				return err
 			}
@@ -65,10 +85,6 @@ func (s *Scheduler) Upload(ctx context.Context, path string, options ...Transfer
 			if skipped := packed.Skipped; len(skipped) > 0 {
 				s.reporter.notify(Notice{Kind: "skipped", Message: fmt.Sprintf("the upload of %q leaves out %d special files, unusual "+
 					"names, or links that are broken or lead out, such as %q", path, len(skipped), skipped[0])})
-			}
-			if ignored := packed.GitIgnored; len(ignored) > 0 {
-				s.reporter.notify(Notice{Kind: "skipped", Message: fmt.Sprintf("the upload of %q leaves out %d paths that Git ignores, "+
-					"such as %q; to send an ignored file, write !NAME in .tepuiignore", path, len(ignored), ignored[0])})
 			}
 			file = &File{Size: uint64(packed.Size()), Directory: true}
 			return t.send(packed, file)
@@ -222,7 +238,7 @@ func readPart(content io.ReaderAt, part []byte, offset int64) ([]byte, error) {
 }
 
 func (t *transfer) isCopy(directory string, file *File) bool {
-	packed, err := archive.Pack(directory, false)
+	packed, err := archive.Pack(directory, archive.IgnoreNothing)
 	if err != nil || packed.Size() != int64(file.Size) {
 		return false
 	}

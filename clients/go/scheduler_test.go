@@ -256,5 +256,8 @@ func TestDownloadReplacesADirectoryOnlyIfAskedAndNeverTheWorkingDirectory(t *tes
 		t.Fatal(children)
 	}
 	must(0, os.WriteFile(filepath.Join(source, ".gitignore"), []byte("*"), 0o644))
-	expect(t, errorOf(s.Upload(ctx, source)), ErrInvalidArgument)
+	for _, choice := range []Choice{"", Skip, "yes"} {
+		expect(t, errorOf(s.Upload(ctx, source, GitIgnored(choice))), ErrInvalidArgument)
+	}
+	expect(t, errorOf(s.Upload(ctx, source, GitIgnored(Send))), nil)
 }

@@ -9,7 +9,7 @@ from bisect import bisect_right
 from collections.abc import Iterator
 from pathlib import Path
 
-from ._ignore import IgnoreRules
+from ._ignore import GitIgnored, IgnoreRules, describe_undecided
 from .errors import NotDoneError, TepuiError
 
 _MAX_ENTRIES = 100_000
@@ -34,16 +34,16 @@ def _header(entry: tarfile.TarInfo) -> bytes:
 class Archive:
     """Lists a directory, and then produces any range of its archive from the files, without a copy."""
 
-    def __init__(self, root: Path, *, ignoring: bool) -> None:
+    def __init__(self, root: Path, *, ignoring: bool, git_ignored: GitIgnored | None = None) -> None:
         self._root = root.resolve()
         #: The paths that an archive cannot hold, such as sockets and links that lead out.
         self.unfit: list[str] = []
-        #: The paths that are left out because of Git's ignore files.
-        self.git_ignored: list[str] = []
+        #: The paths that are left out only because Git ignores them.
+        self._by_git: list[str] = []
         self._has_ignored = False
         self._entries: list[tarfile.TarInfo] = []
         self._starts = [0]
-        for entry in self._walk(self._root, IgnoreRules.above(self._root) if ignoring else None):
+        for entry in self._walk(self._root, IgnoreRules.at(self._root, git_ignored) if ignoring else None):
             if len(self._entries) == _MAX_ENTRIES:
                 remedy = "list what the tasks do not need in .tepuiignore"
                 raise NotDoneError(
@@ -51,22 +51,26 @@ class Archive:
                 )
             self._entries.append(entry)
             self._starts.append(self._starts[-1] + len(_header(entry)) + entry.size + -entry.size % 512)
+        if self._by_git and git_ignored is None:
+            remedy = 'Or decide for all with git_ignored="send" or "skip"'
+            message = f"cannot upload {root}: {describe_undecided(self._by_git)}. {remedy}"
+            raise NotDoneError("INVALID_ARGUMENT", message)
         if self._has_ignored and all(entry.isdir() for entry in self._entries):
             remedy = "to send an ignored file, write !NAME in .tepuiignore"
             raise NotDoneError("INVALID_ARGUMENT", f"ignore rules leave out all files of {root}; {remedy}")
         self.size = self._starts[-1] + 1024
 
     def _walk(self, directory: Path, rules: IgnoreRules | None) -> Iterator[tarfile.TarInfo]:
-        rules = rules and rules.inside(directory)
         for name in sorted(os.listdir(directory), key=os.fsencode):
             status = (path := directory / name).lstat()
-            if rules and rules.ignores(path, stat.S_ISDIR(status.st_mode)):
+            is_directory = stat.S_ISDIR(status.st_mode)
+            if rules and (rule := rules.rule_against(path, is_directory)):
                 self._has_ignored |= name != ".git"
-                if not rules.without_git().ignores(path, stat.S_ISDIR(status.st_mode)):
-                    self.git_ignored.append(path.relative_to(self._root).as_posix())
+                if rule == "git":
+                    self._by_git.append(path.relative_to(self._root).as_posix() + "/" * is_directory)
                 continue
             entry = tarfile.TarInfo(path.relative_to(self._root).as_posix())
-            if stat.S_ISDIR(status.st_mode):
+            if is_directory:
                 entry.type, entry.mode = tarfile.DIRTYPE, 0o755
             elif stat.S_ISREG(status.st_mode):
                 entry.size, entry.mode = status.st_size, 0o755 if status.st_mode & stat.S_IXUSR else 0o644
@@ -82,7 +86,7 @@ class Archive:
                 continue
             yield entry
             if entry.isdir():
-                yield from self._walk(path, rules)
+                yield from self._walk(path, rules and rules.enter(path))
 
     def read(self, offset: int, length: int) -> bytes:
         data = bytearray(length)

@@ -1,96 +1,110 @@
-"""Decides what the upload of a directory leaves out, by the same rules as `tepui run --upload`."""
+"""Decides what an upload leaves out. All three clients pass clients/conformance/ignore-cases.json."""
 
 from __future__ import annotations
 
-import re
-from dataclasses import dataclass
+import os
+from collections.abc import Sequence
+from dataclasses import dataclass, replace
 from pathlib import Path
+from typing import Literal
+
+from ._patterns import Pattern, parse, verdict
+from ._work_tree import WorkTree, is_top_of_work_tree
+from .errors import NotDoneError
+
+#: What an upload does with the files that Git ignores.
+GitIgnored = Literal["send", "skip"]
 
 #: Credentials, and what `tepui dev` and Python leave in a working directory.
-_BUILT_IN = ".env\n.env.*\n.tepui/\n__pycache__/"
-_TOKEN = re.compile(r"(?<![^/])\*\*+(?:/|$)|\*+|\?|\[[!^]?\]?(?:\\.|\[:\w+:\]|[^\]])*\]|\\?.")
-_CLASSES = {"alnum": "a-zA-Z0-9", "alpha": "a-zA-Z", "digit": "0-9", "lower": "a-z", "upper": "A-Z"}
-_CLASSES |= {"space": r"\s", "blank": r" \t", "xdigit": "0-9a-fA-F"}
+_BUILT_IN = parse(Path("/"), b".env\n.env.*\n.tepui/\n__pycache__/")
+#: Caches and tools' own files. If Git ignores one, it is left out without the user's decision.
+_CACHE_NAMES = b"""node_modules .venv venv .tox .nox .mypy_cache .pytest_cache .ruff_cache .ipynb_checkpoints
+    *.egg-info *.pyc .eslintcache .gradle .direnv .idea .vscode .DS_Store *.swp *~ .gitignore .tepuiignore"""
+_CACHES = parse(Path("/"), b"\n".join(_CACHE_NAMES.split()))
+_NAMES_SHOWN = 10
 
 
-@dataclass(frozen=True)
-class _Pattern:
-    """One line in the syntax of gitignore(5). The expression matches a whole absolute path."""
-
-    expression: re.Pattern[str]
-    is_negated: bool
-    needs_directory: bool
-
-
-def _translate(token: re.Match[str]) -> str:
-    text = token[0]
-    if text[0] == "*":
-        is_whole_name = len(text) > 1 and token.string[: token.start()][-1:] in ("", "/")
-        if is_whole_name and (text[-1] == "/" or token.end() == len(token.string)):
-            return "(?:.*/)?" if text[-1] == "/" else ".+"
-        return "[^/]*"
-    if text[0] == "[" and len(text) > 2:
-        is_negated = text[1] in "!^"
-        parts = re.findall(r"\[:(\w+):\]|(-)|\\?(.)", text[1 + is_negated : -1])
-        members = "".join(_CLASSES.get(name, "") or dash or re.escape(one) for name, dash, one in parts)
-        return f"(?!/)[{'^' * is_negated}{members}]"
-    # As in Git, a pattern with an unclosed bracket matches nothing.
-    return {"?": "[^/]", "[": "(?!)"}.get(text, re.escape(text[-1]))
-
-
-def _parse(base: Path, text: str) -> list[_Pattern]:
-    """Returns the last line first, since the last match decides."""
-    patterns = []
-    for line in reversed(re.split(r"\r?\n", text)):
-        line = re.sub(r"(?<!\\) +$", "", line)
-        glob = line.removeprefix("!").removesuffix("/")
-        if not glob or line[0] == "#":
-            continue
-        start = re.escape(base.as_posix().rstrip("/")) + ("/" if "/" in glob else "/(?:.*/)?")
-        try:
-            expression = re.compile(start + _TOKEN.sub(_translate, glob.removeprefix("/")))
-        except re.error:
-            # As in Git, an invalid pattern matches nothing.
-            continue
-        patterns.append(_Pattern(expression, line[0] == "!", line[-1] == "/"))
-    return patterns
-
-
-def _read(base: Path, name: str) -> list[_Pattern]:
-    file = base / name
-    return _parse(base, file.read_text("utf-8-sig", "replace")) if file.is_file() else []
+def describe_undecided(names: Sequence[str]) -> str:
+    shown = ", ".join(f'"{repr(name)[1:-1]}"' for name in names[:_NAMES_SHOWN])
+    more = f" and {len(names) - _NAMES_SHOWN} more" if len(names) > _NAMES_SHOWN else ""
+    remedy = "In .tepuiignore, write !NAME to send a file or NAME to leave it out"
+    return f"Git ignores {shown}{more}, which tasks may need. {remedy}"
 
 
 @dataclass(frozen=True)
 class IgnoreRules:
-    """The first match decides: `.tepuiignore` files, the built-in patterns, and then Git's files."""
+    """What is left out in one directory. The patterns are in the order of their precedence."""
 
-    own: list[_Pattern]
-    git: list[_Pattern]
+    choice: GitIgnored | None
+    own: Sequence[Pattern] = ()
+    git: Sequence[Pattern] = ()
+    tree: WorkTree | None = None
+    ignores_case: bool = False
+    #: Git ignores the whole directory, except for the files that it tracks.
+    is_ignored: bool = False
+    #: The directory is a cache or lies in one. Many caches have a `.gitignore` of their own.
+    is_cache: bool = False
 
     @staticmethod
-    def above(root: Path) -> IgnoreRules:
-        """Reads the ignore files above `root`, up to the top of its Git work tree."""
-        top = next((one for one in (root, *root.parents) if (one / ".git").exists()), root)
-        rules = IgnoreRules(_parse(root, _BUILT_IN), _read(top, ".git/info/exclude"))
-        for parent in reversed(root.parents):
-            rules = rules.inside(parent) if parent.is_relative_to(top) else rules
+    def at(root: Path, choice: GitIgnored | None) -> IgnoreRules:
+        """With the ignore files above `root` in its work tree. They cannot exclude `root` itself."""
+        chain = (root, *root.parents)
+        top = next((one for one in chain if is_top_of_work_tree(one)), root)
+        rules = IgnoreRules(choice)
+        for directory in chain[chain.index(top) :: -1]:
+            rules = rules.with_files_of(directory, root)
         return rules
 
-    def inside(self, directory: Path) -> IgnoreRules:
-        return IgnoreRules(
-            _read(directory, ".tepuiignore") + self.own, _read(directory, ".gitignore") + self.git
-        )
+    def enter(self, directory: Path) -> IgnoreRules:
+        """Returns the rules inside a directory that is uploaded."""
+        is_undecided = verdict(self.own, directory, True) is None
+        is_ignored = is_undecided and (self.is_ignored or bool(verdict(self.git, directory, True)))
+        is_cache = is_undecided and (self.is_cache or bool(verdict(_CACHES, directory, True)))
+        return replace(self, is_ignored=is_ignored, is_cache=is_cache).with_files_of(directory, directory)
 
-    def without_git(self) -> IgnoreRules:
-        return IgnoreRules(self.own, [])
-
-    def ignores(self, path: Path, is_directory: bool) -> bool:
+    def rule_against(self, path: Path, is_directory: bool) -> Literal["own", "default", "git"] | None:
+        """Returns what leaves the file out: `.tepuiignore`, built-in patterns and caches, or Git."""
         if path.name == ".git":
-            return True
-        for pattern in (*self.own, *self.git):
-            if (is_directory or not pattern.needs_directory) and pattern.expression.fullmatch(
-                path.as_posix()
-            ):
-                return not pattern.is_negated
-        return False
+            return "default"
+        if (decided := verdict(self.own, path, is_directory)) is not None:
+            return "own" if decided else None
+        if verdict(_BUILT_IN, path, is_directory):
+            return "default"
+        if not (self.is_ignored or verdict(self.git, path, is_directory)) or (
+            self.tree and self.tree.tracks(path)
+        ):
+            return None
+        if self.is_cache or verdict(_CACHES, path, is_directory):
+            return "default"
+        if self.choice == "send":
+            return None
+        if is_directory and os.access(path, os.R_OK) and not os.listdir(path):
+            return "default"
+        if self.choice == "skip" and self.tree and (failure := self.tree.failure):
+            problem = (
+                f"Git's patterns match {str(path)!r}, and git cannot say which files it tracks ({failure})"
+            )
+            raise NotDoneError(
+                "INVALID_ARGUMENT", f"{problem}. Make git work there, or decide in .tepuiignore"
+            )
+        return "git"
+
+    def with_files_of(self, directory: Path, uploaded: Path) -> IgnoreRules:
+        """The patterns of one work tree do not reach into another."""
+        rules = self
+        if is_top_of_work_tree(directory):
+            ignores_case = (tree := WorkTree(directory, uploaded)).ignores_case()
+            git = [one for file in tree.exclude_files() for one in _read(directory, file, ignores_case)]
+            rules = replace(self, git=git, tree=tree, ignores_case=ignores_case, is_ignored=False)
+        # Git follows no link to a .gitignore.
+        gitignore = directory / ".gitignore"
+        git = [] if os.path.islink(gitignore) else _read(directory, gitignore, rules.ignores_case)
+        own = _read(directory, directory / ".tepuiignore", False)
+        return replace(rules, own=(*own, *rules.own), git=(*git, *rules.git))
+
+
+def _read(base: Path, file: Path, ignores_case: bool) -> list[Pattern]:
+    text = file.read_bytes() if os.path.isfile(file) else b""
+    if file.name == ".tepuiignore" and text[:2] in (b"\xff\xfe", b"\xfe\xff"):
+        text = text.decode("utf-16", "replace").encode()
+    return parse(base, text, ignores_case)

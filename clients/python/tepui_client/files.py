@@ -20,6 +20,7 @@ from google.protobuf.message import Message
 
 from ._archive import Archive, changed_error, read_range, unpack
 from ._arguments import check_plain_function
+from ._ignore import GitIgnored
 from ._masters import Masters, Reply
 from ._terminal import Line
 from ._waiting import discard, log
@@ -64,12 +65,19 @@ class FileClient:
         await self._masters.close()
 
     async def upload(
-        self, source: str | os.PathLike[str] | bytes, *, on_progress: OnTransfer | None = None
+        self,
+        source: str | os.PathLike[str] | bytes,
+        *,
+        git_ignored: GitIgnored | None = None,
+        on_progress: OnTransfer | None = None,
     ) -> FileReference:
         """Stores a file, a directory, or bytes as the content of a file. It sends nothing that is stored.
 
-        A directory is stored without `.git`, `.env`, and what `.gitignore` and `.tepuiignore` files name.
+        A directory is stored without `.git`, `.env`, and what `.tepuiignore` files name. If Git ignores
+        other files than those and caches, the upload fails, unless `git_ignored` is "send" or "skip".
         """
+        if git_ignored not in (None, "send", "skip"):
+            raise ValueError(f'git_ignored must be "send" or "skip", not {git_ignored!r}')
         check_plain_function("on_progress", on_progress)
         if isinstance(source, bytes):
             data = source
@@ -85,14 +93,10 @@ class FileClient:
             return FileReference(sha256, status.st_size, executable=bool(status.st_mode & stat.S_IXUSR))
         if not stat.S_ISDIR(status.st_mode):
             raise ValueError(f"{path} is neither a regular file nor a directory")
-        archive = await asyncio.to_thread(Archive, path, ignoring=True)
+        archive = await asyncio.to_thread(Archive, path, ignoring=True, git_ignored=git_ignored)
         if archive.unfit:
             text = "%s: %d special files, odd names or links that lead out are not uploaded, such as %r"
             log.warning(text, path, len(archive.unfit), archive.unfit[0])
-        if archive.git_ignored:
-            text = "%s: %d paths that Git ignores are not uploaded, such as %r; %s"
-            remedy = "to send an ignored file, write !NAME in .tepuiignore"
-            log.warning(text, path, len(archive.git_ignored), archive.git_ignored[0], remedy)
         sha256 = await self._send(str(path), archive.read, archive.size, on_progress)
         return FileReference(sha256, archive.size, directory=True)
 

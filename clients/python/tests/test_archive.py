@@ -2,15 +2,20 @@
 
 import hashlib
 import io
+import json
 import os
+import re
 import subprocess
 import tarfile
 import tempfile
 import unittest
 from pathlib import Path
+from unittest import mock
 
 from tepui_client import NotDoneError
 from tepui_client._archive import Archive, unpack
+
+CASES = json.loads((Path(__file__).parents[2] / "conformance/ignore-cases.json").read_bytes())
 
 
 class ArchiveTest(unittest.TestCase):
@@ -26,11 +31,14 @@ class ArchiveTest(unittest.TestCase):
             (self.root / name).parent.mkdir(parents=True, exist_ok=True)
             (self.root / name).write_text(text)
 
-    def packed(self, root):
-        return (archive := Archive(root, ignoring=True)).read(0, archive.size)
+    def home(self, directory):
+        return mock.patch.dict(os.environ, HOME=str(directory), XDG_CONFIG_HOME="")
 
-    def files(self, root):
-        with tarfile.open(fileobj=io.BytesIO(self.packed(root))) as tar:
+    def packed(self, root, git_ignored=None):
+        return (archive := Archive(root, ignoring=True, git_ignored=git_ignored)).read(0, archive.size)
+
+    def files(self, root, git_ignored=None):
+        with tarfile.open(fileobj=io.BytesIO(self.packed(root, git_ignored))) as tar:
             return sorted(one.name for one in tar if not one.isdir())
 
     def test_an_archive_has_the_bytes_of_the_other_clients_in_parts_of_any_size(self):
@@ -48,22 +56,33 @@ class ArchiveTest(unittest.TestCase):
         unpack(self.scratch / "tar", self.scratch / "copy")
         self.assertEqual(self.packed(self.scratch / "copy"), data)
 
-    def test_it_leaves_out_what_git_ignores(self):
-        patterns = "*.log !keep.log /top build/ doc/*.md a/**/z **/deep/x all/**"
-        patterns += " ?.c [!a-c]x [[:digit:]]n \\#h #c ["
-        names = "x.log keep.log top build doc/a.md doc/b/a.md a/z a/b/c/z deep/x all/b/c"
-        names += " m.c mm.c ax dx 1n #h #c ["
-        self.write({f"{parent}{name}": "" for name in names.split() for parent in ("", "sub/")})
-        self.write(
-            {".gitignore": patterns.replace(" ", " \n"), "sub/.gitignore": "!x.log\n/ax", "b/build/a": ""}
-        )
+    def test_patterns_mean_what_they_mean_to_git(self):
         subprocess.run(["git", "init", "-q"], cwd=self.root, check=True)
-        self.write({".git/info/exclude": "mm.c"})
-        for root in (self.root, self.root / "sub"):
-            command = ["git", "-c", "core.excludesFile=", "ls-files", "--others", "--exclude-standard"]
-            self.assertEqual(
-                self.files(root), sorted(subprocess.check_output(command, cwd=root, text=True).split())
-            )
+        self.write(dict.fromkeys(CASES["patterns"]["files"], ""))
+        for text in CASES["patterns"]["texts"]:
+            with self.subTest(text), self.home(self.scratch):
+                (self.root / ".git/info/exclude").write_bytes(text.encode())
+                command = ["git", "ls-files", "-z", "--others", "--exclude-standard"]
+                if wanted := subprocess.check_output(command, cwd=self.root).decode().split("\0")[:-1]:
+                    self.assertEqual(self.files(self.root, "skip"), sorted(wanted))
+                else:
+                    self.assertRaisesRegex(NotDoneError, "leave out all files", self.files, self.root, "skip")
+
+    def test_an_upload_never_guesses(self):
+        for case in CASES["uploads"]:
+            with self.subTest(case["title"]), self.home(tempfile.mkdtemp(dir=self.scratch)):
+                subprocess.run(
+                    ["sh", "-ec", case["script"]], cwd=(top := tempfile.mkdtemp(dir=self.root)), check=True
+                )
+                if case.get("withoutGit"):
+                    os.environ["PATH"] = str(self.scratch)
+                arguments = Path(top, case.get("root", "")), case.get("gitIgnored")
+                if "refused" in case:
+                    self.assertRaisesRegex(
+                        NotDoneError, re.escape(", ".join(case["refused"])), self.files, *arguments
+                    )
+                else:
+                    self.assertEqual(self.files(*arguments), case["sent"])
 
     def test_it_leaves_out_credentials_and_odd_files_unless_tepuiignore_wants_them(self):
         self.write({".env": "", ".env.ok": "", "data/a": "", "b": "", "line\nbreak": ""})
@@ -74,14 +93,9 @@ class ArchiveTest(unittest.TestCase):
         self.assertEqual(self.files(self.root), [".env.ok", "data/a"])
         self.assertEqual(len(Archive(self.root, ignoring=True).unfit), 5)
 
-    def test_it_lists_only_what_gits_ignore_files_leave_out_as_git_ignored(self):
-        self.write({".env": "", ".git/HEAD": "", "sub/a.csv": "", "b.csv": "", "c.csv": ""})
-        self.write({".gitignore": "*.csv", ".tepuiignore": "b.csv\n!c.csv"})
-        self.assertEqual(Archive(self.root, ignoring=True).git_ignored, ["sub/a.csv"])
-
     def test_a_directory_whose_files_are_all_ignored_is_refused(self):
         self.write({".gitignore": "*", "sub/a": ""})
-        self.assertRaisesRegex(NotDoneError, "leave out all files", Archive, self.root, ignoring=True)
+        self.assertRaisesRegex(NotDoneError, "leave out all files", self.files, self.root, "skip")
 
     def test_a_file_that_shrinks_fails_the_upload(self):
         self.write({"a": "long"})

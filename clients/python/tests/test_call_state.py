@@ -380,7 +380,7 @@ class StateTest(unittest.TestCase):
         single = "from pathlib import Path\n"
         single += "def read(): return Path(__file__).with_name('single.toml').read_text()"
         files = {"pkg/steps": steps, "pkg/cfg.json": "cfg", "pkg/my-data/a.json": "a", "single.toml": "toml"}
-        files |= {"pkg/.env": "no", "pkg/run.log": "no", "pkg/key.json": "no", "pkg/.gitignore": "key.*"}
+        files |= {"pkg/.env": "no", "pkg/run.log": "no", "pkg/key.json": "no", "pkg/.tepuiignore": "key.*"}
         self.assertEqual(self.output(program, single=single, **files), ["['cfg', 'a'] toml", "edited", "new"])
 
     def test_paths_beside_a_module_lead_to_the_files_that_have_travelled(self):
@@ -400,6 +400,22 @@ class StateTest(unittest.TestCase):
         """
         files = {"single": textwrap.dedent(single), "a.csv": "a", "b.csv": "b", "data/table.txt": "t"}
         self.assertEqual(self.output(program, **files), [f"['a', 'a', 'b', 't'] {[False] * 4 + [True]}"])
+
+    def test_a_data_file_that_git_ignores_fails_the_call_until_tepuiignore_decides(self):
+        program = """
+            import pkg.steps
+            print(failure(pkg.steps.total))
+            pathlib.Path("pkg/.tepuiignore").write_text("!data/b.csv")
+            print(call(pkg.steps.total))
+        """
+        steps = "from pathlib import Path\n"
+        steps += (
+            "def total(): return sum(int(one.read_text()) for one in Path(__file__).parent.glob('data/*'))"
+        )
+        files = {"pkg/steps": steps, "pkg/data/a.csv": "1", "pkg/data/b.csv": "100", "pkg/logs/a.log": ""}
+        error, total = self.output(program, **files, **{"pkg/.gitignore": "b.csv\nlogs"})
+        self.assertIn('Git ignores "data/b.csv", which', error)
+        self.assertEqual(total, "101")
 
     def test_too_much_data_fails_the_call_until_it_is_ignored(self):
         program = """

@@ -38,7 +38,11 @@ export class FileClient {
     options: UploadOptions & { readonly onListed?: (listing: DirectoryListing) => void } = {},
   ): Promise<FileReference> {
     return this.transfer('uploading', path, options, (transfer) =>
-      sendPath(transfer, path, { ignoring: true, onListed: options.onListed }),
+      sendPath(transfer, path, {
+        ignoring: true,
+        gitIgnored: options.gitIgnored,
+        onListed: options.onListed,
+      }),
     );
   }
 
@@ -62,7 +66,7 @@ export class FileClient {
   private async transfer<T>(
     verb: string,
     path: string,
-    { signal, onProgress }: UploadOptions,
+    { signal, onProgress }: DownloadOptions,
     work: (transfer: Transfer) => Promise<T>,
   ): Promise<T> {
     if (typeof path !== 'string') throw new TepuiError('INVALID_ARGUMENT', 'the path must be a string');

@@ -27,10 +27,15 @@ export interface UploadOptions {
   readonly signal?: AbortSignal | undefined;
   /** Called after each MiB. By default, a transfer of more than a second shows a line if standard error is a terminal. */
   readonly onProgress?: ((progress: TransferProgress) => void) | undefined;
+  /**
+   * Whether to send or skip the files that Git ignores, other than `.env` and caches such as `node_modules`. By default
+   * the upload rejects with INVALID_ARGUMENT and names them, unless `.tepuiignore` decides about each.
+   */
+  readonly gitIgnored?: 'send' | 'skip' | undefined;
 }
 
 /** The options of `download`. */
-export interface DownloadOptions extends UploadOptions {
+export interface DownloadOptions extends Omit<UploadOptions, 'gitIgnored'> {
   /** Whether a directory replaces one with other content, whose files are then deleted. Default: false. */
   readonly replace?: boolean | undefined;
 }

@@ -70,6 +70,8 @@ export interface ApplyOptions {
    * has changed, unless it is a dry run. Without this option it reads no local file, and a path in `upload` is refused.
    */
   readonly uploadFrom?: string | undefined;
+  /** Whether those directories' files that Git ignores are sent or skipped, as for `Scheduler.upload`. */
+  readonly gitIgnored?: 'send' | 'skip' | undefined;
   /** Called before each directory is sent. */
   readonly onUpload?: ((upload: SpecUpload) => void) | undefined;
 }

@@ -2,16 +2,12 @@ import { TepuiError, randomHex, type Random } from '../../base/primitives/index.
 import { asTepuiError } from '../../protocol/net/index.js';
 import type { Given, api } from '../../protocol/wire/index.js';
 import { systemPorts, type ClientPorts } from '../connection/connection.js';
-import {
-  describeOmissions,
-  type DownloadOptions,
-  type FileReference,
-  type UploadOptions,
-} from '../files/index.js';
+import type { DownloadOptions, FileReference, UploadOptions } from '../files/index.js';
 import {
   ANY,
   FLAG,
   FUNCTION,
+  GIT_IGNORED,
   SIGNAL,
   checkArgument,
   checkOptions,
@@ -202,16 +198,18 @@ export class Scheduler {
 
   /**
    * Stores a file or a directory in the masters, and resolves with its reference for a task's `inputs`. Equal content has
-   * an equal reference. Of a directory, it leaves out `.git`, `.env`, and what `.tepuiignore` or `.gitignore` name.
+   * an equal reference. Of a directory, it leaves out `.git`, `.env`, and what `.tepuiignore` names. For files that
+   * Git ignores, see the option `gitIgnored`.
    */
   async upload(path: string, options: UploadOptions = {}): Promise<FileReference> {
-    checkOptions('upload', options, TRANSFER_OPTIONS);
+    checkOptions('upload', options, { ...TRANSFER_OPTIONS, gitIgnored: GIT_IGNORED });
     return this.client.transfer((files) =>
       files.upload(path, {
         ...options,
-        onListed: (listing) => {
-          for (const message of describeOmissions(path, listing))
-            this.client.reporter.notify({ kind: 'skipped', message });
+        onListed: ({ unfit }) => {
+          if (unfit.length === 0) return;
+          const message = `the upload of ${JSON.stringify(path)} leaves out ${unfit.length} special files, unusual names, or links that are broken or lead out, such as ${JSON.stringify(unfit[0])}`;
+          this.client.reporter.notify({ kind: 'skipped', message });
         },
       }),
     );

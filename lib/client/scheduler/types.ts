@@ -69,7 +69,7 @@ export interface SchedulerNotice {
    * - `reuse`: the program continues an unfinished run, has taken results of earlier runs, or runs such tasks again.
    * - `retry`: an attempt has failed, and the task will run again.
    * - `trouble`: the masters are unreachable, or a write was refused. The scheduler keeps trying.
-   * - `skipped`: `upload` leaves out files that Git ignores, or that a stored directory cannot hold.
+   * - `skipped`: `upload` leaves out files that a stored directory cannot hold.
    * - `detached`: the program closes or is interrupted, and its tasks go on.
    */
   readonly kind:

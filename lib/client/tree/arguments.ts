@@ -33,6 +33,10 @@ export const SIGNAL: ArgumentRule = {
   expected: 'an AbortSignal',
   accepts: (value) => value instanceof AbortSignal,
 };
+export const GIT_IGNORED: ArgumentRule = {
+  expected: "'send' or 'skip'",
+  accepts: (value) => value === 'send' || value === 'skip',
+};
 export const DURATION: ArgumentRule = {
   expected: 'a number of 0 or more',
   accepts: (value) => typeof value === 'number' && value >= 0,

@@ -41,3 +41,4 @@ export {
   readStorageFlags,
   type StorageFlags,
 } from './backups/storage-flags.js';
+export { gitIgnoredOption } from './upload/flag.js';

@@ -1,6 +1,6 @@
 import path from 'node:path';
 import { resolveLocalUsers } from '../../base/tools/index.js';
-import type { Operator, Spec, SpecChange, SpecWarning } from '../../client/index.js';
+import type { ApplyOptions, Operator, Spec, SpecChange, SpecWarning } from '../../client/index.js';
 import { literalPath, OFF } from '../node/config/index.js';
 import { TepuiError } from '../../base/primitives/index.js';
 import type { TlsFiles } from '../../protocol/net/index.js';
@@ -26,6 +26,7 @@ export interface DevOptions {
 
 export interface DevSpecs {
   readonly specs: readonly Spec[];
+  readonly gitIgnored?: ApplyOptions['gitIgnored'];
   /** The lines for a master's warnings, except those that were shown when the files were read. */
   readonly describe: (warnings: readonly SpecWarning[]) => string;
   /** For a Compose project: does what must come first, and gives the specs as they are then. `warnings` are lines. */

@@ -31,7 +31,7 @@ export class DevWorkloads {
   private readonly submit: () => Promise<void>;
 
   constructor(
-    { specs, describe, takeSteps }: DevSpecs,
+    { specs, gitIgnored, describe, takeSteps }: DevSpecs,
     operator: Operator,
     masters: string,
     report: (text: string) => void,
@@ -42,6 +42,7 @@ export class DevWorkloads {
       const { warnings, changes } = await operator.services.apply(ready.specs, {
         manager: ready.manager,
         uploadFrom: takeSteps === undefined ? '.' : undefined,
+        gitIgnored,
       });
       warn(ready.warnings + describe(warnings) + ((await ready.afterApply?.(changes)) ?? ''));
     };

@@ -5,6 +5,7 @@ import {
   DEFAULT_DEV_DIR,
   EXIT,
   addVariableFlags,
+  gitIgnoredOption,
   describeError,
   errorJson,
   exitCodeOf,
@@ -74,6 +75,7 @@ interface DevFlags {
   readonly secure?: boolean;
   readonly localUsers?: string;
   readonly apply?: string;
+  readonly gitIgnored?: DevSpecs['gitIgnored'];
   readonly var?: readonly string[];
   readonly varFile?: readonly string[];
 }
@@ -126,6 +128,7 @@ function addDev(program: Command, run: (action: () => Promise<number>) => Promis
       'apply the services and jobs of this file or directory at each start, and show them',
     );
   addVariableFlags(dev)
+    .addOption(gitIgnoredOption())
     .option('--limits', 'hold tasks to their CPUs, memory and disk; all but disk need Linux and root')
     .option('--secure', 'serve TLS and require tokens, as a cluster of `tepui init` does')
     .option(
@@ -161,7 +164,7 @@ function addDev(program: Command, run: (action: () => Promise<number>) => Promis
 
 async function specsIn(name: string, flags: DevFlags, io: CliIo): Promise<{ apply: DevSpecs }> {
   const { devSpecs } = await import('../../interfaces/cli/services/index.js');
-  return { apply: devSpecs(name, flags, io) };
+  return { apply: { ...devSpecs(name, flags, io), gitIgnored: flags.gitIgnored } };
 }
 
 function addConfig(program: Command, io: CliIo, finish: (exitCode: number) => void): void {

@@ -1,7 +1,7 @@
 /** Moves files and directories to and from the masters' store. Clients and agents share this code. */
 export { archiveContent, unpackArchive } from './archive.js';
 export { bytesContent, handleContent, type FileContent } from './content.js';
-export { OWN_IGNORE_FILE } from './ignore-rules.js';
+export { OWN_IGNORE_FILE, type GitIgnored } from './ignore-rules.js';
 export {
   MOST_ENTRIES,
   listDirectory,

@@ -4,7 +4,7 @@ import { filesService, type api } from '../wire/index.js';
 import { archiveContent } from './archive.js';
 import { contentChecksum, handleContent, type FileContent } from './content.js';
 import { explainFailure } from './failure.js';
-import { listDirectoryInTurns, type DirectoryListing } from './listing.js';
+import { listDirectoryInTurns, type DirectoryListing, type ListingOptions } from './listing.js';
 import { FILE_CALL_MS, FILE_PART_BYTES, type Transfer } from './transfer.js';
 
 const MOST_SETBACKS = 20;
@@ -50,7 +50,7 @@ export async function sendContent(
 export async function sendPath(
   transfer: Transfer,
   given: string,
-  { ignoring, onListed }: { ignoring: boolean; onListed?: ((listing: DirectoryListing) => void) | undefined },
+  { onListed, ...options }: ListingOptions & { onListed?: ((listing: DirectoryListing) => void) | undefined },
 ): Promise<api.FileReference> {
   try {
     // Without O_NONBLOCK, opening a pipe would wait for its writer.
@@ -66,7 +66,7 @@ export async function sendPath(
       await handle.close();
     }
     const root = await fs.realpath(given);
-    const listing = await listDirectoryInTurns(root, { ignoring });
+    const listing = await listDirectoryInTurns(root, options);
     if (listing.hasIgnored && listing.entries.every(({ type }) => type === 'Directory'))
       throw new TepuiError(
         'INVALID_ARGUMENT',

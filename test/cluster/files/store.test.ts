@@ -113,7 +113,10 @@ describe("the masters' store of tasks' files", function () {
     }
     assert.deepEqual(fs.readdirSync(project, { recursive: true }), ['src', 'src/mine']);
     fs.writeFileSync(path.join(source, '.gitignore'), '*');
-    await assert.rejects(ann.upload(source), /ignore rules leave out all of its files/);
+    await assert.rejects(
+      ann.upload(source, { gitIgnored: 'skip' }),
+      /ignore rules leave out all of its files/,
+    );
   });
 
   it('returns a directory without its ignored files, and replaces other content only on request', async () => {

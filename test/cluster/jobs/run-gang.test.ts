@@ -63,6 +63,18 @@ describe('tepui run with --gang and --upload', function () {
     assert.match(stderr, /skipped by default: \.env\n/);
   });
 
+  it('uploads a file that Git ignores only if --git-ignored says so, also for a gang', async () => {
+    fs.mkdirSync(at('ignoring'));
+    for (const name of ['.gitignore', 'rows']) fs.writeFileSync(at(`ignoring/${name}`), 'rows');
+    for (const flags of [[], ['--gang']]) {
+      const run = (...choice: string[]) =>
+        tepui('run', ...flags, '--upload', at('ignoring'), ...choice, '--', 'cat', 'rows');
+      assert.match((await run()).stderr, /Git ignores "rows"/);
+      const { code, stderr } = await run('--git-ignored', 'send');
+      assert.equal(code, 0, stderr);
+    }
+  });
+
   describe('a directory above 32 MiB', () => {
     const data = randomBytes(40 * 2 ** 20);
 

@@ -124,6 +124,17 @@ describe('the key upload of services and jobs', function () {
     );
   });
 
+  it('refuses a directory with a file that Git ignores, until --git-ignored decides', async () => {
+    fs.mkdirSync(at('ignoring'));
+    for (const name of ['.gitignore', 'rows']) fs.writeFileSync(at(`ignoring/${name}`), 'rows');
+    fs.writeFileSync(at('ignoring.yaml'), SPEC.replace('app', 'ignoring'));
+    for (const mode of ['--validate', '--dry-run']) {
+      const apply = ['apply', '-f', at('ignoring.yaml'), mode];
+      assert.match((await cluster.runCli(apply)).stderr, /line 2: .*Git ignores "rows"/);
+      await tepui(...apply, '--git-ignored', 'send');
+    }
+  });
+
   it('names the line of a directory that is missing or too large', async () => {
     const refusal = async (upload: string, ...flags: string[]): Promise<string> => {
       fs.writeFileSync(at('bad.yaml'), SPEC.replace('app', upload));

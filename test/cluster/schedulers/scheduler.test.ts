@@ -370,20 +370,30 @@ describe('Scheduler, on a secure cluster', function () {
     assert.deepEqual(outputs, { './a': file, 'dir/': directory });
   });
 
-  it('says which files an upload leaves out, unless .tepuiignore or the defaults name them', async () => {
+  it('uploads a file that Git ignores only after a decision, and says which links it leaves out', async () => {
     const scheduler = await start();
     const data = `${dir}/data`;
     for (const one of [data, `${dir}/.git`]) mkdirSync(one);
-    writeFileSync(`${dir}/.gitignore`, '*.csv');
-    writeFileSync(`${data}/.tepuiignore`, 'c.csv');
-    for (const one of ['a.csv', 'b.csv', 'c.csv', '.env']) writeFileSync(`${data}/${one}`, '');
+    writeFileSync(`${dir}/.gitignore`, 'b.csv');
+    writeFileSync(`${data}/a.csv`, '1\n');
+    writeFileSync(`${data}/b.csv`, '100\n');
+    const sum = async (gitIgnored: 'send' | 'skip'): Promise<string> => {
+      const inputs = { data: await scheduler.upload(data, { gitIgnored }) };
+      const command = `awk '{ sum += $1 } END { printf sum }' data/*.csv > "$TEPUI_RESULT"`;
+      return (await scheduler.run(task(gitIgnored, command, { inputs }))).value!.text();
+    };
+    await assert.rejects(scheduler.upload(data), {
+      code: 'INVALID_ARGUMENT',
+      message: /Git ignores "b.csv"/,
+    });
+    await assert.rejects(sum('yes' as 'send'), /'send' or 'skip'/);
+    assert.equal(await sum('send'), '101');
     symlinkSync('..', `${data}/out`);
-    await scheduler.upload(data);
+    assert.equal(await sum('skip'), '1');
     assert.deepEqual(
       notices.filter(({ kind }) => kind === 'skipped').map(({ message }) => message),
       [
-        `the upload of "${data}" leaves out "a.csv" and 1 more by .gitignore; to send an ignored file, write !NAME in .tepuiignore`,
-        `the upload of "${data}" leaves out "out" as links that are broken or lead out of the directory`,
+        `the upload of "${data}" leaves out 1 special files, unusual names, or links that are broken or lead out, such as "out"`,
       ],
     );
   });

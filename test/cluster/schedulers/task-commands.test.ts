@@ -49,21 +49,14 @@ describe("the commands for a scheduler's tasks", function () {
     directory.remove();
   });
 
-  it('say which files of an input are left out', async () => {
+  it('refuse an input with a file that Git ignores, until --git-ignored decides', async () => {
     fs.mkdirSync(at('partial'));
     fs.writeFileSync(at('partial/.gitignore'), 'rows');
     fs.writeFileSync(at('partial/rows'), '');
-    const { stderr } = await attempt(
-      'submit',
-      'partial',
-      '--create',
-      '--input',
-      at('partial'),
-      '--wait',
-      '--',
-      'true',
-    );
-    assert.match(stderr, /^tepui: the upload of ".*partial" leaves out "rows" by \.gitignore/m);
+    const submit = ['submit', 'partial', '--create', '--input', at('partial'), '--wait'];
+    const command = ['--', 'test', '-e', 'partial/rows'];
+    await assertRefused(/Git ignores "rows".*--git-ignored/, ...submit, ...command);
+    await tepui(...submit, '--git-ignored', 'send', ...command);
   });
 
   it('send files in, show the value, and download outputs without overwriting any', async () => {

@@ -28,14 +28,13 @@ var ErrTooManyEntries = fmt.Errorf("it has more than %d files and directories", 
 type Archive struct {
 	// Skipped has the paths that were left out although no ignore rule names them.
 	Skipped []string
-	// GitIgnored has the paths that were left out because of Git's ignore files.
-	GitIgnored []string
 	// HasIgnored says whether an ignore rule has left something out, and HasFiles whether more than directories is left.
 	HasIgnored, HasFiles bool
 
 	root    string
 	entries []entry
-	end     int64 // of the last entry
+	end     int64    // of the last entry
+	byGit   []string // what is left out only because Git ignores it
 }
 
 type entry struct {
@@ -45,8 +44,8 @@ type entry struct {
 	start, size int64
 }
 
-// Pack lists a directory. With ignoring, it leaves out what the ignore files and the built-in patterns name.
-func Pack(directory string, ignoring bool) (*Archive, error) {
+// Pack lists a directory. It leaves out what the ignore rules name.
+func Pack(directory string, ignoring Ignoring) (*Archive, error) {
 	root, err := filepath.EvalSymlinks(directory)
 	if err == nil && !filepath.IsAbs(root) {
 		// The working directory's own path may have links too.
@@ -59,17 +58,18 @@ func Pack(directory string, ignoring bool) (*Archive, error) {
 	if err != nil {
 		return nil, err
 	}
-	var rules *ignoreRules
-	if ignoring {
-		if rules, err = rulesAt(root); err != nil {
-			return nil, err
-		}
+	rules, err := rulesAt(root, ignoring)
+	if err != nil {
+		return nil, err
 	}
 	a := &Archive{root: root}
-	return a, a.visit("", rules)
+	if err = a.visit("", rules); err == nil && ignoring == RefuseGitIgnored && len(a.byGit) > 0 {
+		err = undecidedError(a.byGit)
+	}
+	return a, err
 }
 
-func (a *Archive) visit(directory string, rules *ignoreRules) error {
+func (a *Archive) visit(directory string, rules ignoreRules) error {
 	children, err := os.ReadDir(filepath.Join(a.root, directory))
 	if err != nil {
 		return err
@@ -77,9 +77,13 @@ func (a *Archive) visit(directory string, rules *ignoreRules) error {
 	for _, child := range children {
 		e := entry{name: path.Join(directory, child.Name()), start: a.end}
 		file := filepath.Join(a.root, e.name)
-		if ignored, byGit := rules.ignores(file, child.IsDir()); ignored {
-			if byGit {
-				a.GitIgnored = append(a.GitIgnored, e.name)
+		if rule, err := rules.ruleAgainst(file, child.IsDir()); err != nil {
+			return err
+		} else if rule != noRule {
+			if rule == gitRule && child.IsDir() {
+				a.byGit = append(a.byGit, e.name+"/")
+			} else if rule == gitRule {
+				a.byGit = append(a.byGit, e.name)
 			}
 			a.HasIgnored = a.HasIgnored || e.name != ".git"
 			continue

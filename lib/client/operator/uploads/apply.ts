@@ -10,6 +10,7 @@ import {
 } from '../../../protocol/wire/index.js';
 import { decodeSpec, localUpload } from '../../../workloads/spec/compat/index.js';
 import type { JobInput, ServiceInput } from '../../../workloads/spec/index.js';
+import { GIT_IGNORED, checkOptions } from '../../tree/arguments.js';
 import type { ApplyOptions, ApplyResult, Invoke } from '../services.js';
 import { packDirectory, type PackedUpload } from './pack.js';
 
@@ -27,10 +28,11 @@ const PART_EXTRA_MS = 30_000;
 export async function applyWithUploads(
   invoke: Invoke,
   given: readonly Input[],
-  { uploadFrom = '.', onUpload, dryRun }: ApplyOptions,
+  { uploadFrom = '.', gitIgnored, onUpload, dryRun }: ApplyOptions,
   apply: (specs: readonly Input[], dryRun: boolean) => Promise<ApplyResult>,
 ): Promise<ApplyResult> {
-  const packs = packUploads(given, uploadFrom);
+  checkOptions('apply', { gitIgnored }, { gitIgnored: GIT_IGNORED });
+  const packs = packUploads(given, uploadFrom, gitIgnored);
   // A spec keeps the id that it has, so that it does not change. The others share one upload of each content.
   const kept = new Map<Input, string>();
   const ids = new Map<string, string>();
@@ -62,7 +64,11 @@ export async function applyWithUploads(
 }
 
 /** Reads each directory once. Throws INVALID_ARGUMENT, worded as a master's refusal of the key. */
-export function packUploads<T extends Input>(specs: readonly T[], from: string): Map<T, PackedUpload> {
+export function packUploads<T extends Input>(
+  specs: readonly T[],
+  from: string,
+  gitIgnored: ApplyOptions['gitIgnored'],
+): Map<T, PackedUpload> {
   const byDirectory = new Map<string, PackedUpload>();
   const packs = new Map<T, PackedUpload>();
   for (const spec of specs) {
@@ -70,7 +76,7 @@ export function packUploads<T extends Input>(specs: readonly T[], from: string):
     if (local === undefined) continue;
     const directory = path.isAbsolute(local) ? local : path.join(from, local);
     try {
-      byDirectory.set(directory, byDirectory.get(directory) ?? packDirectory(directory));
+      byDirectory.set(directory, byDirectory.get(directory) ?? packDirectory(directory, gitIgnored));
     } catch (cause) {
       if (!(cause instanceof TepuiError)) throw cause;
       const subject = `${spec.kind ?? 'service'} ${spec.name}: upload`;

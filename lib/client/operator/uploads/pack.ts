@@ -3,7 +3,12 @@ import fs from 'node:fs';
 import path from 'node:path';
 import { ARCHIVE_LIMITS, TepuiError } from '../../../base/primitives/index.js';
 import { packEntries, type ArchiveEntry } from '../../../workloads/spec/archive/index.js';
-import { OWN_IGNORE_FILE, listDirectory, type DirectoryEntry } from '../../../protocol/files/index.js';
+import {
+  OWN_IGNORE_FILE,
+  listDirectory,
+  type DirectoryEntry,
+  type GitIgnored,
+} from '../../../protocol/files/index.js';
 import { UPLOAD_DIRECTORY, UPLOAD_LIMITS } from '../../../protocol/wire/index.js';
 
 const MIB = 2 ** 20;
@@ -26,18 +31,22 @@ export interface PackedUpload {
 }
 
 /** Throws USAGE. */
-export function packDirectory(given: string): PackedUpload {
-  const packed = tryPackDirectory(given);
+export function packDirectory(given: string, gitIgnored?: GitIgnored): PackedUpload {
+  const packed = tryPackDirectory(given, gitIgnored);
   return 'excess' in packed ? refuse(given, `${packed.excess}. ${SCOPE}`) : packed;
 }
 
 /** Like `packDirectory`, but for a directory that is too large it returns which limit is exceeded. */
-export function tryPackDirectory(given: string): PackedUpload | { readonly excess: string } {
+export function tryPackDirectory(
+  given: string,
+  gitIgnored?: GitIgnored,
+): PackedUpload | { readonly excess: string } {
   try {
     if (!fs.statSync(given).isDirectory()) refuse(given, 'it is not a directory');
-    return pack(fs.realpathSync(given));
+    return pack(fs.realpathSync(given), gitIgnored);
   } catch (error) {
     if (error instanceof TepuiError && error.code === 'TOO_LARGE') return { excess: error.message };
+    if (error instanceof TepuiError && error.code === 'INVALID_ARGUMENT') refuse(given, error.message);
     const { syscall, code, path: file = given } = error as NodeJS.ErrnoException;
     if (syscall === undefined) throw error;
     if (file === given && code === 'ENOENT') refuse(given, 'there is no such directory');
@@ -57,10 +66,15 @@ export function formatSize(bytes: number): string {
   return bytes < MIB ? `${Math.ceil(bytes / 1024)} KiB` : `${Math.ceil((10 * bytes) / MIB) / 10} MiB`;
 }
 
-function pack(root: string): PackedUpload {
+function pack(root: string, gitIgnored: GitIgnored | undefined): PackedUpload {
   // The archive's own top directory counts as an entry.
-  const { entries: below, ...left } = listDirectory(root, {
+  const {
+    entries: below,
+    skipped,
+    hasIgnored,
+  } = listDirectory(root, {
     ignoring: true,
+    gitIgnored,
     mostEntries: LIMITS.entries - 1,
   });
   const found = [{ type: 'Directory', name: '' } as const, ...below];
@@ -84,7 +98,7 @@ function pack(root: string): PackedUpload {
   });
   const { gzip, sha256 } = packEntries(entries);
   checkSize(gzip.length, UPLOAD_LIMITS.bytes, 'compressed');
-  return { archive: gzip, sha256, files: files.length, ...left };
+  return { archive: gzip, sha256, files: files.length, skipped, hasIgnored };
 }
 
 function refuse(given: string, why: string): never {

@@ -1,6 +1,7 @@
 import { Option, type Command } from 'commander';
 import { addClientFlags, type CommandRunner } from '../context.js';
 import type { ApplyFlags } from '../services/apply-flags.js';
+import { gitIgnoredOption } from '../upload/flag.js';
 import { ABANDON_HELP } from './change-service.js';
 import {
   DEFAULT_FILE_HELP,
@@ -18,6 +19,7 @@ export function addApply(program: Command, run: CommandRunner): void {
     )
     .option('-f, --file <path...>', DEFAULT_FILE_HELP);
   addVariableFlags(command)
+    .addOption(gitIgnoredOption())
     .option('--role <role>', ROLE_HELP)
     .option('--build', 'Compose: build and push the images of the services with `build`')
     .addOption(

@@ -2,6 +2,7 @@ import type { Command } from 'commander';
 import { addClientFlags, type CommandRunner } from '../context.js';
 import { EXIT, describeError, errorJson, exitCodeOf } from '../exit.js';
 import type { ApplyFlags } from '../services/apply-flags.js';
+import { gitIgnoredOption } from '../upload/flag.js';
 import { ABANDON_HELP } from './change-service.js';
 import {
   DEFAULT_FILE_HELP,
@@ -19,6 +20,7 @@ export function addDiff(program: Command, run: CommandRunner): void {
     )
     .option('-f, --file <path...>', DEFAULT_FILE_HELP);
   addVariableFlags(command)
+    .addOption(gitIgnoredOption())
     .option('--role <role>', ROLE_HELP)
     .option('--registry <name>', REGISTRY_HELP)
     .option('--prune', 'also show the services and jobs of the same --manager that the files do not define')

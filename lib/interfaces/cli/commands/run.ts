@@ -15,8 +15,9 @@ import type { GangFlags } from '../gangs/job-spec.js';
 import { RunDownloads, type DownloadFlags } from '../run/download.js';
 import { InstanceRunner, type RunProgram, type CommandRunSpec } from '../run/runner.js';
 import { pairsOf, scalarsOf, type ResourceFlags } from '../run/task-flags.js';
+import { gitIgnoredOption, type UploadFlags } from '../upload/flag.js';
 
-interface RunFlags extends ClientFlags, GangFlags, ResourceFlags, DownloadFlags {
+interface RunFlags extends ClientFlags, GangFlags, ResourceFlags, UploadFlags, DownloadFlags {
   readonly gang?: boolean;
   readonly retries?: string;
   readonly output: boolean;
@@ -49,8 +50,9 @@ export function addRun(program: Command, run: CommandRunner): void {
     .option('--image <reference>', "run in this container image; a command replaces the image's entrypoint")
     .option(
       '--upload <directory>',
-      'send this directory along, and start the command in it; at most 4 GiB by default, or with --gang 32 MiB compressed; without .git, .env and what .gitignore or .tepuiignore names',
+      'send this directory along, and start the command in it; at most 4 GiB by default, or with --gang 32 MiB compressed; without .git, .env and what .tepuiignore names',
     )
+    .addOption(gitIgnoredOption())
     .option(
       '--download <path>',
       'bring this file or directory back from each task that succeeds, or from rank 0 of a gang; repeatable',

@@ -20,12 +20,13 @@ import { EXIT } from '../exit.js';
 import { pairsOf, scalarsOf, type ResourceFlags } from '../run/task-flags.js';
 import { schedulerCommand } from '../scheduler-details.js';
 import { printable } from '../table.js';
+import { gitIgnoredOption, type UploadFlags } from '../upload/flag.js';
 import { asAction } from '../verb.js';
 import { addSchedulerVerb, findScheduler, unknownScheduler, type SchedulerFlags } from './find.js';
 import { taskDetails, taskJson } from './task-text.js';
 import { note, untilEnded, withScheduler } from './wait.js';
 
-interface SubmitFlags extends SchedulerFlags, ResourceFlags {
+interface SubmitFlags extends SchedulerFlags, ResourceFlags, UploadFlags {
   readonly id?: string;
   readonly wait?: boolean;
   readonly create?: boolean;
@@ -66,6 +67,7 @@ export function addSubmit(noun: Command, run: CommandRunner): void {
       'upload this file or directory, which the task finds at the path (default: its name); repeatable',
       collect,
     )
+    .addOption(gitIgnoredOption())
     .option('--output <path>', 'store this file or directory when the task succeeds; repeatable', collect)
     .option('--role <role>', "use only this one of the scheduler's roles")
     .option('--user <name>', 'the user to run as on agents that run as root')
@@ -99,7 +101,8 @@ async function submit(
   let isSubmitted = false;
   const code = await withScheduler(context, options, spec.id, async (scheduler, signal) => {
     const references: [string, FileReference][] = [];
-    for (const [target, file] of inputs) references.push([target, await scheduler.upload(file, { signal })]);
+    for (const [target, file] of inputs)
+      references.push([target, await scheduler.upload(file, { signal, gitIgnored: flags.gitIgnored })]);
     const before = flags.id === undefined ? null : await readTask().catch(() => null);
     await scheduler.submit({ ...spec, inputs: Object.fromEntries(references) });
     isSubmitted = true;

@@ -1,7 +1,8 @@
 import type { ComposeOptions, VariableSources } from '../../../workloads/spec-files/read/index.js';
 import type { ClientFlags } from '../context.js';
+import type { UploadFlags } from '../upload/flag.js';
 
-export interface ApplyFlags extends ClientFlags, VariableSources, ComposeOptions {
+export interface ApplyFlags extends ClientFlags, VariableSources, ComposeOptions, UploadFlags {
   readonly file?: readonly string[];
   readonly validate?: boolean;
   readonly dryRun?: boolean;

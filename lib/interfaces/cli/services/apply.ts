@@ -131,7 +131,7 @@ async function checkAsMasters({ flags }: Context<ApplyFlags>, { loaded, compose 
   try {
     validateApply(specs, flags.manager ?? compose?.manager ?? '');
     if (specs.some((spec) => localUpload(spec) !== undefined))
-      (await import('../../../client/operator/uploads/index.js')).packUploads(specs, '.');
+      (await import('../../../client/operator/uploads/index.js')).packUploads(specs, '.', flags.gitIgnored);
   } catch (error) {
     throw withPlaces(error, loaded);
   }
@@ -246,10 +246,17 @@ async function submitFiles(
   };
 }
 
-async function uploadOptions({ io, json }: Context, loaded: readonly LoadedSpec[]): Promise<ApplyOptions> {
+async function uploadOptions(
+  { io, json, flags }: Context<ApplyFlags>,
+  loaded: readonly LoadedSpec[],
+): Promise<ApplyOptions> {
   if (loaded.every(({ spec }) => localUpload(spec) === undefined)) return {};
   const { describeUpload } = await import('../upload/describe.js');
-  return { uploadFrom: '.', onUpload: json ? undefined : (upload) => io.err(describeUpload(upload)) };
+  return {
+    uploadFrom: '.',
+    gitIgnored: flags.gitIgnored,
+    onUpload: json ? undefined : (upload) => io.err(describeUpload(upload)),
+  };
 }
 
 async function sendSpecs(

@@ -6,10 +6,11 @@ import { formatSize, shrinkingAdvice } from '../../../client/operator/uploads/in
 import type { DirectoryEntry, DirectoryListing } from '../../../protocol/files/index.js';
 import { filesService } from '../../../protocol/wire/index.js';
 import { untilInterrupted, withOperator } from '../commands/with-operator.js';
-import type { Context } from '../context.js';
+import type { ClientFlags, Context } from '../context.js';
 import { EXIT } from '../exit.js';
 import { printable } from '../table.js';
 import { describeUpload } from './describe.js';
+import type { UploadFlags } from './flag.js';
 
 /** Far below the default of `files.leaseMs`. A renewal may make the masters verify the whole file. */
 const RENEW_MS = 900_000;
@@ -18,7 +19,7 @@ const NEVER_STORED_BYTES = 2 ** 33;
 
 /** Renews the file's lease while `use` runs. The masters delete the file when the lease ends. */
 export function withStoredUpload(
-  context: Context,
+  context: Context<ClientFlags & UploadFlags>,
   directory: string,
   use: (reference: FileReference) => Promise<number>,
 ): Promise<number> {
@@ -38,7 +39,7 @@ export function withStoredUpload(
 }
 
 async function storeDirectory(
-  context: Context,
+  context: Context<ClientFlags & UploadFlags>,
   directory: string,
   signal: AbortSignal,
 ): Promise<FileReference> {
@@ -54,7 +55,7 @@ async function storeDirectory(
   };
   const client = new FileClient(context.connection, context.io.ports(context.connection));
   try {
-    return await client.upload(directory, { signal, onListed });
+    return await client.upload(directory, { signal, onListed, gitIgnored: context.flags.gitIgnored });
   } catch (cause) {
     const isTooLarge =
       cause instanceof TepuiError && ['TOO_LARGE', 'FILES_FULL', 'UNSUPPORTED'].includes(cause.code);

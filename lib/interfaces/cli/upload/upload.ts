@@ -7,9 +7,10 @@ import {
   type PackedUpload,
 } from '../../../client/operator/uploads/index.js';
 import { UPLOAD_LIMITS, storedUploadUri, uploadUri, uploadsService } from '../../../protocol/wire/index.js';
-import type { Context } from '../context.js';
+import type { ClientFlags, Context } from '../context.js';
 import { EXIT } from '../exit.js';
 import { describeUpload } from './describe.js';
+import type { UploadFlags } from './flag.js';
 import { withStoredUpload } from './stored.js';
 import { untilInterrupted, withOperator } from '../commands/with-operator.js';
 
@@ -23,11 +24,11 @@ const TIMEOUT_MS = 30_000;
  * replicated state goes to the store of files, which masters and agents of release 0.5.0 lack.
  */
 export function withTaskUpload(
-  context: Context,
+  context: Context<ClientFlags & UploadFlags>,
   directory: string,
   use: (uri: ReturnType<typeof uploadUri>) => Promise<number>,
 ): Promise<number> {
-  const packed = tryPackDirectory(directory);
+  const packed = tryPackDirectory(directory, context.flags.gitIgnored);
   return 'excess' in packed
     ? withStoredUpload(context, directory, (reference) => use(storedUploadUri(reference)))
     : withPackedUpload(context, directory, packed, (id) => use(uploadUri(id)));
@@ -35,12 +36,13 @@ export function withTaskUpload(
 
 /** Sends a directory for a job. Its spec names the upload, so the upload must be in the replicated state. */
 export function withJobUpload(
-  context: Context,
+  context: Context<ClientFlags & UploadFlags>,
   directory: string,
   use: (id: string) => Promise<number>,
   isStillNeeded: () => boolean,
 ): Promise<number> {
-  return withPackedUpload(context, directory, packDirectory(directory), use, isStillNeeded);
+  const packed = packDirectory(directory, context.flags.gitIgnored);
+  return withPackedUpload(context, directory, packed, use, isStillNeeded);
 }
 
 /**

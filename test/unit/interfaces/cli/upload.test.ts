@@ -26,7 +26,7 @@ describe('the archive of an upload', () => {
     sent: Record<string, string>;
     skipped: Record<string, readonly string[]>;
   } {
-    const { archive, skipped } = packDirectory(at(directory));
+    const { archive, skipped } = packDirectory(at(directory), 'skip');
     const sent: Record<string, string> = {};
     const onReadEntry = (entry: ReadEntry): void => {
       if (entry.type !== 'Directory')
@@ -52,6 +52,16 @@ describe('the archive of an upload', () => {
       'by default': ['.env', '.git/', 'a/.env.local'],
       'by .gitignore': ['a/big.pt', 'data/'],
     });
+  });
+
+  it('is refused for files that Git ignores, with the first ten of them and a remedy', () => {
+    write({
+      '.gitignore': '*.csv',
+      ...Object.fromEntries(Array.from('abcdefghijkl', (one) => [`${one}.csv`, ''])),
+    });
+    const message =
+      /^cannot upload .*: Git ignores "a.csv", .*"j.csv" and 2 more.*\.tepuiignore.*--git-ignored/;
+    assert.throws(() => packDirectory(dir.path), { code: 'USAGE', message });
   });
 
   it('lets .tepuiignore overrule both, also for a whole directory', () => {

@@ -28,7 +28,7 @@ export function fileCases(rig: ConformanceRig): void {
     const [source, copy, longName] = [gates.file('source'), gates.file('new/copy'), 'é'.repeat(60)];
     mkdirSync(`${source}/a`, { recursive: true });
     writeFileSync(`${source}/a/run`, 'hi\n', { mode: 0o700 });
-    const ignored = { '.env': 'secret', '.gitignore': '*.log\n.gitignore\n', 'a/x.log': '' };
+    const ignored = { '.env': 'secret', '.gitignore': '*.pyc\n.gitignore\n', 'a/x.pyc': '' };
     for (const [name, text] of Object.entries({ 'a.txt': '', [longName]: 'x', ...ignored }))
       writeFileSync(`${source}/${name}`, text);
     symlinkSync(longName, `${source}/link`);
@@ -39,6 +39,13 @@ export function fileCases(rig: ConformanceRig): void {
     assert.deepEqual(await a.ask('upload', { path: copy }), { file });
     assert.equal((await a.ask('download', { file, path: source }))['error'], 'INVALID_ARGUMENT');
     assert.ok(existsSync(`${source}/.env`), 'a directory with other content stays');
+  });
+
+  it('refuses to upload a directory with a file that Git ignores', async () => {
+    const [a, source] = [await rig.scheduler('r1', 'connect', 'ignored'), rig.gates().file('project')];
+    mkdirSync(source);
+    for (const name of ['.gitignore', 'a.csv', 'b.csv']) writeFileSync(`${source}/${name}`, 'b.csv');
+    assert.equal((await a.ask('upload', { path: source }))['error'], 'INVALID_ARGUMENT');
   });
 
   it('passes files from the program through two tasks and back, beside a leader kill', async () => {
