@@ -13,6 +13,9 @@ import (
 // maxRegisterPause limits the pause between two tries to create a registration's znode again.
 const maxRegisterPause = 3 * time.Second
 
+// timeoutsToWait allows for changes of the leader, each of which starts the timeout of a crashed client's session again.
+const timeoutsToWait = 3
+
 // Registration is an ephemeral znode that is created again whenever it is gone.
 type Registration struct {
 	// Path is the znode.
@@ -26,6 +29,8 @@ type Registration struct {
 	created, ended chan struct{}
 	// obstacle is the NODE_EXISTS for whose znode the registration waits.
 	obstacle atomic.Pointer[Error]
+	// ownerTimeoutMs is the timeout of the last obstacle's session.
+	ownerTimeoutMs atomic.Uint64
 
 	// Only keep uses these until ended is closed.
 	err     error
@@ -36,13 +41,16 @@ type Registration struct {
 // a lost znode session and after a deletion, through any outage. ctx limits only the first creation.
 //
 // If another session's ephemeral znode is in the way, as after a restart of the program, Register waits for it to go
-// for at most the call timeout. Then, and for any other znode at once, it fails with [ErrNodeExists].
+// for up to three timeouts of that session, or the call timeout if that is longer. Then, and for any other znode at
+// once, it fails with [ErrNodeExists].
 func (t *Tree) Register(ctx context.Context, path string, data []byte) (*Registration, error) {
 	if ctx.Err() != nil {
 		return nil, notDone(context.Cause(ctx))
 	}
-	ctx, done := t.masters.limit(ctx)
-	defer done()
+	ctx, unlink := link(ctx, t.masters.ctx)
+	defer unlink()
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
 	create := &pb.Operation_Register_{Register: &pb.Operation_Register{Data: bytes.Clone(data)}}
 	r := &Registration{
 		Path: path, tree: t, create: &pb.Operation{Path: path, Kind: create},
@@ -50,6 +58,12 @@ func (t *Tree) Register(ctx context.Context, path string, data []byte) (*Registr
 	}
 	r.ctx, r.stop = context.WithCancel(t.masters.ctx)
 	go r.keep()
+	go func() {
+		began := time.Now()
+		sleep(ctx, t.masters.config.CallTimeout)
+		sleep(ctx, timeoutsToWait*milliseconds(r.ownerTimeoutMs.Load())-time.Since(began))
+		cancel(context.DeadlineExceeded)
+	}()
 	select {
 	case <-r.created:
 		return r, nil
@@ -121,16 +135,18 @@ func (r *Registration) createIn(l *lease) error {
 
 // awaitObstacle waits for another session's ephemeral znode to go. For any other znode, it returns exists.
 func (r *Registration) awaitObstacle(l *lease, exists *Error) error {
-	znode, err := r.tree.Get(r.ctx, r.Path)
+	reply, err := r.tree.readExisting(r.ctx, &pb.ReadZnodeRequest{Path: r.Path, WithoutData: true})
 	if errors.Is(err, ErrNoNode) {
 		return nil
 	} else if err != nil {
 		return err
 	}
+	znode := reply.Znode
 	isOwn := r.removal != nil && r.removal.czxid == znode.Stat.GetCzxid()
 	if owner := znode.Stat.GetEphemeralOwner(); !isOwn && (owner == "" || owner == l.id) {
 		return exists
 	}
+	r.ownerTimeoutMs.Store(reply.GetOwnerTimeoutMs())
 	r.obstacle.Store(exists)
 	defer r.obstacle.Store(nil)
 	r.awaitDeletion(l, znode.Stat.GetCzxid())

@@ -3,6 +3,7 @@
 import asyncio
 from collections.abc import Coroutine, Generator
 from contextlib import aclosing
+from time import monotonic
 from typing import Any
 
 from . import op
@@ -15,6 +16,9 @@ from .errors import NotDoneError, OutcomeUnknownError, TepuiError, with_certaint
 from .proto.common import Refusal
 from .proto.znodes import Operation, TransactReply, ZnodeRequest
 from .watches import State, watch
+
+#: A crashed client's session ends after its timeout, but a new leader starts that timeout again.
+_TIMEOUTS_TO_WAIT = 3
 
 
 class Registration:
@@ -47,6 +51,8 @@ class ZnodeKeeper:
         self._own: tuple[ZnodeSession, int] | None = None
         #: The refusal that says that another session's znode is in the way.
         self._obstacle: TepuiError | None = None
+        #: For how many seconds that znode may outlive its owner.
+        self._obstacle_seconds = 0.0
         self._left_behind: TepuiError | None = None
 
     async def release(self) -> None:
@@ -60,8 +66,14 @@ class ZnodeKeeper:
         self._stream.ended.check()
         task = self._stream.background.start(self._keep())
         task.add_done_callback(lambda _: self._gone.set(self._released.error or self._closed()))
+        began = monotonic()
         try:
-            await race(self._started.wait(), self._gone, timeout=timeout)
+            try:
+                await race(self._started.wait(), self._gone, timeout=timeout)
+            except TimeoutError:
+                if (left := began + self._obstacle_seconds - monotonic()) <= 0:
+                    raise
+                await race(self._started.wait(), self._gone, timeout=left)
         except BaseException as error:
             self._released.set(cause := self._obstacle or self._stream.cause_of_delay())
             if isinstance(error, TimeoutError):
@@ -103,6 +115,7 @@ class ZnodeKeeper:
             if not self._started.is_set() and reply.znode.stat.ephemeral_owner in ("", session.id):
                 raise
             self._obstacle, czxid = error, reply.znode.stat.czxid
+            self._obstacle_seconds = _TIMEOUTS_TO_WAIT * reply.owner_timeout_ms / 1000
         await race(self._until_deleted(czxid), self._released, session.ended)
 
     async def _until_deleted(self, czxid: int) -> None:

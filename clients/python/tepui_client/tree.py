@@ -131,7 +131,7 @@ class Tree:
         """Creates an ephemeral znode with its parents, and again whenever it is lost, until it is released.
 
         Use it with `await` or `async with`. If another session's znode is in the way, as after a restart, it
-        waits for at most `call_timeout`.
+        waits for up to three timeouts of that session, or `call_timeout` if that is longer.
         """
         return Registering(ZnodeKeeper(self._stream, self._sessions, path, data), self._masters.timeout)
 

@@ -1,6 +1,6 @@
-import { TepuiError } from '../../base/primitives/index.js';
+import { TepuiError, formatDuration } from '../../base/primitives/index.js';
 import { asTepuiError } from '../../protocol/net/index.js';
-import type { Stat } from '../../protocol/wire/index.js';
+import type { api } from '../../protocol/wire/index.js';
 import { closedError } from '../connection/requests.js';
 import { creationFailed, deleteOwnedZnode } from './owned-znodes.js';
 import type { SessionOpener } from './session-opener.js';
@@ -11,13 +11,15 @@ import type { ZnodeSession } from './znode-session.js';
 /** How often to look whether another session's znode has gone, and how long to pause after an error. */
 const POLL_MS = 200;
 const RETRY_MS = 1000;
+/** A crashed client's session ends after its timeout, but a new leader starts that timeout again. */
+const TIMEOUTS_TO_WAIT = 3;
 
 export interface RegistrationPorts {
   readonly stream: ZnodeStream;
   readonly sessions: SessionOpener;
   /** Aborts when the `Tree` is closed. */
   readonly closed: AbortSignal;
-  exists(): Promise<Stat | null>;
+  read(): Promise<api.ReadZnodeReply>;
   watch(signal: AbortSignal): AsyncIterable<WatchUpdate>;
 }
 
@@ -92,11 +94,11 @@ export class Registrar {
     );
   }
 
-  /** Waits for at most `waitMs` while another session's ephemeral znode is in the way. */
+  /** While another session's znode is in the way, waits until that session would have expired, and at least `waitMs`. */
   private async create(waitMs: number): Promise<Incarnation> {
     const { path, data, ports } = this;
     const { clock } = ports.stream.context.world;
-    const deadlineAt = clock.monotonicMs() + waitMs;
+    const startedAt = clock.monotonicMs();
     for (;;) {
       if (this.stop.signal.aborted) throw closedError();
       const session = ports.sessions.current();
@@ -111,22 +113,21 @@ export class Registrar {
         creationFailed(session, `the znode ${path}`, error);
         if (error.code !== 'NODE_EXISTS') throw error;
       }
-      for (
-        let stat = await ports.exists();
-        stat !== null && !this.stop.signal.aborted;
-        stat = await ports.exists()
-      ) {
-        if (stat.ephemeralOwner === '')
+      for (;;) {
+        const { znode, owner_timeout_ms: timeoutMs = 0 } = await ports.read();
+        if (znode === undefined || this.stop.signal.aborted) break;
+        const [owner, waitedMs] = [znode.stat!.ephemeral_owner, clock.monotonicMs() - startedAt];
+        if (owner === '')
           throw new TepuiError(
             'NODE_EXISTS',
             `${path} is a persistent znode; delete it, or register another path`,
           );
-        if (stat.ephemeralOwner === session.id)
+        if (owner === session.id)
           throw new TepuiError('NODE_EXISTS', `this client already has the ephemeral znode ${path}`);
-        if (clock.monotonicMs() >= deadlineAt)
+        if (waitedMs >= Math.max(waitMs, TIMEOUTS_TO_WAIT * timeoutMs))
           throw new TepuiError(
             'NODE_EXISTS',
-            `znode session ${stat.ephemeralOwner} keeps ${path}; register another path`,
+            `znode session ${owner} still has ${path} after ${formatDuration(waitedMs)}; stop the program that has it, or register another path`,
           );
         await this.pause(POLL_MS);
       }

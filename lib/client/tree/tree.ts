@@ -213,16 +213,16 @@ export class Tree {
   /**
    * Creates an ephemeral znode in the way of `put`, and creates it again whenever it is lost or deleted, until it
    * is released. If another client's ephemeral znode is in the way, as after a restart of the program, the call waits
-   * for up to `callTimeoutMs`, and then rejects with NODE_EXISTS.
+   * for up to three timeouts of that client's session, or `callTimeoutMs` if that is longer. Then it rejects with NODE_EXISTS.
    */
   register(path: string, data?: ZnodeData): Promise<Registration>;
   async register(path: string, data: ZnodeData = NO_DATA, ...further: unknown[]): Promise<Registration> {
     checkPath(path);
     checkNoFurtherArguments('register', further);
     const { stream, sessions } = this;
-    const exists = () => this.exists(path);
+    const read = () => this.readMetadata('exists', path, {});
     const watch = (signal: AbortSignal) => this.watch(path, { signal });
-    const ports = { stream, sessions, closed: this.closing.signal, exists, watch };
+    const ports = { stream, sessions, closed: this.closing.signal, read, watch };
     return new Registrar(ports, path, dataBytes(data)).register();
   }
 

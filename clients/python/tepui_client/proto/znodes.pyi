@@ -262,16 +262,18 @@ class ReadZnodeRequest(_message.Message):
     def __init__(self, path: _Optional[str] = ..., consistency: _Optional[_Union[_common_pb2.ReadConsistency, str]] = ..., without_data: _Optional[bool] = ..., children: _Optional[bool] = ..., acl: _Optional[bool] = ...) -> None: ...
 
 class ReadZnodeReply(_message.Message):
-    __slots__ = ("index", "znode", "children", "acl")
+    __slots__ = ("index", "znode", "children", "acl", "owner_timeout_ms")
     INDEX_FIELD_NUMBER: _ClassVar[int]
     ZNODE_FIELD_NUMBER: _ClassVar[int]
     CHILDREN_FIELD_NUMBER: _ClassVar[int]
     ACL_FIELD_NUMBER: _ClassVar[int]
+    OWNER_TIMEOUT_MS_FIELD_NUMBER: _ClassVar[int]
     index: int
     znode: ZnodeState
     children: _containers.RepeatedScalarFieldContainer[str]
     acl: _containers.RepeatedCompositeFieldContainer[Acl]
-    def __init__(self, index: _Optional[int] = ..., znode: _Optional[_Union[ZnodeState, _Mapping]] = ..., children: _Optional[_Iterable[str]] = ..., acl: _Optional[_Iterable[_Union[Acl, _Mapping]]] = ...) -> None: ...
+    owner_timeout_ms: int
+    def __init__(self, index: _Optional[int] = ..., znode: _Optional[_Union[ZnodeState, _Mapping]] = ..., children: _Optional[_Iterable[str]] = ..., acl: _Optional[_Iterable[_Union[Acl, _Mapping]]] = ..., owner_timeout_ms: _Optional[int] = ...) -> None: ...
 
 class ReadSubtreeRequest(_message.Message):
     __slots__ = ("path", "consistency")

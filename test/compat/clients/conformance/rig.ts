@@ -1,6 +1,6 @@
 import { fileURLToPath } from 'node:url';
 import { TestCluster } from '../../../../chaos/test-kit.js';
-import { Tree, type ConnectionOptions } from '../../../../lib/client/index.js';
+import { Tree, type TreeOptions } from '../../../../lib/client/index.js';
 import { parseAddress } from '../../../../lib/protocol/net/index.js';
 import { Program } from '../../../support/program.js';
 import { TcpPath } from '../../../support/tcp-path.js';
@@ -76,7 +76,7 @@ export class ConformanceRig {
   }
 
   /** Returns a further `Tree` for the suite itself. */
-  connect(options: ConnectionOptions): Tree {
+  connect(options: TreeOptions): Tree {
     const tree = new Tree(options);
     this.defer(() => tree.close());
     return tree;

@@ -1409,11 +1409,14 @@ type ReadZnodeReply struct {
 	// The revision of the state that was read.
 	Index uint64 `protobuf:"varint,1,opt,name=index,proto3" json:"index,omitempty"`
 	// Absent if the znode does not exist.
-	Znode         *ZnodeState `protobuf:"bytes,2,opt,name=znode,proto3" json:"znode,omitempty"`
-	Children      []string    `protobuf:"bytes,3,rep,name=children,proto3" json:"children,omitempty"`
-	Acl           []*Acl      `protobuf:"bytes,4,rep,name=acl,proto3" json:"acl,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Znode    *ZnodeState `protobuf:"bytes,2,opt,name=znode,proto3" json:"znode,omitempty"`
+	Children []string    `protobuf:"bytes,3,rep,name=children,proto3" json:"children,omitempty"`
+	Acl      []*Acl      `protobuf:"bytes,4,rep,name=acl,proto3" json:"acl,omitempty"`
+	// For an ephemeral znode: the timeout of its session, in ms. After a crash of its owner, the znode stays for that long.
+	// A new leader gives every session its whole timeout again. Masters of release 0.6.0 do not set it.
+	OwnerTimeoutMs *uint64 `protobuf:"varint,5,opt,name=owner_timeout_ms,json=ownerTimeoutMs,proto3,oneof" json:"owner_timeout_ms,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *ReadZnodeReply) Reset() {
@@ -1472,6 +1475,13 @@ func (x *ReadZnodeReply) GetAcl() []*Acl {
 		return x.Acl
 	}
 	return nil
+}
+
+func (x *ReadZnodeReply) GetOwnerTimeoutMs() uint64 {
+	if x != nil && x.OwnerTimeoutMs != nil {
+		return *x.OwnerTimeoutMs
+	}
+	return 0
 }
 
 // The read is refused with TOO_LARGE if the subtree has more than 250,000 znodes or 128 MiB, or if the names of one
@@ -3204,12 +3214,14 @@ const file_tepui_v1_znodes_proto_rawDesc = "" +
 	"\vconsistency\x18\x02 \x01(\x0e2\x19.tepui.v1.ReadConsistencyR\vconsistency\x12!\n" +
 	"\fwithout_data\x18\x03 \x01(\bR\vwithoutData\x12\x1a\n" +
 	"\bchildren\x18\x04 \x01(\bR\bchildren\x12\x10\n" +
-	"\x03acl\x18\x05 \x01(\bR\x03acl\"\x8f\x01\n" +
+	"\x03acl\x18\x05 \x01(\bR\x03acl\"\xd3\x01\n" +
 	"\x0eReadZnodeReply\x12\x14\n" +
 	"\x05index\x18\x01 \x01(\x04R\x05index\x12*\n" +
 	"\x05znode\x18\x02 \x01(\v2\x14.tepui.v1.ZnodeStateR\x05znode\x12\x1a\n" +
 	"\bchildren\x18\x03 \x03(\tR\bchildren\x12\x1f\n" +
-	"\x03acl\x18\x04 \x03(\v2\r.tepui.v1.AclR\x03acl\"e\n" +
+	"\x03acl\x18\x04 \x03(\v2\r.tepui.v1.AclR\x03acl\x12-\n" +
+	"\x10owner_timeout_ms\x18\x05 \x01(\x04H\x00R\x0eownerTimeoutMs\x88\x01\x01B\x13\n" +
+	"\x11_owner_timeout_ms\"e\n" +
 	"\x12ReadSubtreeRequest\x12\x12\n" +
 	"\x04path\x18\x01 \x01(\tR\x04path\x12;\n" +
 	"\vconsistency\x18\x02 \x01(\x0e2\x19.tepui.v1.ReadConsistencyR\vconsistency\"r\n" +
@@ -3485,6 +3497,7 @@ func file_tepui_v1_znodes_proto_init() {
 		(*TransactReply_Refused)(nil),
 	}
 	file_tepui_v1_znodes_proto_msgTypes[9].OneofWrappers = []any{}
+	file_tepui_v1_znodes_proto_msgTypes[12].OneofWrappers = []any{}
 	file_tepui_v1_znodes_proto_msgTypes[27].OneofWrappers = []any{}
 	file_tepui_v1_znodes_proto_msgTypes[29].OneofWrappers = []any{}
 	file_tepui_v1_znodes_proto_msgTypes[30].OneofWrappers = []any{}

@@ -36,5 +36,8 @@ export function readReply(
   const found = readZnode(stateMachine, caller, request);
   if (found === null) return { index, children: [], acl: [] };
   const znode = { path: request.path, data: found.znode.data, stat: apiStat(found.znode.stat) };
-  return { index, znode, children: found.children, acl: found.acl.map(apiAcl) };
+  const reply: api.ReadZnodeReply = { index, znode, children: found.children, acl: found.acl.map(apiAcl) };
+  const { ephemeralOwner } = found.znode.stat;
+  const owner = ephemeralOwner === null ? null : stateMachine.coordination.get(ephemeralOwner);
+  return owner === null ? reply : Object.assign(reply, { owner_timeout_ms: owner.timeoutMs });
 }

@@ -72,6 +72,19 @@ export function recipeCases(rig: ConformanceRig): void {
     assert.equal(await exists(path), false);
   });
 
+  it("waits for a crashed owner's session, although that outlasts its own timeouts", async () => {
+    const restarted = rig.open('r2', { CONFORMANCE_CALL_TIMEOUT_MS: '2000' });
+    const [path, route] = ['/services/slow', rig.pathTo(rig.cluster.addresses[0]!)];
+    await restarted.ask('get', { path: '/' });
+    const options = { addresses: [await route.open()], token: rig.cluster.token, sessionTimeoutMs: 12_000 };
+    const former = rig.connect(options);
+    await former.register(path, 'before');
+    route.sever();
+    await former.close();
+    assert.deepEqual(await restarted.ask('register', { path, data: 'after' }), {});
+    assert.equal((await rig.tree.get(path)).text(), 'after');
+  });
+
   it("neither takes nor deletes somebody else's znode", async () => {
     const [a, b] = [rig.open('r1'), rig.open('r2', { CONFORMANCE_CALL_TIMEOUT_MS: '2000' })];
     const path = '/services/taken';
