@@ -131,6 +131,16 @@ describe("the commands for a scheduler's tasks", function () {
     await assertRefused(/\(failed\) has no value/, 'tasks', 'fails', id, '--value');
   });
 
+  it('say that an id is taken, by an open task and in JSON', async () => {
+    const submit = ['submit', 'taken', '--create', '--id', 'huge', '--cpus', '64'];
+    const earlierState = async (): Promise<unknown> =>
+      (JSON.parse(await tepui(...submit, '--json', '--', 'true')) as { earlierState: unknown }).earlierState;
+    assert.equal(await earlierState(), null);
+    assert.match((await attempt(...submit, '--', 'true')).stderr, /already waiting, and was not added again/);
+    await tepui('cancel', 'taken', 'huge');
+    assert.equal(await earlierState(), 'failed');
+  });
+
   it('run a task without waiting for it, and an id again only once it is forgotten', async () => {
     const command = ['--', 'sh', '-c', `echo x >> ${at('runs')}; wc -l < ${at('runs')} > $TEPUI_RESULT`];
     const id = (await tepui('submit', 'once', '--create', ...command)).trim();

@@ -112,6 +112,28 @@ describe('a scheduler in the web UI', () => {
     await tab.main.getByRole('region', { name: 'Value' }).getByText('42').waitFor();
   });
 
+  it('says that nothing new runs if the id is that of an open or an ended task', async () => {
+    const scheduler = await start('twice', 'only');
+    await tab.go('schedulers');
+    await tab.follow('twice');
+    const dialog = tab.page.getByRole('dialog');
+    const submit = async (): Promise<void> => {
+      await tab.button('Submit').click();
+      await dialog.getByLabel('Shell command').fill('sleep 600');
+      await dialog.getByLabel(/^Id/).fill('long');
+      await dialog.getByRole('button', { name: 'Submit' }).click();
+    };
+    await submit();
+    await tab.page.getByText('The task is submitted. Its id is long.').waitFor();
+    await submit();
+    await tab.page.getByText('The task long already waits or runs').waitFor();
+    await scheduler.cancel('long');
+    await scheduler.result('long').catch(() => undefined);
+    await submit();
+    await dialog.getByText('The task long has already run').waitFor();
+    await dialog.getByRole('button', { name: 'Cancel' }).click();
+  });
+
   it('is listed after it has finished, until it is removed', async () => {
     const scheduler = await start('done', 'only');
     await scheduler.run({ id: 'good', ...SMALL });

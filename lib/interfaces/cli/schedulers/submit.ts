@@ -106,20 +106,23 @@ async function submit(
     const before = flags.id === undefined ? null : await readTask().catch(() => null);
     await scheduler.submit({ ...spec, inputs: Object.fromEntries(references) });
     isSubmitted = true;
-    if (before !== null && before.endedMs > 0 && before.state !== 'waiting') {
+    if (before?.state === 'waiting' || before?.state === 'running')
+      note(context, `the task is already ${before.state}, and was not added again`);
+    else if (before !== null) {
       const forget = schedulerCommand('forget', { name, principal: principal ?? '' }, spec.id);
       note(
         context,
         `the task has already run, and keeps its result; to run it again, use \`${forget}\` first`,
       );
     }
+    const earlierState = before?.state ?? null;
     if (flags.wait !== true) {
-      context.print({ id: spec.id }, () => `${printable(spec.id)}\n`);
+      context.print({ id: spec.id, earlierState }, () => `${printable(spec.id)}\n`);
       return EXIT.done;
     }
     await untilEnded(context, scheduler, spec.id);
     const task = await readTask();
-    context.print(taskJson(task, true), () => taskDetails(task));
+    context.print({ ...taskJson(task, true), earlierState }, () => taskDetails(task));
     return task.state === 'succeeded' ? EXIT.done : EXIT.endedBadly;
   });
   if (code === EXIT.interrupted && isSubmitted) {

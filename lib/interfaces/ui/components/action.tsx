@@ -14,7 +14,7 @@ export const toast = new ObservableValue<{ readonly text: string } | null>(null)
 interface ActionProps {
   readonly label: string;
   readonly question: string;
-  readonly done: string;
+  readonly done?: string;
   readonly danger?: boolean;
   readonly small?: boolean;
   /** For a dialog with much to read. */
@@ -65,7 +65,7 @@ export function Confirm({
     setBusy(true);
     try {
       const remark = await run(new FormData(form));
-      toast.set({ text: typeof remark === 'string' ? `${done} ${remark}` : done });
+      toast.set({ text: [done, remark].filter((one) => typeof one === 'string').join(' ') });
       dialog.current?.close();
     } catch (thrown) {
       setError(asApiError(thrown));

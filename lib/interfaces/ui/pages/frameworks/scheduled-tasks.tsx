@@ -22,11 +22,15 @@ const STEPS_PER_CALL = 500;
 const OPEN: readonly Phase[] = ['WAITING', 'RUNNING'];
 
 /** Takes steps on a scheduler, and throws the first refusal. */
-async function takeSteps({ id }: api.SchedulerSummary, steps: readonly object[]): Promise<void> {
+async function takeSteps(
+  { id }: api.SchedulerSummary,
+  steps: readonly object[],
+): Promise<JsonForm<api.StepAnswer>[]> {
   const { answers } = await call('Schedulers/UpdateScheduler', { scheduler: { id }, steps });
   const refusal = answers.find((answer) => answer.refusal !== undefined)?.refusal;
   // The other steps have taken effect.
   if (refusal !== undefined) throw new ApiError({ ...refusal, outcome_unknown: steps.length > 1 });
+  return answers;
 }
 
 async function stepForAll(
@@ -139,17 +143,17 @@ function SubmitTask({ scheduler }: Props) {
       mem_mb: Number(text('mem')),
       retries: Number(text('retries')),
     };
-    await takeSteps(scheduler, [{ submit: { spec } }]);
-    return `Its id is ${id}.`;
+    const [answer] = await takeSteps(scheduler, [{ submit: { spec, watch: true } }]);
+    if (answer?.joined !== true) return `The task is submitted. Its id is ${id}.`;
+    if (OPEN.includes(answer.task!.phase))
+      return `The task ${id} already waits or runs, and was not added again. It now has these resources and retries.`;
+    throw new ApiError({
+      code: 'NODE_EXISTS',
+      message: `The task ${id} has already run, and keeps its result. To run it again, forget it first, or give another id.`,
+    });
   };
   return (
-    <Action
-      small
-      label="Submit"
-      question={`Submit a task to ${scheduler.name}`}
-      done="The task is submitted."
-      run={submit}
-    >
+    <Action small label="Submit" question={`Submit a task to ${scheduler.name}`} run={submit}>
       <label class="field">
         Shell command
         <textarea name="command" rows={3} required spellcheck={false} />
