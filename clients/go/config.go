@@ -24,7 +24,7 @@ import (
 type Config struct {
 	// Masters are gRPC addresses, as host:port.
 	Masters []string
-	// CA holds certificates in PEM. It turns TLS on, and no other CA is trusted.
+	// CA holds certificates in PEM. It turns TLS on, and no other CA is trusted. To follow a file, use [Config.LoadTLS].
 	CA []byte
 	// Certificate is a client certificate. It needs CA.
 	Certificate *tls.Certificate
@@ -38,6 +38,8 @@ type Config struct {
 	CallTimeout time.Duration
 	// SessionTimeout is how long a Tree's ephemeral znodes and locks outlive its last contact. Default: 10 s.
 	SessionTimeout time.Duration
+
+	files *tlsFiles // nil unless LoadTLS was called
 }
 
 // ConfigFromEnv reads the variables of the tepui command: TEPUI_MASTERS, TEPUI_TOKEN, TEPUI_TLS_CA, TEPUI_TLS_CERT,
@@ -63,22 +65,8 @@ func ConfigFromEnv() (Config, error) {
 			return string(text), nil
 		}
 	}
-	if file := os.Getenv("TEPUI_TLS_CA"); file != "" {
-		var err error
-		if config.CA, err = os.ReadFile(file); err != nil {
-			return Config{}, newError(ErrInvalidArgument, "TEPUI_TLS_CA: %v", err)
-		}
-	}
-	if cert, key := os.Getenv("TEPUI_TLS_CERT"), os.Getenv("TEPUI_TLS_KEY"); cert != "" || key != "" {
-		// The error for a missing file would quote the key.
-		if strings.Contains(cert+key, "-----BEGIN") {
-			return Config{}, newError(ErrInvalidArgument, "TEPUI_TLS_CERT and TEPUI_TLS_KEY must name PEM files, and not hold their text")
-		}
-		pair, err := tls.LoadX509KeyPair(cert, key)
-		if err != nil {
-			return Config{}, newError(ErrInvalidArgument, "TEPUI_TLS_CERT and TEPUI_TLS_KEY must both name PEM files: %v", err)
-		}
-		config.Certificate = &pair
+	if err := config.LoadTLS(os.Getenv("TEPUI_TLS_CA"), os.Getenv("TEPUI_TLS_CERT"), os.Getenv("TEPUI_TLS_KEY")); err != nil {
+		return Config{}, err
 	}
 	return config, nil
 }
@@ -120,14 +108,19 @@ func (c Config) transportTo(address string) (credentials.TransportCredentials, e
 	config := &tls.Config{
 		InsecureSkipVerify: true, // verifyMaster takes the place of the standard check
 		VerifyConnection: func(state tls.ConnectionState) error {
-			if err := verifyMaster(state.PeerCertificates, roots, host); err != nil {
+			if err := verifyMaster(state.PeerCertificates, cmp.Or(c.renewedRoots(), roots), host); err != nil {
 				return &tls.CertificateVerificationError{UnverifiedCertificates: state.PeerCertificates, Err: err}
 			}
 			return nil
 		},
 	}
 	if c.Certificate != nil {
-		config.Certificates = []tls.Certificate{*c.Certificate}
+		config.GetClientCertificate = func(wanted *tls.CertificateRequestInfo) (*tls.Certificate, error) {
+			if own := cmp.Or(c.renewedCertificate(), c.Certificate); wanted.SupportsCertificate(own) == nil {
+				return own, nil
+			}
+			return &tls.Certificate{}, nil // The token may still do.
+		}
 	}
 	return credentials.NewTLS(config), nil
 }

@@ -163,7 +163,8 @@ class Masters:
             self._rotation.unsuitable.discard((master.address, master.ip))
             return error
         self._rotation.unsuitable.add((master.address, master.ip))
-        if self._rotation.are_all_unsuitable():
+        # A client that has had an answer keeps trying, so that a running program outlasts a late CA file.
+        if self._rotation.are_all_unsuitable() and not (self.has_answered and error.code == "TLS"):
             return NotDoneError(error.code, error.message)
         return unreachable(error.message)
 

@@ -73,6 +73,12 @@ class Connection:
             raise ValueError("tls_ca, tls_cert and tls_key must be the paths of PEM files, not their text")
         if bool(self._cert) != bool(self._key) or (self._cert and not self._ca):
             raise ValueError("a client certificate needs all of tls_cert, tls_key and tls_ca")
+        # The program may change its working directory before the next connection.
+        self._ca, self._cert, self._key = (
+            one and os.path.abspath(one) for one in (self._ca, self._cert, self._key)
+        )
+        #: The last context that the files gave, with and without the check of the name.
+        self._contexts: dict[bool, ssl.SSLContext] = {}
         for address in self.addresses:
             if not may_send and not _is_loopback(address.host):
                 raise ValueError(
@@ -97,17 +103,28 @@ class Connection:
         return [("authorization", f"Bearer {token}")]
 
     def tls_context(self, *, checks_name: bool = True) -> ssl.SSLContext | None:
-        """Reads the PEM files again, so that a program that runs for long finds renewed certificates."""
+        """Reads the PEM files again, so that a program that runs for long finds renewed certificates.
+
+        While a file is being replaced, the last context stays in use.
+        """
         if not self._ca:
             return None
+        try:
+            self._contexts[checks_name] = self._load_context(self._ca, checks_name)
+        except NotDoneError:
+            if checks_name not in self._contexts:
+                raise
+        return self._contexts[checks_name]
+
+    def _load_context(self, ca: str | Path, checks_name: bool) -> ssl.SSLContext:
         context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
         context.check_hostname = checks_name
         context.verify_flags |= ssl.VERIFY_X509_PARTIAL_CHAIN
         context.set_alpn_protocols(["h2"])
         try:
-            context.load_verify_locations(cadata=_read(self._ca).decode("ascii", "ignore"))
+            context.load_verify_locations(cadata=_read(ca).decode("ascii", "ignore"))
         except (ssl.SSLError, ValueError):
-            message = f"{self._ca} has no certificate; give the cluster's CA as a PEM file"
+            message = f"{ca} has no certificate; give the cluster's CA as a PEM file"
             raise NotDoneError("TLS", message) from None
         try:
             if self._cert:

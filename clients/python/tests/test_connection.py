@@ -2,9 +2,11 @@
 
 import asyncio
 import os
+import tempfile
 from contextlib import suppress
+from pathlib import Path
 
-from support import HOST, PORT, ClusterTest
+from support import HOST, PORT, ClusterTest, until
 
 from tepui_client import op
 
@@ -38,6 +40,22 @@ class ConnectionTest(ClusterTest):
         error = await self.refusal(self.open(masters=unnamed.address, tls_ca=ca).get(self.path))
         self.assertEqual(error.code, "TLS")
         self.assertIn("lacks that address", error.message)
+
+    async def test_a_running_client_outlasts_a_ca_file_that_is_empty_or_late(self):
+        ca, proxy = Path(os.environ["TEPUI_TLS_CA"]).read_text(), await self.proxy()
+        with tempfile.NamedTemporaryFile() as file:
+            Path(file.name).write_text(ca)
+            tree = self.open(masters=proxy.address, tls_ca=file.name)
+            await tree.get(self.path)
+            Path(file.name).write_text("")
+            proxy.cut()
+            await tree.get(self.path)
+            Path(file.name).write_text(Path(os.environ["OPERATOR_CA"]).read_text())
+            proxy.cut()
+            before, read = proxy.connections, asyncio.ensure_future(tree.get(self.path))
+            await until(lambda: read.done() or proxy.connections > before + 2)
+            Path(file.name).write_text(ca)
+            await read
 
     async def test_one_bad_certificate_only_leads_to_the_next_master(self):
         agent = await self.proxy(*certificate("AGENT_"))

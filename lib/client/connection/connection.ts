@@ -4,7 +4,10 @@ import type { Dial } from './master-connection.js';
 import { dialGrpc } from './grpc.js';
 import { SYSTEM, type SystemPorts } from '../../base/tools/system/index.js';
 
-/** The certificates for TLS, as PEM texts rather than file names. */
+/**
+ * The certificates for TLS, as PEM texts rather than file names. The SDK reads the properties for each new connection, so
+ * getters can return renewed texts, as those of `connectionFromEnv` do.
+ */
 export interface TlsOptions {
   /** The certificate of the CA that signed the masters' certificates. */
   readonly ca: string;

@@ -1,6 +1,7 @@
 import { readCredential } from '../../base/documents/input/index.js';
 import { TepuiError } from '../../base/primitives/index.js';
 import { checkAddresses, type ConnectionOptions, type TlsOptions } from './connection.js';
+import { followTlsFiles } from './tls-files.js';
 
 /** The masters of the cluster that `tepui dev` starts. */
 export const DEV_MASTERS = '127.0.0.1:5060,127.0.0.1:5160,127.0.0.1:5260';
@@ -14,7 +15,7 @@ type Environment = Readonly<Record<string, string | undefined>>;
  * - `TEPUI_MASTERS`: the masters' gRPC addresses, separated by commas. Default: those of `tepui dev`.
  * - `TEPUI_TOKEN`: a token, or `@FILE`. The file is read for each call, so that a renewed token is found.
  * - `TEPUI_TLS_CA`: the file of the CA's certificate. It turns TLS on, and no other CA is trusted.
- * - `TEPUI_TLS_CERT` and `TEPUI_TLS_KEY`: the files of a client certificate.
+ * - `TEPUI_TLS_CERT` and `TEPUI_TLS_KEY`: the files of a client certificate. All three are read for each new connection.
  * - `TEPUI_ALLOW_PLAINTEXT_TOKEN`: `1` sends the token without TLS even to addresses other than loopback.
  */
 export function connectionFromEnv(env: Environment = process.env): ConnectionOptions {
@@ -45,8 +46,10 @@ function tlsOf(env: Environment): TlsOptions | null {
   const [ca, cert, key] = ['TEPUI_TLS_CA', 'TEPUI_TLS_CERT', 'TEPUI_TLS_KEY'].map((name) =>
     env[name] ? naming(name, () => readCredential(env[name]!)) : undefined,
   );
-  if (cert === undefined && key === undefined) return ca === undefined ? null : { ca };
-  if (ca !== undefined && cert !== undefined && key !== undefined) return { ca, cert, key };
+  const files = { ca: env['TEPUI_TLS_CA'], cert: env['TEPUI_TLS_CERT'], key: env['TEPUI_TLS_KEY'] };
+  if (cert === undefined && key === undefined) return ca === undefined ? null : followTlsFiles(files, { ca });
+  if (ca !== undefined && cert !== undefined && key !== undefined)
+    return followTlsFiles(files, { ca, cert, key });
   throw new TepuiError(
     'INVALID_ARGUMENT',
     'a client certificate needs all of TEPUI_TLS_CERT, TEPUI_TLS_KEY and TEPUI_TLS_CA',

@@ -18,3 +18,4 @@ export { isLostOutput } from '../operator/logs/stored.js';
 export { specsToApply } from '../operator/apply-request.js';
 export { DEV_MASTERS, allowsPlaintextToken } from '../connection/environment.js';
 export { FileClient } from '../files/index.js';
+export { followTlsFiles } from '../connection/tls-files.js';

@@ -1,14 +1,18 @@
-import { statSync } from 'node:fs';
 import path from 'node:path';
 import { Option, type Command } from 'commander';
-import { UNITS, parseQuantity, TepuiError, orElse, type ValueUnit } from '../../base/primitives/index.js';
+import { UNITS, parseQuantity, TepuiError, type ValueUnit } from '../../base/primitives/index.js';
 import {
   Operator,
   type ConnectionOptions,
   type ReadConsistency,
   type TlsOptions,
 } from '../../client/index.js';
-import { DEV_MASTERS, allowsPlaintextToken, checkAddresses } from '../../client/internal/index.js';
+import {
+  DEV_MASTERS,
+  allowsPlaintextToken,
+  checkAddresses,
+  followTlsFiles,
+} from '../../client/internal/index.js';
 import { readCredential, readInput } from '../../base/documents/input/index.js';
 import { withColours } from './colours.js';
 import { trustedCa } from './context-ca.js';
@@ -313,18 +317,7 @@ export function tlsOptions(
   }
   const own =
     cert === undefined || key === undefined ? {} : { cert: read('--cert', cert), key: read('--key', key) };
-  return {
-    // Read for each connection, so that a command that runs for long finds a new CA.
-    get ca(): string {
-      return (ca !== undefined && readAgain(ca)) || trusted;
-    },
-    ...own,
-  };
-}
-
-/** Empty for a pipe, or a file that has become unreadable. */
-function readAgain(file: string): string {
-  return orElse('', () => (statSync(file).isFile() ? readCredential(file) : ''));
+  return followTlsFiles({ ca, cert, key }, { ca: trusted, ...own });
 }
 
 /** Throws USAGE. A file is read again for each call, so that a command that runs for long finds a renewed token. */

@@ -77,6 +77,16 @@ describe('authentication and TLS of the Java driver', () => {
     });
   }
 
+  it('trusts a CA that is written to its file while it runs', async () => {
+    const master = await stubs.master(identity('127.0.0.1'));
+    const env = { TEPUI_TLS_CA: file('rotated.pem', authority('former').cert) };
+    const scheduler = java.scheduler(master.address, { env });
+    await scheduler.until(() => scheduler.stderr.includes('PKIX path'), 'the warning');
+    file('rotated.pem', ca.cert);
+    await subscribed(master);
+    assert.equal(await scheduler.next('registered'), 'f1');
+  });
+
   it('keeps to TLS when a redirect names plain HTTP', async () => {
     const [follower, leader] = [await stubs.master(identity('127.0.0.1')), await stubs.master()];
     const scheduler = java.scheduler(`https://${follower.address}`, { env: trusting() });

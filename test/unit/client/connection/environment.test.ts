@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
 import { connectionFromEnv } from '../../../../lib/client/index.js';
+import { authority } from '../../../support/certificates.js';
 import { tempDirectory } from '../../../support/temp-directory.js';
 
 describe('connectionFromEnv', () => {
@@ -35,6 +36,25 @@ describe('connectionFromEnv', () => {
       tls,
       allowPlaintextToken: true,
     });
+  });
+
+  it('reads the PEM files again, and keeps the last usable ones while they are replaced', () => {
+    const [old, next] = [authority('old'), authority('next')].map(({ cert, key }) => ({
+      ca: String(cert),
+      cert: String(cert),
+      key: String(key),
+    }));
+    const { tls } = connectionFromEnv({
+      TEPUI_TLS_CA: file('ca', old!.ca),
+      TEPUI_TLS_CERT: file('cert', old!.cert),
+      TEPUI_TLS_KEY: file('key', old!.key),
+    });
+    file('ca', '');
+    file('cert', next!.cert);
+    assert.deepEqual({ ...tls }, old);
+    file('ca', next!.ca);
+    file('key', next!.key);
+    assert.deepEqual({ ...tls }, next);
   });
 
   it("reads a token's file again for each call", () => {

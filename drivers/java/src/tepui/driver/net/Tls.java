@@ -18,6 +18,7 @@ import java.security.spec.PKCS8EncodedKeySpec;
 import java.util.Base64;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
+import java.util.stream.Stream;
 import javax.net.ssl.KeyManager;
 import javax.net.ssl.KeyManagerFactory;
 import javax.net.ssl.SSLContext;
@@ -35,7 +36,7 @@ public final class Tls {
   private static final Pattern PKCS8 = Pattern.compile("-----BEGIN PRIVATE KEY-----([^-]+)-----");
 
   /** Null for the JVM's default, which is loaded only if a connection needs it. */
-  private final SSLContext context;
+  private volatile SSLContext context;
 
   private Tls(SSLContext context) {
     this.context = context;
@@ -73,15 +74,33 @@ public final class Tls {
     if (hasCert == (System.getenv(KEY_FILE) == null)) {
       throw new IllegalArgumentException("Set both " + CERT_FILE + " and " + KEY_FILE);
     }
-    if (!hasCa && !hasCert) {
-      return new Tls(null);
-    }
+    return new Tls(hasCa || hasCert ? load() : null);
+  }
+
+  private static SSLContext load() {
+    boolean hasCa = System.getenv(CA_FILE) != null;
+    boolean hasCert = System.getenv(CERT_FILE) != null;
     try {
       SSLContext context = SSLContext.getInstance("TLS");
       context.init(hasCert ? keyManagers() : null, hasCa ? trustManagers() : null, null);
-      return new Tls(context);
+      return context;
     } catch (GeneralSecurityException | IOException e) {
       throw new IllegalArgumentException("Cannot set up TLS: " + e, e);
+    }
+  }
+
+  /** Reads the files again, so that a framework runs through a rotation of the CA. */
+  private SSLContext renewedContext() {
+    boolean areFiles = Stream.of(CA_FILE, CERT_FILE, KEY_FILE).map(System::getenv)
+        .allMatch(file -> file == null || Files.isRegularFile(Paths.get(file)));
+    try {
+      if (areFiles) {
+        context = load();
+      }
+      return context;
+    } catch (IllegalArgumentException e) {
+      // A file is being replaced, so its last usable content counts.
+      return context;
     }
   }
 
@@ -89,7 +108,7 @@ public final class Tls {
   Socket secure(Socket plain, Endpoint server) throws IOException {
     SSLContext chosen;
     try {
-      chosen = context == null ? SSLContext.getDefault() : context;
+      chosen = context == null ? SSLContext.getDefault() : renewedContext();
     } catch (GeneralSecurityException e) {
       throw new IOException("Cannot load the JVM's TLS settings: " + e, e);
     }
