@@ -48,6 +48,9 @@ export interface TaskFacts {
   readonly prepared?: api.StatusDetailsPrepared;
 }
 
+/** The digest of each image, by the image's name in the spec. */
+export type Digests = Readonly<Record<string, string>>;
+
 export interface RestartFacts {
   /** How often the process has exited. The count rises at the exit, not at the next start. */
   readonly count: number;

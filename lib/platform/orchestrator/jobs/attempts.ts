@@ -1,6 +1,7 @@
 // Works out what has become of the task of one attempt.
 import { endedWithHost, type TaskFacts, type World } from '../engine/world.js';
 import { waitsForUnreachableTask, type JobSpec } from '../../../workloads/spec/index.js';
+import { isPullFailure } from '../services/pins.js';
 import type { TaskAttempt, RunRecord, JobTaskRecord } from './records.js';
 
 const ATTEMPTS_KEPT = 50;
@@ -61,6 +62,8 @@ export function attemptVerdict(
   if (task.terminal) {
     if (record.timedOut) return ended('failed', TIMED_OUT, false);
     if (world.agent(agentId) === null) return ended('failed', `its agent on ${hostname} was removed`);
+    if (record.image?.hasFallback && task.imageDigest === undefined && isPullFailure(task.message))
+      return ended('stopped', task.message);
     if (isRepeatedFreely(task, spec)) return ended('stopped', killCause(world, record, task));
     if (endedWithHost(task))
       return ended(

@@ -9,7 +9,8 @@ import type { LookupEndpoint, JobSpec } from '../../../workloads/spec/index.js';
 import { chronosVariables } from '../../../workloads/spec/chronos/index.js';
 import { locateNetwork, type SharedNetwork } from '../services/shared-network.js';
 import { renderDrill } from './drill.js';
-import { taskKey, type DesiredJob, type RunRecord, type JobTaskRecord } from './records.js';
+import { chooseImage } from './pins.js';
+import { taskKey, type DesiredJob, type JobState, type RunRecord, type JobTaskRecord } from './records.js';
 import type { LocatedVolumes, VolumeObstacle } from '../volumes/core/lookup.js';
 import { borrowedVolumes, type BorrowedVolumes } from './volumes.js';
 
@@ -17,6 +18,7 @@ import { borrowedVolumes, type BorrowedVolumes } from './volumes.js';
 export class JobLauncher {
   readonly job: DesiredJob;
   private readonly world: World;
+  private readonly state: JobState;
   private readonly borrowed: BorrowedVolumes | null;
   private readonly sharing: LocatedVolumes | VolumeObstacle | null;
   private readonly located: LocatedVolumes | undefined;
@@ -24,9 +26,15 @@ export class JobLauncher {
   /** The placement request of each run, by its number. A run's tasks share the object, which lets the placer reuse its work. */
   private readonly requests: Map<number, Want['request']> = new Map();
 
-  constructor(world: World, job: Desired<JobSpec>, sharing: LocatedVolumes | VolumeObstacle | null) {
+  constructor(
+    world: World,
+    job: Desired<JobSpec>,
+    state: JobState,
+    sharing: LocatedVolumes | VolumeObstacle | null,
+  ) {
     this.world = world;
     this.job = job;
+    this.state = state;
     this.borrowed = borrowedVolumes(world, job.spec);
     this.sharing = sharing;
     this.network = locateNetwork(world, job) ?? {};
@@ -99,6 +107,7 @@ export class JobLauncher {
       atMs: grant.nowMs,
       launched: false,
       timedOut: false,
+      image: chooseImage(spec, this.state, run),
       ...(this.located && {
         shares: this.located.shares,
         uses: grantedRights({ ...this.job, grant: runGrant(this.job, run) }),
@@ -115,7 +124,7 @@ export class JobLauncher {
    */
   operation(
     run: RunRecord,
-    { taskIds, index, failures }: JobTaskRecord,
+    { taskIds, index, failures, image }: JobTaskRecord,
     grant: PlacementGrant,
     identity: Omit<LaunchIdentity, 'id' | 'allowed'>,
     spec = this.job.spec,
@@ -144,10 +153,12 @@ export class JobLauncher {
       );
     if (borrowed && 'fault' in borrowed) throw new TepuiError('UNKNOWN_VOLUME', borrowed.fault);
     const rendered = job.drill ? renderDrill(spec, job.drill, grant.renderMs) : spec;
-    return launchOperation(withArguments(rendered, run.arguments), grant, {
+    const pull = image?.source === 'registry' ? 'always' : spec.pull;
+    return launchOperation(withArguments({ ...rendered, pull }, run.arguments), grant, {
       ...identity,
       id,
       env,
+      pins: image?.digest === undefined ? undefined : { [image.tag]: image.digest },
       allowed: runGrant(job, run),
       mayGainPrivileges: job.mayGainPrivileges,
       installation: job.installation,

@@ -4,7 +4,7 @@ import type { Range } from '../../../base/resources/index.js';
 import type { Desired } from '../engine/core.js';
 import type { Share } from '../volumes/core/share.js';
 import { ownerOf, partKey } from '../engine/records.js';
-import type { World } from '../engine/world.js';
+import type { Digests, World } from '../engine/world.js';
 import type { DrillScope } from './drill.js';
 import type { JobSpec } from '../../../workloads/spec/index.js';
 
@@ -37,6 +37,10 @@ export interface JobState {
   /** The number and the latest time of the failed runs that children treated as successes, under `startChildrenOnFailure`. */
   readonly softFailures?: { readonly count: number; readonly lastMs: number };
   readonly lastFailure?: TaskAttempt & { readonly run: number };
+  /** The pin of the latest run that has one. Later runs inherit it, unless the job has `pull: always`. */
+  readonly build?: { readonly run: number; readonly pins: Digests };
+  /** Set from a failed pull until the registry next resolves the tag, since the inherited build may have been deleted. */
+  readonly asksRegistry?: true | undefined;
 }
 
 export interface ScheduleState {
@@ -115,6 +119,10 @@ export interface RunRecord {
   /** The run's ancestors, kept only while the run is open. Absent from records that an earlier release wrote. */
   readonly generation?: Generation | undefined;
   readonly gang?: GangState | undefined;
+  /** The digest that all tasks of the run get for the image's tag, once an agent has reported it. */
+  readonly pins?: Digests;
+  /** Set once the run's first source of the image has failed. `earlier` is the inherited digest, or else an agent's cache. */
+  readonly fallsBackTo?: 'registry' | 'earlier';
   readonly startedMs: number | null;
   readonly endedMs: number | null;
   /** How the run ended, or null while it is open. */
@@ -147,6 +155,16 @@ export interface TaskAttempt {
   readonly reason?: string;
 }
 
+/** How a task gets the image that its spec names by a tag. With `cache`, the agent asks the registry only if it lacks the tag. */
+export interface TaskImage {
+  readonly tag: string;
+  readonly source: 'pin' | 'registry' | 'cache';
+  /** Only with the source `pin`. */
+  readonly digest?: string;
+  /** Whether the task is repeated with another source, without using a retry, if its pull fails. */
+  readonly hasFallback?: true;
+}
+
 /** The record of one task index of an open run, from its first launch until it needs no further attempt. */
 export interface JobTaskRecord {
   readonly run: number;
@@ -167,6 +185,8 @@ export interface JobTaskRecord {
   /** Whether the task has appeared in the masters' state, so that a missing task counts as lost and not as never launched. */
   readonly launched: boolean;
   readonly timedOut: boolean;
+  /** Absent if the spec names no tag, and in records that release 0.6.0 wrote. */
+  readonly image?: TaskImage | undefined;
   readonly shares?: readonly Share[];
   /** Only with `shares`: the rights that the task was launched with, for later access checks. Release 0.3.0 did not record them. */
   readonly uses?: readonly LaunchRights[];

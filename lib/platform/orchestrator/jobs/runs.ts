@@ -10,6 +10,7 @@ import { gangWant } from './gang/launch.js';
 import { adaptRunToSpec } from './gang/shape.js';
 import { isGangRun, type GangRun, type GangMember } from './gang/state.js';
 import { JobLauncher } from './launch.js';
+import { chooseImage, launchLimit, notePull } from './pins.js';
 import { taskKey, tasksOf, type TaskAttempt, type RunRecord, type JobTaskRecord } from './records.js';
 import { describeMissedDeadline } from './triggers.js';
 import { jobOfRun, keepVersions } from './versions.js';
@@ -85,7 +86,7 @@ export class RunProgress {
   ask(tasksByRun: ReadonlyMap<number, readonly JobTaskRecord[]>): void {
     const { spec, nowMs } = this.draft;
     const sharing = locateShared(this.world, spec);
-    const launcher = new JobLauncher(this.world, this.draft.desired, sharing);
+    const launcher = new JobLauncher(this.world, this.draft.desired, this.draft.state, sharing);
     for (const [position, run] of this.draft.openRuns().entries()) {
       const tasks = tasksByRun.get(run.number) ?? [];
       if (tasks.length === 0) this.alarmsMs.push(this.deadlineOf(run));
@@ -118,8 +119,10 @@ export class RunProgress {
       return;
     }
     const launcher =
-      job === present.job ? present : new JobLauncher(world, job, locateShared(world, job.spec));
-    for (const { index, failures } of next) this.wants.push(launcher.want(run, index, failures));
+      job === present.job ? present : new JobLauncher(world, job, draft.state, locateShared(world, job.spec));
+    const limit = launchLimit(world, run, tasks, chooseImage(job.spec, draft.state, run));
+    for (const { index, failures } of next.slice(0, limit))
+      this.wants.push(launcher.want(run, index, failures));
   }
 
   private askForGang(launcher: JobLauncher, run: GangRun): void {
@@ -148,10 +151,13 @@ export class RunProgress {
         run,
         record.failures === 0 || run.stop !== null ? null : { ...record, taskIds: [], failedMs: record.atMs },
       ];
-    const started =
+    let started =
       run.startedMs === null
         ? draft.update(run.number, { startedMs: record.atMs, startedVersion: record.version })
         : run;
+    // If no other task can need the digest, store it with the task's end, which saves a commit.
+    const isSoleTask = run.count === 1 && draft.spec.retries === 0 && draft.openRuns().length === 1;
+    if (verdict.kind === 'ended' || !isSoleTask) started = notePull(draft, this.world, started, record);
     if (verdict.kind === 'ended') {
       if (verdict.agentOk !== null) this.outcomes.push({ agentId: record.agentId, ok: verdict.agentOk });
       return this.end(started, record, verdict.attempt);
@@ -170,7 +176,7 @@ export class RunProgress {
   ): [RunRecord, JobTaskRecord | null] {
     const { draft } = this;
     const attempts = withAttempt(run.attempts, attempt);
-    // The task's host shut down while the run goes on, so repeat the task without using a retry.
+    // The task's host shut down, or its image has another source, so repeat the task without using a retry.
     if (attempt.outcome === 'stopped' && run.stop === null)
       return [
         draft.update(run.number, { attempts }),

@@ -11,6 +11,7 @@ import {
   type JobSpec,
   type Spec,
 } from '../../../workloads/spec/index.js';
+import { inherited, pinnedImages } from '../services/pins.js';
 import { dependencyObstacle } from './dependencies.js';
 import { explainQueued } from './gang/queue-view.js';
 import { isGangRun, type GangMember } from './gang/state.js';
@@ -81,7 +82,11 @@ export class JobView {
       last_failure_ms: state.lastFailureMs ?? 0,
       created_ms: desired.createdMs,
       updated_ms: desired.updatedMs,
-      explanation: [...this.explainRuns(active), ...this.explainClock(), this.explainNext(paused, nextMs)],
+      explanation: [
+        ...this.explainRuns(active),
+        ...this.explainClock(),
+        this.explainNext(paused, nextMs) + this.explainBuild(),
+      ],
       ...(onceRun !== null && { once_run: onceRun }),
       retries: state.retries ?? 0,
       ...(failure && { last_failure: endedTask(failure) }),
@@ -123,6 +128,7 @@ export class JobView {
       retries: run.retries ?? 0,
       service: run.service?.name ?? '',
       service_version: run.service?.version ?? 0,
+      pinned_images: pinnedImages(run.pins ?? {}),
       ...(isGangRun(run) && { gang: gangStatus(this.world, run, records, tasks === 'all') }),
     };
   }
@@ -222,6 +228,11 @@ export class JobView {
     return [
       `The leader's clock has gone back, and the schedule had reached ${timeOf(Math.max(lastSlotMs, this.state.passedOver?.untilMs ?? 0))}. Times that have run do not run again; those that were missed run when they come.`,
     ];
+  }
+
+  private explainBuild(): string {
+    const [image] = pinnedImages(inherited(this.spec, this.state.build?.pins ?? {}));
+    return image === undefined ? '' : ` Its runs keep the build ${image} until you set \`pull: always\`.`;
   }
 
   private explainNext(paused: boolean, nextMs: number | null): string {

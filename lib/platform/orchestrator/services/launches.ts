@@ -20,6 +20,7 @@ import { takeHostName } from './host-names.js';
 import { takeFiles } from './kept-files.js';
 import { portCheckFor, unprovenPorts, unroutedPorts } from './port-check.js';
 import { flatName, type Instance, type VersionRecord } from './records.js';
+import { isPullFailure } from './pins.js';
 import type { Rollout } from './rollout.js';
 import { locateNetwork } from './shared-network.js';
 import { volumesForLaunch } from './shared-volumes.js';
@@ -81,7 +82,7 @@ function imagePreference(
   if (pulledOn !== undefined && finishedMs === 0 && hash === deploying && status.count === 1)
     return { prefer: { agentIds: new Set([pulledOn]), strongly: true } };
   if (hash !== status.stable?.hash) return {};
-  const strongly = retried === true && status.lastFailure?.message.includes('cannot pull ') === true;
+  const strongly = retried === true && isPullFailure(status.lastFailure?.message ?? '');
   const isReplacement = status.deployment.state === 'complete' && status.standbys !== undefined;
   if (!strongly && (!isReplacement || spec.packing === 'binpack')) return {};
   const started = pass.members.filter(

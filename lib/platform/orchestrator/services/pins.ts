@@ -1,13 +1,24 @@
 // Pins each image tag of a version to one digest. Only agents can ask a registry, so the first instance's agent reports it.
-import { containersOf, type ServiceSpec } from '../../../workloads/spec/index.js';
+import { containersOf, type Spec } from '../../../workloads/spec/index.js';
 import type { Want } from '../engine/core.js';
+import type { Digests } from '../engine/world.js';
 import { isActive, type ServiceMember, type Pass } from './pass.js';
-import type { DesiredService, Digests, ServiceStatusRecord, VersionRecord } from './records.js';
+import type { DesiredService, ServiceStatusRecord, VersionRecord } from './records.js';
 import { ranWell } from './verdicts.js';
 
 /** Returns the spec's images that are named by a tag, and not by a digest. */
-function tagsOf(spec: ServiceSpec): string[] {
+export function tagsOf(spec: Spec): string[] {
   return containersOf(spec).flatMap(({ image }) => (image === undefined || image.includes('@') ? [] : image));
+}
+
+/** Returns each pin as `IMAGE@DIGEST`. */
+export function pinnedImages(pins: Digests): string[] {
+  return Object.entries(pins).map((pin) => pin.join('@'));
+}
+
+/** Whether a task's last message says that its agent could not pull its image. */
+export function isPullFailure(message: string): boolean {
+  return message.includes('cannot pull ');
 }
 
 /** Returns the digest that the instance's agent has reported for each image that the spec names by a tag. */
@@ -55,8 +66,8 @@ function byKey([a]: readonly [string, unknown], [b]: readonly [string, unknown])
   return a < b ? -1 : 1;
 }
 
-/** Returns the digests in `known` that a new version inherits: those of its own tags, except tags with `pull: always`. */
-function inherited(spec: ServiceSpec, known: Digests): Digests {
+/** Returns the digests in `known` that a new version or run inherits: those of its own tags, except tags with `pull: always`. */
+export function inherited(spec: Spec, known: Digests): Digests {
   const asked = new Set(containersOf(spec).flatMap(({ image, pull }) => (pull === 'always' ? image : [])));
   const tags = tagsOf(spec);
   return Object.fromEntries(

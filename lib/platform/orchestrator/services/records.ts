@@ -1,7 +1,7 @@
 // The records of a service. The API writes the main record and the versions, and the leader's steps write most of the rest.
 import type { Desired, SpecGrant } from '../engine/core.js';
 import { ownerOf, partKey, type Owner } from '../engine/records.js';
-import type { World } from '../engine/world.js';
+import type { Digests, World } from '../engine/world.js';
 import type { JobIdentity } from '../jobs/records.js';
 import type { PortCheck } from '../launch/checks.js';
 import type { Share } from '../volumes/core/share.js';
@@ -323,9 +323,6 @@ export interface KeptFiles extends Pick<Instance, 'agentId' | 'hash' | 'ordinal'
   /** Whether the last instance with these files became ready, which shows that their agent can run the service. */
   readonly wasReady: boolean;
 }
-
-/** The digest of each image, by the image's name in the spec. */
-export type Digests = Readonly<Record<string, string>>;
 
 /** `#status`: what the leader keeps about a service between steps, including its deployment, back-off and autoscaling. */
 export interface ServiceStatusRecord {

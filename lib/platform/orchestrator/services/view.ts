@@ -18,6 +18,7 @@ import {
   type ServiceStatusRecord,
   type VersionRecord,
 } from './records.js';
+import { pinnedImages } from './pins.js';
 import { ranWell, verdictsOf } from './verdicts.js';
 import { CANCELLED, changeIdOf, isCancelled } from './versions.js';
 import { stateAsService } from '../volumes/deployment.js';
@@ -103,7 +104,7 @@ export function serviceView(
     version_ms: desired.versionMs,
     change_id: changeIdOf(desired),
     ...(desired.servicePorts && { service_ports: { assigned: desired.servicePorts } }),
-    pinned_images: Object.entries(status?.pins?.[desired.hash] ?? {}).map((pin) => pin.join('@')),
+    pinned_images: pinnedImages(status?.pins?.[desired.hash] ?? {}),
   };
   const problems = serviceProblems(world, {
     spec,

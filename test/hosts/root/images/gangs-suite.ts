@@ -129,6 +129,20 @@ describe('gangs on two agents of one host', () => {
     assert.deepEqual(await output('inside', job), ['1 1234 hello']);
   });
 
+  it('run one build of a tag, although their agents have cached different ones', async () => {
+    const push = (build: string): string => registry.push('moving', '--config.env', `BUILD=${build}`);
+    const job = { gang: true, image: push('old'), cpus: 2, command: 'echo $BUILD' };
+    assert.deepEqual(await output('cached', { ...job, count: 1 }), ['old']);
+    push('new');
+    const builds = await output('moved', { ...job, count: 2 });
+    assert.deepEqual(builds, [builds[0], builds[0]]);
+    const { pinnedImages } = await operator.jobs.wait('moved', 0);
+    assert.match(pinnedImages.join(), /moving:1@sha256:/);
+    const next = await operator.jobs.wait('moved', await operator.jobs.run('moved'));
+    assert.deepEqual([next.state, next.pinnedImages], ['succeeded', pinnedImages]);
+    assert.deepEqual(await output('asked', { ...job, count: 2, pull: 'always' }), ['new', 'new']);
+  });
+
   it('keep the credential from a task of another user', async () => {
     const read = (user: string): string =>
       `setpriv --reuid=${user} cat "$file" > /dev/null 2>&1; echo ${user} $?`;

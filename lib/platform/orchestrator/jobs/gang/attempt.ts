@@ -3,6 +3,7 @@ import type { Delivery, EngineStep, Write } from '../../engine/core.js';
 import type { World } from '../../engine/world.js';
 import { endOfDuration, attemptVerdict, withAttempt } from '../attempts.js';
 import type { JobDraft } from '../draft.js';
+import { hasOtherBuild, notePull } from '../pins.js';
 import {
   taskKey,
   type TaskAttempt,
@@ -48,6 +49,7 @@ export class GangAttempt {
 
   /** Advances the attempt by one step. `stored` has the ranks' records in order of rank, and is not empty. */
   follow(stored: readonly GangMember[]): void {
+    for (const member of stored) this.run = notePull(this.draft, this.world, this.run, member) as GangRun;
     const { gang } = this.run;
     const wasRunning = gang.phase === 'running';
     const state = this.advance(
@@ -94,6 +96,8 @@ export class GangAttempt {
     if (loss !== null) return loss;
     if (version !== desired.version && sights.some(isStarting))
       return { kind: 'interruption', message: 'the job was changed while its ranks were starting' };
+    if (phase === 'preparing' && sights.some(({ member }) => hasOtherBuild(world, run, member)))
+      return { kind: 'interruption', message: 'its ranks got different builds of the image' };
     const late = sights.filter((sight) => (phase === 'running' ? isStarting(sight) : !isPrepared(sight)));
     if (late.length === 0) return null;
     const limit = spec.gang?.startTimeLimit;
