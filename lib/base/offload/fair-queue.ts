@@ -7,6 +7,7 @@ export interface QueueLimits {
 }
 
 export interface QueuedWork {
+  /** The team, or the principal if it has none. */
   readonly principal: string;
   readonly sizeBytes: number;
   /** The time that it has had so far. */

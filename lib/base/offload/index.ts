@@ -1,4 +1,5 @@
 /** Keeps work whose cost a caller chooses from stalling the event loop. A process has one loop, so all its listeners share these. */
+import { TEAM_SHARES } from '../primitives/index.js';
 import { TaskThread, type ThreadLimits } from './thread.js';
 
 export {
@@ -18,9 +19,9 @@ const MIB = 1 << 20;
 const PROGRAM = new URL('../../../../bin/bundle/parser.js', import.meta.url);
 
 const LIMITS: ThreadLimits = {
-  requestsPerPrincipal: 2_000,
-  bytesPerPrincipal: 64 * MIB,
-  bytes: 256 * MIB,
+  requestsPerPrincipal: TEAM_SHARES.parserRequests.team,
+  bytesPerPrincipal: TEAM_SHARES.parserMb.team * MIB,
+  bytes: TEAM_SHARES.parserMb.total * MIB,
   inputMs: 10_000,
   requestMs: 60_000,
   heapMb: 1_024,

@@ -222,7 +222,8 @@ export const CATALOGUE: Readonly<Record<ErrorCode, CatalogueEntry>> = {
   },
   QUOTA_EXCEEDED: {
     certainty: 'not-done',
-    meaning: "The change would exceed a role's disk limit, or a hard quota on a znode or its ancestor.",
+    meaning:
+      "The change would exceed a team's share of the masters, a role's disk limit, or a hard quota on a znode or its ancestor.",
     remedy: 'Free some of what the quota counts, or raise the quota.',
   },
   SESSION_EXISTS: {

@@ -50,6 +50,8 @@ export const LEVEL_OF = {
 
   /** Schedulers have runs, which pin images and decide what is reused. */
   schedulerRuns: 18,
+  /** A command and a record may name the account of a team, whose share of the state is limited. */
+  teamAccounts: 18,
 } as const;
 
 /** The protocol that an agent needs before it gets a feature. */

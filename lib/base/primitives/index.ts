@@ -110,6 +110,7 @@ export { scrubbedJson } from './scrub.js';
 export * from './text/index.js';
 export { findTrailer, withTrailer } from './trailer.js';
 export { Shares } from './shares.js';
+export { TEAM_SHARES, TeamTally, type TeamShare } from './team-shares.js';
 export { remembered } from './remembered.js';
 export { usualOwnerOf } from './usual-ports.js';
 export { precomputed } from './precomputed.js';

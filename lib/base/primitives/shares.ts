@@ -25,6 +25,18 @@ export class Shares<T> {
     this.total += weight;
   }
 
+  /** Takes weight from an item, if it is here, and deletes the item once it has none. */
+  subtract(item: T, weight: number): void {
+    const owner = this.owners.get(item);
+    if (owner === undefined) return;
+    if (this.shares.get(owner)!.items.get(item)! <= weight) this.delete(item);
+    else this.add(item, owner, -weight);
+  }
+
+  weightOf(owner: string): number {
+    return this.shares.get(owner)?.weight ?? 0;
+  }
+
   /** False if the item is not here. */
   delete(item: T): boolean {
     const owner = this.owners.get(item);

@@ -5,8 +5,10 @@ export type ZnodeAction = 'tree.read' | 'tree.write';
 
 /** The rights of a gRPC client in the tree. They follow changes of tokens and policies while its call lasts. */
 export interface ZnodeCaller {
-  /** The name by which limits are counted: the principal, or the client's host if it has no credentials. */
+  /** The name by which limits are counted: the team or principal, or the client's host if it has no credentials. */
   readonly name: string;
+  /** Returns the account that pays for these writes. Without writes, it is the caller's own. */
+  accountFor(ops: readonly { readonly path: string }[]): number;
   /** The identities that the ACLs of znodes are checked against. The array never changes. */
   readonly identities: readonly AclIdentity[];
   /** Returns the error if the policies forbid the action on the path, or null. A refusal goes to the audit log. */

@@ -5,7 +5,7 @@ import {
   type Random,
   type SessionId,
 } from '../../base/primitives/index.js';
-import type { ProposalOutcome, Replica } from '../../consensus/replica/index.js';
+import { encodeCharged, type ProposalOutcome, type Replica } from '../../consensus/replica/index.js';
 import { encodeCommand, type Refusal } from '../../consensus/state/index.js';
 import { sessionIdFault } from './session-usage.js';
 
@@ -47,12 +47,17 @@ export class CoordinationService {
     timeoutMs: number,
     done: (answer: CoordinationResult<OpenedSession>) => void,
     prefix = '',
+    account = 0,
   ): void {
     const session = (prefix + randomHex(this.random, 8).slice(prefix.length)) as SessionId;
     const { sessionTimeoutMinMs, sessionTimeoutMaxMs } = this.replica.stateMachine.limits;
     const asked = timeoutMs === 0 ? DEFAULT_TIMEOUT_MS : timeoutMs;
     const agreed = Math.min(sessionTimeoutMaxMs, Math.max(sessionTimeoutMinMs, asked));
-    const command = encodeCommand({ kind: 'session-open', session, timeoutMs: agreed });
+    const command = encodeCharged(
+      this.replica,
+      { kind: 'session-open', session, timeoutMs: agreed },
+      account,
+    );
     this.replica.propose(command, (outcome) => {
       done(toCoordinationResult(outcome, (index) => ({ session, timeoutMs: agreed, index })));
     });

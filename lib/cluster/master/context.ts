@@ -9,7 +9,12 @@ import type {
   Timers,
   Timing,
 } from '../../base/primitives/index.js';
-import type { ProposalOutcome, Replica, StillWanted } from '../../consensus/replica/index.js';
+import {
+  encodeCharged,
+  type ProposalOutcome,
+  type Replica,
+  type StillWanted,
+} from '../../consensus/replica/index.js';
 import type { ResourceConversion, Resources } from '../../base/resources/index.js';
 import {
   encodeCommand,
@@ -118,8 +123,9 @@ export function proposeWhile(
   wanted: StillWanted,
   command: Command,
   done: (outcome: ProposalOutcome) => void,
+  account: number = 0,
 ): void {
-  context.replica.proposeWhile(wanted, encodeCommand(command), done);
+  context.replica.proposeWhile(wanted, encodeCharged(context.replica, command, account), done);
 }
 
 /** Returns 16 random bytes, for example for the seed of a sweep or the uuid of a status update. */

@@ -1,3 +1,4 @@
+import { znodeAccount } from '../../protocol/auth/index.js';
 import type { AttachedSession } from '../coordination/index.js';
 import type { StateMachine } from '../../consensus/state/index.js';
 import {
@@ -57,6 +58,7 @@ export class RequestHandler {
   ) {
     this.access = access;
     this.session = session;
+    session.accountFor = (ops) => znodeAccount(access?.account ?? 0, ops);
     this.to = to;
     this.reconfigure = reconfigure;
     this.replies = new OrderedReplies(session, to);

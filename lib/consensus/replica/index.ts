@@ -26,7 +26,7 @@ export type {
 export { ClusterClock } from './leadership/cluster-clock.js';
 export { inThisTerm } from './proposals/wanted.js';
 export { requireLevel } from './required-level.js';
-export { commit, currentState, essentialWrite, updateRecords } from './promises.js';
+export { commit, currentState, encodeCharged, essentialWrite, updateRecords } from './promises.js';
 export { describeHungWrite } from './status/disk-stalls.js';
 export { listenersOf } from './listeners.js';
 export type { Duplicate } from './peers/duplicates.js';

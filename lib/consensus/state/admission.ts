@@ -1,3 +1,4 @@
+import { shareOfBudget } from './budget.js';
 import { LEVEL_OF, ORCHESTRATOR_ID } from '../../base/primitives/index.js';
 import { freeMbOf } from './cluster/low-disk.js';
 import type { MemberView } from './cluster/types.js';
@@ -71,7 +72,7 @@ function anyGrows(state: State, ops: readonly TransactionOp[]): boolean {
   return false;
 }
 
-function opGrows({ tree }: State, op: TransactionOp): boolean {
+export function opGrows({ tree }: State, op: TransactionOp): boolean {
   if ('mode' in op || isContend(op)) return true;
   // Any ACL but the open one needs a record, which can be as large as a request.
   if (op.op === 'set-acl') return op.acl !== OPEN_ACL;
@@ -125,8 +126,4 @@ function sizeFault(state: State, commandBytes: number, shareMilli: number): Refu
   const count = state.records();
   if (count < records) return null;
   return refusal('tooManyRecords', count, records);
-}
-
-function shareOfBudget({ cluster, core }: State, shareMilli: number): number {
-  return Math.floor((cluster.smallestBudget(core.limits.memoryBudgetBytes) / 1000) * shareMilli);
 }

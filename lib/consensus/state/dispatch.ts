@@ -1,3 +1,5 @@
+import { sessionsFault } from './budget.js';
+import { frameworkAccount, shareFault } from './team-admission.js';
 import { unreachable } from '../../base/primitives/index.js';
 import { applyAccept } from './accept/apply.js';
 import { growthFault, isGrowth } from './admission.js';
@@ -37,14 +39,16 @@ import { refuse, refuseWith, type Refusal, type CommandContext } from './command
 
 /**
  * Runs one command. `sizeBytes` is the command's encoded size, which admission uses to estimate how much the state will
- * grow.
+ * grow. `account` is the account that the command names, or 0.
  */
 export function execute(
   state: State,
   context: CommandContext,
   command: Command,
   sizeBytes: number,
+  account: number,
 ): CommandResult {
+  state.payer.account = account || frameworkAccount(state, command);
   if (command.kind === 'in-session') return executeInSession(state, context, command, sizeBytes);
   const fault = blockedByAlarmFault(state, command);
   return fault === null ? executePlain(state, context, command, sizeBytes) : refuseWith(context, fault);
@@ -57,10 +61,16 @@ function executeInSession(
   sizeBytes: number,
 ): CommandResult {
   const fault = blockedByAlarmFault(state, command.command) ?? replacedFault(state, command);
-  return sessions.applyInSession(state.sessions, context, command, fault, (inner) =>
-    isSessionCommand(inner)
-      ? refuse(context, 'INVALID_ARGUMENT', 'sessions are opened and closed outside of sessions')
-      : executePlain(state, context, inner, sizeBytes),
+  return sessions.applyInSession(
+    state.sessions,
+    context,
+    command,
+    fault,
+    (account) => sessionsFault(state, account) !== null,
+    (inner) =>
+      isSessionCommand(inner)
+        ? refuse(context, 'INVALID_ARGUMENT', 'sessions are opened and closed outside of sessions')
+        : executePlain(state, context, inner, sizeBytes),
   );
 }
 
@@ -105,10 +115,11 @@ function executePlain(
   command: PlainCommand,
   sizeBytes: number,
 ): CommandResult {
-  if (isGrowth(state, command)) {
-    const fault = growthFault(state, command, sizeBytes);
-    if (fault !== null) return refuseWith(context, fault);
-  }
+  const grows = isGrowth(state, command);
+  const fault =
+    (grows ? growthFault(state, command, sizeBytes) : null) ??
+    (state.payer.account === 0 ? null : shareFault(state, command, grows, sizeBytes));
+  if (fault !== null) return refuseWith(context, fault);
   // The cases are compared in order, so the most frequent commands come first.
   switch (command.kind) {
     case 'coordination-write':

@@ -128,11 +128,13 @@ export {
   UnknownCommandError,
   commandNeed,
   decodeCommand,
+  encodeWithAccount,
   encodeCommand,
   isMemberCommand,
 } from './registry.js';
 export { amountsOfResources, type ScalarAmounts } from './compat/scalar-amounts.js';
 export type { CommandResult, ResultValue } from './results.js';
+export { hasAccount } from './store/accounts.js';
 export { expectKnownRecord } from './state.js';
 export type { RoleCommand, RoleWeight, RolesView } from './roles/types.js';
 export type {

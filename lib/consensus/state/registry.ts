@@ -152,6 +152,19 @@ export const COMMAND_NUMBERS: Readonly<Record<Command['kind'], number>> = {
 const FIRST_VERSION = 1;
 
 /**
+ * A command may start with this byte and a u32: the account that pays for what the command adds to the state. Older
+ * releases take the byte for the number of an unknown command.
+ */
+const CHARGED = 0xf0;
+const CHARGE_BYTES = 5;
+const CHARGE_NEED: CommandNeed = { what: "a command with a team's account", level: LEVEL_OF.teamAccounts };
+
+/** Returns the offset of the number of the command in `bytes[from, to)`, which follows its account if it has one. */
+export function afterAccount(bytes: Uint8Array, from: number = 0, to: number = bytes.length): number {
+  return bytes[from] === CHARGED && to - from > CHARGE_BYTES ? from + CHARGE_BYTES : from;
+}
+
+/**
  * The command level that each version of a command needs, starting with version 1. A command that is not listed has one
  * version, which needs `FIRST_LEVEL`.
  */
@@ -159,7 +172,7 @@ const LEVELS: Partial<Readonly<Record<Command['kind'], readonly number[]>>> = {
   'in-session': [FIRST_LEVEL, FIRST_LEVEL],
   // This command carries state records. When you add a table, a record version or a limit, add a version of this
   // command at the same level.
-  'restore-chunk': [FIRST_LEVEL, FIRST_LEVEL, FIRST_LEVEL],
+  'restore-chunk': [FIRST_LEVEL, FIRST_LEVEL, FIRST_LEVEL, LEVEL_OF.teamAccounts],
   'restore-commit': [FIRST_LEVEL, LEVEL_OF.clockRevisions],
   'agent-register': [FIRST_LEVEL, FIRST_LEVEL],
   'agent-reregister': [FIRST_LEVEL, FIRST_LEVEL],
@@ -241,10 +254,14 @@ const NEEDS: readonly (readonly CommandNeed[] | undefined)[] = KINDS.map((kind) 
  * because apply refuses it.
  */
 export function commandNeed(bytes: Uint8Array): CommandNeed {
-  const own = needAt(bytes, 0);
-  if (bytes[0] !== IN_SESSION || own.level > COMMAND_LEVEL) return own;
-  const inner = needAt(bytes, innerAt(bytes));
-  return inner.level > own.level ? inner : own;
+  const at = afterAccount(bytes);
+  const own = higherNeed(needAt(bytes, at), at === 0 ? ANY : CHARGE_NEED);
+  if (bytes[at] !== IN_SESSION || own.level > COMMAND_LEVEL) return own;
+  return higherNeed(own, needAt(bytes, innerAt(bytes, at)));
+}
+
+function higherNeed(first: CommandNeed, second: CommandNeed): CommandNeed {
+  return second.level > first.level ? second : first;
 }
 
 /** The commands of a task's life. `with-transaction` wraps only a scheduler's calls. */
@@ -256,7 +273,8 @@ const TASK_COMMANDS: ReadonlySet<number | undefined> = new Set(
 
 /** Returns whether an encoded command launches, updates or acknowledges a task. It reads only the headers. */
 export function isTaskCommand(bytes: Uint8Array): boolean {
-  return TASK_COMMANDS.has(bytes[bytes[0] === IN_SESSION ? innerAt(bytes) : 0]);
+  const at = afterAccount(bytes);
+  return TASK_COMMANDS.has(bytes[bytes[at] === IN_SESSION ? innerAt(bytes, at) : at]);
 }
 
 const MEMBER_COMMANDS: ReadonlySet<number | undefined> = new Set(
@@ -282,11 +300,11 @@ function needAt(bytes: Uint8Array, at: number): CommandNeed {
  * Returns the offset of the command inside an `in-session` command. It follows the number, the version, the session id
  * and two counters, and in version 2 the instance.
  */
-function innerAt(bytes: Uint8Array): number {
+function innerAt(bytes: Uint8Array, from: number): number {
   // A session id has 16 digits, so its length takes one byte. A command with any other id is refused when it is
   // applied.
-  const at = afterUint(bytes, afterUint(bytes, 3 + (bytes[2] ?? 0)));
-  return bytes[1] === FIRST_VERSION ? at : afterUint(bytes, at);
+  const at = afterUint(bytes, afterUint(bytes, from + 3 + (bytes[from + 2] ?? 0)));
+  return bytes[from + 1] === FIRST_VERSION ? at : afterUint(bytes, at);
 }
 
 /** Returns the offset just after the varint that starts at `from`. */
@@ -305,7 +323,12 @@ const writer = new ByteWriter(1024);
 
 /** Encodes a command for the log. The master that received the request calls this. */
 export function encodeCommand(command: Command): Uint8Array {
+  return encodeWithAccount(command, 0);
+}
+
+export function encodeWithAccount(command: Command, account: number): Uint8Array {
   writer.reset();
+  if (account !== 0) writer.u8(CHARGED).u32(account);
   if (command.kind === 'in-session') {
     writer.u8(IN_SESSION).u8(command.commandVersion ?? FIRST_VERSION);
     writer.text(command.session).uint(command.sequence).uint(command.acknowledgedBelow);
@@ -335,7 +358,7 @@ function writeWithTransaction(w: ByteWriter, { fence, transaction, command }: Wi
  * which only refuses the command.
  */
 export function decodeCommand(bytes: Uint8Array): Command {
-  return readCommand(new ByteReader(bytes));
+  return readCommand(new ByteReader(bytes, afterAccount(bytes)));
 }
 
 /** Like `decodeCommand`, but decodes all remaining bytes of the reader. */

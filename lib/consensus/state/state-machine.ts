@@ -40,7 +40,13 @@ import type {
 import { divergenceFault } from './operations/alarms.js';
 import type { AlarmView, CheckpointsView } from './operations/types.js';
 import { referencedBytes, releaseSpareMemory, type DiscardMemory } from './store/spare-memory.js';
-import { COMMAND_LEVEL, COMMAND_NUMBERS, UnknownCommandError, readCommand } from './registry.js';
+import {
+  COMMAND_LEVEL,
+  COMMAND_NUMBERS,
+  UnknownCommandError,
+  afterAccount,
+  readCommand,
+} from './registry.js';
 import type { CommandResult } from './results.js';
 import { ChunkPool } from './record-list.js';
 import type { RestoresView } from './restores/types.js';
@@ -154,6 +160,11 @@ export class StateMachine implements StateMachineApi {
     const budgetBytes = growthBudgetBytes(state);
     const used = { bytes: state.bytes(), records: state.records() };
     return { ...used, budgetBytes, ...this.changes() };
+  }
+
+  /** Returns how much of the memory budget the records of a team's account use. */
+  bytesOfAccount(account: number): number {
+    return this.state.usageOf(account).bytes;
   }
 
   /**
@@ -288,8 +299,7 @@ export class StateMachine implements StateMachineApi {
       if (position % PREFETCH_GROUP === 0) prefetchNodes(this.state.tree.table, batch, position);
       const { restoredAt } = this;
       const before = events.length;
-      const start = bounds[2 * position]!;
-      const result = this.run(bytes[start], new ByteReader(bytes, start, bounds[2 * position + 1]), events);
+      const result = this.run(bytes, bounds[2 * position]!, bounds[2 * position + 1]!, events);
       results.push(result);
       if (observer === undefined) continue;
       // A restore clears the list of events, so start at 0 if this command committed one.
@@ -302,8 +312,10 @@ export class StateMachine implements StateMachineApi {
   }
 
   /** Decodes and runs one command. The command consumes a revision even if it is refused. */
-  private run(number: number | undefined, r: ByteReader, events: StateEvent[]): CommandResult {
-    const sizeBytes = r.remaining;
+  private run(bytes: Uint8Array, from: number, to: number, events: StateEvent[]): CommandResult {
+    const start = afterAccount(bytes, from, to);
+    const number = bytes[start];
+    const sizeBytes = to - start;
     const { core } = this.state;
     core.revision = nextRevision(core.revision);
     const { revision, clockMs: nowMs } = core;
@@ -326,13 +338,15 @@ export class StateMachine implements StateMachineApi {
       return refuse(context, 'TOO_LARGE', `a command of ${sizeBytes} bytes; the limit is ${limitBytes}`);
     let command: Command;
     try {
-      command = readCommand(r);
+      command = readCommand(new ByteReader(bytes, start, to));
     } catch (cause) {
       if (cause instanceof MalformedError) return refuse(context, 'MALFORMED', cause.message);
       if (cause instanceof UnknownCommandError) throw this.withNewerMembers(cause);
       throw cause;
     }
-    const result = execute(this.state, context, command, sizeBytes);
+    const account = start === from ? 0 : new ByteReader(bytes, from + 1, start).u32();
+    const result = execute(this.state, context, command, sizeBytes, account);
+    this.state.payer.account = 0;
     this.state.quotas.emitUsage(context);
     if (this.state.successor !== null) this.switchToRestoredState(this.state.successor, events);
     return result;

@@ -1,3 +1,4 @@
+import { AccountSums, HAS_ACCOUNT, type AccountUsage } from './store/accounts.js';
 import {
   LEVEL_OF,
   MalformedError,
@@ -72,7 +73,7 @@ let versions: ReadonlyMap<number, { readonly name: string; readonly version: num
  * record, so that data from a newer release is neither misread nor reported as damage.
  */
 export function expectKnownRecord({ table, value }: Pick<StateRecord, 'table' | 'value'>): void {
-  expectKnown(table, value[0] ?? 0);
+  expectKnown(table, (value[0] ?? 0) & ~HAS_ACCOUNT);
   if (table === TABLE.core) expectKnownLimits(value);
 }
 
@@ -141,6 +142,21 @@ export class State {
   needsFullFlush = false;
   /** All tables, in the order in which a state flush encodes them. */
   readonly tables: readonly StoredTable[];
+  /** The account of the running command, to which `charged` tables assign what it adds. */
+  readonly payer: { account: number } = { account: 0 };
+  private readonly charged: readonly { accounts: AccountSums }[] = [
+    this.sessions.sessions,
+    this.sessions.results,
+    this.coordination.table,
+    this.tree.table,
+    this.acls.table,
+    this.frameworks.table,
+    this.tasks.table,
+    this.tasks.updates.table,
+    this.executors.table,
+    this.feedbacks.table,
+    this.store.table,
+  ];
   private readonly loaders: ReadonlyMap<number, Loader>;
   /** Caches the version check and the loader of the previous record, because records are loaded table by table. */
   private loading: { readonly table: number; readonly version: number; readonly load: Loader } | null = null;
@@ -153,6 +169,7 @@ export class State {
   constructor(limits: StateLimits) {
     this.core = new CoreTable(TABLE.core, this.digest, limits);
     this.cluster = new ClusterTable(TABLE.members, this.digest, this.core);
+    for (const table of this.charged) table.accounts = new AccountSums(this.payer);
     this.tables = [
       this.core,
       this.proposers.table,
@@ -231,13 +248,23 @@ export class State {
     return records;
   }
 
+  usageOf(account: number): AccountUsage {
+    const usage = { bytes: 0, records: 0 };
+    for (const { accounts } of this.charged) {
+      const { bytes, records } = accounts.of(account);
+      usage.bytes += bytes;
+      usage.records += records;
+    }
+    return usage;
+  }
+
   load({ table, key, value }: StateRecord): void {
     this.loadFrom(placeOf(table, key, value));
   }
 
   loadFrom(record: RecordPlace): void {
     const { table, bytes, valueAt, end } = record;
-    const version = valueAt < end ? bytes[valueAt]! : 0;
+    const version = valueAt < end ? bytes[valueAt]! & ~HAS_ACCOUNT : 0;
     if (table !== this.loading?.table || version > this.loading.version) {
       expectKnown(table, version);
       this.loading = { table, version, load: must(this.loaders.get(table), 'a known table has a loader') };

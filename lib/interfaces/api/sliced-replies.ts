@@ -1,4 +1,10 @@
-import { EncodedMessage, type Caller } from '../../protocol/net/index.js';
+import {
+  EncodedMessage,
+  checkReplyFits,
+  holdReply,
+  SMALL_REPLY_BYTES,
+  type Caller,
+} from '../../protocol/net/index.js';
 import { mapInSlices } from '../../base/offload/index.js';
 import {
   CLIENT_REPLY_LIMIT_BYTES,
@@ -31,13 +37,18 @@ export async function encodeInSlices({ path, response }: AnyMethod, reply: unkno
   return new EncodedMessage(parts);
 }
 
-/** The service with handlers that encode their replies in slices. */
+/** The service with handlers that encode their replies in slices, and count them until they are sent. */
 export function withSlicedReplies(served: ServedService): ServedService {
   const handlers = Object.entries(served.service.methods).map(([key, method]) => {
     const handler = served.handlers[key] as (request: unknown, caller: Caller) => Promise<unknown>;
     if (method.shape !== 'unary') return [key, handler];
-    const encoding = async (request: unknown, caller: Caller): Promise<EncodedMessage> =>
-      encodeInSlices(method, await handler(request, caller));
+    const encoding = async (request: unknown, caller: Caller): Promise<EncodedMessage> => {
+      const encoded = await encodeInSlices(method, await handler(request, caller));
+      const sizeBytes = encoded.parts.reduce((sum, part) => sum + part.length, 0);
+      if (method.readOnly === true) checkReplyFits(caller, sizeBytes);
+      if (sizeBytes > SMALL_REPLY_BYTES) holdReply(caller, sizeBytes);
+      return encoded;
+    };
     return [key, takingSameAs(handler, encoding)];
   });
   return { ...served, handlers: Object.fromEntries(handlers) as ServedService['handlers'] };

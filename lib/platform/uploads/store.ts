@@ -1,4 +1,4 @@
-import { TepuiError, type TimerHandle } from '../../base/primitives/index.js';
+import { TepuiError, TEAM_SHARES, type TimerHandle } from '../../base/primitives/index.js';
 import { commit, updateRecords } from '../../consensus/replica/index.js';
 import {
   ANY_VERSION,
@@ -11,8 +11,6 @@ import { UPLOAD_NAMESPACE as HEADS, type MasterContext } from '../../cluster/mas
 
 const PARTS = 'upload-parts';
 const MIB = 2 ** 20;
-/** The limits for all uploads together, since each master has them in memory. */
-const TOTAL = { bytes: 256 * MIB, uploads: 1000 } as const;
 const SWEEP_MS = 30_000;
 const STORED = ownCodec<api.StoredUpload>('tepui.v1.StoredUpload');
 
@@ -61,18 +59,18 @@ export class UploadStore {
     };
   }
 
-  async write(request: api.WriteUploadRequest, principal: string, team = ''): Promise<void> {
+  async write(request: api.WriteUploadRequest, principal: string, team = '', account = 0): Promise<void> {
     const { replica, clock } = this.context;
     const { id, size, offset, data } = request;
     checkPart(request);
-    await updateRecords(replica, (stateMachine) => {
+    const change = (stateMachine: StateMachine): RecordWrite[] => {
       const former = ownHead(stateMachine, id, principal);
       if (former === null && offset > 0) throw missing(id);
       // Refuse to reuse a deleted upload's id: the new bytes would run in the spec's tasks without an apply and its
       // checks.
       if (former === null && this.namedBySpecs().has(id))
         throw new TepuiError('INVALID_ARGUMENT', `a spec already names upload ${id}; choose a new id`);
-      if (former === null) checkSpace(stateMachine, size);
+      if (former === null) checkSpace(stateMachine, size, account ? team : null);
       const { stored = 0, version = 0 } = former ?? {};
       if (offset > stored || size !== (former?.size ?? size))
         throw new TepuiError(
@@ -94,8 +92,9 @@ export class UploadStore {
           ? []
           : [{ namespace: PARTS, key: `${id}/${offset}`, expectedVersion: 0, value: data }]),
       ];
-    });
-    if (offset === 0) await this.undoIfOverbooked(id, size);
+    };
+    await updateRecords(replica, change, { account });
+    if (offset === 0) await this.undoIfOverbooked(id, size, account ? team : null);
   }
 
   async delete(id: string, principal: string): Promise<void> {
@@ -121,10 +120,10 @@ export class UploadStore {
    * Deletes a new upload and throws, if it exceeds the limits after all. Uploads that begin together do not see each other
    * before their commits.
    */
-  private async undoIfOverbooked(id: string, size: number): Promise<void> {
+  private async undoIfOverbooked(id: string, size: number, team: string | null): Promise<void> {
     const { replica } = this.context;
     try {
-      checkSpace(replica.stateMachine, size, id);
+      checkSpace(replica.stateMachine, size, team, id);
     } catch (error) {
       await updateRecords(replica, (stateMachine) => deletion(stateMachine, id));
       throw error;
@@ -163,14 +162,25 @@ function checkPart({ id, size, offset, data }: api.WriteUploadRequest): void {
     );
 }
 
-function checkSpace({ store }: StateMachine, size: number, ownId?: string): void {
-  const others = store.list(HEADS).filter(({ key }) => key !== ownId);
-  const bytes = others.reduce((sum, { value }) => sum + STORED.decode(value).size, 0);
-  if (bytes + size <= TOTAL.bytes && others.length < TOTAL.uploads) return;
-  throw new TepuiError(
-    'UPLOADS_FULL',
-    `the masters keep ${others.length} uploads with ${Math.ceil(bytes / MIB)} MiB, and the limits are ${TOTAL.uploads} and ${TOTAL.bytes / MIB} MiB`,
-  );
+/** Each master has all uploads in memory. `team` is null for a caller that has no share. */
+function checkSpace({ store }: StateMachine, size: number, team: string | null, ownId?: string): void {
+  const others = store.list(HEADS).flatMap(({ key, value }) => (key === ownId ? [] : STORED.decode(value)));
+  const check = (kept: readonly api.StoredUpload[], limit: 'total' | 'team', whose: string): void => {
+    const [most, mostMb] = [TEAM_SHARES.uploads[limit], TEAM_SHARES.uploadMb[limit]];
+    const bytes = kept.reduce((sum, one) => sum + one.size, 0);
+    if (bytes + size <= mostMb * MIB && kept.length < most) return;
+    throw new TepuiError(
+      'UPLOADS_FULL',
+      `the masters keep ${kept.length} uploads${whose} with ${Math.ceil(bytes / MIB)} MiB, and the limits are ${most} and ${mostMb} MiB`,
+    );
+  };
+  if (team !== null)
+    check(
+      others.filter((one) => one.team === team),
+      'team',
+      ' of your team',
+    );
+  check(others, 'total', '');
 }
 
 function ownHead(

@@ -1,6 +1,6 @@
 import { secretsHandlers, serve, type ServedService } from '../../interfaces/api/index.js';
 import { ZooKeeperGate } from '../../cluster/zookeeper/index.js';
-import { HISTORY_SERVERS_SECRET, type Access } from '../../protocol/auth/index.js';
+import { HISTORY_SERVERS_SECRET, accountOf, type Access } from '../../protocol/auth/index.js';
 import type { AgentId } from '../../base/primitives/index.js';
 import {
   certificateWarnings,
@@ -125,7 +125,7 @@ export class Protection {
       serve(notificationsService, notificationsHandlers(this.context, this.secrets)),
       serve(uploadsService, {
         writeUpload: (part, { access }) =>
-          this.uploads.write(part, access.principal.name, teamOf(access)).then(() => ({})),
+          this.uploads.write(part, access.principal.name, teamOf(access), accountOf(access)).then(() => ({})),
         deleteUpload: ({ id }, { access }) => this.uploads.delete(id, access.principal.name).then(() => ({})),
       }),
       serve(auditService, {

@@ -32,6 +32,11 @@ export interface Access {
   launchRules(): readonly AuthorizationRule[] | null;
   /** Returns the owner whose uid the caller's tasks in these roles get. Undefined if policies are not enforced. */
   uidOwnerIn(role: string | readonly string[]): string | undefined;
+  /**
+   * Returns the team whose shares of the masters the caller uses: `team:NAME`, or `principal:NAME` if it has no team.
+   * Returns null for an admin, and if policies are not enforced.
+   */
+  limitedTeam(): string | null;
   /** Returns each team whose own policy gives the caller the action, and the caller itself as `principal:NAME`. */
   teamsAllowing?(action: Action): readonly string[];
   /**
@@ -64,6 +69,7 @@ export const FULL_ACCESS: Access = {
   allowsAll: () => true,
   launchRules: () => null,
   uidOwnerIn: () => undefined,
+  limitedTeam: () => null,
   check: () => {},
   checkApi: () => {},
   onEnd: () => () => {},

@@ -1,4 +1,5 @@
 export { ANONYMOUS, FULL_ACCESS, stringsIn, type Access, type Principal } from './access.js';
+export { accountNamed, accountOf, schedulerOwnerAt, shareNameOf, znodeAccount } from './accounts.js';
 export { ACTION_NAMES, ACTIONS, isAction, targetKindsOf, type Action } from './actions.js';
 export { parseAuthorization, type ParsedAuthorization } from './authorization-header.js';
 export { BUILT_IN_POLICIES, HOST_LOCK, HOST_PRINCIPAL_PREFIX, isBoundTo, type Policy } from './policies.js';

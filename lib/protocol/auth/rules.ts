@@ -1,3 +1,4 @@
+import { ADMIN_LAUNCH } from './history-guard.js';
 import { appendAt } from '../../base/primitives/index.js';
 import {
   ACTION_NAMES,
@@ -161,6 +162,7 @@ export class Permissions {
   private readonly rules: Map<Action, AuthorizationRule[]> = new Map();
   /** The principal's name, or an empty string for an anonymous caller. */
   readonly self: string;
+  private limited: string | null | undefined;
   /** The principal's teams, each with the rules of the policy that names it. */
   private readonly teams: readonly { readonly uidOwner: string; readonly permissions: Permissions }[];
 
@@ -210,6 +212,13 @@ export class Permissions {
     const target = { role, user: NOBODY, uidOwner: SELF };
     const team = teams.find(({ permissions }) => permissions.allows('task.launch', target)) ?? teams[0];
     return team?.uidOwner ?? `principal:${this.self}`;
+  }
+
+  /** See `Access.limitedTeam`. */
+  limitedTeam(): string | null {
+    if (this.limited === undefined)
+      this.limited = this.allows('task.launch', ADMIN_LAUNCH) ? null : this.uidOwnerIn([]);
+    return this.limited;
   }
 
   teamsAllowing(action: Action): string[] {

@@ -1,11 +1,11 @@
 import type { Socket } from 'node:net';
-import { Shares } from '../../base/primitives/index.js';
+import { Shares, TEAM_SHARES } from '../../base/primitives/index.js';
 
 /**
  * The fraction of the slots that is kept for unauthenticated connections, because every client starts as one. An owner
  * that holds no more than this fraction never loses a connection.
  */
-const RESERVED_FRACTION = 1 / 8;
+const RESERVED_FRACTION = TEAM_SHARES.connections.team;
 
 interface Slot {
   readonly socket: Socket;

@@ -54,3 +54,4 @@ export { TunnelEnd, abortSocket } from './tunnel-end.js';
 export { BATCH_HEADER, unbatch } from './message-batches.js';
 export { isLoopbackAddress, openProbe } from './kernel-probe.js';
 export { HostProbes, type ProbedHost } from './host-probes.js';
+export { SMALL_REPLY_BYTES, checkReplyFits, holdReply, whenSent } from './unread-replies.js';

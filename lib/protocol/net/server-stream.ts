@@ -6,6 +6,7 @@ import {
 } from '@grpc/grpc-js';
 import { Readable, type Writable } from 'node:stream';
 import type { PeerCertificate } from 'node:tls';
+import { SMALL_REPLY_BYTES, holdReply, type ReplyOutlet } from './unread-replies.js';
 import { FULL_ACCESS, type Access } from '../auth/index.js';
 import { assert, type TepuiError } from '../../base/primitives/index.js';
 import type { MessageCodec } from '../wire/index.js';
@@ -27,6 +28,8 @@ export interface Caller {
   readonly strict?: boolean;
   /** Whether the call came over gRPC, and not as JSON over HTTP. */
   readonly isGrpc?: boolean;
+  /** Absent for a call from within the process. */
+  readonly outlet?: ReplyOutlet | undefined;
   /** Returns whether the client has stopped waiting for the response. */
   readonly isGone?: () => boolean;
   /** Returns the value of the request's metadata (header) with this name, or null if there is none. */
@@ -47,6 +50,8 @@ export function callerOf(call: GrpcStream | ServerUnaryCall<Buffer, Buffer>): Ca
     certificate: call.getAuthContext().sslPeerCertificate ?? null,
     access: FULL_ACCESS,
     isGrpc: true,
+    // grpc-js does not expose a call's HTTP/2 stream.
+    outlet: (call as unknown as { call?: { stream?: ReplyOutlet } }).call?.stream,
     isGone: () => call.cancelled,
     metadata(name) {
       const value = call.metadata.get(name)[0];
@@ -80,6 +85,8 @@ export class ServerStream<Request, Response> {
   readonly caller: Caller;
   /** Called with the size of each request before it is decoded. It can throw a TepuiError to fail the stream. */
   meter: ((bytes: number) => void) | null = null;
+  /** Whether unread responses count against the caller's share of the budget for replies. */
+  countsReplies: boolean = false;
   private readonly raw: RawStream;
   private readonly requests: MessageCodec<Request> | null;
   private readonly responses: MessageCodec<Response>;
@@ -124,7 +131,7 @@ export class ServerStream<Request, Response> {
    */
   acceptBatches(): void {
     if (this.caller.metadata(BATCH_HEADER) !== null)
-      this.replies = new BatchWriter((batch) => void (this.open && this.raw.write(batch)), queueMicrotask);
+      this.replies = new BatchWriter((batch) => void (this.open && this.send(batch)), queueMicrotask);
     const headers = new Metadata();
     headers.set(BATCH_HEADER, '1');
     this.batches = true;
@@ -170,7 +177,7 @@ export class ServerStream<Request, Response> {
    */
   write(message: Response): boolean {
     if (!this.open) return false;
-    if (this.replies === null) return this.raw.write(this.responses.encode(message));
+    if (this.replies === null) return this.send(this.responses.encode(message));
     this.replies.add(this.responses.encode(message));
     return !this.raw.writableNeedDrain;
   }
@@ -180,7 +187,7 @@ export class ServerStream<Request, Response> {
    * in `writeThen`.
    */
   writeEncoded(bytes: Buffer, gone?: () => void): boolean {
-    return this.open && this.raw.write(bytes, gone);
+    return this.open && this.send(bytes, gone);
   }
 
   /**
@@ -190,7 +197,7 @@ export class ServerStream<Request, Response> {
   writeThen(message: Response, gone: () => void): number {
     if (!this.open) return 0;
     const bytes = this.responses.encode(message);
-    this.raw.write(bytes, gone);
+    this.send(bytes, gone);
     return bytes.length;
   }
 
@@ -227,6 +234,16 @@ export class ServerStream<Request, Response> {
     this.failure = error;
     this.raw.emit('error', grpcStatusOf(error));
     this.close();
+  }
+
+  private send(bytes: Buffer, gone?: () => void): boolean {
+    const isSmall = bytes.length <= SMALL_REPLY_BYTES && !this.raw.writableNeedDrain;
+    if (isSmall || !this.countsReplies) return this.raw.write(bytes, gone);
+    const release = holdReply(this.caller, bytes.length);
+    return this.raw.write(bytes, () => {
+      release();
+      gone?.();
+    });
   }
 
   private receive(bytes: Buffer, requests: MessageCodec<Request>): void {

@@ -5,7 +5,6 @@ import {
   PERMISSION,
   MAX_SEQUENCE_SUFFIX_LENGTH,
   allows,
-  encodeCommand,
   hasIdentity,
   identitiesFault,
   type AclIdentity,
@@ -27,6 +26,7 @@ export interface AttachedSessionParts extends PipelineHost {
   readonly watcher: number;
   readonly watches: WatchTable;
   readonly stateMachine: () => StateMachine;
+  readonly encode: (command: PlainCommand, account: number) => Uint8Array;
   /**
    * Makes a linearizable read: calls back once this member has applied every write that any member acknowledged before
    * the call. Passes false if the read failed.
@@ -52,6 +52,8 @@ export class AttachedSession {
    * until then.
    */
   nextCheckAtMs = 0;
+  /** Returns the account that pays for these writes. Without writes, it is the client's own. */
+  accountFor: (ops: readonly TreeOp[]) => number = () => 0;
   private known: readonly AclIdentity[];
   /** The identities of logins that are proposed but not yet applied, oldest first. */
   private readonly pendingLogins: AclIdentity[] = [];
@@ -296,7 +298,8 @@ export class AttachedSession {
   }
 
   private propose(command: PlainCommand, done: (outcome: ProposalOutcome) => void): void {
-    this.pipeline.write(encodeCommand(command), done);
+    const account = this.accountFor(command.kind === 'coordination-write' ? command.ops : []);
+    this.pipeline.write(this.parts.encode(command, account), done);
   }
 }
 

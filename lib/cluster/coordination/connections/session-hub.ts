@@ -6,11 +6,12 @@ import {
   type Random,
   type SessionId,
 } from '../../../base/primitives/index.js';
-import type {
-  ProposalOutcome,
-  Replica,
-  UnrenewedSessions,
-  StillWanted,
+import {
+  encodeCharged,
+  type ProposalOutcome,
+  type Replica,
+  type UnrenewedSessions,
+  type StillWanted,
 } from '../../../consensus/replica/index.js';
 import { encodeCommand, type StateEvent } from '../../../consensus/state/index.js';
 import { WatchTable } from '../watches/index.js';
@@ -316,6 +317,7 @@ export class SessionHub {
       watcher: this.numbers.take(),
       watches: this.watches,
       stateMachine: () => replica.stateMachine,
+      encode: (command, account) => encodeCharged(replica, command, account),
       confirm: (done) => replica.read((refusal) => done(refusal === null)),
       propose: (command, done, order) => replica.propose(command, done, 'within-apply', order),
       nowMs: () => clock.monotonicMs(),

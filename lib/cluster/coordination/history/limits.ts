@@ -1,7 +1,10 @@
+import { TEAM_SHARES } from '../../../base/primitives/index.js';
+
+const { watches, subtreeMb, unreadWatchMb } = TEAM_SHARES;
 const KIB = 1 << 10;
 const MIB = 1 << 20;
 
-/** A limit for one master, and the part of it that one principal may use. */
+/** A limit for one master, and the part of it that one team may use. */
 export interface SharedLimit {
   readonly total: number;
   readonly share: number;
@@ -38,7 +41,7 @@ export interface WatchLimits {
 export const WATCH_LIMITS: WatchLimits = {
   historyBytes: 32 * MIB,
   chunkBytes: 64 * KIB,
-  streams: { total: 60_000, share: 30_000 },
+  streams: { total: watches.total, share: watches.team },
   subtreeZnodes: 250_000,
   subtreeBytes: 128 * MIB,
   childNameBytes: 16 * MIB,
@@ -47,7 +50,7 @@ export const WATCH_LIMITS: WatchLimits = {
   scannedChanges: 5_000,
   turnSteps: 1_000,
   smallBytes: 32 * KIB,
-  stateBytes: { total: 128 * MIB, share: 32 * MIB },
-  unreadBytes: { total: 128 * MIB, share: 64 * MIB },
+  stateBytes: { total: subtreeMb.total * MIB, share: subtreeMb.team * MIB },
+  unreadBytes: { total: unreadWatchMb.total * MIB, share: unreadWatchMb.team * MIB },
   stallMs: 30_000,
 };

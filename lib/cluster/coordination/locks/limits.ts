@@ -1,3 +1,5 @@
+import { TEAM_SHARES } from '../../../base/primitives/index.js';
+
 export interface LockLimits {
   /** The most AwaitLock and WatchLeader streams at one master. */
   readonly streams: number;
@@ -15,8 +17,8 @@ export interface LockLimits {
 }
 
 export const LOCK_LIMITS: LockLimits = {
-  streams: 150_000,
-  streamsPerCaller: 60_000,
+  streams: TEAM_SHARES.lockSubscriptions.total,
+  streamsPerCaller: TEAM_SHARES.lockSubscriptions.team,
   unreadBytesPerCaller: 32 << 20,
   children: 20_000,
   childBytes: 4 << 20,

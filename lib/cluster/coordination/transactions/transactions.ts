@@ -1,7 +1,6 @@
 import type { Random, SessionId } from '../../../base/primitives/index.js';
-import type { ProposalOutcome, Replica } from '../../../consensus/replica/index.js';
+import { encodeCharged, type ProposalOutcome, type Replica } from '../../../consensus/replica/index.js';
 import {
-  encodeCommand,
   grantLimit,
   hasLockName,
   isQuotaStatsPath,
@@ -109,10 +108,12 @@ export class Transactions {
     }
     const { identities, owner, ops } = transaction;
     const command = { kind: 'tree-transaction', identities, owner, ops } as const;
-    const bytes = encodeCommand(
+    const bytes = encodeCharged(
+      replica,
       session === ''
         ? command
         : { kind: 'in-session', session: session as SessionId, sequence, acknowledgedBelow, command },
+      caller.accountFor(ops),
     );
     if (bytes.length > limits.commandBytes) {
       const message = `a transaction of ${bytes.length} bytes; the limit is ${limits.commandBytes}`;

@@ -1,5 +1,5 @@
 import type { Clock, Random, SessionId, Timers } from '../../../base/primitives/index.js';
-import type { Replica } from '../../../consensus/replica/index.js';
+import { encodeCharged, type Replica } from '../../../consensus/replica/index.js';
 import {
   encodeCommand,
   provesSession,
@@ -86,8 +86,10 @@ export class ZnodeSessions {
       timeout_ms: timeoutMs,
       ...renewalTimes(timeoutMs),
     };
-    const command = encodeCommand({ kind: 'coordination-open', ...proof, timeoutMs, identities, member });
-    replica.propose(command, (outcome) => done(toCoordinationResult(outcome, () => reply)));
+    const command = { kind: 'coordination-open', ...proof, timeoutMs, identities, member } as const;
+    replica.propose(encodeCharged(replica, command, caller.accountFor([])), (outcome) =>
+      done(toCoordinationResult(outcome, () => reply)),
+    );
   }
 
   /** Serves a stream of renewals. Throws if this master cannot serve streams. */

@@ -1,7 +1,9 @@
+import { hostOf } from './host.js';
 import {
   ACTIONS,
   Permissions,
   isBoundTo,
+  shareNameOf,
   type Access,
   type Action,
   type Policy,
@@ -130,11 +132,12 @@ export class Authority implements AccessSource {
     let identity = anonymous;
     try {
       const found = await this.authenticators.identify(request, freshnessOf(request));
-      const lapse = new CallerAccess(this, found, callOf(found, request), 'enforced').credentialError();
+      const access = new CallerAccess(this, found, callOf(found, request), 'enforced');
+      const lapse = access.credentialError();
       if (lapse !== null) throw lapse;
       identity = found;
       if (found !== anonymous)
-        for (const hooks of this.hooks) hooks.authenticated?.(request, found.principal);
+        for (const hooks of this.hooks) hooks.authenticated?.(request, found.principal, shareNameOf(access));
     } catch (refusal) {
       if (!(refusal instanceof TepuiError)) throw refusal;
       const enforced = this.strictnessOf(request) === 'enforced';
@@ -233,6 +236,7 @@ export class Authority implements AccessSource {
     const call = callOf(identity, request);
     const access = new CallerAccess(this, identity, call, this.strictnessOf(request));
     access.check(request.action);
+    call.shareName = shareNameOf(access, hostOf(call.peer));
     const ends: ((outcome: CallOutcome) => void | Promise<void>)[] = [];
     const finish = async (outcome: CallOutcome): Promise<void> => {
       await Promise.all(ends.splice(0).map(async (end) => end(outcome)));

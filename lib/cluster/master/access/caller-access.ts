@@ -102,6 +102,10 @@ export class CallerAccess implements Access {
     return this.strictness === 'enforced' ? this.currentPermissions()?.uidOwnerIn(role) : undefined;
   }
 
+  limitedTeam(): string | null {
+    return (this.strictness === 'enforced' && this.currentPermissions()?.limitedTeam()) || null;
+  }
+
   /** Returns the caller's teams, such as `team:shop`. It has none unless policies are enforced. */
   teams(): readonly string[] {
     return (this.strictness === 'enforced' && this.currentPermissions()?.teamNames()) || [];

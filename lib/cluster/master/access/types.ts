@@ -64,6 +64,8 @@ export interface CallRequest {
 /** A call together with its principal. Every hook of one call gets the same object, so hooks can use it as a key. */
 export interface AuthenticatedCall {
   readonly principal: Principal;
+  /** The `shareNameOf` the caller. It is set once the call is admitted. */
+  shareName?: string;
   readonly peer: string;
   readonly action: Action;
   readonly route: string;
@@ -94,6 +96,8 @@ export interface CallOutcome {
   readonly reply?: unknown;
   /** The request has `dry_run`, so it changed nothing. */
   readonly dryRun?: boolean;
+  /** Calls back once the call's replies have left this process. Absent if they have. */
+  readonly whenSent?: (callback: () => void) => void;
 }
 
 /**
@@ -114,7 +118,7 @@ export interface AccessHooks {
    */
   received?(call: AuthenticatedCall, bytes: number): void;
   /** Called when a call has presented valid credentials. */
-  authenticated?(request: CallRequest, principal: Principal): void;
+  authenticated?(request: CallRequest, principal: Principal, shareName: string): void;
   /** Called when a call has presented invalid credentials. */
   unauthenticated?(request: CallRequest): void;
   /** Called for every `Access.check`, and for every failed authentication. */

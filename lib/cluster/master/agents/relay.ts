@@ -1,6 +1,7 @@
 import {
   TepuiError,
   memberOf,
+  TEAM_SHARES,
   type AgentId,
   type FrameworkId,
   type MemberId,
@@ -22,7 +23,7 @@ import type { AgentStream } from './stream.js';
 
 const LIMITS = {
   /** The maximum number of calls from this master's clients that wait for an agent's reply. */
-  calls: 1024,
+  calls: TEAM_SHARES.agentCalls.total as number,
   replyMs: 10_000,
   /** A call is refused if the agent's stream already has this many unsent messages. */
   unread: 64,

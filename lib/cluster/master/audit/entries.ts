@@ -1,4 +1,4 @@
-import { appendAt, remembered, wordMatcher } from '../../../base/primitives/index.js';
+import { appendAt, wordMatcher, TEAM_SHARES } from '../../../base/primitives/index.js';
 import { matchesPattern } from '../../../protocol/auth/index.js';
 import type { Replica } from '../../../consensus/replica/index.js';
 import { ANY_VERSION, type RecordView, type RecordWrite } from '../../../consensus/state/index.js';
@@ -17,7 +17,7 @@ export type Capacities = Readonly<Record<Ring, number>>;
 
 export interface NewEntry {
   readonly ring: Ring;
-  /** The record's key. It is unique in the cluster, and the keys from one master process ascend. */
+  /** The record's key. It is unique in the cluster, and the keys from one master process ascend. It ends with a slash and its team's account. */
   readonly key: string;
   readonly entry: api.AuditEntry;
 }
@@ -116,16 +116,15 @@ export class AuditEntries {
   }
 }
 
-const principalOf = remembered(({ value }: RecordView) => ENTRY.decode(value).principal);
-
 /**
- * Chooses `count` of a full ring's records, which come oldest first. A principal that has more than half of them loses its
- * own, so that its flood leaves the other half to the others.
+ * Chooses `count` of a full ring's records, which come oldest first. A team that has more than its share loses its
+ * own, so that its flood leaves the rest to the others.
  */
 function evicted(records: readonly RecordView[], count: number): RecordView[] {
-  const byPrincipal = new Map<string, RecordView[]>();
-  for (const record of records) appendAt(byPrincipal, principalOf(record), record);
-  const flood = [...byPrincipal.values()].find((own) => own.length > records.length / 2) ?? [];
+  const byTeam = new Map<string, RecordView[]>();
+  for (const record of records) appendAt(byTeam, record.key.split('/')[1] ?? '', record);
+  const flood =
+    [...byTeam.values()].find((own) => own.length > TEAM_SHARES.auditEntries.team * records.length) ?? [];
   return [...new Set([...flood.slice(0, count), ...records.slice(0, count)])].slice(0, count);
 }
 

@@ -1,3 +1,4 @@
+import { accountNamed } from '../../../protocol/auth/index.js';
 import { TepuiError, randomHex, type TimerHandle } from '../../../base/primitives/index.js';
 import { commit, currentState } from '../../../consensus/replica/index.js';
 import type { api } from '../../../protocol/wire/index.js';
@@ -16,7 +17,9 @@ export interface AuditSettings {
 }
 
 /** The fields of an audit entry that come from the call. `AuditLog` fills in the rest. */
-export type AuditFacts = Omit<api.AuditEntry, 'position' | 'time_ms' | 'master' | 'count'>;
+export type AuditFacts = Omit<api.AuditEntry, 'position' | 'time_ms' | 'master' | 'count'> & {
+  readonly shareName?: string;
+};
 
 const LIMITS = {
   /** The interval at which refusals are written, and at which failed writes are retried. */
@@ -137,16 +140,20 @@ export class AuditLog {
     });
   }
 
-  private entryOf(facts: AuditFacts): api.AuditEntry {
+  private entryOf(facts: AuditFacts): api.AuditEntry & AuditFacts {
     const { clock, replica } = this.context;
     return { ...facts, position: 0, time_ms: clock.wallMs(), master: replica.memberId, count: 1 };
   }
 
-  private add(ring: Ring, entry: api.AuditEntry, written: () => void = () => {}): void {
+  private add(
+    ring: Ring,
+    { shareName = '', ...entry }: api.AuditEntry & AuditFacts,
+    written: () => void = () => {},
+  ): void {
     const { position: _, time_ms: __, master: ___, ...audit } = entry;
     this.context.logger.info({ audit }, 'audit');
     if (this.waiting[ring].length >= LIMITS.waiting) return written();
-    const key = `${(++this.sequence).toString(36).padStart(8, '0')}-${this.keySuffix}`;
+    const key = `${(++this.sequence).toString(36).padStart(8, '0')}-${this.keySuffix}/${accountNamed(shareName)}`;
     this.waiting[ring].push({ ring, key, entry, written });
   }
 

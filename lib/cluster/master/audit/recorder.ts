@@ -81,12 +81,13 @@ export class AuditRecorder implements AccessHooks {
   }
 
   private factsOf(
-    { principal, peer, route }: AuthenticatedCall,
+    { principal, peer, route, shareName = '' }: AuthenticatedCall,
     action: Action,
     target: string,
     result: Result,
   ): AuditFacts {
     return {
+      shareName,
       principal: shortened(principal.name),
       credential: principal.kind,
       token_id: principal.tokenId ?? '',

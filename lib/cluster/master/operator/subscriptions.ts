@@ -1,6 +1,8 @@
-import type { Access } from '../../../protocol/auth/index.js';
+import { shareNameOf, type Access } from '../../../protocol/auth/index.js';
 import {
   TepuiError,
+  TEAM_SHARES,
+  TeamTally,
   type TimerHandle,
   type SliceQueue,
   type TurnBudget,
@@ -20,7 +22,6 @@ const HEARTBEAT_MS = 5_000;
  * the clients move to another master.
  */
 const MISSED_HEARTBEATS = 3;
-const MOST_SUBSCRIBERS = 1_000;
 const CHANGES_PER_TURN = 100;
 
 export interface ClusterSource {
@@ -36,6 +37,7 @@ export interface ClusterSource {
  */
 export class Subscriptions {
   count = 0;
+  private readonly ofTeams = new TeamTally();
   private readonly context: MasterContext;
   private readonly changes: ChangeRecord;
   private readonly source: ClusterSource;
@@ -54,9 +56,13 @@ export class Subscriptions {
     signal,
     access,
   }: OperatorSubscribeOptions): AsyncGenerator<Lazy<master.Event>, void> {
-    if (this.count >= MOST_SUBSCRIBERS)
+    if (this.count >= TEAM_SHARES.subscribers.total)
       throw new TepuiError('OVERLOADED', `this master has ${this.count} subscribers, its limit; use another`);
+    const team = shareNameOf(access);
+    const refusal = this.ofTeams.refusal(team, TEAM_SHARES.subscribers);
+    if (refusal !== null) throw refusal;
     this.count++;
+    this.ofTeams.add(team, 1);
     const alarm = new SubscriberWakeup(this.context, this.changes, signal);
     const indexed = (event: Lazy<master.Event>, index: number): Lazy<master.Event> =>
       after === null ? event : { ...event, resume_index: String(index) };
@@ -85,6 +91,7 @@ export class Subscriptions {
       }
     } finally {
       this.count--;
+      this.ofTeams.add(team, -1);
       alarm.stop();
     }
   }

@@ -1,4 +1,11 @@
-import { KeyedQueue, type FrameworkId, type Timers } from '../../../base/primitives/index.js';
+import { shareNameOf } from '../../../protocol/auth/index.js';
+import {
+  KeyedQueue,
+  TEAM_SHARES,
+  TeamTally,
+  type FrameworkId,
+  type Timers,
+} from '../../../base/primitives/index.js';
 import type { mesos } from '../../../protocol/wire/index.js';
 import type { SchedulerCallJob } from './job.js';
 import { refused } from './replies.js';
@@ -30,7 +37,9 @@ export class CallQueue {
   private readonly limits: IntakeLimits;
   private readonly timers: Timers;
   private readonly run: (job: SchedulerCallJob) => void;
-  private readonly queues: Map<FrameworkId, KeyedQueue<SchedulerCallJob, null>> = new Map();
+  /** The waiting calls of each framework, each with its team. */
+  private readonly queues: Map<FrameworkId, KeyedQueue<SchedulerCallJob, string>> = new Map();
+  private readonly waitingOfTeams = new TeamTally();
   private waiting = 0;
   private inFlight = 0;
   private scheduled = false;
@@ -45,9 +54,13 @@ export class CallQueue {
     if (this.waiting === 0 && this.inFlight < this.limits.workInFlight) return this.start(job);
     if (this.waiting >= this.limits.waitingCalls)
       return job.answered(refused('OVERLOADED', `${this.waiting} calls of frameworks wait at this master`));
-    const queue = this.queues.get(job.frameworkId) ?? new KeyedQueue<SchedulerCallJob, null>();
+    const team = shareNameOf(job.access);
+    const refusal = this.waitingOfTeams.refusal(team, TEAM_SHARES.waitingFrameworkCalls);
+    if (refusal !== null) return job.answered(refused('OVERLOADED', refusal.message));
+    this.waitingOfTeams.add(team, 1);
+    const queue = this.queues.get(job.frameworkId) ?? new KeyedQueue<SchedulerCallJob, string>();
     this.queues.set(job.frameworkId, queue);
-    queue.set(job, null);
+    queue.set(job, team);
     this.waiting++;
   }
 
@@ -79,7 +92,8 @@ export class CallQueue {
     for (const [frameworkId, queue] of this.queues) {
       if (this.inFlight >= this.limits.workInFlight) return;
       if (started++ >= this.limits.workInFlight) return this.schedule();
-      const [job] = queue.shift()!;
+      const [job, team] = queue.shift()!;
+      this.waitingOfTeams.add(team, -1);
       this.queues.delete(frameworkId);
       if (queue.size > 0) this.queues.set(frameworkId, queue);
       this.waiting--;

@@ -32,6 +32,7 @@ const DROP_REASONS: Partial<Readonly<Record<ErrorCode, mesos.TaskStatusReason>>>
   // These refusals also consume the offers, and many frameworks would wait forever for a task that gets no update.
   TOO_LARGE: 'REASON_RESOURCES_UNKNOWN',
   GROWTH_REFUSED: 'REASON_RESOURCES_UNKNOWN',
+  QUOTA_EXCEEDED: 'REASON_RESOURCES_UNKNOWN',
 };
 
 export function errorNotices({ step, message, code }: StepError, nowMs: number): FrameworkNotice[] {

@@ -1,6 +1,7 @@
+import { type ProposalOutcome } from '../../../consensus/replica/index.js';
 import type { FrameworkId, NodeId, SessionId } from '../../../base/primitives/index.js';
 import { FAILED_OVER } from '../../../consensus/state/index.js';
-import type { Access } from '../../../protocol/auth/index.js';
+import { accountOf, type Access } from '../../../protocol/auth/index.js';
 import type { SchedulerReply, SchedulerRequest } from '../../../protocol/wire/index.js';
 import { proposeWhile, type MasterContext } from '../context.js';
 import type { LivenessReporter } from '../liveness/index.js';
@@ -167,7 +168,7 @@ export class SchedulerRequests {
       stream.subscribing(command.frameworkId);
       const waits = (): boolean => stream.state.kind === 'subscribing';
       const fenced = withConditions(command, { fence: stream.fence, transaction: null });
-      proposeWhile(this.context, waits, fenced, (outcome) => {
+      const decided = (outcome: ProposalOutcome): void => {
         const answer = answerOfOutcome(outcome);
         if (stream.state.kind === 'closed') return;
         // A scheduler that has lost gets the same last event as one that is replaced while it is connected.
@@ -176,7 +177,8 @@ export class SchedulerRequests {
         if (answer.kind === 'accepted') return;
         if (answer.outcomeUnknown) stream.fail('OUTCOME_UNKNOWN', answer.message);
         else stream.reopen();
-      });
+      };
+      proposeWhile(this.context, waits, fenced, decided, accountOf(stream.access));
     } catch (error) {
       answered(refusedBy(error));
     }

@@ -1,5 +1,5 @@
 import type { Access } from '../../../protocol/auth/index.js';
-import type { TepuiError } from '../../../base/primitives/index.js';
+import { TEAM_SHARES, type TepuiError } from '../../../base/primitives/index.js';
 import type { ZnodeCaller } from '../../coordination/index.js';
 import type { SchedulerReply, SchedulerRequest } from '../../../protocol/wire/index.js';
 
@@ -110,7 +110,7 @@ export const SCHEDULER_LIMITS: SchedulerLimits = {
   streams: 10_000,
   requestsPerStream: 4_096,
   workInFlight: 2_500,
-  waitingCalls: 200_000,
+  waitingCalls: TEAM_SHARES.waitingFrameworkCalls.total,
   messagesPerStream: 16_384,
   reconciliationsPerStream: 500_000,
   reconciliationsPerTurn: 200,

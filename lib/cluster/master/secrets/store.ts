@@ -41,6 +41,7 @@ export class SecretStore {
     value: Uint8Array,
     principal: string,
     alongside: (stateMachine: StateMachine) => RecordWrite[] = () => [],
+    account: number = 0,
   ): Promise<api.SecretInfo> {
     if (value.length > LARGEST_BYTES)
       throw new TepuiError(
@@ -50,7 +51,7 @@ export class SecretStore {
     const sealed = await this.ring.seal(value, contextOf(name));
     const nowMs = this.clock.wallMs();
     const stored = { sealed, created_ms: nowMs, updated_ms: nowMs, changed_ms: nowMs, updated_by: principal };
-    const index = await updateRecords(this.replica, (stateMachine) => {
+    const change = (stateMachine: StateMachine): RecordWrite[] => {
       const former = stateMachine.store.get(NAMESPACE, name);
       if (former !== null) {
         const before = STORED.decode(former.value);
@@ -60,8 +61,8 @@ export class SecretStore {
         stored.changed_ms = plain?.equals(value) === true ? changedMs : Math.max(nowMs, changedMs + 1);
       }
       return [writeOf(name, former, stored), ...alongside(stateMachine)];
-    });
-    return infoOf(name, index, stored);
+    };
+    return infoOf(name, await updateRecords(this.replica, change, { account }), stored);
   }
 
   async compare(name: string, sha256: Uint8Array): Promise<api.CompareSecretReply> {

@@ -7,7 +7,7 @@ import {
   type Action,
   type Principal,
 } from '../../../protocol/auth/index.js';
-import { Shares, TepuiError, orElse } from '../../../base/primitives/index.js';
+import { Shares, TepuiError, orElse, TEAM_SHARES, TeamTally } from '../../../base/primitives/index.js';
 import {
   hostOf,
   storedTaskToken,
@@ -15,11 +15,12 @@ import {
   type AccessHooks,
   type AuthenticatedCall,
   type CallRequest,
+  type CallOutcome,
 } from '../access/index.js';
 import type { MasterContext } from '../context.js';
 import { TokenBuckets } from './buckets.js';
 
-/** The limits for one principal on one master. */
+/** The limits for one team on one master. */
 interface PrincipalLimits {
   readonly callsPerSecond: number;
   readonly frameworkCallsPerSecond: number;
@@ -44,7 +45,7 @@ const FILE_BYTES_DIVISOR = 16;
 const REMEMBERED_CREDENTIALS = 10_000;
 
 /**
- * Rate-limits callers, so that no principal, and no address without valid credentials, can take all of a master's time.
+ * Rate-limits callers, so that no team, and no address without valid credentials, can take all of a master's time.
  */
 export class CallerThrottle implements AccessHooks {
   private readonly context: Pick<MasterContext, 'replica' | 'clock'>;
@@ -63,7 +64,8 @@ export class CallerThrottle implements AccessHooks {
   private readonly guesses: TokenBuckets = new TokenBuckets();
   /** The hashes of the passwords, JWTs and module credentials that this master has verified as valid. */
   private readonly proven: Shares<string> = new Shares();
-  private readonly open: Map<string, number> = new Map();
+  private readonly open: TeamTally = new TeamTally();
+  private readonly agentCalls: TeamTally = new TeamTally();
 
   constructor(
     context: CallerThrottle['context'],
@@ -112,22 +114,24 @@ export class CallerThrottle implements AccessHooks {
     );
   }
 
-  admitted(call: AuthenticatedCall): (() => void) | undefined {
+  admitted(call: AuthenticatedCall): ((outcome: CallOutcome) => void) | undefined {
     if (isExempt(call)) return undefined;
     const ofFramework = call.action === 'framework.call';
     this.take(call, ofFramework ? 'frameworkCallsPerSecond' : 'callsPerSecond', 1);
     // Unary calls of the gRPC scheduler API do not count towards `openCalls`. A framework has thousands of them in
     // flight, and its session already limits them.
     if (ofFramework && !call.stream && call.route.startsWith('/tepui.v1.')) return undefined;
-    const key = keyOf(call);
-    const count = this.open.get(key) ?? 0;
-    if (count >= this.limitOf(call, 'openCalls')) this.refuse(call, 'openCalls');
-    this.open.set(key, count + 1);
-    return () => {
-      const left = (this.open.get(key) ?? 1) - 1;
-      if (left === 0) this.open.delete(key);
-      else this.open.set(key, left);
+    const key = this.keyOf(call);
+    if (this.open.of(key) >= this.limitOf(call, 'openCalls')) this.refuse(call, 'openCalls');
+    const asksAgent = call.route.includes('/tepui.v1.Relay/') || call.action === 'agent.call';
+    const refusal = asksAgent ? this.agentCalls.refusal(key, TEAM_SHARES.agentCalls) : null;
+    if (refusal !== null) throw refusal;
+    const count = (change: number): void => {
+      this.open.add(key, change);
+      if (asksAgent) this.agentCalls.add(key, change);
     };
+    count(1);
+    return ({ whenSent = (callback) => callback() }) => whenSent(() => count(-1));
   }
 
   received(call: AuthenticatedCall, bytes: number): void {
@@ -138,8 +142,15 @@ export class CallerThrottle implements AccessHooks {
 
   private take(call: AuthenticatedCall, limit: keyof CallerThrottle['rates'], cost: number): void {
     const nowMs = this.context.clock.monotonicMs();
-    if (!this.rates[limit].take(keyOf(call), this.limitOf(call, limit), nowMs, cost))
+    if (!this.rates[limit].take(this.keyOf(call), this.limitOf(call, limit), nowMs, cost))
       this.refuse(call, limit);
+  }
+
+  /** A principal with limits of its own is counted apart from its team. */
+  private keyOf({ principal: { name }, shareName }: AuthenticatedCall): string {
+    return shareName === undefined || Object.hasOwn(this.settings.principals, name)
+      ? `principal ${name}`
+      : shareName;
   }
 
   private limitOf({ principal }: AuthenticatedCall, limit: keyof PrincipalLimits): number {
@@ -147,7 +158,7 @@ export class CallerThrottle implements AccessHooks {
   }
 
   private refuse(call: AuthenticatedCall, limit: keyof PrincipalLimits): never {
-    const message = `${keyOf(call)} is beyond limits.${limit} (${this.limitOf(call, limit)}) of this master`;
+    const message = `${this.keyOf(call)} is beyond limits.${limit} (${this.limitOf(call, limit)}) of this master`;
     const error = new TepuiError(limit === 'requestBytes' ? 'TOO_LARGE' : 'RATE_LIMITED', message);
     this.refused(call, error);
     throw error;
@@ -184,8 +195,4 @@ function digestOf(text: string): string {
 
 function isExempt({ action, principal }: AuthenticatedCall): boolean {
   return EXEMPT.has(action) || principal.kind === 'system';
-}
-
-function keyOf({ principal, peer }: AuthenticatedCall): string {
-  return principal.kind === 'anonymous' ? `address ${hostOf(peer)}` : `principal ${principal.name}`;
 }

@@ -1,5 +1,5 @@
 import type { PeerCertificate } from 'node:tls';
-import { isBelowSchedulers, tokenIdOf, type Access } from '../../../protocol/auth/index.js';
+import { isBelowSchedulers, tokenIdOf, accountOf, type Access } from '../../../protocol/auth/index.js';
 import { TepuiError } from '../../../base/primitives/index.js';
 import type { WatchNotification } from '../../coordination/index.js';
 import type { TreeCaller } from '../../master/access/index.js';
@@ -40,6 +40,7 @@ export function authorizationOf({ scheme, credentials }: AuthRequest): string | 
 export class ClientAccess implements TreeCaller {
   readonly peer: string;
   access: Access;
+  account: number;
   /** Whether a login is being verified. The connection holds back its requests meanwhile. */
   verifying: boolean = false;
   private readonly gate: ZooKeeperGate;
@@ -54,6 +55,7 @@ export class ClientAccess implements TreeCaller {
     this.peer = peer;
     this.connection = connection;
     this.access = gate.anonymous(peer);
+    this.account = accountOf(this.access);
   }
 
   /**
@@ -158,6 +160,7 @@ export class ClientAccess implements TreeCaller {
   private become(access: Access, release: () => void): void {
     this.release();
     this.access = access;
+    this.account = accountOf(access);
     this.release = release;
   }
 }

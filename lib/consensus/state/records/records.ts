@@ -84,6 +84,10 @@ export class RecordTable implements RecordsView {
     return this.keys.get(namespace) ?? NO_KEYS;
   }
 
+  accountOf(namespace: string, key: string): number {
+    return this.table.accountOf(`${namespace}/${key}`);
+  }
+
   bytesOf(namespace: string): number {
     return this.bytes.get(namespace) ?? 0;
   }

@@ -55,4 +55,6 @@ export interface RecordsView {
   keysOf(namespace: string): ReadonlySet<string>;
   /** Returns about how much of the memory budget the namespace's records use. */
   bytesOf(namespace: string): number;
+  /** Returns the account that pays for the record, or 0. */
+  accountOf(namespace: string, key: string): number;
 }

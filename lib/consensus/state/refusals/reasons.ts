@@ -20,6 +20,8 @@ export interface ReasonArguments {
   acknowledgesAhead: [below: number, sequence: number];
   tooManyResults: [session: string, kept: number, limit: number];
   stateTooLarge: [mb: number];
+  teamBytes: [mb: number];
+  teamRecords: [count: number];
   tooManyRecords: [count: number, limit: number];
   lowDisks: [...masters: (string | number)[]];
   // Frameworks.
@@ -162,6 +164,15 @@ export const REASONS: { readonly [Name in ReasonName]: readonly [ErrorCode, Reas
     'GROWTH_REFUSED',
     (mb) =>
       `The cluster's state would exceed the ${mb} MB that the masters' memory allows, so new work is refused. Delete data, or raise memoryBudgetMb on every master.`,
+  ],
+  teamBytes: [
+    'QUOTA_EXCEEDED',
+    (mb) =>
+      `Your team or scheduler has filled its ${mb} MB of the masters' state. Delete znodes, tasks, secrets or specs that it no longer needs, or raise memoryBudgetMb on every master.`,
+  ],
+  teamRecords: [
+    'QUOTA_EXCEEDED',
+    (count) => `Your team has its share of ${count} records of this kind in the masters' state. Remove some.`,
   ],
   tooManyRecords: [
     'GROWTH_REFUSED',

@@ -47,7 +47,7 @@ export const RESTORE_CODECS: CodecsOf<RestoreCommand> = {
     write: (w, c) => w.text(c.restore).uint(c.number).bytes(c.records),
     read: (r, version) => ({
       kind: 'restore-chunk',
-      ...(version === 1 ? {} : { commandVersion: version === 2 ? 2 : 3 }),
+      ...(version === 1 ? {} : { commandVersion: version as 2 | 3 | 4 }),
       restore: r.text(),
       number: r.uint(),
       records: r.bytes(),

@@ -34,8 +34,8 @@ export interface RestoreBegin extends SnapshotFacts {
  */
 export interface RestoreChunk {
   readonly kind: 'restore-chunk';
-  /** Version 2 means that some of the chunk's records need command level 12, and version 3 level 16. */
-  readonly commandVersion?: 2 | 3;
+  /** Version 2 means that some of the chunk's records need command level 12, version 3 level 16, and version 4 level 18. */
+  readonly commandVersion?: 2 | 3 | 4;
   readonly restore: string;
   /** The chunk's sequence number, starting at 0. */
   readonly number: number;

@@ -11,6 +11,8 @@ const ID = /^[0-9a-f]{16}$/;
  * refusals are stored too.
  */
 const OVERRUN_FACTOR = 2;
+/** While a team's sessions have filled their share, one is ended once it stores this many results. */
+const RESULTS_BEYOND_SHARE = 8;
 
 export function applyOpen(
   sessions: SessionTable,
@@ -85,6 +87,7 @@ export function applyInSession<Inner>(
   context: CommandContext,
   command: InSession<Inner>,
   barred: Refusal | null,
+  isBeyondShare: (account: number) => boolean,
   execute: (inner: Inner) => CommandResult,
 ): CommandResult {
   const { session, sequence, acknowledgedBelow } = command;
@@ -101,7 +104,12 @@ export function applyInSession<Inner>(
   const before = sessions.result(session, row, sequence);
   if (before !== null) return before;
   if (barred !== null) return refuseWith(context, barred);
-  if (sessions.keptResults(row) >= OVERRUN_FACTOR * context.limits.resultsPerSession) {
+  const account = sessions.sessions.accountOf(row);
+  const kept = sessions.keptResults(row);
+  if (
+    kept >= OVERRUN_FACTOR * context.limits.resultsPerSession ||
+    (account !== 0 && kept >= RESULTS_BEYOND_SHARE && isBeyondShare(account))
+  ) {
     end(sessions, context, session, row, 'overrun');
     return refuse(
       context,
@@ -115,6 +123,7 @@ export function applyInSession<Inner>(
     sessions.dropBelow(row, acknowledgedBelow);
   }
   const result = fault(sessions, context, row, command) ?? execute(command.command);
+  sessions.results.accounts.payer.account = account;
   sessions.storeResult(session, row, sequence, result);
   return result;
 }

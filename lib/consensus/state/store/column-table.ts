@@ -1,3 +1,4 @@
+import { AccountSums, HAS_ACCOUNT } from './accounts.js';
 import {
   InvariantError,
   assert,
@@ -86,6 +87,7 @@ export class ColumnTable implements StoredTable, KeyOwner, BytesOwner {
   private readonly fixedBytes: number;
   private readonly digest: Digest;
   readonly slab: Slab = new Slab();
+  accounts: AccountSums = new AccountSums();
 
   private readonly index: KeyIndex = new KeyIndex(this);
   private readonly rows: RowPages = new RowPages();
@@ -95,6 +97,7 @@ export class ColumnTable implements StoredTable, KeyOwner, BytesOwner {
   private readonly keyLengths: DerivedColumn = this.derived('in-row');
   private readonly hashHighs: DerivedColumn = this.derived('in-row');
   private readonly hashLows: DerivedColumn = this.derived('in-row');
+  private readonly accountColumn: DerivedColumn = this.derived();
   private readonly stored: StoredColumn[] = [];
   private readonly byteColumns: BytesColumn[] = [];
 
@@ -213,11 +216,27 @@ export class ColumnTable implements StoredTable, KeyOwner, BytesOwner {
     this.recordCount++;
     this.byteCount += to - from + this.fixedBytes;
     this.touch(row);
+    this.setAccount(row, this.accounts.payer.account);
     return row;
+  }
+
+  accountOf(row: number): number {
+    return this.accountColumn.get(row);
+  }
+
+  setAccount(row: number, account: number): void {
+    const before = this.accountColumn.get(row);
+    if (account === before) return;
+    this.touch(row);
+    const size = this.sizeOf(row);
+    this.accounts.add(before, -size, -1);
+    this.accounts.add(account, size, 1);
+    this.accountColumn.set(row, account);
   }
 
   remove(row: number): void {
     this.touch(row);
+    this.setAccount(row, 0);
     this.recordCount--;
     this.byteCount -= this.keyLengths.get(row) + this.fixedBytes;
     for (const column of this.byteColumns) column.drop(row);
@@ -270,7 +289,11 @@ export class ColumnTable implements StoredTable, KeyOwner, BytesOwner {
    */
   resized(row: number, before: number, after: number): void {
     this.byteCount += after - before;
-    if (after > before) this.changedByteCount += after - before;
+    if (after !== before) this.accounts.add(this.accountColumn.get(row), after - before, 0);
+    if (after > before) {
+      this.changedByteCount += after - before;
+      if (this.accounts.payer.account !== 0) this.setAccount(row, this.accounts.payer.account);
+    }
     // Avoid `assert` here, because it would allocate a closure for every field that is written.
     if ((this.flags.get(row) & USED) === 0)
       throw new InvariantError(`${this.name}: row ${row} is not in use`);
@@ -318,7 +341,8 @@ export class ColumnTable implements StoredTable, KeyOwner, BytesOwner {
   load(record: RecordPlace): number {
     const { bytes, words, keyAt, valueAt } = record;
     const r = new ByteReader(bytes, valueAt, record.end);
-    const version = r.u8();
+    const first = r.u8();
+    const version = first & ~HAS_ACCOUNT;
     if (version < FIRST_VERSION || version > this.version) {
       throw new MalformedError(`${this.name}: record version ${version}`);
     }
@@ -333,6 +357,10 @@ export class ColumnTable implements StoredTable, KeyOwner, BytesOwner {
     this.index.load(hash, row);
     this.recordCount++;
     this.byteCount += valueAt - keyAt + this.fixedBytes + this.decodeRow(row, r, version, words);
+    if (first !== version) {
+      this.accountColumn.set(row, r.u32());
+      this.accounts.add(this.accountOf(row), this.sizeOf(row), 1);
+    }
     r.expectEnd(this.name);
     hashRecord(this.hash, record);
     this.digest.add(this.hash.high, this.hash.low);
@@ -419,9 +447,13 @@ export class ColumnTable implements StoredTable, KeyOwner, BytesOwner {
     if ((this.flags.get(row) & this.frozenMark) !== 0) this.encodeRow(row);
     this.flags.set(row, this.flags.get(row) | this.mark);
     this.changed.add(row);
+    this.changedByteCount += this.sizeOf(row);
+  }
+
+  private sizeOf(row: number): number {
     let size = this.keyLengths.get(row) + this.fixedBytes;
     for (const column of this.byteColumns) size += column.length(row);
-    this.changedByteCount += size;
+    return size;
   }
 
   /** Loads the first `count` rows in `GROUP`, with their keys and byte fields, into the CPU cache. */
@@ -486,12 +518,14 @@ export class ColumnTable implements StoredTable, KeyOwner, BytesOwner {
     const keyLength = this.keyLengths.get(row);
     this.slab.write(this.keyRefs.get(row), keyLength, w);
     const version = this.versionOf(row);
-    w.u8(version);
+    const account = this.accountColumn.get(row);
+    w.u8(account === 0 ? version : version | HAS_ACCOUNT);
     for (const field of this.stored) {
       if (field.since > version) break;
       if (field.type === 'bytes') field.column.write(row, w);
       else w.uint(field.column.get(row));
     }
+    if (account !== 0) w.u32(account);
     return w.asRecord(this.number, keyLength);
   }
 

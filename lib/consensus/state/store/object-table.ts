@@ -1,3 +1,4 @@
+import { AccountSums, HAS_ACCOUNT } from './accounts.js';
 import {
   assert,
   ByteReader,
@@ -19,6 +20,8 @@ export interface RecordCodec<T> {
   read(r: ByteReader, version: number): T;
   /** Returns the record version in which to write this value. Without this method, the table's version is used. */
   versionOf?(value: T): number;
+  /** Returns the memory that the value uses besides its record. Its account pays for that too. */
+  heapBytesOf?(value: T): number;
 }
 
 export interface ObjectTableOptions<T> {
@@ -36,6 +39,7 @@ interface Slot<T> {
   value: T | null;
   /** The encoded size of the value, in bytes. */
   size: number;
+  account: number;
   /** Whether the record was flushed or loaded, so that its hash (`high` and `low`) is part of the digest. */
   persisted: boolean;
   /** Whether the id is in `sorted` and has not been deleted since that array was built. */
@@ -52,6 +56,7 @@ export class ObjectTable<T extends object> implements StoredTable {
   readonly number: number;
   readonly name: string;
   readonly version: number;
+  accounts: AccountSums = new AccountSums();
   private readonly fixedBytes: number;
   private readonly digest: Digest;
   private readonly codec: RecordCodec<T>;
@@ -104,6 +109,10 @@ export class ObjectTable<T extends object> implements StoredTable {
     return this.slots.get(id)?.value ?? null;
   }
 
+  accountOf(id: string): number {
+    return this.slots.get(id)?.account ?? 0;
+  }
+
   /** Returns the ids, sorted. Later changes to the table do not affect the returned array. */
   ids(): readonly string[] {
     if (!this.isSortedCurrent) this.sortIds();
@@ -115,10 +124,13 @@ export class ObjectTable<T extends object> implements StoredTable {
     return this.ids().map((id) => must(this.get(id), () => `${this.name}: ${id} is listed but absent`));
   }
 
-  put(id: string, value: T): void {
+  put(id: string, value: T, payer: number = this.accounts.payer.account): void {
     const slot = this.slots.get(id) ?? this.addSlot(id);
     this.touch(slot);
-    const size = this.encode(slot.key, value).end - slot.key.length;
+    const size = this.encode(slot.key, value, 0).end - slot.key.length;
+    this.charge(slot, -1);
+    // A framework from before the accounts gets one when it subscribes again.
+    if (payer !== 0 && (size > slot.size || slot.account === 0)) slot.account = payer;
     if (slot.value === null) {
       this.isSortedCurrent = false;
       this.recordCount++;
@@ -128,6 +140,7 @@ export class ObjectTable<T extends object> implements StoredTable {
     this.changedByteCount += size;
     slot.value = value;
     slot.size = size;
+    this.charge(slot, 1);
   }
 
   delete(id: string): void {
@@ -136,6 +149,8 @@ export class ObjectTable<T extends object> implements StoredTable {
     this.touch(slot);
     this.isSortedCurrent = false;
     slot.listed = false;
+    this.charge(slot, -1);
+    slot.account = 0;
     this.recordCount--;
     this.byteCount -= slot.key.length + this.fixedBytes + slot.size;
     slot.value = null;
@@ -185,12 +200,13 @@ export class ObjectTable<T extends object> implements StoredTable {
     // Copy the value. The codec may keep views into it, which would otherwise retain the whole buffer that the record
     // came in.
     const r = new ByteReader(bytes.slice(valueAt, end));
-    const version = r.u8();
+    const first = r.u8();
+    const version = first & ~HAS_ACCOUNT;
     if (version < 1 || version > this.version)
       throw new MalformedError(`${this.name}: record version ${version}`);
     const id = utf8Decode(bytes, keyAt, valueAt);
     if (this.slots.has(id)) throw new MalformedError(`${this.name}: a key comes twice`);
-    this.put(id, this.codec.read(r, version));
+    this.put(id, this.codec.read(r, version), first === version ? 0 : r.u32());
     r.expectEnd(`${this.name} record`);
     const slot = must(this.slots.get(id), () => `${this.name}: ${id} was just loaded`);
     this.setHash(slot, record);
@@ -215,6 +231,7 @@ export class ObjectTable<T extends object> implements StoredTable {
       key: utf8Encode(id),
       value: null,
       size: 0,
+      account: 0,
       persisted: false,
       listed: false,
       high: 0,
@@ -229,10 +246,18 @@ export class ObjectTable<T extends object> implements StoredTable {
     this.changed.add(slot);
   }
 
-  private encode(key: Uint8Array, value: T): RecordPlace {
+  private charge({ key, value, size, account }: Slot<T>, sign: 1 | -1): void {
+    if (account === 0) return;
+    const bytes = key.length + this.fixedBytes + size + (this.codec.heapBytesOf?.(value!) ?? 0);
+    this.accounts.add(account, sign * bytes, sign);
+  }
+
+  private encode(key: Uint8Array, value: T, account: number): RecordPlace {
+    const version = this.codec.versionOf?.(value) ?? this.version;
     this.writer.reset();
-    this.writer.raw(key).u8(this.codec.versionOf?.(value) ?? this.version);
+    this.writer.raw(key).u8(account === 0 ? version : version | HAS_ACCOUNT);
     this.codec.write(this.writer, value);
+    if (account !== 0) this.writer.u32(account);
     return this.writer.asRecord(this.number, key.length);
   }
 
@@ -245,7 +270,7 @@ export class ObjectTable<T extends object> implements StoredTable {
       sink.deletion({ table: this.number, key: slot.key });
       return;
     }
-    const record = this.encode(slot.key, slot.value);
+    const record = this.encode(slot.key, slot.value, slot.account);
     this.setHash(slot, record);
     sink.record(record);
   }

@@ -1,4 +1,5 @@
-import { equalBytes } from '../../../base/primitives/index.js';
+import { teamSizeFault } from '../budget.js';
+import { equalBytes, TEAM_SHARES } from '../../../base/primitives/index.js';
 import { attachmentFault } from '../agents/attachment.js';
 import { firstFault, lengthFault, textFault, uuidFault } from '../checks.js';
 import type { CommandResult } from '../results.js';
@@ -75,7 +76,7 @@ export function applyUpdate(state: State, context: CommandContext, command: Task
   const pending = state.tasks.pendingCount(row);
   // A full queue still accepts a terminal update. No update can follow it, and the task's resources are freed only once
   // it is applied.
-  if (pending >= context.limits.updatesPerTask && !(isTerminal(command.state) && boundsEndedTasks(state))) {
+  if (isQueueFull(state, context, pending) && !(isTerminal(command.state) && boundsEndedTasks(state))) {
     return refuse(
       context,
       'OVERLOADED',
@@ -89,6 +90,13 @@ export function applyUpdate(state: State, context: CommandContext, command: Task
   state.tasks.setStatus(row, command.status);
   applyStatusChange(state, context, row, command);
   return effectResult(context, true);
+}
+
+/** The tasks of a team that has filled its share of the state keep only one update each. */
+function isQueueFull(state: State, { limits }: CommandContext, pending: number): boolean {
+  const { account } = state.payer;
+  if (pending >= limits.updatesPerTask) return true;
+  return pending > 0 && account !== 0 && teamSizeFault(state, account, TEAM_SHARES.workBytes, 0) !== null;
 }
 
 export function applyMasterUpdate(

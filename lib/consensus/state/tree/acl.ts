@@ -68,6 +68,7 @@ export class AclTable {
               .text(id);
         },
         read: readAclRecord,
+        heapBytesOf: ({ acl }) => heapBytesOf(acl, textOf(acl)),
       },
     });
   }

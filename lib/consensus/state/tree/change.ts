@@ -27,8 +27,11 @@ export function applySet(tree: TreeTables, at: OpContext, op: Op<'set'>): OpOutc
   const tooMuch = quotas.fault(op.path, growth) ?? versionFault(nodes.version.get(row), op.version);
   if (tooMuch !== null) return refused(tooMuch);
   keepIfProvisional(nodes, row, at.undo);
+  const account = nodes.table.accountOf(row);
   if (at.undo !== null) registerSetUndo(tree, at.undo, row, op.path, growth.bytes);
   nodes.setData(row, op.data);
+  // The undo step has emptied the znode, so the table takes any data for growth.
+  if (growth.bytes <= 0) nodes.table.setAccount(row, account);
   nodes.mzxid.set(row, context.revision);
   nodes.mtimeMs.set(row, context.nowMs);
   nodes.version.set(row, nextVersion(nodes.version.get(row)));
@@ -163,6 +166,7 @@ function registerSetUndo(
   path: string,
   grownBytes: number,
 ): void {
+  const account = nodes.table.accountOf(row);
   const data = nodes.takeData(row);
   undo.atEnd(() => nodes.freeTakenData(data));
   const fields = [nodes.mzxid, nodes.mtimeMs, nodes.version].map((column) => ({
@@ -173,6 +177,7 @@ function registerSetUndo(
     quotas.changed(path, { nodes: 0, bytes: -grownBytes });
     const again = nodes.find(path);
     nodes.putBack(again, data);
+    nodes.table.setAccount(again, account);
     for (const { column, value } of fields) column.set(again, value);
   });
 }
@@ -190,6 +195,7 @@ function registerDeleteUndo(
   if (level() >= LEVEL_OF.revisedTreeRules) undo.atEnd(nodes.holdAcl(row));
   const acl = nodes.aclOf(row);
   const owner = nodes.owner(row);
+  const account = nodes.table.accountOf(row);
   const columns = [
     nodes.czxid,
     nodes.mzxid,
@@ -207,6 +213,7 @@ function registerDeleteUndo(
     nodes.putBack(again, data);
     nodes.setAcl(again, acl);
     nodes.setOwner(again, owner);
+    nodes.table.setAccount(again, account);
     for (const { column, value } of fields) column.set(again, value);
     nodes.pzxid.set(parent, parentPzxid);
     quotas.changed(path, { nodes: 1, bytes: nodes.data.length(again) });

@@ -1,5 +1,5 @@
 import type { SubBatch } from '../entry.js';
-import { afterUint, COMMAND_NUMBERS } from '../registry.js';
+import { afterAccount, afterUint, COMMAND_NUMBERS } from '../registry.js';
 import type { ColumnTable } from '../store/column-table.js';
 import { hashKey } from '../store/key-index.js';
 import { PREFETCH_FROM_ROWS, PREFETCH_GROUP } from '../store/prefetch.js';
@@ -20,7 +20,7 @@ export function prefetchNodes(
   if (end - first < 2 || nodes.rowLimit < PREFETCH_FROM_ROWS) return;
   let count = 0;
   for (let i = first; i < end; i++) {
-    const from = bounds[2 * i]!;
+    const from = afterAccount(bytes, bounds[2 * i], bounds[2 * i + 1]);
     if (bytes[from] === WRITE) HASHES[count++] = firstPathHash(bytes, from, bounds[2 * i + 1]!);
   }
   nodes.prefetch(HASHES, count);

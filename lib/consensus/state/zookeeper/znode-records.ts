@@ -1,3 +1,4 @@
+import { HAS_ACCOUNT, hasAccount } from '../store/accounts.js';
 import { ByteReader, utf8Decode } from '../../../base/primitives/index.js';
 import type { StateRecord } from '../flush.js';
 import { TABLE, expectKnownRecord } from '../state.js';
@@ -21,10 +22,11 @@ export function decodeZnodeRecord(record: StateRecord): ZnodeRecord | null {
   expectKnownRecord(record);
   // The fields are in the order in which `NodeTable` declares its columns.
   const r = new ByteReader(record.value);
-  const version = r.u8();
+  const version = r.u8() & ~HAS_ACCOUNT;
   const [czxid, mzxid, pzxid, ctimeMs, mtimeMs] = [r.uint(), r.uint(), r.uint(), r.uint(), r.uint()];
   const [dataVersion, creations, aversion, data] = [r.uint() | 0, r.uint() | 0, r.uint() | 0, r.bytes()];
   const [flags, high, low, aclNumber] = version < 2 ? [0, 0, 0, 0] : [r.uint(), r.uint(), r.uint(), r.uint()];
+  if (hasAccount(record)) r.u32();
   r.expectEnd('tree');
   return {
     path: utf8Decode(record.key),

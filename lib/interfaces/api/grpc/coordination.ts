@@ -1,3 +1,4 @@
+import { accountOf } from '../../../protocol/auth/index.js';
 import { TepuiError, type SessionId } from '../../../base/primitives/index.js';
 import {
   readZnode,
@@ -50,9 +51,9 @@ export function coordinationHandlers(
   guard?: TreeGuard,
 ): Handlers<CoordinationMethods> {
   return {
-    openSession: async ({ timeout_ms }) => {
+    openSession: async ({ timeout_ms }, { access }) => {
       const { session, timeoutMs, index } = await settle<OpenedSession>((done) =>
-        service.openSession(timeout_ms, done),
+        service.openSession(timeout_ms, done, '', accountOf(access)),
       );
       return { session, timeout_ms: timeoutMs, index };
     },

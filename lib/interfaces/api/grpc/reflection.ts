@@ -7,7 +7,14 @@ import type {
 import { ReflectionService } from '@grpc/reflection';
 import { protoPath as healthSchema } from 'grpc-health-check';
 import type { Authority } from '../../../cluster/master/index.js';
-import { asTepuiError, callerOf, grpcStatusOf } from '../../../protocol/net/index.js';
+import {
+  asTepuiError,
+  callerOf,
+  grpcStatusOf,
+  holdReply,
+  whenSent,
+  type Caller,
+} from '../../../protocol/net/index.js';
 import { clientDescriptors } from '../../../protocol/wire/index.js';
 
 type Schemas = ConstructorParameters<typeof ReflectionService>[0];
@@ -15,7 +22,7 @@ type Schemas = ConstructorParameters<typeof ReflectionService>[0];
 type Call = ServerDuplexStream<unknown, unknown>;
 
 /** Calls `serve`, or refuses the call. */
-type Gate = (call: Call, serve: () => void) => void;
+type Gate = (call: Call, serve: (caller?: Caller) => void) => void;
 
 interface Part {
   readonly definition: ServiceDefinition;
@@ -40,7 +47,11 @@ export function addReflection(
   for (const [number, { definition, implementation }] of partsOf([]).entries()) {
     const late = Object.keys(implementation).map((method) => {
       const handler = (call: Call): void =>
-        gate(call, () => {
+        gate(call, (caller) => {
+          const write = call.write.bind(call);
+          if (caller !== undefined)
+            call.write = (reply: unknown) =>
+              write(reply, holdReply(caller, definition[method]!.responseSerialize(reply).length));
           parts ??= partsOf(schemas());
           (parts[number]!.implementation[method] as unknown as (call: Call) => void)(call);
           call.on('data', () => waitForReader(call));
@@ -62,9 +73,9 @@ export function reflectionGate(authority: Authority): Gate {
     };
     authority
       .admit({ credentials, action: 'cluster.read', route: call.getPath(), stream: false })
-      .then(({ finish }) => {
-        serve();
-        return finish({ error: null });
+      .then(({ access, finish }) => {
+        serve({ ...caller, access });
+        return finish({ error: null, whenSent: (callback) => whenSent(caller, callback) });
       })
       .catch((error: unknown) => call.emit('error', grpcStatusOf(asTepuiError(error))));
   };

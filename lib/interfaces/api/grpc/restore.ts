@@ -6,6 +6,7 @@ import {
   encodeCommand,
   encodeRecords,
   expectKnownRecord,
+  hasAccount,
   type RestoreCommand,
   type RestoredView,
 } from '../../../consensus/state/index.js';
@@ -57,7 +58,7 @@ function commandOf({ restore, begin, chunk, settle }: api.RestoreRequest): Resto
     for (const record of chunk.records) expectKnownRecord(record);
     return {
       kind: 'restore-chunk',
-      commandVersion: 3,
+      commandVersion: chunk.records.some(hasAccount) ? 4 : 3,
       restore,
       number: chunk.number,
       records: encodeRecords(chunk.records),

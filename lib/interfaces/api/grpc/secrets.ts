@@ -1,8 +1,8 @@
-import type { Access } from '../../../protocol/auth/index.js';
+import { accountOf, type Access } from '../../../protocol/auth/index.js';
 import { TepuiError } from '../../../base/primitives/index.js';
 import { hasSecret, type SecretStore } from '../../../cluster/master/secrets/index.js';
 import type { Handlers } from '../../../protocol/net/index.js';
-import type { RecordWrite } from '../../../consensus/state/index.js';
+import { type RecordWrite, type StateMachine } from '../../../consensus/state/index.js';
 import { secretName, type SecretsMethods, type api } from '../../../protocol/wire/index.js';
 
 /** `checkUnused` throws SECRET_IN_USE, `checkReaders` PERMISSION_DENIED, and `checkValue` INVALID_ARGUMENT. */
@@ -19,7 +19,7 @@ export function secretsHandlers(
   ): Promise<api.SecretInfo> {
     const name = secretName(given);
     access.check('secret.write', { secret: name });
-    return store.set(name, value, access.principal.name, (stateMachine) => {
+    const check = (stateMachine: StateMachine): RecordWrite[] => {
       if (!mayReplace && hasSecret(stateMachine, name))
         throw new TepuiError(
           'SECRET_EXISTS',
@@ -28,7 +28,8 @@ export function secretsHandlers(
       const alongside = checkReaders(access, name);
       checkValue(access, name, value);
       return alongside;
-    });
+    };
+    return store.set(name, value, access.principal.name, check, accountOf(access));
   }
   return {
     async listSecrets({ prefix }, { access }) {

@@ -27,15 +27,16 @@ export class Connections {
   }
 
   /** Keeps strangers from displacing the connection from `peer`, on which a principal has authenticated. */
-  claim(peer: string, principal: string): void {
-    this.visitors.claim(peer, principal);
-    this.frameworks.claim(peer, principal);
+  claim(peer: string, team: string): void {
+    this.visitors.claim(peer, team);
+    this.frameworks.claim(peer, team);
   }
 
-  /** The principal that first authenticated on the connection, or else its address. */
+  /** The team that first authenticated on the connection, or else its address. */
   ownerOf(socket: Socket): string {
-    const principal = this.frameworks.ownerOf(socket) ?? this.visitors.ownerOf(socket);
-    return principal === undefined ? `address ${socket.remoteAddress}` : `principal ${principal}`;
+    return (
+      this.frameworks.ownerOf(socket) ?? this.visitors.ownerOf(socket) ?? `address ${socket.remoteAddress}`
+    );
   }
 
   /** A connection that a framework has used stays a framework's. */

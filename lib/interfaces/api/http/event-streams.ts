@@ -39,6 +39,7 @@ export class EventStreams {
     response: ServerResponse,
     common: OutgoingHttpHeaders,
     listener: StreamListener,
+    hold: (bytes: number) => (() => void) | undefined,
   ): HttpEventStream {
     let state: 'pending' | 'open' | 'ended' = 'pending';
     const lost = (): void => {
@@ -55,7 +56,7 @@ export class EventStreams {
         response.flushHeaders();
         socket.setTimeout(stuckMs);
       },
-      write: (chunk) => state === 'open' && writeChunk(response, chunk),
+      write: (chunk) => state === 'open' && writeChunk(response, chunk, hold(chunk.length)),
       end: () => {
         if (state === 'open') {
           socket.setTimeout(this.limits.stuckMs);

@@ -2,7 +2,13 @@ import type { IncomingHttpHeaders, IncomingMessage, OutgoingHttpHeaders, ServerR
 import { TLSSocket } from 'node:tls';
 import { FULL_ACCESS, type Access } from '../../../protocol/auth/index.js';
 import { TepuiError, type ErrorCode, type Logger } from '../../../base/primitives/index.js';
-import { requestPath, requestQuery, type Caller } from '../../../protocol/net/index.js';
+import {
+  requestPath,
+  requestQuery,
+  SMALL_REPLY_BYTES,
+  holdReply,
+  type Caller,
+} from '../../../protocol/net/index.js';
 import { endWith, type Text } from '../../../base/offload/index.js';
 import type { Bodies } from './bodies.js';
 import type { HttpEventStream, EventStreams, StreamListener } from './event-streams.js';
@@ -65,6 +71,7 @@ export class HttpExchange {
       certificate: socket instanceof TLSSocket && socket.authorized ? socket.getPeerCertificate() : null,
       access: this.access,
       strict: this.strict,
+      outlet: this.response,
       metadata: (name) => headers[name]?.toString() ?? null,
     };
   }
@@ -117,6 +124,7 @@ export class HttpExchange {
     if (request.socket.destroyed) return;
     request.socket.setTimeout(this.context.limits.stuckMs);
     const length = typeof body === 'string' ? { 'content-length': Buffer.byteLength(body) } : {};
+    this.hold(length['content-length'] ?? 0);
     const challenge = status === 401 ? CHALLENGE : status === 429 ? { 'retry-after': '1' } : {};
     response.writeHead(status, { ...challenge, ...headers, ...length, ...COMMON_HEADERS });
     endWith(response, request.method === 'HEAD' ? '' : body, (error) => this.fail(error));
@@ -125,6 +133,7 @@ export class HttpExchange {
   /** Status 200, with a body that is already encoded. `headers` may allow caching. */
   sendParts(headers: OutgoingHttpHeaders, parts: readonly Uint8Array[]): void {
     const body = Buffer.concat(parts);
+    this.hold(body.length);
     this.request.socket.setTimeout(this.context.limits.stuckMs);
     this.response.writeHead(200, { ...COMMON_HEADERS, ...headers, 'content-length': body.length }).end(body);
   }
@@ -135,7 +144,13 @@ export class HttpExchange {
 
   /** Prepares a response that stays open. Until `HttpEventStream.open` is called, `send` may be used instead. */
   stream(listener: StreamListener): HttpEventStream {
-    return this.context.streams.create(this.request.socket, this.response, COMMON_HEADERS, listener);
+    return this.context.streams.create(
+      this.request.socket,
+      this.response,
+      COMMON_HEADERS,
+      listener,
+      (bytes) => this.hold(bytes),
+    );
   }
 
   /** A defect in a route ends its request, never the master. What `access.check` threw becomes 401 or 403. */
@@ -147,5 +162,9 @@ export class HttpExchange {
     this.context.logger.error({ err: error, path }, 'an HTTP request failed');
     if (this.response.headersSent) this.request.socket.destroy();
     else this.sendText(500, 'see the log of this member');
+  }
+
+  private hold(bytes: number): (() => void) | undefined {
+    return bytes > SMALL_REPLY_BYTES ? holdReply(this.caller, bytes) : undefined;
   }
 }

@@ -2,7 +2,13 @@
 import { Writable } from 'node:stream';
 import type { StatusObject } from '@grpc/grpc-js';
 import { TepuiError } from '../../../base/primitives/index.js';
-import { ServerStream, asTepuiError, errorFromStatus, type Caller } from '../../../protocol/net/index.js';
+import {
+  ServerStream,
+  asTepuiError,
+  errorFromStatus,
+  checkReplyFits,
+  type Caller,
+} from '../../../protocol/net/index.js';
 import { methodJson, requestFor, type GrpcMethod, type CallShape } from '../../../protocol/wire/index.js';
 import type { ServedService } from '../services.js';
 import { encodeInSlices } from '../sliced-replies.js';
@@ -44,6 +50,9 @@ export async function serveGateway(exchange: HttpExchange, { services = [] }: Ht
     const reply = await (handler as UnaryHandler)(request, caller);
     const bytes = Buffer.concat((await encodeInSlices(method, reply)).parts);
     const line = await convert(caller.access, JSON_REPLY, { name: method.path, bytes });
+    // The handler has admitted the caller, so the reply counts against its team.
+    exchange.access = caller.access;
+    if (method.readOnly === true) checkReplyFits(caller, line.length);
     exchange.sendParts({ 'content-type': 'application/json' }, [line]);
   } catch (error) {
     sendError(exchange, error);
@@ -86,6 +95,7 @@ function stream(
     objectMode: true,
     write(bytes: Buffer, _encoding, done) {
       open();
+      exchange.access = caller.access;
       const flowing = lines.write(Buffer.from(`{"result":${json.response(bytes)}}\n`));
       if (flowing) return done();
       written = () => {

@@ -1,5 +1,5 @@
 // JSON.parse cannot be interrupted, and may take a second for the largest body. So a thread converts large JSON to and from protobuf.
-import type { Access } from '../../../protocol/auth/index.js';
+import { shareNameOf, type Access } from '../../../protocol/auth/index.js';
 import { converterThread, type OffloadTask } from '../../../base/offload/index.js';
 import { mesosCodecs, mesosJson, methodJson } from '../../../protocol/wire/index.js';
 
@@ -36,7 +36,7 @@ export async function convert<Input extends { readonly bytes: Uint8Array }>(
 ): Promise<Buffer> {
   const sizeBytes = input.bytes.length;
   if (sizeBytes <= SMALL_JSON_BYTES) return asBuffer(task.run(input));
-  const [output] = await converterThread.map({ principal: access.principal.name, sizeBytes }, task, [input]);
+  const [output] = await converterThread.map({ principal: shareNameOf(access), sizeBytes }, task, [input]);
   return asBuffer(output!);
 }
 

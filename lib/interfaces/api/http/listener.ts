@@ -89,7 +89,7 @@ export class HttpListener {
     const { host, port } = this.options;
     const { backlog } = this.context.limits;
     this.options.authority?.addHooks({
-      authenticated: ({ credentials }, { name }) => this.connections.claim(credentials.peer, name),
+      authenticated: ({ credentials }, _, shareName) => this.connections.claim(credentials.peer, shareName),
     });
     await new Promise<void>((resolve, reject) => {
       this.server.once('error', reject);

@@ -1,4 +1,5 @@
 // The service Specs: see protos/tepui/v1/specs.proto.
+import { shareNameOf } from '../../../protocol/auth/index.js';
 import { TepuiError } from '../../../base/primitives/index.js';
 import type { Caller, Handlers } from '../../../protocol/net/index.js';
 import { parserThread, type OffloadTask } from '../../../base/offload/index.js';
@@ -20,7 +21,7 @@ async function offload<Input, Output>(
   input: Input,
   sizeBytes: number,
 ): Promise<Output> {
-  const [output] = await parserThread.map({ principal: access.principal.name, sizeBytes, isGone }, task, [
+  const [output] = await parserThread.map({ principal: shareNameOf(access), sizeBytes, isGone }, task, [
     input,
   ]);
   return output!;

@@ -1,18 +1,19 @@
 import { setMaxListeners } from 'node:events';
-import { TepuiError } from '../../../base/primitives/index.js';
+import { shareNameOf } from '../../../protocol/auth/index.js';
+import { TepuiError, TEAM_SHARES } from '../../../base/primitives/index.js';
 import type { Caller } from '../../../protocol/net/index.js';
 
-const LIMITS = { running: 6, runningPerPrincipal: 3, waiting: 200, waitingPerPrincipal: 20 } as const;
+const { runningSearches: RUNNING, waitingSearches: WAITING } = TEAM_SHARES;
 const WATCH_MS = 100;
 /** The longest that a search may run, whatever its caller's timeout, since it holds a slot that other searches wait for. */
 export const LONGEST_SEARCH_MS = 120_000;
 
 interface Turn {
-  readonly principal: string;
+  readonly team: string;
   readonly start: () => void;
 }
 
-/** Limits how many searches a master runs at once, and for how long. One principal cannot take all the slots. */
+/** Limits how many searches a master runs at once, and for how long. One team cannot take all the slots. */
 export class SearchTurns {
   private readonly running: Set<Turn> = new Set();
   private readonly waiting: Set<Turn> = new Set();
@@ -26,12 +27,12 @@ export class SearchTurns {
     { usualMs, timeoutMs }: { readonly usualMs: number; readonly timeoutMs: number | undefined },
     work: (signal: AbortSignal) => Promise<T>,
   ): Promise<T> {
-    const principal = access.principal.name;
-    if (this.waiting.size >= LIMITS.waiting || count(this.waiting, principal) >= LIMITS.waitingPerPrincipal)
+    const team = shareNameOf(access);
+    if (this.waiting.size >= WAITING.total || count(this.waiting, team) >= WAITING.team)
       throw new TepuiError('OVERLOADED', 'too many searches wait at this master; try again later');
     const arrivedMs = performance.now();
     const turn = await new Promise<Turn>((resolve) => {
-      const own: Turn = { principal, start: () => resolve(own) };
+      const own: Turn = { team, start: () => resolve(own) };
       this.waiting.add(own);
       this.admit();
     });
@@ -52,12 +53,12 @@ export class SearchTurns {
     }
   }
 
-  /** Starts waiting searches, first those of the principals with the fewest running searches. */
+  /** Starts waiting searches, first those of the teams with the fewest running searches. */
   private admit(): void {
-    for (let has = 0; has < LIMITS.runningPerPrincipal; has++)
+    for (let has = 0; has < RUNNING.team; has++)
       for (const turn of this.waiting) {
-        if (this.running.size === LIMITS.running) return;
-        if (count(this.running, turn.principal) > has) continue;
+        if (this.running.size === RUNNING.total) return;
+        if (count(this.running, turn.team) > has) continue;
         this.waiting.delete(turn);
         this.running.add(turn);
         turn.start();
@@ -65,6 +66,6 @@ export class SearchTurns {
   }
 }
 
-function count(turns: ReadonlySet<Turn>, principal: string): number {
-  return [...turns].filter((turn) => turn.principal === principal).length;
+function count(turns: ReadonlySet<Turn>, team: string): number {
+  return [...turns].filter((turn) => turn.team === team).length;
 }

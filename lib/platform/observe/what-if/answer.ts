@@ -1,3 +1,4 @@
+import { shareNameOf } from '../../../protocol/auth/index.js';
 import type { Caller } from '../../../protocol/net/index.js';
 import { parserThread } from '../../../base/offload/index.js';
 import type { api } from '../../../protocol/wire/index.js';
@@ -23,7 +24,7 @@ export async function answerWhatIf(
     ...snapshot.volumes,
     ...snapshot.failovers,
   ].reduce((sum, text) => sum + text.length, 0);
-  const client = { principal: access.principal.name, sizeBytes, isGone };
+  const client = { principal: shareNameOf(access), sizeBytes, isGone };
   const [forecast] = await parserThread.map(client, FORECAST_HOST_LOSS, [{ request, snapshot }]);
   const hosts: api.HostLoss[] = [];
   // Count frameworks' tasks here: they are too many for the snapshot, and only those on the chosen hosts matter.

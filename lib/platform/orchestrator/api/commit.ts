@@ -1,5 +1,6 @@
 // The common path by which the API's handlers check and commit their writes to the orchestrator's records.
 import { randomUUID } from 'node:crypto';
+import { accountOf } from '../../../protocol/auth/index.js';
 import { TepuiError, remembered } from '../../../base/primitives/index.js';
 import { quotaOf } from '../../../cluster/master/index.js';
 import { hasSecret } from '../../../cluster/master/secrets/index.js';
@@ -117,7 +118,7 @@ export async function commitWrites(
     return isNewWork ? { kind: 'records-write', term, writes: all } : { ...essentialWrite(all), term };
   };
   try {
-    return await updateRecords(replica, change, ATTEMPTS);
+    return await updateRecords(replica, change, { attempts: ATTEMPTS, account: accountOf(caller.access) });
   } finally {
     if (hasTurn) {
       line.shift();

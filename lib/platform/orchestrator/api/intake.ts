@@ -1,5 +1,5 @@
 // The part of an apply that comes before planning: limits, the role check, and validation.
-import type { Access } from '../../../protocol/auth/index.js';
+import { shareNameOf, type Access } from '../../../protocol/auth/index.js';
 import { TepuiError } from '../../../base/primitives/index.js';
 import type { Caller } from '../../../protocol/net/index.js';
 import { mapInSlices, parserThread } from '../../../base/offload/index.js';
@@ -35,7 +35,7 @@ export async function readApplication(
   await mapInSlices(texts, (text) => checkRole(access, text));
   const sizeBytes = texts.reduce((sum, text) => sum + text.length, 0);
   const digests = await parserThread.map(
-    { principal: access.principal.name, sizeBytes, isGone },
+    { principal: shareNameOf(access), sizeBytes, isGone },
     DIGEST_SPEC,
     texts,
   );

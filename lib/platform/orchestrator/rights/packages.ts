@@ -50,6 +50,7 @@ export function withPackageTargets(world: World, access: Access): Access {
     allowsAll: (action) => access.allowsAll(action),
     launchRules: () => access.launchRules(),
     uidOwnerIn: (role) => access.uidOwnerIn(role),
+    limitedTeam: () => access.limitedTeam(),
     onEnd: (ended) => access.onEnd(ended),
   };
 }

@@ -1,8 +1,9 @@
+import { type RecordWrite, type StateMachine } from '../../../consensus/state/index.js';
 import { TepuiError, imageReferenceOf } from '../../../base/primitives/index.js';
 import { recordedRole, repositoryRoleWrite } from '../../../cluster/master/index.js';
 import type { RegistryStore } from '../../../cluster/master/secrets/index.js';
 import { updateRecords, type Replica } from '../../../consensus/replica/index.js';
-import type { Access } from '../../../protocol/auth/index.js';
+import { accountOf, type Access } from '../../../protocol/auth/index.js';
 import type { api } from '../../../protocol/wire/index.js';
 import {
   checkMayReplaceImages,
@@ -53,11 +54,12 @@ export class ImageRepositories {
     const { address, repository, role } = request;
     checkRole(request, access);
     await this.registries.login(address);
-    await updateRecords(this.replica, (stateMachine) => {
+    const change = (stateMachine: StateMachine): RecordWrite[] => {
       if (!mayPushIn(access, repositoryRoles(this.contextOf(access), repository), repository))
         throw notOfRole(request);
       return [repositoryRoleWrite(stateMachine, repository, role)];
-    });
+    };
+    await updateRecords(this.replica, change, { account: accountOf(access) });
   }
 
   /**
@@ -68,12 +70,13 @@ export class ImageRepositories {
     const { address, repository, role } = request;
     checkRole(request, access);
     const login = await this.registries.login(address);
-    await updateRecords(this.replica, async (stateMachine) => {
+    const change = async (stateMachine: StateMachine): Promise<RecordWrite[]> => {
       if (recordedRole(stateMachine, repository) === role) return [];
       const write = repositoryRoleWrite(stateMachine, repository, role);
       if (!(await this.mayTake(login, request, access))) throw notOfRole(request);
       return claim ? [write] : [];
-    });
+    };
+    await updateRecords(this.replica, change, { account: accountOf(access) });
     return login;
   }
 

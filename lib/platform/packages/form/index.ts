@@ -1,4 +1,5 @@
 // The gRPC service Catalog, which lists the built-in packages and plans their installation.
+import { shareNameOf } from '../../../protocol/auth/index.js';
 import type { Handlers } from '../../../protocol/net/index.js';
 import { parserThread } from '../../../base/offload/index.js';
 import type { CatalogMethods, OrchestratorMethods, api } from '../../../protocol/wire/index.js';
@@ -17,7 +18,7 @@ export function catalogHandlers({
 }: CatalogSource): Handlers<CatalogMethods> {
   return {
     async listPackages(_, { access, isGone }) {
-      const client = { principal: access.principal.name, sizeBytes: 0, isGone };
+      const client = { principal: shareNameOf(access), sizeBytes: 0, isGone };
       const [packages] = await parserThread.map(client, (await tasks()).LIST_PACKAGES, [null]);
       return { packages: packages! };
     },
@@ -29,7 +30,7 @@ export function catalogHandlers({
       );
       const { services } = all as api.ListServicesReply;
       const sizeBytes = [name, given, ...settings, ...archives].reduce((sum, text) => sum + text.length, 0);
-      const client = { principal: caller.access.principal.name, sizeBytes, isGone: caller.isGone };
+      const client = { principal: shareNameOf(caller.access), sizeBytes, isGone: caller.isGone };
       const input = {
         request,
         clusterId: clusterId(),

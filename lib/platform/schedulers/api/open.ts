@@ -2,7 +2,7 @@
 import { LEVEL_OF, TepuiError, type ErrorCode } from '../../../base/primitives/index.js';
 import { commit, currentState, requireLevel, type Replica } from '../../../consensus/replica/index.js';
 import { wasRolledBackSince, type PlainCommand, type StateMachine } from '../../../consensus/state/index.js';
-import { schedulerPathOf, type Access } from '../../../protocol/auth/index.js';
+import { schedulerPathOf, accountOf, type Access } from '../../../protocol/auth/index.js';
 import type { api } from '../../../protocol/wire/index.js';
 import { readZnodeScheduler } from '../compat/stored.js';
 import {
@@ -31,11 +31,12 @@ export type SchedulerPlace = Pick<SchedulerHead, 'name' | 'path' | 'czxid'>;
 export async function commitUntilResult<Result extends object>(
   replica: Replica,
   plan: (state: StateMachine) => Result | PlainCommand,
+  account: number = 0,
 ): Promise<Result> {
   for (let attempt = 0; attempt < ATTEMPTS; attempt++) {
     const step = plan(await currentState(replica));
     if (!('kind' in step)) return step;
-    await commit(replica, step).catch((error: unknown) => {
+    await commit(replica, step, account).catch((error: unknown) => {
       if (!(error instanceof TepuiError && RACES.has(error.code))) throw error;
     });
   }
@@ -57,7 +58,7 @@ export function openScheduler(
   const { name } = named;
   const isReplica = request.replica_id !== '';
   const isReturning = named.id !== '' || sinceIndex !== 0;
-  return commitUntilResult(replica, (state): SchedulerPlace | PlainCommand => {
+  const plan = (state: StateMachine): SchedulerPlace | PlainCommand => {
     const remedy = 'a master is too old to run the queues of schedulers; upgrade all masters';
     requireLevel(replica, LEVEL_OF.schedulerQueues, remedy);
     if (sinceIndex !== 0 && wasRolledBackSince(sinceIndex, state)) throw restoredError(name);
@@ -81,5 +82,6 @@ export function openScheduler(
     }
     if (!isReplica || settings === undefined) throw missingScheduler(state, access, named);
     return { ...freshHead(state, random, access, { name, path: ownPath, settings }), czxid: old!.stat.czxid };
-  });
+  };
+  return commitUntilResult(replica, plan, accountOf(access));
 }

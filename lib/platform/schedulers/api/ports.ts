@@ -1,3 +1,4 @@
+import { shareNameOf } from '../../../protocol/auth/index.js';
 import type { SliceQueue } from '../../../base/primitives/index.js';
 import type { ZnodeCaller } from '../../../cluster/coordination/index.js';
 import type { Caller } from '../../../protocol/net/index.js';
@@ -26,11 +27,11 @@ export function inSlices<Result>(
       try {
         const last = slices.advance(work);
         if (last.done === true) resolve(last.value);
-        else slices.add(step, access.principal.name);
+        else slices.add(step, shareNameOf(access));
       } catch (error) {
         reject(error);
       }
     };
-    if (!slices.tryRun(step)) slices.add(step, access.principal.name);
+    if (!slices.tryRun(step)) slices.add(step, shareNameOf(access));
   });
 }

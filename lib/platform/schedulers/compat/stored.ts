@@ -1,5 +1,5 @@
 // Reads the znodes in which release 0.5.0 keeps a scheduler. Its principal may have written anything into them.
-import type { FrameworkId } from '../../../base/primitives/index.js';
+import { TEAM_SHARES, type FrameworkId } from '../../../base/primitives/index.js';
 import type {
   FrameworkView,
   NodeStat,
@@ -11,7 +11,7 @@ import { isBuiltInFramework, isHosted } from '../../../consensus/state/index.js'
 import { SCHEDULERS_PATH, parseSchedulerPath } from '../../../protocol/auth/index.js';
 import { schedulerHeadCodec, type api } from '../../../protocol/wire/index.js';
 
-export const SCHEDULERS_PER_OWNER = 10_000;
+export const SCHEDULERS_PER_OWNER: number = TEAM_SHARES.schedulers.team;
 
 export interface ZnodeScheduler {
   readonly principal: string;

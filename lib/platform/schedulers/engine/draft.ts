@@ -1,4 +1,4 @@
-import type { ProposalOutcome } from '../../../consensus/replica/index.js';
+import { essentialWrite, type ProposalOutcome } from '../../../consensus/replica/index.js';
 import {
   ANY_VERSION,
   recordBytes,
@@ -203,7 +203,8 @@ export class CommitDraft {
     if (this.counters !== this.writtenCounters) this.setNote('counters', countersCodec.encode(this.counters));
     this.writtenCounters = this.counters;
     if (wrap === undefined && this.writes.length === 0) return;
-    const records = { kind: 'records-write', term: this.term, writes: this.writes } as const;
+    // `QueueQuota` admits new tasks. All else must be stored even if the team has filled its share.
+    const records = { ...essentialWrite(this.writes), term: this.term };
     this.commands.push({ command: wrap?.(records) ?? records, listeners: this.listeners });
     this.writes = [];
     this.listeners = [];
@@ -226,8 +227,10 @@ export class CommitDraft {
     const missingFrom = (files: typeof had, others: typeof had): api.FileReference[] =>
       [...files.values()].filter(({ sha256 }) => !others.has(sha256));
     const referrer = hexDigest(`${this.head.id} ${id}`, 24);
-    for (const write of referenceWrites(referrer, missingFrom(has, had), missingFrom(had, has)))
+    for (const write of referenceWrites(referrer, missingFrom(has, had), missingFrom(had, has))) {
       this.write(write);
+      this.added.bytes += recordBytes(write.key, write.value);
+    }
   }
 
   private write(write: RecordWrite): void {

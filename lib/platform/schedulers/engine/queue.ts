@@ -7,9 +7,9 @@ import {
   type TimerHandle,
 } from '../../../base/primitives/index.js';
 import { answerWrite, inverseOffers } from '../../../cluster/master/hosted/index.js';
-import { inThisTerm, type ProposalOutcome } from '../../../consensus/replica/index.js';
-import { encodeCommand, isHosted, type PlainCommand } from '../../../consensus/state/index.js';
-import { NOBODY } from '../../../protocol/auth/index.js';
+import { inThisTerm, encodeCharged, type ProposalOutcome } from '../../../consensus/replica/index.js';
+import { isHosted, type PlainCommand } from '../../../consensus/state/index.js';
+import { NOBODY, accountNamed, schedulerOwnerAt } from '../../../protocol/auth/index.js';
 import { ZnodeImport } from '../compat/adopt.js';
 import { countIn, expiryOf, frameworkOf, hasLostFramework, headById, idsIn, isPaused } from '../records.js';
 import type { RecordGroup, SchedulerHead } from '../records.js';
@@ -66,6 +66,7 @@ export class SchedulerQueue {
   private readonly sweep = new ResultSweep();
   /** The team or principal that this queue's CPU time is charged to, so that teams take turns however many schedulers each has. */
   private readonly source: string;
+  private readonly account: number;
   private readonly startedMs: number;
   /** The ids of the tasks whose records have changed since they were indexed. */
   private readonly unread: Set<string> = new Set();
@@ -93,6 +94,7 @@ export class SchedulerQueue {
     this.id = head.id;
     this.name = head.name;
     this.source = head.team || head.principal;
+    this.account = accountNamed(schedulerOwnerAt(head.path));
     this.replicaNumber = head.replica_number;
     this.images = new ImageTags(ports, {
       reread: (ids) => {
@@ -392,7 +394,7 @@ export class SchedulerQueue {
     const { replica } = this.context.ports;
     replica.proposeWhile(
       inThisTerm(replica),
-      encodeCommand(command),
+      encodeCharged(replica, command, this.account),
       (outcome) => void (this.isStopped || done(outcome)),
     );
   }

@@ -1,4 +1,5 @@
-import { TepuiError, formatSize } from '../../../base/primitives/index.js';
+import { accountNamed, schedulerOwnerAt } from '../../../protocol/auth/index.js';
+import { TepuiError, formatSize, TEAM_SHARES, TeamTally } from '../../../base/primitives/index.js';
 import type { StateMachine } from '../../../consensus/state/index.js';
 import { PHASES, RECORD_GROUPS, countIn, namespaceOf, type SchedulerHead } from '../records.js';
 import type { CommitDraft } from './draft.js';
@@ -9,8 +10,6 @@ const MAX_TASKS = 1_000_000;
  * budget.
  */
 const RESULT_BYTES = 2_048;
-/** The share of the state's memory budget that the schedulers of one team may fill. */
-const TEAM_SHARE = 0.5;
 
 interface Usage {
   readonly owner: string;
@@ -21,7 +20,8 @@ interface Usage {
 /** Counts how much of the state's memory budget each team's schedulers use and have reserved. Only the leader adds their tasks. */
 export class QueueQuota {
   private readonly bySchedulerId: Map<string, Usage> = new Map();
-  private readonly byOwner: Map<string, number> = new Map();
+  private readonly storedByOwner: TeamTally = new TeamTally();
+  private readonly reservedByOwner: TeamTally = new TeamTally();
   private reserved = 0;
 
   /** Updates a scheduler's usage from the state, or removes it if `head` is null. */
@@ -58,20 +58,22 @@ export class QueueQuota {
       throw new TepuiError('GROWTH_REFUSED', message);
     }
     const owner = ownerOf(head);
-    if (owner !== '' && (this.byOwner.get(owner) ?? 0) + wanted > TEAM_SHARE * budgetBytes) {
-      const message = `the schedulers of ${owner} have filled their ${formatSize(TEAM_SHARE * budgetBytes)} of the masters' state; ${remedy}`;
+    // The account has all of the owner's data, except the tasks that were stored before the masters knew accounts.
+    const stored = Math.max(state.bytesOfAccount(accountNamed(owner)), this.storedByOwner.of(owner));
+    const share = TEAM_SHARES.stateBytes.team * budgetBytes;
+    if (stored + this.reservedByOwner.of(owner) + wanted > share) {
+      const message = `${owner.replace(':', ' ')} has filled its ${formatSize(share)} of the masters' state; delete znodes, ${remedy}`;
       throw new TepuiError('QUOTA_EXCEEDED', message);
     }
   }
 
   private count({ owner, stored, reserved }: Usage, sign: 1 | -1): void {
-    const bytes = (this.byOwner.get(owner) ?? 0) + sign * (stored + reserved);
-    if (bytes === 0) this.byOwner.delete(owner);
-    else this.byOwner.set(owner, bytes);
+    this.storedByOwner.add(owner, sign * stored);
+    this.reservedByOwner.add(owner, sign * reserved);
     this.reserved += sign * reserved;
   }
 }
 
-function ownerOf({ team, principal }: SchedulerHead): string {
-  return team || principal;
+function ownerOf({ path }: SchedulerHead): string {
+  return schedulerOwnerAt(path)!;
 }

@@ -1,5 +1,5 @@
 import path from 'node:path';
-import { TepuiError, formatSize } from '../../../base/primitives/index.js';
+import { TepuiError, formatSize, TEAM_SHARES } from '../../../base/primitives/index.js';
 import { SOFTWARE_NAMESPACE, teamOf, type MasterContext } from '../../../cluster/master/index.js';
 import { currentState, updateRecords } from '../../../consensus/replica/index.js';
 import type { Access } from '../../../protocol/auth/index.js';
@@ -24,7 +24,6 @@ import { StoreMirror, type StoredKind } from '../copies/mirror.js';
 import type { StorePeers } from '../copies/peers.js';
 
 export const SOFTWARE_DIRECTORY = 'software';
-const MOST_ARCHIVES = { all: 1000, ofPrincipal: 100 } as const;
 const COMPARISON_MS = 3_600_000;
 
 export interface SoftwareConfig {
@@ -173,10 +172,10 @@ export class ArchiveStore {
     const { arrivals } = this.mirror;
     const own = arrivals.find(delivery);
     const others = [
-      ...listSoftware(stateMachine).map(({ sha256, size, principal }) => ({
+      ...listSoftware(stateMachine).map(({ sha256, size, principal, teams }) => ({
         sha256,
         size,
-        sender: principal,
+        sender: teams.includes(teamOf(access) ?? '') ? delivery.sender : principal,
       })),
       ...arrivals.list().filter((one) => one !== own),
     ];
@@ -193,10 +192,10 @@ export class ArchiveStore {
         `the archive has ${formatSize(delivery.size)}, the masters already keep ${formatSize(bytes)} of ${whose}, and the limit is ${formatSize(limit)} in ${most} archives. Raise software.${key} on the masters, or uninstall a package`,
       );
     };
-    check(others, 'maxMb', MOST_ARCHIVES.all, 'software');
+    check(others, 'maxMb', TEAM_SHARES.archives.total, 'software');
     if (access.allows('backup.configure')) return;
     const ofPrincipal = others.filter(({ sender }) => sender === delivery.sender);
-    check(ofPrincipal, 'maxMbPerPrincipal', MOST_ARCHIVES.ofPrincipal, 'your software');
+    check(ofPrincipal, 'maxMbPerPrincipal', TEAM_SHARES.archives.team, 'your software');
   }
 
   private async recordHoldings(): Promise<void> {

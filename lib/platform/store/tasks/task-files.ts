@@ -1,9 +1,10 @@
 import { createHash } from 'node:crypto';
 import path from 'node:path';
-import { LEVEL_OF, TepuiError, formatSize } from '../../../base/primitives/index.js';
+import { accountNamed } from '../../../protocol/auth/index.js';
+import { LEVEL_OF, TepuiError, formatSize, TEAM_SHARES } from '../../../base/primitives/index.js';
 import { FILES_NAMESPACE, findFile, unknownFile, type MasterContext } from '../../../cluster/master/index.js';
 import { currentState, requireLevel, updateRecords } from '../../../consensus/replica/index.js';
-import type { StateMachine } from '../../../consensus/state/index.js';
+import { type StateMachine, type RecordWrite } from '../../../consensus/state/index.js';
 import { FILE_PART_BYTES, type FileContent } from '../../../protocol/files/index.js';
 import type { Handlers } from '../../../protocol/net/index.js';
 import {
@@ -27,7 +28,7 @@ const SMALL_BYTES = 64 << 10;
 const COMPARISON_MS = 3_600_000;
 /** A call returns after this long, even if the file is not yet on a majority. The sender then asks again. */
 const ANSWER_MS = 5_000;
-const MOST_ARRIVALS_PER_TEAM = 1000;
+const MOST_ARRIVALS_PER_TEAM = TEAM_SHARES.fileTransfers.team;
 /** An unreferenced file's lease is stored longer than promised by this factor, so repeated uploads need no commit. */
 const LEASE_FACTOR = 1.1;
 
@@ -244,7 +245,7 @@ export class TaskFileStore {
 
   private async record({ sha256, size, sender }: TeamFile, leaseMs: number, data: Uint8Array): Promise<void> {
     const { replica, clock } = this.context;
-    await updateRecords(replica, (state) => {
+    const change = (state: StateMachine): RecordWrite[] => {
       const { teams = [], lease_until_ms: untilMs = 0, collecting = false } = findFile(state, sha256) ?? {};
       const isHeld = teams.includes(sender);
       if (isHeld && !collecting && untilMs >= clock.wallMs() + leaseMs && !this.ledger.isSpent(sha256))
@@ -258,7 +259,8 @@ export class TaskFileStore {
           data,
         }),
       ];
-    });
+    };
+    await updateRecords(replica, change, { account: accountNamed(sender) });
   }
 }
 

@@ -1,4 +1,5 @@
 import { z } from 'zod';
+import { TEAM_SHARES } from '../../../base/primitives/index.js';
 import type { FilesConfig } from '../../../platform/store/index.js';
 
 const megabytes = z.number().int().min(0);
@@ -8,10 +9,10 @@ export const filesSchema: z.ZodType<FilesConfig, object> = z.strictObject({
   // The header of an archive's entry cannot hold a size of 8 GiB.
   maxFileMb: megabytes.max(8191).default(4096).describe("The size of one file, or of a directory's archive."),
   maxMb: megabytes
-    .default(65_536)
+    .default(TEAM_SHARES.fileMb.total)
     .describe('The size of all files together. A file counts as at least 64 KiB.'),
   maxMbPerTeam: megabytes
-    .default(16_384)
+    .default(TEAM_SHARES.fileMb.team)
     .describe("The size of one team's files, where policies are enforced."),
   minFreeMb: megabytes
     .default(1024)

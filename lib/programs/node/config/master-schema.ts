@@ -89,7 +89,7 @@ const masterKeys = z.strictObject({
   limits: limitsSchema
     .prefault({})
     .describe(
-      'Limits per principal, and per address without credentials. They apply while `auth.mode` is `enforce`.',
+      'Limits per team or principal, and per address without credentials. They apply while `auth.mode` is `enforce`.',
     ),
   timing: timingSchema.prefault({}).describe('Timers for consensus and failure detection.'),
   zookeeper: zookeeperSchema.prefault({}).describe('Settings of the ZooKeeper port.'),

@@ -280,6 +280,7 @@ describe("the masters' queue of a scheduler", () => {
   });
 
   it("refuses a task for whose result the state has no space, and still stores the others' results", async () => {
+    rig.put('/of-others', new Uint8Array(100_000));
     await rig.steps([submit('a')]);
     const { stateMachine } = rig.group.member(1);
     const usage = stateMachine.usage();

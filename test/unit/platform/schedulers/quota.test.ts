@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import { teamSchedulerPathOf } from '../../../../lib/protocol/auth/index.js';
 import type { CommitDraft } from '../../../../lib/platform/schedulers/engine/draft.js';
 import { QueueQuota } from '../../../../lib/platform/schedulers/engine/quota.js';
 import { QueueRig, submit } from './queue-rig.js';
@@ -12,13 +13,13 @@ describe('the quota of schedulers', () => {
     state.usage = () => ({ ...usage, budgetBytes: 2 * 100_000 });
     const quota = new QueueQuota();
     const check = (team: string) => (): void => {
-      const head = { ...rig.head, id: 'another', team };
+      const head = { ...rig.head, id: 'another', path: teamSchedulerPathOf(team, 'another') };
       quota.checkSpace({ state, head, added: { tasks: 0, bytes: 0 } } as CommitDraft);
     };
-    quota.update(state, rig.head.id, { ...rig.head, team: 'shop' });
-    assert.throws(check('shop'), { code: 'QUOTA_EXCEEDED', message: /schedulers of shop have filled/ });
-    assert.doesNotThrow(check('bank'));
+    quota.update(state, rig.head.id, { ...rig.head, path: teamSchedulerPathOf('team:shop', 's') });
+    assert.throws(check('team:shop'), { code: 'QUOTA_EXCEEDED', message: /team shop has filled/ });
+    assert.doesNotThrow(check('team:bank'));
     quota.update(state, rig.head.id, null);
-    assert.doesNotThrow(check('shop'));
+    assert.doesNotThrow(check('team:shop'));
   });
 });

@@ -1,3 +1,4 @@
+import { accountOf, shareNameOf, znodeAccount } from '../../../../protocol/auth/index.js';
 import { addressIdentity, type ZnodeCaller } from '../../../../cluster/coordination/index.js';
 import { hostOf, type TreeGuard } from '../../../../cluster/master/access/index.js';
 import type { Caller } from '../../../../protocol/net/index.js';
@@ -7,8 +8,10 @@ export function znodeCallerOf(caller: Caller, guard: TreeGuard | undefined): Zno
   const { name } = caller.access.principal;
   const host = hostOf(caller.peer);
   const address = addressIdentity(host);
+  const account = accountOf(caller.access);
   return {
-    name: name === '' ? host : name,
+    name: shareNameOf(caller.access, host),
+    accountFor: (ops) => znodeAccount(account, ops),
     identities: name === '' ? [address] : [address, { scheme: 'sasl', id: name }],
     refusal: (action, path) => guard?.refusal(caller, action, path) ?? null,
     aclRefusal: (path) => guard?.aclRefusal(caller, path) ?? null,

@@ -1,5 +1,6 @@
 // Chronos's REST API, as calls of the services Jobs and Orchestrator. See docs/reference/marathon-and-chronos.md#chronos.
 import { STATUS_CODES } from 'node:http';
+import { shareNameOf } from '../../../../protocol/auth/index.js';
 import { TepuiError } from '../../../../base/primitives/index.js';
 import { asTepuiError, findRoute, patternRoutes, type RoutePattern } from '../../../../protocol/net/index.js';
 import { mapInSlices, parserThread } from '../../../../base/offload/index.js';
@@ -134,7 +135,7 @@ async function ranking({ call, name: figure }: Request): Promise<object> {
 }
 
 async function put({ exchange, call, name: endpoint, body, warnings }: Request): Promise<void> {
-  const client = { principal: exchange.access.principal.name, sizeBytes: body.length };
+  const client = { principal: shareNameOf(exchange.access), sizeBytes: body.length };
   const job = (await parserThread.map(client, CHRONOS_JOB, [new TextDecoder().decode(body)]))[0]!;
   if (job.trigger === null && endpoint === 'dependency')
     throw new TepuiError('INVALID_ARGUMENT', 'parents: is missing; name the jobs that this one follows');

@@ -1,13 +1,12 @@
 // Groups that were written without apps. Any other group exists through the names of its services.
-import type { Access, Action } from '../../../../protocol/auth/index.js';
-import { TepuiError } from '../../../../base/primitives/index.js';
+import { accountOf, type Access, type Action } from '../../../../protocol/auth/index.js';
+import { TepuiError, TEAM_SHARES } from '../../../../base/primitives/index.js';
 import { updateRecords, type Replica } from '../../../../consensus/replica/index.js';
 import { isInGroup } from '../../../../workloads/spec/marathon/index.js';
 
 /** A key is `GROUP#PRINCIPAL`, so one caller's group never stands in the way of another's. The value is the time, in decimal. */
 const NAMESPACE = 'marathon-groups';
-const MOST_GROUPS = 10_000;
-const MOST_PER_PRINCIPAL = 1000;
+const { total: MOST_GROUPS, team: MOST_PER_TEAM } = TEAM_SHARES.emptyGroups;
 const LONGEST_NAME = 200;
 const NAME = /^[a-z\d](?:[a-z\d.-]*[a-z\d])?$/;
 
@@ -57,11 +56,17 @@ export class EmptyGroups {
     if (added === 0) return;
     const gone = new Set(removed.map(({ key }) => key));
     const kept = this.stored().filter(({ key }) => !gone.has(key));
-    const own = kept.filter(({ principal }) => principal === this.access.principal.name);
-    if (kept.length + added > MOST_GROUPS || own.length + added > MOST_PER_PRINCIPAL)
+    const { store } = this.replica.stateMachine;
+    const account = accountOf(this.access);
+    const own = kept.filter(
+      ({ key, principal }) =>
+        principal === this.access.principal.name ||
+        (account !== 0 && store.accountOf(NAMESPACE, key) === account),
+    );
+    if (kept.length + added > MOST_GROUPS || own.length + added > MOST_PER_TEAM)
       throw new TepuiError(
         'INVALID_ARGUMENT',
-        `A caller may have ${MOST_PER_PRINCIPAL} groups that were made without apps, and the cluster ${MOST_GROUPS}; delete some`,
+        `A team may have ${MOST_PER_TEAM} groups that were made without apps, and the cluster ${MOST_GROUPS}; delete some`,
       );
   }
 
@@ -71,14 +76,17 @@ export class EmptyGroups {
       ...removed.map(({ key }) => ({ key, value: null })),
       ...this.missing(names).map((key) => ({ key, value })),
     ];
-    for (let at = 0; at < changes.length; at += MOST_PER_PRINCIPAL)
-      await updateRecords(this.replica, ({ store }) =>
-        changes.slice(at, at + MOST_PER_PRINCIPAL).flatMap((one) => {
-          const expectedVersion = store.get(NAMESPACE, one.key)?.version ?? 0;
-          return (expectedVersion === 0) === (one.value === null)
-            ? []
-            : { ...one, namespace: NAMESPACE, expectedVersion };
-        }),
+    for (let at = 0; at < changes.length; at += MOST_PER_TEAM)
+      await updateRecords(
+        this.replica,
+        ({ store }) =>
+          changes.slice(at, at + MOST_PER_TEAM).flatMap((one) => {
+            const expectedVersion = store.get(NAMESPACE, one.key)?.version ?? 0;
+            return (expectedVersion === 0) === (one.value === null)
+              ? []
+              : { ...one, namespace: NAMESPACE, expectedVersion };
+          }),
+        { account: accountOf(this.access) },
       );
   }
 

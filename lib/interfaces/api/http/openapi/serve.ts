@@ -1,3 +1,4 @@
+import { shareNameOf } from '../../../../protocol/auth/index.js';
 import { converterThread } from '../../../../base/offload/index.js';
 import type { HttpExchange } from '../exchange.js';
 import { sendError } from '../json-answers.js';
@@ -10,7 +11,7 @@ let document: Promise<Uint8Array[]> | undefined;
 export async function serveOpenApi(exchange: HttpExchange, { replica }: HttpSource): Promise<void> {
   exchange.takeTime();
   try {
-    const client = { principal: exchange.access.principal.name, sizeBytes: 0 };
+    const client = { principal: shareNameOf(exchange.access), sizeBytes: 0 };
     document ??= converterThread.map(client, OPENAPI_DOCUMENT, [replica.status().self.release]);
     exchange.sendParts({ 'content-type': 'application/json' }, await document);
   } catch (error) {

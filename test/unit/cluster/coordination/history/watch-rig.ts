@@ -43,6 +43,10 @@ export class TestCaller implements ZnodeCaller {
     return this.denied === null || !`${path}/`.startsWith(`${this.denied}/`);
   }
 
+  accountFor(): number {
+    return 0;
+  }
+
   rightsFingerprint(): string {
     return `${this.name}:${this.denied}`;
   }

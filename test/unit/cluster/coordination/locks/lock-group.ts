@@ -74,6 +74,10 @@ export class TestCaller implements ZnodeCaller {
     return null;
   }
 
+  accountFor(): number {
+    return 0;
+  }
+
   rightsFingerprint(): string {
     return this.forbidden.join();
   }

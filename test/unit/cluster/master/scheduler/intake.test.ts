@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import { FULL_ACCESS } from '../../../../../lib/protocol/auth/index.js';
 import { CallQueue } from '../../../../../lib/cluster/master/scheduler/intake.js';
 import type { SchedulerCallJob } from '../../../../../lib/cluster/master/scheduler/job.js';
 import { accepted } from '../../../../../lib/cluster/master/scheduler/replies.js';
@@ -17,6 +18,7 @@ describe('calls of frameworks at a busy master', () => {
         void answers.push(answer.kind === 'refused' ? answer.code : frameworkId);
       intake.add({
         frameworkId,
+        access: FULL_ACCESS,
         call: { type: 'ACCEPT', accept: { operations } },
         conditions: NO_CONDITIONS,
         answered,

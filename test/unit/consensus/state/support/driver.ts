@@ -8,23 +8,24 @@ import type {
   TaskId,
 } from '../../../../../lib/base/primitives/index.js';
 import {
-  type AgentRegister,
-  type AppliedEntry,
-  type Command,
-  type CommandResult,
   DEFAULT_LIMITS,
   encodeCommand,
   encodeEntry,
   encodeSubBatch,
+  StateMachine,
+  TASK_SOURCE,
+  TASK_STATE,
+  encodeWithAccount,
+  type AgentRegister,
+  type AppliedEntry,
+  type Command,
+  type CommandResult,
   type FrameworkSubscribe,
   type LaunchTask,
-  StateMachine,
   type StateLimits,
   type ScalarAmounts,
   type ResultValue,
   type StateEvent,
-  TASK_SOURCE,
-  TASK_STATE,
   type TaskLaunch,
   type TaskStateCode,
   type TaskUpdate,
@@ -72,6 +73,12 @@ export class Driver {
   /** Applies the commands in one entry, and returns their results, including refusals. */
   run(...commands: readonly Command[]): readonly CommandResult[] {
     return this.apply(this.entry(...commands)).batches[0]!.results;
+  }
+
+  /** Runs one command that names an account, and returns its result. */
+  runAs(account: number, command: Command): CommandResult {
+    const batch = encodeSubBatch(M1, 1, ++this.number, [encodeWithAccount(command, account)]);
+    return this.apply(encodeEntry(this.nowMs, [batch])).batches[0]!.results[0]!;
   }
 
   /** Runs one command, asserts that it succeeds, and returns its result. */
