@@ -3,6 +3,7 @@
 import asyncio
 import os
 import pty
+import shutil
 import signal
 import subprocess
 import sys
@@ -17,6 +18,7 @@ from pathlib import Path
 
 import partd
 from support import OWN_TEMPORARY_DIRECTORY, Proxy
+from test_call_versions import install
 
 from tepui_client import Executor, NotDoneError, TaskFailedError
 from tepui_client._masters import Masters
@@ -218,6 +220,33 @@ class ExecutorTest(unittest.TestCase):
         (self.directory / "open").touch()
         self.assertEqual(self.output(program).split(), ["True", "True", "False", "True"])
         self.assertEqual(starts.read_text(), "aabcb")
+
+    def test_after_a_librarys_upgrade_only_a_new_run_repeats_the_calls_that_import_it(self):
+        def upgrade(version):
+            shutil.rmtree(site, ignore_errors=True)
+            install(site, "front", "1", "core", source="from core import ANSWER")
+            install(site, "core", version, source=f"ANSWER = '{version}'")
+
+        site, starts = self.directory / "site-packages", self.directory / "starts"
+        program = f"""
+            def note(name):
+                with open(HERE + "/starts", "a") as file:
+                    file.write(name)
+            def answer():
+                import front
+                return note("a") or front.ANSWER
+            env = {{"PYTHONPATH": "{site}", "PYTHONDONTWRITEBYTECODE": "1"}}
+            with Executor("{uuid.uuid4()}", env=env, **OPTIONS) as executor:
+                executor.submit(note, "n").result()
+                print(executor.submit(answer).result(), flush=True)
+                %s
+        """
+        answers = []
+        # The third program dies before its shutdown, so the fourth continues its run.
+        for version, end in (("1", ""), ("1", ""), ("2", "os._exit(1)"), ("3", ""), ("3", "")):
+            upgrade(version)
+            answers.append(self.output(program % end))
+        self.assertEqual((answers, starts.read_text()), (["1", "1", "2", "2", "3"], "naaa"))
 
     def test_a_program_without_shutdown_completes_its_calls(self):
         self.output("Executor(**OPTIONS).submit(os.mkdir, HERE + '/done')")

@@ -115,7 +115,7 @@ class CallRunner:
             await asyncio.gather(*map(self._scheduler.forget, ids), return_exceptions=True)
 
     async def _run_task(self, call: Call, retries: int) -> TaskResult:
-        spec = {**self._spec, "retries": retries, "outputs": ["result.pickle"]}
+        spec = {**self._spec, "retries": retries, "outputs": ["result.pickle"], "versions": call.versions}
         uploads = {path: self._upload(blob) for path, blob in call.inputs.items()}
         spec["inputs"] = dict(zip(uploads, await asyncio.gather(*uploads.values()), strict=True))
         if len(call.pieces) > _INLINE_BYTES:

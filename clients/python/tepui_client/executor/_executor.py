@@ -75,13 +75,16 @@ class Executor(concurrent.futures.Executor):
         try:
             from ._calls import worker_command
             from ._pickling import Packer
+            from ._versions import search_path
         except ModuleNotFoundError as error:
             remedy = "install it, or this package with its extra `executor`"
             raise ModuleNotFoundError(f"Executor needs {error.name}; {remedy}", name=error.name) from None
         if not (name is None or (isinstance(name, str) and name)):
             raise TypeError(f"the first argument is a name, not {name!r}; give a number as max_workers")
         if not (run is None or (name and isinstance(run, str) and run)):
-            raise ValueError(f"run must be a name that is not empty, for an executor with a name, not {run!r}")
+            raise ValueError(
+                f"run must be a name that is not empty, for an executor with a name, not {run!r}"
+            )
         if not (isinstance(max_workers, int) and max_workers > 0):
             raise ValueError("max_workers must be greater than 0")
         # Bad options fail here, and not in the thread that opens the scheduler.
@@ -103,8 +106,10 @@ class Executor(concurrent.futures.Executor):
         spec["env"].setdefault("OMP_NUM_THREADS", str(max(1, math.ceil(cpus))))
         # Calls that partition data by `hash`, as some of Dask's do, must agree on a string's hash.
         spec["env"].setdefault("PYTHONHASHSEED", "1")
+        # An image has its own libraries, and a result records the image's digest.
+        libraries = search_path(python, spec["env"].get("PYTHONPATH", "")) if name and not image else []
         self._packer = Packer(
-            as_list("modules", modules), identity if name else None, [*variables, *spec["secrets"]]
+            as_list("modules", modules), identity if name else None, [*variables, *spec["secrets"]], libraries
         )
         self._name, self._spec = name, spec
         self._options: dict[str, Any] = {"user": user, "roles": as_list("roles", roles), **connection}

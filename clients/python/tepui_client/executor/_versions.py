@@ -10,7 +10,7 @@ from functools import cached_property
 from importlib.metadata import Distribution
 from pathlib import Path
 
-#: The masters keep each call's versions in memory. So further distributions share one entry, with a hash.
+#: Each call's request has its versions. So further distributions share one entry, with a hash.
 _MAX_NAMED, _MAX_LENGTH, _OTHERS = 15, 64, "*"
 #: The worker has its own copy of these, and their upgrade must repeat no call.
 _IGNORED = {"tepui_client", "cloudpickle", *sys.stdlib_module_names}
@@ -23,7 +23,7 @@ _UNUSED_EXTRA = re.compile(
 )
 
 
-def search_path(python: str | None, python_path: str) -> list[str]:
+def search_path(python: str | os.PathLike[str] | None, python_path: str) -> list[str]:
     """Returns the directories of the calls' libraries, if this host has them, and then the caller's."""
     directories = [one for one in python_path.split(os.pathsep) if os.path.isabs(one)]
     if python and os.path.isabs(python):
