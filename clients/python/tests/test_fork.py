@@ -98,7 +98,15 @@ class ForkTest(unittest.TestCase):
                         await assert_held(tree, grant, 1)
                         await tree.transaction(block.fence, scheduler.fence)
                         await scheduler.remove()
-            asyncio.run(main())
+            async def program():
+                try:
+                    await main()
+                except SystemExit:
+                    # In Python 3.14, `asyncio.run` never returns in a forked child, also without a client.
+                    if sys.version_info >= (3, 14):
+                        os._exit(0)
+                    raise
+            asyncio.run(program())
         """)
 
     def test_a_child_is_silent_if_its_exit_finalizes_a_socket_before_its_tls(self):
