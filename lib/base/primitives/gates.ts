@@ -52,6 +52,8 @@ export const LEVEL_OF = {
   schedulerRuns: 18,
   /** A command and a record may name the account of a team, whose share of the state is limited. */
   teamAccounts: 18,
+  /** The records of principals' teams exist, by which apply limits reservations to a share. */
+  reservationShares: 18,
 } as const;
 
 /** The protocol that an agent needs before it gets a feature. */

@@ -15,7 +15,7 @@ import {
   type Replica,
   type StillWanted,
 } from '../../consensus/replica/index.js';
-import type { ResourceConversion, Resources } from '../../base/resources/index.js';
+import type { ParsedResource, ResourceConversion, Resources } from '../../base/resources/index.js';
 import {
   encodeCommand,
   type Command,
@@ -53,6 +53,8 @@ export interface MasterContext {
    * allocator subtracts it from what the role may be offered.
    */
   readonly unreservedDiskMb?: ((role: string) => number) | undefined;
+  /** Returns false for a reservation or volume that another team than the framework's owns. */
+  readonly isOfferedTo?: OwnerFilter | undefined;
   readonly isMovedByFramework?: IsMovedByFramework | undefined;
   /** Returns the writes that revoke the certificate of an agent that the operator removes. Absent if removals revoke nothing. */
   readonly revocationOf?: ((agentId: AgentId) => RecordWrite[]) | undefined;
@@ -64,6 +66,8 @@ export interface MasterContext {
   readonly hostReportWrites?:
     ((stateMachine: StateMachine, agentId: AgentId, report: api.HostReport) => RecordWrite[]) | undefined;
 }
+
+export type OwnerFilter = (frameworkId: FrameworkId, agentId: AgentId, resource: ParsedResource) => boolean;
 
 /** An extra condition that an agent must meet to get offers. The condition is evaluated from records in the state. */
 export interface AgentOfferGate {

@@ -118,6 +118,7 @@ class LocalMaster implements Master {
       checkDestroy: options.checkDestroy,
       checkReserve: options.checkReserve,
       unreservedDiskMb: options.unreservedDiskMb,
+      isOfferedTo: (...question) => this.authority.isOfferedTo(...question),
       isMovedByFramework: options.isMovedByFramework,
       agentGate: options.agentGate,
       revocationOf: options.revocationOf,

@@ -70,6 +70,7 @@ const ROWS = {
 
   'role.read': { grant: 'read-only', on: 'role', does: 'See a role with its weight, quota and reservations' },
   'role.update': { grant: 'operator', on: 'role', audited: true, does: 'Set quota and weight' },
+  'role.reserve': { grant: 'operator', on: 'role', does: "Reserve for all teams of a role, and beyond a team's share; `role.update` includes it" },
   'reservation.create': { grant: 'operator', on: 'role', audited: true, does: 'Reserve resources' },
   'reservation.delete': { grant: 'operator', on: 'resource', audited: true, does: 'Unreserve resources' },
   'volume.create': { grant: 'operator', on: 'role', audited: true, does: 'Create persistent volumes' },

@@ -255,6 +255,7 @@ export class Permissions {
   private covers(rule: AuthorizationRule, action: Action, target: Target, role: string | undefined): boolean {
     if (rule.exceptPackages === true && target.ofPackage === true) return false;
     if (rule.checksReaders === true && target.anyReader === true) return false;
+    if (target.heldByOtherTeam === true && !this.reachesOtherTeam(rule, action, target)) return false;
     if (target.path !== undefined && this.isKeptFromSchedulers(rule, action, target.path)) return false;
     const allowsAnyUser =
       rule.rootInImages === true && target.imageOnly === true && target.privileged !== true;
@@ -272,6 +273,10 @@ export class Permissions {
       if (value === undefined || (kind === 'user' && mayBeExcepted(list, value))) return false;
       return isListed(list, (item) => this.fits(item, kind, value, target));
     });
+  }
+
+  private reachesOtherTeam({ owners = [] }: AuthorizationRule, action: Action, { owner = '' }: Target): boolean {
+    return ACTIONS[action].on !== 'resource' || owners.includes(owner) || this.allows('volume.export', {});
   }
 
   /** Returns whether the target runs as the principal's own user, or as `nobody` inside an image. */

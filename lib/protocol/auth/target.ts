@@ -28,6 +28,11 @@ export interface Target {
   readonly frameworkId?: string;
   /** The principal of the framework, reservation or volume; empty if it has none. */
   readonly owner?: string;
+  /**
+   * Set for a reservation or volume of a team that the caller is not in. Only a rule that lists its `owner` by name
+   * matches it, unless the caller may export every volume.
+   */
+  readonly heldByOtherTeam?: boolean;
   /** The name of a service or job. */
   readonly name?: string;
   readonly secret?: string;
@@ -86,6 +91,7 @@ export function describeTarget(target: Target): string {
   return [
     ...parts,
     ...(target.privileged === true ? ['privileged'] : []),
+    ...(target.heldByOtherTeam === true ? ['which belongs to another team'] : []),
     ...(target.ofPackage === true ? ['which belongs to a package'] : []),
   ].join(', ');
 }

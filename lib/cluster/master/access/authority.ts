@@ -10,13 +10,15 @@ import {
   type Principal,
   type Target,
 } from '../../../protocol/auth/index.js';
-import { TepuiError, repeat } from '../../../base/primitives/index.js';
-import type { StateMachine } from '../../../consensus/state/index.js';
+import { TepuiError, repeat, type AgentId, type FrameworkId } from '../../../base/primitives/index.js';
+import { volumeId, type ParsedResource } from '../../../base/resources/index.js';
+import { isHosted, type StateMachine } from '../../../consensus/state/index.js';
 import type { api } from '../../../protocol/wire/index.js';
 import type { MasterContext } from '../context.js';
 import { Authenticators } from './authenticate.js';
 import { CallerAccess, type AccessSource, type Strictness } from './caller-access.js';
 import { POLICY_NAMESPACE, TOKEN_NAMESPACE, allPolicies, storedTokens } from './records.js';
+import { ResourceOwners, presumedRights } from './resource-owners.js';
 import { principalOfStored, type StoredIdentity } from './stored-identity.js';
 import { findLiveTask } from './task-tokens.js';
 import { TokenUse } from './token-use.js';
@@ -192,6 +194,20 @@ export class Authority implements AccessSource {
     return all.filter((policy) => policies.includes(policy.name) || isBoundTo(policy, principal));
   }
 
+  /** Returns false for a reservation or volume that another team than the framework's owns. */
+  isOfferedTo(frameworkId: FrameworkId, agentId: AgentId, resource: ParsedResource): boolean {
+    if (this.mode !== 'enforce' || resource.traits === null) return true;
+    this.dropCacheIfStateReplaced();
+    const { stateMachine } = this.context.replica;
+    const framework = stateMachine.frameworks.get(frameworkId);
+    // A scheduler's task gets only the volumes that it names, and is checked with its submitter's rights.
+    if (framework === null || (isHosted(framework) && volumeId(resource) !== null)) return true;
+    const owners = new ResourceOwners(stateMachine, (name) =>
+      this.cached(`presumed ${name}`, () => presumedRights(stateMachine, name)),
+    );
+    return owners.isOfferedTo(framework.principal, agentId, resource);
+  }
+
   nowMs(): number {
     return this.context.clock.wallMs();
   }
@@ -199,19 +215,14 @@ export class Authority implements AccessSource {
   permissionsOf(identity: CallerIdentity): Permissions | null {
     const { name, groups, tokenId } = identity.principal;
     if (tokenId !== undefined && this.tokens.isRevoked(tokenId)) return null;
-    const key = tokenId ?? JSON.stringify([name, groups, identity.policies]);
-    let found = this.permissions.get(key);
-    if (found === undefined) {
-      if (this.permissions.size >= CACHED_PERMISSIONS) this.permissions.clear();
+    return this.cached(tokenId ?? JSON.stringify([name, groups, identity.policies]), () => {
       const policies = this.policiesOf(identity);
-      found = new Permissions(
+      return new Permissions(
         policies.flatMap(({ rules }) => rules),
         name,
         policies,
       );
-      this.permissions.set(key, found);
-    }
-    return found;
+    });
   }
 
   hasPolicy(name: string): boolean {
@@ -230,6 +241,11 @@ export class Authority implements AccessSource {
   watch(review: () => void): () => void {
     this.reviews.add(review);
     return () => this.reviews.delete(review);
+  }
+
+  private cached(key: string, compute: () => Permissions): Permissions {
+    if (this.permissions.size >= CACHED_PERMISSIONS) this.permissions.clear();
+    return this.permissions.get(key) ?? this.permissions.set(key, compute()).get(key)!;
   }
 
   private admitAs(identity: CallerIdentity, request: CallRequest): Admission {

@@ -19,6 +19,7 @@ import {
 } from '../../../protocol/auth/index.js';
 import { TepuiError } from '../../../base/primitives/index.js';
 import { apiFault } from './api-rights.js';
+import type { TeamMember } from './resource-owners.js';
 import { endedTokenError } from './token-verifier.js';
 import type { AuthenticatedCall, AccessDecision, CallerIdentity } from './types.js';
 
@@ -272,4 +273,8 @@ export function callOf(access: Access): AuthenticatedCall | null {
 
 export function teamsOf(access: Access): readonly string[] {
   return access instanceof CallerAccess ? access.teams() : [];
+}
+
+export function asTeamMember(access: Access): TeamMember {
+  return { name: access.principal.name, teams: teamsOf(access) };
 }

@@ -52,3 +52,5 @@ export {
   mintTaskToken,
   storedTaskToken,
 } from './task-tokens.js';
+export { resourceTarget } from './conversions.js';
+export { ResourceOwners, namedPrincipal } from './resource-owners.js';

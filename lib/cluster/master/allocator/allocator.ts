@@ -207,6 +207,7 @@ export class Allocator implements LeaderLoop {
       mayUse: this.host.mayUse,
       setAside: this.host.setAside,
       unreservedDiskMb: this.context.unreservedDiskMb,
+      isOfferedTo: this.context.isOfferedTo,
       silent: filters.silent(this.host.nowMs()),
     };
   }

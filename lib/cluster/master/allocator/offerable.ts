@@ -11,6 +11,7 @@ import {
   type Resources,
 } from '../../../base/resources/index.js';
 import { FRAMEWORK_CAPABILITY } from '../../../consensus/state/index.js';
+import type { OwnerFilter } from '../context.js';
 import { isWorthOffering } from './minimum.js';
 import type { Allowance, QuotaLedger } from './quota-ledger.js';
 import type { AllocatorClient, MinAllocatable, NoOfferReason, OfferableAgent } from './types.js';
@@ -30,6 +31,7 @@ export interface OfferRules {
    */
   readonly setAside?: (client: AllocatorClient, agentId: AgentId) => Resources | undefined;
   readonly unreservedDiskMb?: ((role: string) => number) | undefined;
+  readonly isOfferedTo?: OwnerFilter | undefined;
 }
 
 /** Returns all resources of the agent that the client may be offered now, or the reason why there are none. */
@@ -55,6 +57,8 @@ export function offerable(
   if (offered.some(({ traits }) => traits !== null)) {
     offered = offered.filter((resource) => isFor(role, resource));
     if (!enough(offered)) return 'reserved for other roles';
+    offered = offered.filter((one) => rules.isOfferedTo?.(client.frameworkId, agent.agentId, one) ?? true);
+    if (!enough(offered)) return 'reserved by other teams';
     offered = offered.filter((resource) => (neededFor(resource) & ~capabilities) === 0);
     if (!enough(offered)) return 'revocable, shared or refined, and the framework lacks the capability';
   }

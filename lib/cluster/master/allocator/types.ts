@@ -60,6 +60,7 @@ export type NoOfferReason =
   | 'the agent has GPUs and the framework lacks GPU_RESOURCES'
   | 'the agent is in another region and the framework lacks REGION_AWARE'
   | 'reserved for other roles'
+  | 'reserved by other teams'
   | 'revocable, shared or refined, and the framework lacks the capability'
   | 'the quota limit is reached'
   | 'held back for the quota guarantees of other roles'

@@ -1,5 +1,6 @@
 import type { AgentId, FrameworkId } from '../../../base/primitives/index.js';
 import type { Resources } from '../../../base/resources/index.js';
+import { updateRecords } from '../../../consensus/replica/index.js';
 import {
   HOSTED_CONNECTION,
   type AcceptTask,
@@ -7,6 +8,7 @@ import {
 } from '../../../consensus/state/index.js';
 import type { Access } from '../../../protocol/auth/index.js';
 import type { mesos } from '../../../protocol/wire/index.js';
+import { OwnerUnrecorded } from '../access/owner-records.js';
 import { usableResources } from '../allocator/offerable.js';
 import type { MasterContext } from '../context.js';
 import { agentInfoOf } from '../mesos/index.js';
@@ -16,7 +18,7 @@ import { ContentCheck } from '../scheduler/authorize-content.js';
 import { authorizeLaunch } from '../scheduler/authorize.js';
 import { withLaunchHook } from '../scheduler/launch-hook.js';
 import { attributesOf } from '../scheduler/offer-events.js';
-import { assignUid, uidForLaunch } from '../scheduler/owner-uids.js';
+import { UidMissing, assignUid, uidForLaunch } from '../scheduler/owner-uids.js';
 import { factsOf } from '../scheduler/subscribe-command.js';
 import { acceptTaskOf } from '../scheduler/task-specs.js';
 import { HeldOffers } from './held-offers.js';
@@ -104,7 +106,14 @@ export class HostedFrameworks {
     const launch = { type: 'LAUNCH', launch: { task_infos: [info] } } as const;
     const hooked = context.launchHook && withLaunchHook(context, context.launchHook, frameworkId, [launch]);
     const uidOf = (owner: string, agentId: AgentId): number => uidForLaunch(context, owner, agentId);
-    return this.authorize(access, frameworkId, roles, hooked?.[0]!.launch!.task_infos![0] ?? info, uidOf);
+    try {
+      return this.authorize(access, frameworkId, roles, hooked?.[0]!.launch!.task_infos![0] ?? info, uidOf);
+    } catch (error) {
+      if (!(error instanceof OwnerUnrecorded)) throw error;
+      // As for a team's first uid, the launcher pauses and tries again, which also repeats a write that has failed.
+      updateRecords(context.replica, error.writes).catch((err: unknown) => context.logger.warn({ err }, error.message));
+      throw new UidMissing(access.uidOwnerIn(roles)!);
+    }
   }
 
   assignUid(owner: string): Promise<void> {

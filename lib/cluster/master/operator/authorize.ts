@@ -2,8 +2,9 @@
 // affect.
 import type { Access } from '../../../protocol/auth/index.js';
 import { TepuiError } from '../../../base/primitives/index.js';
+import type { Replica } from '../../../consensus/replica/index.js';
 import type { StateMachine, PlainCommand } from '../../../consensus/state/index.js';
-import { checkConversion, type ConversionKind } from '../access/conversions.js';
+import { authorizeConversion, type ConversionKind } from '../access/conversions.js';
 import { checkFramework } from '../access/targets.js';
 import { OPERATOR_ACTIONS } from './actions.js';
 import type { OperatorChangeCall } from './commands.js';
@@ -33,17 +34,22 @@ export function checkChange(stateMachine: StateMachine, access: Access, call: Op
   if (id !== undefined) access.check(action, { id });
 }
 
-export function checkCommands(
+/** Authorizes the call's conversions, and returns the commands with the owners of what they make. May throw OwnerUnrecorded. */
+export function authorizeCommands(
+  replica: Replica,
   access: Access,
   call: OperatorChangeCall,
   commands: readonly PlainCommand[],
-): void {
+): PlainCommand[] {
   const kind = conversionKindOf(call);
-  if (kind === null) return;
-  for (const command of commands) {
-    if (command.kind === 'agent-convert')
-      for (const one of command.conversions) checkConversion(access, kind, one);
-  }
+  return commands.map((command) => {
+    if (kind === null || command.kind !== 'agent-convert') return command;
+    const conversions = command.conversions.map((one) => ({
+      ...one,
+      converted: authorizeConversion(replica, access, kind, command.agentId, one),
+    }));
+    return { ...command, conversions };
+  });
 }
 
 function rolesOf(call: OperatorChangeCall): (string | undefined)[] {

@@ -5,6 +5,7 @@ import { destroyVolumes, reserve } from '../../../base/resources/index.js';
 import type { PlainCommand, StateEvent } from '../../../consensus/state/index.js';
 import type { PeerHello } from '../../../consensus/transport/index.js';
 import { mesosVersion, type Lazy, type master, type mesos } from '../../../protocol/wire/index.js';
+import { withRecordedOwners } from '../access/owner-records.js';
 import { proposeCommand, withRevocation, type MasterContext } from '../context.js';
 import { maintenanceSchedule, maintenanceStatus } from '../maintenance/index.js';
 import { CALL_METHODS } from '../numbers.js';
@@ -13,7 +14,7 @@ import type { PendingOffer } from '../offers/types.js';
 import { masterInfoOf } from '../scheduler/master-info.js';
 import { OPERATOR_ACTIONS } from './actions.js';
 import * as answers from './answers.js';
-import { checkChange, checkCommands } from './authorize.js';
+import { authorizeCommands, checkChange } from './authorize.js';
 import { ChangeRecord } from './change-record.js';
 import { OperatorView } from './cluster-view.js';
 import { operatorCommands, type OperatorChangeCall } from './commands.js';
@@ -178,10 +179,10 @@ export class OperatorService implements MesosOperator {
     for (let attempt = 1; ; attempt++) {
       await this.catchUp();
       checkChange(replica.stateMachine, access, call);
-      const commands = operatorCommands(replica.stateMachine, call, this.context.isMovedByFramework).flatMap(
+      const given = operatorCommands(replica.stateMachine, call, this.context.isMovedByFramework).flatMap(
         (one) => withRevocation(this.context, one),
       );
-      checkCommands(access, call, commands);
+      const commands = await withRecordedOwners(replica, () => authorizeCommands(replica, access, call, given));
       if (call.type === 'DESTROY_VOLUMES')
         this.context.checkDestroy?.(destroyVolumes(call.destroy_volumes.volumes).consumed);
       if (call.type === 'RESERVE_RESOURCES') {

@@ -1,8 +1,9 @@
 // Splits an ACCEPT's operations into steps that succeed or fail individually. A step is one task, one task group, or
 // one other operation.
-import { TepuiError, type FrameworkId } from '../../../base/primitives/index.js';
+import { TepuiError, type AgentId, type FrameworkId } from '../../../base/primitives/index.js';
 import { isBuiltInFramework, type AcceptOperation } from '../../../consensus/state/index.js';
 import { withTaskLaunch, type Delegated, type mesos } from '../../../protocol/wire/index.js';
+import { authorizeConversion, type ConversionKind } from '../access/conversions.js';
 import { randomBytes16, type MasterContext } from '../context.js';
 import type { ContentCheck } from './authorize-content.js';
 import { authorizeStep } from './authorize.js';
@@ -37,17 +38,17 @@ export function validateStep(
   try {
     const stored = isBuiltInFramework(frameworkId) ? withEncodedLaunches(step) : step;
     const operation = operationOf(context, frameworkId, stored);
-    const allowed = authorizeStep(
-      access,
-      context.replica.stateMachine.frameworks.get(frameworkId),
-      step,
-      operation,
-      (owner, agentId) => uidForLaunch(context, owner, agentId),
-      content,
-    );
-    if (allowed.type === 'convert' && step.kind === 'operation' && step.operation.type === 'DESTROY')
-      context.checkDestroy?.(allowed.consumed);
-    return allowed;
+    const framework = context.replica.stateMachine.frameworks.get(frameworkId);
+    if (operation.type !== 'convert' || step.kind !== 'operation') {
+      const uidOf = (owner: string, agentId: AgentId): number => uidForLaunch(context, owner, agentId);
+      return authorizeStep(access, framework, step, operation, uidOf, content);
+    }
+    const kind = step.operation.type as ConversionKind;
+    // `checkOwnFramework` has refused the call of an unknown framework, unless the caller may act for all frameworks.
+    const { converted } = operation;
+    const owned = framework === null ? converted : authorizeConversion(context.replica, access, kind, null, operation);
+    if (kind === 'DESTROY') context.checkDestroy?.(operation.consumed);
+    return { ...operation, converted: owned };
   } catch (error) {
     if (error instanceof TepuiError) return error;
     throw error;

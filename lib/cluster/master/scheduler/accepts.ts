@@ -6,6 +6,7 @@ import {
   type TaskId,
 } from '../../../base/primitives/index.js';
 import { NO_RESOURCES } from '../../../base/resources/index.js';
+import { updateRecords } from '../../../consensus/replica/index.js';
 import {
   CONVERSIONS_PER_COMMAND,
   type Accept,
@@ -13,6 +14,7 @@ import {
   type AcceptTask,
 } from '../../../consensus/state/index.js';
 import type { mesos } from '../../../protocol/wire/index.js';
+import { OwnerUnrecorded } from '../access/owner-records.js';
 import { refuseMsOf } from '../allocator/filters.js';
 import type { MasterContext } from '../context.js';
 import { CALL_METHODS } from '../numbers.js';
@@ -94,22 +96,25 @@ export class Accepts {
       if (job.stamp === null) this.acceptEach(job, call, steps);
       else this.acceptWhole(job, checkedStamp(job.stamp), call, steps);
     } catch (error) {
-      if (error instanceof UidMissing) this.acceptWithNewUid(job, call, steps, error.owner);
+      const { context } = this.host;
+      if (error instanceof UidMissing) this.acceptAfter(job, call, steps, assignUid(context, error.owner));
+      else if (error instanceof OwnerUnrecorded)
+        this.acceptAfter(job, call, steps, updateRecords(context.replica, error.writes));
       else if (error instanceof AgentTooOld) this.dropForOldAgent(job, call, steps, error.message);
       else throw error;
     }
   }
 
-  /** Handles an owner's first launch. Later calls about its tasks wait while the uid is being committed. */
-  private acceptWithNewUid(
+  /** Repeats an ACCEPT once a uid or an owner is recorded. Later calls about its tasks wait meanwhile. */
+  private acceptAfter(
     job: SchedulerCallJob,
     call: AcceptCall,
     steps: readonly AcceptStep[],
-    owner: string,
+    recorded: Promise<unknown>,
   ): void {
     const taskIds = steps.flatMap(taskInfosOf).map(({ task_id }) => task_id.value as TaskId);
     const end = this.host.launches.begin(job.frameworkId, taskIds);
-    void assignUid(this.host.context, owner)
+    void recorded
       .then(() => this.acceptSteps(job, call, steps))
       .catch((error: unknown) => job.answered(refusedBy(error)))
       .finally(end);

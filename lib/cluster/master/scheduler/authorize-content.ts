@@ -1,7 +1,7 @@
-// Checks the images and stored files that a framework's task names.
+// Checks the images, stored files and volumes that a framework's task names.
 import type { Access, LaunchRights } from '../../../protocol/auth/index.js';
 import { TepuiError, type FrameworkId } from '../../../base/primitives/index.js';
-import { isBuiltInFramework, type StateMachine } from '../../../consensus/state/index.js';
+import { isBuiltInFramework, type AcceptTask, type StateMachine } from '../../../consensus/state/index.js';
 import {
   decodeTaskSpec,
   findStoredUpload,
@@ -11,6 +11,7 @@ import {
 } from '../../../protocol/wire/index.js';
 import { fileRefusal, holdsFile, teamOf } from '../access/holdings.js';
 import type { ProcessInfo } from '../access/launch-rights.js';
+import { checkVolumeUse } from '../access/owner-records.js';
 import { imageRefusal, mayRunFrom, ownRepositoryOf, recordedRole } from '../access/repositories.js';
 import { findFile, isHeldBy } from '../access/stored-files.js';
 
@@ -53,6 +54,11 @@ export class ContentCheck {
       if (file !== undefined && !holdsFile(stateMachine, access, file) && !this.hasLaunched(uri))
         throw fileRefusal(file);
     }
+  }
+
+  /** May throw OwnerUnrecorded. The volumes of a service or job were checked when its spec was applied. */
+  checkVolumes(roles: readonly string[], task: AcceptTask): void {
+    if (!isBuiltInFramework(this.frameworkId)) checkVolumeUse(this.stateMachine, this.access, roles, task);
   }
 
   /**

@@ -34,7 +34,7 @@ import {
   type Delegated,
   type mesos,
 } from '../../../protocol/wire/index.js';
-import { checkConversion, checkNamedPrincipal, type ConversionKind } from '../access/conversions.js';
+import { checkNamedPrincipal } from '../access/conversions.js';
 import { checkInRoles } from '../access/framework-roles.js';
 import { rightsOf, runsInImage, staysInImage } from '../access/launch-rights.js';
 import { frameworkTarget, seesFramework, unknownFramework } from '../access/targets.js';
@@ -142,7 +142,7 @@ function namedUser(
 }
 
 /**
- * Throws unless the caller may perform the step. Returns the operation, in which each task's spec records the rights
+ * Throws unless the caller may launch the step's tasks. Returns the operation, in which each task's spec records the rights
  * that were authorized.
  */
 export function authorizeStep(
@@ -153,10 +153,6 @@ export function authorizeStep(
   uidOf: (owner: string, agentId: AgentId) => number,
   content: ContentCheck,
 ): AcceptOperation {
-  // If the framework is unknown, `checkOwnFramework` has already refused the call, unless the caller may act for all
-  // frameworks.
-  if (framework !== null && step.kind === 'operation' && operation.type === 'convert')
-    checkConversion(access, step.operation.type as ConversionKind, operation);
   if (step.kind === 'operation' || operation.type === 'convert') return operation;
   const infos =
     step.kind === 'task'
@@ -187,6 +183,7 @@ export function authorizeLaunch(
   inPod: boolean,
 ): AcceptTask {
   const rights = authorizeTask(launcher, info);
+  launcher.content.checkVolumes(launcher.roles, task);
   const launch: AuthorizedLaunch = info.launch?.work === undefined ? rights : { ...rights, scheduled: true };
   const { uidOwner } = launch;
   const complete =

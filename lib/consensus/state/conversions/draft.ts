@@ -20,6 +20,7 @@ import type { Subject } from '../refusals/subjects.js';
 import type { State } from '../state.js';
 import type { Refusal, CommandContext } from '../command-context.js';
 import { refusal } from '../refusals/refusal.js';
+import { ReservationShares } from './share.js';
 
 /**
  * The limit on an agent's distinct reservations and volumes. It exists because every change rewrites the agent's whole
@@ -36,6 +37,7 @@ export class AgentDraft {
   left: Resources;
   private readonly state: State;
   private readonly agent: AgentView;
+  private shares: ReservationShares | undefined;
   private total: Resources;
   private used: Resources;
   /** The agent's volumes. A volume that this command creates has the instance 0 until `commit` assigns a number. */
@@ -78,7 +80,8 @@ export class AgentDraft {
     const fault =
       this.shortageFault('conversion', '', consumed) ??
       countFault('entries', Math.max(total.length, volumes.length), ENTRIES_PER_AGENT) ??
-      this.volumesFault(volumes);
+      this.volumesFault(volumes) ??
+      (this.shares ??= new ReservationShares(this.state, this.agent)).fault(conversion, total);
     if (fault !== null) return fault;
     this.total = total;
     this.volumes = volumes;

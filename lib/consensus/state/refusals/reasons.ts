@@ -74,6 +74,7 @@ export interface ReasonArguments {
   volumeInUse: [volume: string];
   volumeExists: [role: string, id: string];
   agentLacksVolumes: [host: string];
+  reservationShare: [team: string, resource: string, heldMilli: number, shareMilli: number];
   // Records.
   badNamespace: [];
   recordVersion: [namespace: string, key: string, version: number, expected: number];
@@ -288,6 +289,11 @@ export const REASONS: { readonly [Name in ReasonName]: readonly [ErrorCode, Reas
   volumeExists: [
     'INVALID_ARGUMENT',
     (role, id) => `role ${role} has a volume ${id} on this agent; use another id`,
+  ],
+  reservationShare: [
+    'QUOTA_EXCEEDED',
+    (team, resource, held, share) =>
+      `${team} would reserve ${held / 1000} ${resource}, and its share is ${share / 1000}; unreserve some, or ask an admin for the action role.reserve`,
   ],
   agentLacksVolumes: ['UNSUPPORTED', (host) => `upgrade agent ${host} to create volumes on it`],
   badNamespace: ['INVALID_ARGUMENT', () => 'a namespace has 1 to 63 lowercase letters, digits and dashes'],

@@ -2,6 +2,7 @@ import type { Access, Target } from '../../../protocol/auth/index.js';
 import { TepuiError, type AgentId } from '../../../base/primitives/index.js';
 import type { Caller, Handlers } from '../../../protocol/net/index.js';
 import { mapInSlices } from '../../../base/offload/index.js';
+import { namedPrincipal } from '../../../cluster/master/index.js';
 import { currentState } from '../../../consensus/replica/index.js';
 import { agentName, type StateMachine } from '../../../consensus/state/index.js';
 import {
@@ -56,8 +57,8 @@ export function volumesHandlers(parts: VolumeParts): Handlers<VolumesMethods> {
       checkTransfer(request);
       if (request.from_trash === true) return exportEntry(parts, access, verb, request);
       const volume = findVolume(await currentState(parts.replica), access, action, request);
-      if (action === 'volume.import') checkMayImport(parts.view.world(), access, volume);
-      else access.check(action, volumeTarget(volume));
+      if (action === 'volume.import') checkMayImport(parts, access, volume);
+      else access.check(action, volumeTarget(parts.replica.stateMachine, access, volume));
       if (verb === 'START_IMPORT')
         await checkTrash(parts, trashLimits(parts.replica.stateMachine, access, [volume.role]));
       checkNotCopy(parts.view.world(), volume);
@@ -83,10 +84,10 @@ export function volumesHandlers(parts: VolumeParts): Handlers<VolumesMethods> {
       if (request.from_trash === true) return exportEntry(parts, access, verb, request);
       const action = actions.find((one) => access.allows(one)) ?? actions[0];
       const volume = findVolume(await currentState(parts.replica), access, action, request);
-      const target = volumeTarget(volume);
+      const target = volumeTarget(parts.replica.stateMachine, access, volume);
       const isAllowed =
         actions.some((one) => access.allows(one, target)) ||
-        (actions.includes('volume.import') && firstImportTarget(parts.view.world(), access, volume) !== null);
+        (actions.includes('volume.import') && firstImportTarget(parts, access, volume) !== null);
       if (!isAllowed) access.check(action, target);
       const { offset, data, last } = request;
       const privileged = verb === 'WRITE' && mayImportPrivileges(access, volume);
@@ -117,9 +118,10 @@ export async function visibleVolumes(
   return (await listVolumes(parts, access, { agent_id: '', id: '', service: '', inspect: false })).volumes;
 }
 
-function checkMayImport(world: World, access: Access, volume: KnownVolume): void {
-  const first = firstImportTarget(world, access, volume);
-  if (first === null) access.check('volume.import', importTarget(world, volume));
+function checkMayImport(parts: VolumeParts, access: Access, volume: KnownVolume): void {
+  const world = parts.view.world();
+  const first = firstImportTarget(parts, access, volume);
+  if (first === null) access.check('volume.import', importTarget(parts, access, volume));
   else access.check('service.write', first);
   checkMayReplaceFiles(world, access, holdersOf(world, volume));
 }
@@ -128,8 +130,9 @@ function checkMayImport(world: World, access: Access, volume: KnownVolume): void
  * Returns the access target for a volume's first import, which needs only `service.write`. Null if the volume awaits no first
  * import, or if the caller lacks that right or has `volume.import` anyway.
  */
-function firstImportTarget(world: World, access: Access, volume: KnownVolume): Target | null {
-  if (access.allows('volume.import', volumeTarget(volume)) || !access.allows('service.write')) return null;
+function firstImportTarget(parts: VolumeParts, access: Access, volume: KnownVolume): Target | null {
+  const world = parts.view.world();
+  if (access.allows('volume.import', volumeTarget(parts.replica.stateMachine, access, volume)) || !access.allows('service.write')) return null;
   const name = volumeAt(world, tenantsIn(world).get(volume.reservation), volume)?.holder.name;
   if (name === undefined || !awaitsImport(world, name)) return null;
   const target = { role: volume.role, name };
@@ -236,7 +239,7 @@ async function listVolumes(
  */
 function sees(access: Access, volume: KnownVolume, service: string): boolean {
   const { role } = volume;
-  const target = volumeTarget(volume);
+  const target = { role, owner: namedPrincipal(volume.resource) };
   return (
     access.allows('role.read', { role }) ||
     (['volume.export', 'volume.import', 'volume.delete'] as const).some((one) =>

@@ -1,12 +1,14 @@
 // The volumes that the masters know, and the stateful instances that they belong to.
-import type { Target } from '../../../protocol/auth/index.js';
+import type { Access, Target } from '../../../protocol/auth/index.js';
 import { quantityOf, type ParsedResource } from '../../../base/resources/index.js';
-import { isVolume, type AgentView } from '../../../consensus/state/index.js';
+import { resourceTarget } from '../../../cluster/master/index.js';
+import { isVolume, type AgentView, type StateMachine } from '../../../consensus/state/index.js';
 import type { VolumeDirectory } from '../../../protocol/wire/index.js';
 import type { World } from '../engine/world.js';
 import { isOfPackage } from '../rights/packages.js';
 import type { VolumeHolder } from '../rights/reach.js';
 import { ServiceRecords, type Slot } from '../services/records.js';
+import type { VolumeParts } from './agent-calls.js';
 import { reservationLabel, volumePath } from './core/reservations.js';
 import { holderNames, volumeOwner, volumesOf } from '../compat/stored-volumes.js';
 import type { WorkloadVolume } from './volume.js';
@@ -42,8 +44,8 @@ export function volumesOn(agent: AgentView): KnownVolume[] {
   });
 }
 
-export function volumeTarget({ name, role, resource }: KnownVolume): Target {
-  return { id: name.id, role, owner: resource.traits?.disk?.persistence?.principal ?? '' };
+export function volumeTarget(state: StateMachine, access: Access, { agent, resource }: KnownVolume): Target {
+  return resourceTarget(state, access, agent.agentId, resource);
 }
 
 /** Returns the records of all services and shared volumes, including deleted services that have kept their volumes. */
@@ -92,9 +94,10 @@ export function tenantsIn(world: World): Map<string | undefined, VolumeTenant> {
 }
 
 /** Returns the target for the access check of an import, which also says whether the volume belongs to a package. */
-export function importTarget(world: World, volume: KnownVolume): Target {
+export function importTarget({ view, replica }: VolumeParts, access: Access, volume: KnownVolume): Target {
+  const world = view.world();
   const ofPackage = holdersOf(world, volume).some(({ name }) => isOfPackage(world, volumeOwner(name)));
-  return { ...volumeTarget(volume), ...(ofPackage && { ofPackage }) };
+  return { ...volumeTarget(replica.stateMachine, access, volume), ...(ofPackage && { ofPackage }) };
 }
 
 /** Returns the service or shared volume that the volume belongs to. Empty for a framework's volume. */

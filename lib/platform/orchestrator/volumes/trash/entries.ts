@@ -2,6 +2,7 @@
 import type { Access, Target } from '../../../../protocol/auth/index.js';
 import { TepuiError, type AgentId } from '../../../../base/primitives/index.js';
 import { fromMesos, reservedRole, volumeId, type ParsedResource } from '../../../../base/resources/index.js';
+import { namedPrincipal, resourceTarget } from '../../../../cluster/master/index.js';
 import { agentName, type AgentView } from '../../../../consensus/state/index.js';
 import { TRASH_PAGE_ENTRIES, isSharedVolumeId, type api } from '../../../../protocol/wire/index.js';
 import { reservationLabel, volumePath } from '../core/reservations.js';
@@ -115,13 +116,14 @@ export function seesEntry(access: Access, entry: TrashedFiles): boolean {
   const actions: EntryAction[] = ['volume.export', 'volume.import', 'volume.delete'];
   return (
     access.allows('role.read', { role }) ||
-    actions.some((one) => access.allows(one, entryTarget(entry))) ||
+    actions.some((one) => access.allows(one, { role, owner: namedPrincipal(resource) })) ||
     (home !== undefined && access.allows('service.read', { role, name: home.service }))
   );
 }
 
-export function entryTarget({ name, role, resource }: TrashedFiles): Target {
-  return { id: name, role, owner: resource?.traits?.disk?.persistence?.principal ?? '' };
+export function entryTarget({ replica }: VolumeParts, access: Access, { name, role, resource }: TrashedFiles): Target {
+  if (resource === undefined) return { id: name, role, owner: '' };
+  return { ...resourceTarget(replica.stateMachine, access, null, resource), id: name };
 }
 
 export function entryStatus(entry: TrashedFiles): api.TrashEntry {

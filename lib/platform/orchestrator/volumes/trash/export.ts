@@ -17,7 +17,7 @@ export async function exportEntry(
   await currentState(parts.replica);
   const entry = await findEntry(parts, access, request);
   if (entry === undefined) throw new TepuiError('NOT_IN_TRASH', `the trash has no entry ${request.id}`);
-  const target = entryTarget(entry);
+  const target = entryTarget(parts, access, entry);
   // Only `check` writes to the audit log, so call it for the start and for a denial, and not for each part.
   if (verb === 'START_EXPORT' || !access.allows('volume.export', target))
     access.check('volume.export', target);

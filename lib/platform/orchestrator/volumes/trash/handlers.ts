@@ -27,7 +27,7 @@ export function trashHandlers(parts: VolumeParts): Handlers<TrashMethods> {
       await currentState(parts.replica);
       const entry = await findEntry(parts, access, request);
       if (entry === undefined || entry.isRestored) return { found: false };
-      access.check('volume.delete', entryTarget(entry));
+      access.check('volume.delete', entryTarget(parts, access, entry));
       await callVolumes(parts, entry.agent, { verb: 'PURGE', trash_entry: entry.id });
       return { found: true };
     },

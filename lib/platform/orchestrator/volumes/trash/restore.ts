@@ -75,7 +75,7 @@ async function findEntries(
   for (const id of ids) {
     const entry = await findEntry(parts, access, id);
     if (entry === undefined) throw new TepuiError('NOT_IN_TRASH', `the trash has no entry ${id.id}`);
-    access.check(into === '' ? 'volume.import' : 'volume.export', entryTarget(entry));
+    access.check(into === '' ? 'volume.import' : 'volume.export', entryTarget(parts, access, entry));
     const key = JSON.stringify([entry.name, entry.home ? '' : [entry.role, entry.agent.agentId]]);
     if (entries.has(key))
       throw new TepuiError('INVALID_ARGUMENT', `${entry.name} is named twice; choose one of its entries`);

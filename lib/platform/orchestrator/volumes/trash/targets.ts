@@ -72,7 +72,7 @@ export function checkTarget(
   target: KnownVolume,
 ): void {
   const world = parts.view.world();
-  access.check('volume.import', importTarget(world, target));
+  access.check('volume.import', importTarget(parts, access, target));
   const holders = holdersOf(world, target);
   if (isSuccessor(target, entry))
     checkMayRestoreOwnFiles(
