@@ -54,6 +54,8 @@ export const LEVEL_OF = {
   teamAccounts: 18,
   /** The records of principals' teams exist, by which apply limits reservations to a share. */
   reservationShares: 18,
+  /** A spec may have `api.generation`. */
+  apiGenerations: 18,
 } as const;
 
 /** The protocol that an agent needs before it gets a feature. */

@@ -1,2 +1,3 @@
+export { schedulersOf } from './api/owned.js';
 export { SchedulersService } from './api/service.js';
 export { AttemptFinder } from './attempt-finder.js';

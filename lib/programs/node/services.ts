@@ -14,7 +14,6 @@ import {
   detailsFromSpec,
   jobsHandlers,
   mayUseFile,
-  checkPolicyIsUnused,
   orchestratorHandlers,
   volumesHandlers,
 } from '../../platform/orchestrator/index.js';
@@ -49,6 +48,7 @@ import type { MasterConfig } from './config/master-config.js';
 import { keysServiceOf } from './keys-service.js';
 import type { Protection } from './protection.js';
 import type { FileStore } from '../../platform/store/index.js';
+import { principalWork } from './principal-work.js';
 import type { Orchestrator } from './orchestrator.js';
 
 /** The parts of a master that services work with. */
@@ -81,9 +81,7 @@ export function generatedServices(source: ServiceSource): ServedService[] {
     serve(schedulersService, source.schedulers.handlers()),
     serve(
       authService,
-      authHandlers(master.authority, replica, SYSTEM.clock, (policy) =>
-        checkPolicyIsUnused(source.orchestrator.view.world(), policy),
-      ),
+      authHandlers(master.authority, replica, SYSTEM.clock, principalWork(replica, source.orchestrator.view)),
     ),
     serve(jobsService, jobs),
     serve(orchestratorService, services),

@@ -20,6 +20,12 @@ export const api = z
       .describe(
         "The token's policies. The policies that are bound to the principal apply too. You must have all rights of both.",
       ),
+    generation: z
+      .number()
+      .int()
+      .min(1)
+      .optional()
+      .describe("Set by the masters: how often the tokens of the principal's tasks had been revoked when the spec was applied."),
   })
   .optional()
   .describe(

@@ -17,7 +17,7 @@ import type { api } from '../../../protocol/wire/index.js';
 import type { MasterContext } from '../context.js';
 import { Authenticators } from './authenticate.js';
 import { CallerAccess, type AccessSource, type Strictness } from './caller-access.js';
-import { POLICY_NAMESPACE, TOKEN_NAMESPACE, allPolicies, storedTokens } from './records.js';
+import { ACCESS_NAMESPACES, allPolicies, apiGenerationOf, storedTokens } from './records.js';
 import { ResourceOwners, presumedRights } from './resource-owners.js';
 import { principalOfStored, type StoredIdentity } from './stored-identity.js';
 import { findLiveTask } from './task-tokens.js';
@@ -88,7 +88,7 @@ export class Authority implements AccessSource {
     const forget = replica.listen({
       changed: (event) => {
         if (event.kind !== 'record-changed') return;
-        if (event.namespace === TOKEN_NAMESPACE || event.namespace === POLICY_NAMESPACE) this.changed();
+        if (ACCESS_NAMESPACES.includes(event.namespace)) this.changed();
       },
       reset: () => this.changed(),
       leadership: () => timers.soon(() => this.reauthorizeStreams()),
@@ -177,10 +177,11 @@ export class Authority implements AccessSource {
    * not a revocation.
    */
   accessOfStored(stored: StoredIdentity, action: Action, route: string): Access {
+    const ofTask = stored.kind === 'task' && { generation: stored.api_generation ?? 0 };
     const identity =
       stored.kind === 'anonymous'
         ? this.authenticators.anonymous
-        : { principal: principalOfStored(stored), policies: stored.policies, expiresMs: null };
+        : { principal: principalOfStored(stored), policies: stored.policies, expiresMs: null, ...ofTask };
     const call = { principal: identity.principal, peer: '', action, route, stream: true };
     return new CallerAccess(this, identity, call, this.strictnessOf({}));
   }
@@ -215,6 +216,8 @@ export class Authority implements AccessSource {
   permissionsOf(identity: CallerIdentity): Permissions | null {
     const { name, groups, tokenId } = identity.principal;
     if (tokenId !== undefined && this.tokens.isRevoked(tokenId)) return null;
+    const { generation } = identity;
+    if (generation !== undefined && generation !== apiGenerationOf(this.context.replica.stateMachine, name)) return null;
     return this.cached(tokenId ?? JSON.stringify([name, groups, identity.policies]), () => {
       const policies = this.policiesOf(identity);
       return new Permissions(

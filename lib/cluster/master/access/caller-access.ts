@@ -179,6 +179,10 @@ export class CallerAccess implements Access {
   credentialError(): TepuiError | null {
     const { principal, expiresMs, taskId } = this.identity;
     if (taskId !== undefined && this.hasExpired()) return endedTokenError(taskId);
+    if (principal.kind === 'task' && this.currentPermissions() === null) {
+      const message = `the tokens of the tasks of ${principal.name} are revoked; apply the service or job again`;
+      return new TepuiError('UNAUTHENTICATED', message);
+    }
     const what =
       principal.tokenId === undefined ? `the credential of ${principal.name}` : `token ${principal.tokenId}`;
     if (this.currentPermissions() === null) return new TepuiError('UNAUTHENTICATED', `${what} is revoked`);

@@ -90,12 +90,13 @@ export function mayHaveDropped(tokens: readonly StoredToken[]): (token: StoredTo
 export function tokensToRevoke(
   stateMachine: StateMachine,
   { id, principal }: api.RevokeTokenRequest,
+  mayHaveNone: boolean,
 ): StoredToken[] {
   if ((id === '') === (principal === '')) invalid('give either the id of a token or a principal');
   const found = storedTokens(stateMachine).filter(
     ({ info }) => info.id === id || info.principal === principal,
   );
-  if (found.length > 0) return found;
+  if (found.length > 0 || mayHaveNone) return found;
   // Do not echo the id in the error, because the caller may have passed the whole secret token.
   return invalid(
     `${id === '' ? `${JSON.stringify(principal)} has no token` : 'no token has that id'}; \`tepui tokens\` lists them`,

@@ -9,7 +9,9 @@ import { ownCodec, type MessageCodec, type api } from '../../../protocol/wire/in
 
 export const TOKEN_NAMESPACE = 'tokens';
 export const POLICY_NAMESPACE = 'policies';
-export const ACCESS_NAMESPACES: readonly string[] = [TOKEN_NAMESPACE, POLICY_NAMESPACE];
+/** Holds, by principal, how often the tokens of its tasks have been revoked. */
+export const API_GENERATION_NAMESPACE = 'api-generations';
+export const ACCESS_NAMESPACES: readonly string[] = [TOKEN_NAMESPACE, POLICY_NAMESPACE, API_GENERATION_NAMESPACE];
 
 const TOKEN = ownCodec<api.StoredToken>('tepui.v1.StoredToken');
 const POLICY = ownCodec<Policy>('tepui.v1.AccessPolicy');
@@ -55,4 +57,15 @@ export function allPolicies(stateMachine: StateMachine): Policy[] {
 export function policyWrite(name: string, policy: Policy | null): RecordWrite {
   const value = policy && POLICY.encode(policy);
   return { namespace: POLICY_NAMESPACE, key: name, expectedVersion: ANY_VERSION, value };
+}
+
+/** A task's token is valid only while its spec has this generation of the token's principal. */
+export function apiGenerationOf({ store }: StateMachine, principal: string): number {
+  const record = store.get(API_GENERATION_NAMESPACE, principal);
+  return record === null ? 0 : Number(Buffer.from(record.value).toString());
+}
+
+export function apiGenerationWrite(principal: string, generation: number): RecordWrite {
+  const value = Buffer.from(String(generation));
+  return { namespace: API_GENERATION_NAMESPACE, key: principal, expectedVersion: ANY_VERSION, value };
 }

@@ -3,26 +3,39 @@ import {
   policyLevelFault,
   type Access,
   type Action,
+  type ApiIdentity,
   type Policy,
 } from '../../../protocol/auth/index.js';
 import { TepuiError, type Clock } from '../../../base/primitives/index.js';
 import { currentState, requireLevel, updateRecords, type Replica } from '../../../consensus/replica/index.js';
+import type { StateMachine } from '../../../consensus/state/index.js';
 import type { Handlers } from '../../../protocol/net/index.js';
 import type { AuthMethods, api } from '../../../protocol/wire/index.js';
 import type { Authority } from './authority.js';
 import { addToken, deletePolicy, mintToken, putPolicies, revokeTokens, tokensToRevoke } from './changes.js';
-import { customPolicies, storedTokens } from './records.js';
+import { customPolicies, storedTokens, type StoredToken } from './records.js';
+import { afterPolicyChange, afterTokenLoss, revokeTaskTokens, validTokensOf } from './task-revocation.js';
 import { whoAmI } from './who-am-i.js';
 
-/**
- * Returns the handlers of the gRPC service `Auth`, which manages tokens and policies. `checkUnused` throws to keep a
- * policy from being deleted.
- */
+const MOST_LEFTOVERS = 1_000;
+
+/** What other modules know of the work that depends on tokens and policies. */
+export interface PrincipalWork {
+  /** Throws to keep a policy from being deleted. */
+  checkUnused(policy: string): void;
+  /** Returns the identities of the specs whose tasks get valid tokens. */
+  apiIdentities(): ApiIdentity[];
+  leftoversOf(principal: string): api.RevokeTokenReplyLeftover[];
+}
+
+const NO_WORK: PrincipalWork = { checkUnused: () => {}, apiIdentities: () => [], leftoversOf: () => [] };
+
+/** Returns the handlers of the gRPC service `Auth`, which manages tokens and policies. */
 export function authHandlers(
   authority: Authority,
   replica: Replica,
   clock: Clock,
-  checkUnused: (policy: string) => void = () => {},
+  work: PrincipalWork = NO_WORK,
 ): Handlers<AuthMethods> {
   const nowMs = (): number => Math.floor(clock.wallMs());
   /**
@@ -52,14 +65,25 @@ export function authHandlers(
       return { index: stateMachine.revision, items: items.sort((a, b) => a.created_ms - b.created_ms) };
     },
     revokeToken: async (request, { access }) => {
-      const ids = tokensToRevoke(await currentState(replica), request).map(({ info }) => info.id);
-      checkWrite(access, 'token.write', ids.join(' '));
+      const state = await currentState(replica);
+      // A principal of a certificate or of OIDC has no token, but its tasks may have some.
+      const hasWork = request.principal !== '' && work.leftoversOf(request.principal).length > 0;
+      const find = (latest: StateMachine): StoredToken[] => tokensToRevoke(latest, request, hasWork);
+      const ids = find(state).map(({ info }) => info.id);
+      const principal = request.principal || find(state)[0]!.info.principal;
+      checkWrite(access, 'token.write', ids.join(' ') || principal);
       for (;;) {
-        const index = await updateRecords(replica, (stateMachine) =>
-          revokeTokens(tokensToRevoke(stateMachine, request), nowMs()),
-        );
-        const items = tokensToRevoke(replica.stateMachine, request).map(({ info }) => info);
-        if (items.every(({ revoked_ms }) => revoked_ms !== 0)) return { index, items };
+        const index = await updateRecords(replica, (latest) => [
+          ...revokeTokens(find(latest), nowMs()),
+          ...(request.principal === ''
+            ? afterTokenLoss(latest, work.apiIdentities(), find(latest)[0]!, nowMs())
+            : [revokeTaskTokens(latest, principal)]),
+        ]);
+        const items = find(replica.stateMachine).map(({ info }) => info);
+        if (items.some(({ revoked_ms }) => revoked_ms === 0)) continue;
+        const stays = validTokensOf(replica.stateMachine, principal, nowMs()).length > 0;
+        const leftovers = work.leftoversOf(principal).filter((one) => !stays || one.has_valid_token !== undefined);
+        return { index, items, leftovers: leftovers.slice(0, MOST_LEFTOVERS) };
       }
     },
     putPolicies: async ({ policies }, { access }) => {
@@ -67,7 +91,8 @@ export function authHandlers(
       const index = await updateRecords(replica, (stateMachine) => {
         const fault = policyLevelFault(policies);
         if (fault !== null) requireLevel(replica, fault.level, fault.error.message);
-        return putPolicies(stateMachine, policies);
+        const writes = putPolicies(stateMachine, policies);
+        return [...writes, ...afterPolicyChange(stateMachine, work.apiIdentities(), policies, nowMs())];
       });
       return { index };
     },
@@ -84,7 +109,7 @@ export function authHandlers(
       return {
         index: await updateRecords(replica, (stateMachine) => {
           const writes = deletePolicy(stateMachine, name, nowMs());
-          checkUnused(name);
+          work.checkUnused(name);
           return writes;
         }),
       };

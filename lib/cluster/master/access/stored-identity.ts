@@ -3,13 +3,14 @@ import type { Access, Principal } from '../../../protocol/auth/index.js';
 import type { api } from '../../../protocol/wire/index.js';
 import { CallerAccess } from './caller-access.js';
 
-export type StoredIdentity = Pick<api.TaskOrigin, 'principal' | 'kind' | 'groups' | 'token_id' | 'policies'>;
+export type StoredIdentity = Pick<api.TaskOrigin, 'principal' | 'kind' | 'groups' | 'token_id' | 'policies' | 'api_generation'>;
 
 /** Returns what `Authority.accessOfStored` needs. It holds no credential. */
 export function storedIdentity(access: Access): StoredIdentity {
   const { name, kind, groups, tokenId = '' } = access.principal;
-  const policies = access instanceof CallerAccess ? access.identity.policies : [];
-  return { principal: name, kind, groups, token_id: tokenId, policies };
+  const { policies = [], generation = 0 } = access instanceof CallerAccess ? access.identity : {};
+  const ofTask = generation > 0 && { api_generation: generation };
+  return { principal: name, kind, groups, token_id: tokenId, policies, ...ofTask };
 }
 
 export function principalOfStored({ principal, kind, groups, token_id: tokenId }: StoredIdentity): Principal {

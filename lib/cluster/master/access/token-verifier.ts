@@ -3,7 +3,7 @@ import { TepuiError } from '../../../base/primitives/index.js';
 import { commit } from '../../../consensus/replica/index.js';
 import type { MasterContext } from '../context.js';
 import { storedToken, tokenWrite, type StoredToken } from './records.js';
-import { apiAccessOf, findLiveTask, storedTaskToken, tokenIdentity } from './task-tokens.js';
+import { apiAccessOf, findLiveTask, storedTaskToken } from './task-tokens.js';
 import type { CallerIdentity } from './types.js';
 
 /**
@@ -79,10 +79,11 @@ export class TokenVerifier {
     const stored = storedTaskToken(stateMachine, id);
     if (stored === null || !matchesHash(token, stored.sha256)) throw unknownToken(id);
     const task = findLiveTask(stateMachine, stored.task_id);
-    const api = task === null ? undefined : tokenIdentity(apiAccessOf(task));
-    if (api === undefined) throw endedTokenError(stored.task_id);
+    const api = task === null ? undefined : apiAccessOf(task);
+    if (api === undefined || api.principal === '') throw endedTokenError(stored.task_id);
     const principal = { name: api.principal, kind: 'task', groups: [] } as const;
-    return { principal, policies: api.policies, expiresMs: null, taskId: stored.task_id };
+    const { policies, generation = 0 } = api;
+    return { principal, policies, expiresMs: null, taskId: stored.task_id, generation };
   }
 
   private find(id: string): StoredToken | null {

@@ -147,4 +147,6 @@ export interface CallerIdentity {
    * to a scheduler goes on afterwards.
    */
   readonly taskId?: string;
+  /** For a task's token, its spec's `api.generation`. The token is revoked once the principal has another. */
+  readonly generation?: number;
 }

@@ -7,7 +7,7 @@ import { ownerOf, splitOwner, type Owner } from '../engine/records.js';
 import type { EngineAgent, World } from '../engine/world.js';
 import type { DesiredJob } from '../jobs/records.js';
 import { usesOwnerUid } from '../launch/index.js';
-import { checkApiRights, withVerifiedApi } from '../rights/api-access.js';
+import { checkApiRights, withApiGeneration, withVerifiedApi } from '../rights/api-access.js';
 import { checkDumpRights } from '../rights/dumps.js';
 import {
   callerGrant,
@@ -88,6 +88,7 @@ export interface ApplyContext {
   readonly nowMs: number;
   readonly mastersBelow: MastersBelow;
   readonly hasSecret: (name: string) => boolean;
+  readonly apiGeneration?: (principal: string) => number;
   /** Returns a role's quota limit for a resource, in thousandths. */
   readonly quotaLimit?: (role: string, resource: string) => number | undefined;
 }
@@ -95,13 +96,7 @@ export interface ApplyContext {
 /** Returns the change and the writes for each spec and removal of an apply. Throws if any part is not allowed or cannot work. */
 export function planApply(situation: ApplyContext, sent: ApplyInput): PlannedChange[] {
   const { world, agents, access } = situation;
-  const specs = sent.specs.map((one) => ({
-    ...one,
-    spec: withKeptPrivileges(
-      world,
-      withoutEchoedPorts(world, withKeptTiming(world, withVerifiedApi(access, one.spec))),
-    ),
-  }));
+  const specs = sent.specs.map((one) => ({ ...one, spec: specToStore(situation, one) }));
   const application = { ...sent, specs };
   const allSpecs = specs.map(({ spec }) => spec);
   const given = new Map<Owner, Spec>();
@@ -174,6 +169,15 @@ export function planApply(situation: ApplyContext, sent: ApplyInput): PlannedCha
     ...removed.map((owner) => planRemoval(situation, owner, dependents.get(owner))),
   ];
   return withExposures(situation, allSpecs, planned);
+}
+
+/** Returns the submitted spec with the values that the masters decide. */
+function specToStore(situation: ApplyContext, submitted: Submitted): Spec {
+  const { world, access, apiGeneration = (): number => 0 } = situation;
+  const stored = liveRecord(world, ownerOf(submitted.spec.kind, submitted.spec.name))?.spec;
+  const verified = withVerifiedApi(access, submitted.spec);
+  const spec = withApiGeneration(apiGeneration, verified, isDerived(submitted) ? stored : undefined);
+  return withKeptPrivileges(world, withoutEchoedPorts(world, withKeptTiming(world, spec)));
 }
 
 function withExposures(

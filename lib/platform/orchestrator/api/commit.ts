@@ -2,7 +2,7 @@
 import { randomUUID } from 'node:crypto';
 import { accountOf } from '../../../protocol/auth/index.js';
 import { TepuiError, remembered } from '../../../base/primitives/index.js';
-import { quotaOf } from '../../../cluster/master/index.js';
+import { apiGenerationOf, quotaOf } from '../../../cluster/master/index.js';
 import { hasSecret } from '../../../cluster/master/secrets/index.js';
 import type { Caller } from '../../../protocol/net/index.js';
 import { essentialWrite, updateRecords, type Replica } from '../../../consensus/replica/index.js';
@@ -148,6 +148,7 @@ function situationOf({ replica, view, clock }: ApiParts, { access }: Caller): Ap
     nowMs: clock.wallMs(),
     mastersBelow: (level) => replica.mastersBelow(level),
     hasSecret: (name) => hasSecret(stateMachine, name),
+    apiGeneration: (principal) => apiGenerationOf(stateMachine, principal),
     quotaLimit: (role, resource) => quotaOf(stateMachine, role)?.limits.get(resource),
   };
 }

@@ -188,7 +188,9 @@ export function agentNeeds(spec: Spec): Pick<Want['request'], 'needs'> {
 }
 
 function apiLaunch({ api }: Spec): Pick<api.TaskLaunch, 'api'> {
-  return api === undefined ? {} : { api: { principal: api.principal ?? '', policies: api.policies ?? [] } };
+  if (api === undefined) return {};
+  const { principal = '', policies = [], generation } = api;
+  return { api: { principal, policies, ...(generation !== undefined && { generation }) } };
 }
 
 function launchOwner({ kind, name }: Spec): Pick<api.TaskLaunch, 'service' | 'job'> {

@@ -1,5 +1,5 @@
 // Checks the spec key `api`. It gives tasks an API token, so a caller who decides what they run needs all rights of that token.
-import { type Access } from '../../../protocol/auth/index.js';
+import { UNRESTRICTED, type Access } from '../../../protocol/auth/index.js';
 import { TepuiError } from '../../../base/primitives/index.js';
 import type { Spec } from '../../../workloads/spec/index.js';
 import type { Desired } from '../engine/core.js';
@@ -28,14 +28,36 @@ export function withVerifiedApi(access: Access, spec: Spec): Spec {
   return access.isUnchecked && spec.api?.principal !== undefined ? { ...spec, api: {} } : spec;
 }
 
+/**
+ * Returns the spec with its principal's present `api.generation`, so that an apply ends a revocation. An edit of the stored spec,
+ * such as a volume's new size, keeps the stored generation.
+ */
+export function withApiGeneration(
+  generationOf: (principal: string) => number,
+  spec: Spec,
+  edited: Spec | undefined,
+): Spec {
+  const { generation: given = 0, ...api } = spec.api ?? {};
+  const { principal } = api;
+  const stored = edited?.api?.principal === principal ? edited?.api : undefined;
+  const generation = principal === undefined ? 0 : stored ? (stored.generation ?? 0) : generationOf(principal);
+  return generation === given ? spec : { ...spec, api: { ...api, ...(generation > 0 && { generation }) } };
+}
+
+/** Returns the services and jobs that exist, each with the restricted principal that last applied it, if any. */
+export function authoredSpecs(world: World): { readonly spec: Spec; readonly author: string | undefined }[] {
+  return world.owners().flatMap((owner) => {
+    const { spec, deleted, grant } = world.record<Desired<Spec>>(owner)?.value ?? {};
+    if (spec === undefined || deleted === true) return [];
+    return { spec, author: grant === UNRESTRICTED ? undefined : grant?.principal };
+  });
+}
+
 /** Throws if a spec names the policy in `api`. Its tasks would silently gain the rights of a later policy with the same name. */
 export function checkPolicyIsUnused(world: World, policy: string): void {
-  const users = world.owners().flatMap((owner) => {
-    const { spec, deleted } = world.record<Desired<Spec>>(owner)?.value ?? {};
-    return deleted !== true && spec?.api?.policies?.includes(policy) === true
-      ? `${spec.kind} ${spec.name}`
-      : [];
-  });
+  const users = authoredSpecs(world).flatMap(({ spec }) =>
+    spec.api?.policies?.includes(policy) === true ? `${spec.kind} ${spec.name}` : [],
+  );
   if (users.length === 0) return;
   const shown = users.slice(0, USERS_SHOWN).join(', ') + (users.length > USERS_SHOWN ? ', …' : '');
   throw new TepuiError(

@@ -219,4 +219,6 @@ export const LATER_KEYS: readonly LaterKey[] = [
     })),
   ),
   { kind: 'service', path: ['upload'], level: LEVEL_OF.serviceUploads },
+  { kind: 'service', path: ['api', 'generation'], level: LEVEL_OF.apiGenerations },
+  { kind: 'job', path: ['api', 'generation'], level: LEVEL_OF.apiGenerations },
 ];
