@@ -227,6 +227,6 @@ function checkReach({ executor }: Container, { env }: SpawnOrder, kind: 'none' |
   if (executor === undefined || executor.type === 'DEFAULT') return;
   if (kind === 'none' || /^(127\.|localhost:|\[::1\])/.test(env['MESOS_AGENT_ENDPOINT'] ?? ''))
     throw new Error(
-      "the executor could not reach the agent; use the host's network, or a listen.http that is not on loopback",
+      "the executor could not reach the agent; use the host's network, which a policy may have to allow with network.host, or a listen.http that is not on loopback",
     );
 }

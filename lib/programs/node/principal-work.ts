@@ -7,24 +7,34 @@ import {
   volumeId,
   type ParsedResource,
 } from '../../base/resources/index.js';
-import { ResourceOwners, apiGenerationOf, namedPrincipal, type PrincipalWork } from '../../cluster/master/index.js';
+import {
+  ResourceOwners,
+  apiGenerationOf,
+  namedPrincipal,
+  type PrincipalWork,
+} from '../../cluster/master/index.js';
 import type { Replica } from '../../consensus/replica/index.js';
 import { agentName, isHosted, type AgentView, type StateMachine } from '../../consensus/state/index.js';
-import { authoredSpecs, checkPolicyIsUnused, type OrchestratorView } from '../../platform/orchestrator/index.js';
+import {
+  authoredSpecs,
+  checkPolicyIsUnused,
+  type AuthoredSpec,
+  type OrchestratorView,
+} from '../../platform/orchestrator/index.js';
 import { schedulersOf } from '../../platform/schedulers/index.js';
 import type { api } from '../../protocol/wire/index.js';
-import { kindOf, type Spec } from '../../workloads/spec/index.js';
 
 type Leftover = api.RevokeTokenReplyLeftover;
 
 export function principalWork(replica: Replica, view: OrchestratorView): PrincipalWork {
-  const hasValidToken = ({ api }: Spec): boolean =>
-    api?.principal !== undefined && (api.generation ?? 0) === apiGenerationOf(replica.stateMachine, api.principal);
+  const hasValidToken = ({ api }: AuthoredSpec['spec']): boolean =>
+    api?.principal !== undefined &&
+    (api.generation ?? 0) === apiGenerationOf(replica.stateMachine, api.principal);
   const specsOf = (principal: string): Leftover[] =>
     authoredSpecs(view.world())
       .filter(({ spec, author }) => author === principal || spec.api?.principal === principal)
-      .map(({ spec }) => ({
-        ...leftover(kindOf(spec), spec.name, [spec.name]),
+      .map(({ spec, kind }) => ({
+        ...leftover(kind, spec.name, [spec.name]),
         ...(spec.api?.principal !== undefined && { has_valid_token: hasValidToken(spec) }),
       }));
   return {
@@ -50,7 +60,9 @@ function frameworksOf(state: StateMachine, principal: string): Leftover[] {
     .list()
     .filter((one) => one.principal === principal && one.status.kind !== 'completed' && !isHosted(one));
   return [
-    ...schedulersOf(state, principal).map((name) => leftover('scheduler', name, [name, '--principal', principal])),
+    ...schedulersOf(state, principal).map((name) =>
+      leftover('scheduler', name, [name, '--principal', principal]),
+    ),
     ...frameworks.map(({ name, frameworkId }) => leftover('framework', name, [frameworkId])),
   ];
 }
@@ -60,10 +72,13 @@ function resourcesOf(state: StateMachine, principal: string): Leftover[] {
   const owners = new ResourceOwners(state);
   const reserved = state.agents
     .list()
-    .flatMap((agent) => (agent.status.kind === 'removed' ? [] : agent.resources.map((one) => ({ agent, one }))));
+    .flatMap((agent) =>
+      agent.status.kind === 'removed' ? [] : agent.resources.map((one) => ({ agent, one })),
+    );
   const volumes = reserved.filter(
     ({ agent, one }) =>
-      volumeId(one) !== null && (owners.ownerOf(agent.agentId, one)?.principal ?? namedPrincipal(one)) === principal,
+      volumeId(one) !== null &&
+      (owners.ownerOf(agent.agentId, one)?.principal ?? namedPrincipal(one)) === principal,
   );
   const reservations = reserved.filter(({ one }) => one.traits?.reservations.at(-1)?.principal === principal);
   return [

@@ -87,6 +87,7 @@ const ROWS = {
 
   'task.read': { grant: 'read-only', on: 'task', does: 'See a task or executor with its spec and usage' },
   'task.launch': { grant: 'operator', on: 'launch', does: 'Launch tasks, as a framework or through a service or job' },
+  'network.host': { grant: 'admin', on: 'role', does: "Run containers in the host's network; the right to launch as root or privileged includes it" },
   'task.preempt': { grant: 'operator', on: 'none', does: 'Apply a spec with `preempt: true`, which may stop the services and jobs of any role' },
   'task.kill': { grant: 'operator', on: 'task', audited: true, does: 'Kill a task through the operator API' },
   'task.exec': { grant: 'operator', on: 'task', audited: true, does: 'Run commands inside a task' },

@@ -27,6 +27,7 @@ export {
   grantAllows,
   isLimited,
   mayLaunch,
+  mayUseHostNetwork,
   rulesAllowing,
   toLaunchGrant,
   type AuthorGrant,

@@ -182,3 +182,12 @@ function allImageUsers(grants: readonly LaunchGrant[]): Pick<LaunchGrant, 'image
 export function isLimited({ root, privileged }: LaunchGrant): boolean {
   return !root && !privileged;
 }
+
+/** Returns whether the caller's containers may share the host's network, and with it the loopback of other teams. */
+export function mayUseHostNetwork(access: Pick<Access, 'allows'>, role: string | readonly string[]): boolean {
+  return (
+    access.allows('network.host', { role }) ||
+    access.allows('task.launch', { role, user: 'root' }) ||
+    access.allows('task.launch', { role, user: NOBODY, uidOwner: SELF, privileged: true })
+  );
+}

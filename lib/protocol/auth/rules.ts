@@ -275,7 +275,11 @@ export class Permissions {
     });
   }
 
-  private reachesOtherTeam({ owners = [] }: AuthorizationRule, action: Action, { owner = '' }: Target): boolean {
+  private reachesOtherTeam(
+    { owners = [] }: AuthorizationRule,
+    action: Action,
+    { owner = '' }: Target,
+  ): boolean {
     return ACTIONS[action].on !== 'resource' || owners.includes(owner) || this.allows('volume.export', {});
   }
 

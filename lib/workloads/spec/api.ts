@@ -25,7 +25,9 @@ export const api = z
       .int()
       .min(1)
       .optional()
-      .describe("Set by the masters: how often the tokens of the principal's tasks had been revoked when the spec was applied."),
+      .describe(
+        "Set by the masters: how often the tokens of the principal's tasks had been revoked when the spec was applied.",
+      ),
   })
   .optional()
   .describe(

@@ -57,7 +57,7 @@ export const workloadFields = {
   network: line
     .optional()
     .describe(
-      '`host`, `cluster`, `bridge`, `none`, or the name of a CNI network. Default: `bridge` if a port has a `containerPort`, otherwise `host`.',
+      '`host`, `cluster`, `bridge`, `none`, or the name of a CNI network. Default: `bridge` if a port has a `containerPort`, otherwise `host`. With an image, `host` becomes `bridge` for a limited caller without `network.host`.',
     ),
   ...networkFields,
   ...placement,

@@ -217,7 +217,8 @@ export class Authority implements AccessSource {
     const { name, groups, tokenId } = identity.principal;
     if (tokenId !== undefined && this.tokens.isRevoked(tokenId)) return null;
     const { generation } = identity;
-    if (generation !== undefined && generation !== apiGenerationOf(this.context.replica.stateMachine, name)) return null;
+    if (generation !== undefined && generation !== apiGenerationOf(this.context.replica.stateMachine, name))
+      return null;
     return this.cached(tokenId ?? JSON.stringify([name, groups, identity.policies]), () => {
       const policies = this.policiesOf(identity);
       return new Permissions(

@@ -110,7 +110,9 @@ function findStored(
   };
   const found = (volumeId(given) === null ? [] : state.agents.list())
     .filter((agent) => agent.status.kind !== 'removed' && (agentId ?? agent.agentId) === agent.agentId)
-    .flatMap((agent) => agent.resources.filter(({ key }) => key === given.key).map((one) => on(agent.agentId, one)));
+    .flatMap((agent) =>
+      agent.resources.filter(({ key }) => key === given.key).map((one) => on(agent.agentId, one)),
+    );
   return found.find(({ target }) => target.heldByOtherTeam !== true) ?? found[0] ?? on(null, given);
 }
 
@@ -146,7 +148,9 @@ function created(replica: Replica, access: Access, volume: ParsedResource): Pars
 
 function withKeptPrincipals(taken: readonly StoredResource[], converted: Resources): Resources {
   return converted.map((one) => {
-    const before = taken.find(({ resource }) => volumeId(one) !== null && volumeId(resource) === volumeId(one));
+    const before = taken.find(
+      ({ resource }) => volumeId(one) !== null && volumeId(resource) === volumeId(one),
+    );
     return before === undefined ? one : withPrincipal(one, namedPrincipal(before.resource) || null);
   });
 }

@@ -38,7 +38,13 @@ export {
   repositoryRoleWrite,
 } from './repositories.js';
 export { hostOf } from './host.js';
-export { ACCESS_NAMESPACES, POLICY_NAMESPACE, TOKEN_NAMESPACE, apiGenerationOf, storedToken } from './records.js';
+export {
+  ACCESS_NAMESPACES,
+  POLICY_NAMESPACE,
+  TOKEN_NAMESPACE,
+  apiGenerationOf,
+  storedToken,
+} from './records.js';
 export { keepRevokedTokens } from './restored-tokens.js';
 export { checkAgentClient } from './agent-clients.js';
 export { TreeGuard, type TreeAction, type TreeCaller } from './tree-guard.js';

@@ -1,7 +1,12 @@
 // Records the team of a reservation or volume before the operation or launch that needs it.
 import type { Access } from '../../../protocol/auth/index.js';
 import { LEVEL_OF, TepuiError, type AgentId } from '../../../base/primitives/index.js';
-import { reservedRole, roleAndAncestors, volumeId, type ParsedResource } from '../../../base/resources/index.js';
+import {
+  reservedRole,
+  roleAndAncestors,
+  volumeId,
+  type ParsedResource,
+} from '../../../base/resources/index.js';
 import { requireLevel, updateRecords, type Replica } from '../../../consensus/replica/index.js';
 import {
   ANY_VERSION,
@@ -39,7 +44,8 @@ export async function withRecordedOwners<T>(replica: Replica, authorize: () => T
       return authorize();
     } catch (error) {
       if (!(error instanceof OwnerUnrecorded)) throw error;
-      if (recorded === ROLES_PER_PRINCIPAL) throw new TepuiError('TOO_LARGE', 'the call names too many roles; split it');
+      if (recorded === ROLES_PER_PRINCIPAL)
+        throw new TepuiError('TOO_LARGE', 'the call names too many roles; split it');
       await updateRecords(replica, error.writes);
     }
   }
@@ -89,7 +95,9 @@ function reserverWrites(state: StateMachine, access: Access, role: string): Reco
 }
 
 function rolesHeldBy({ agents }: StateMachine, name: string): Set<string> {
-  const resources = agents.list().flatMap(({ status, resources }) => (status.kind === 'removed' ? [] : resources));
+  const resources = agents
+    .list()
+    .flatMap(({ status, resources }) => (status.kind === 'removed' ? [] : resources));
   return new Set(resources.filter((one) => namedPrincipal(one) === name).map((one) => reservedRole(one)!));
 }
 

@@ -11,7 +11,11 @@ export const TOKEN_NAMESPACE = 'tokens';
 export const POLICY_NAMESPACE = 'policies';
 /** Holds, by principal, how often the tokens of its tasks have been revoked. */
 export const API_GENERATION_NAMESPACE = 'api-generations';
-export const ACCESS_NAMESPACES: readonly string[] = [TOKEN_NAMESPACE, POLICY_NAMESPACE, API_GENERATION_NAMESPACE];
+export const ACCESS_NAMESPACES: readonly string[] = [
+  TOKEN_NAMESPACE,
+  POLICY_NAMESPACE,
+  API_GENERATION_NAMESPACE,
+];
 
 const TOKEN = ownCodec<api.StoredToken>('tepui.v1.StoredToken');
 const POLICY = ownCodec<Policy>('tepui.v1.AccessPolicy');

@@ -150,7 +150,10 @@ export class ResourceOwners {
   }
 
   private asOwner(principal: string, role: string): ResourceOwner {
-    return { team: this.recordedTeam(principal, role) || this.rightsOf(principal).uidOwnerIn(role), principal };
+    return {
+      team: this.recordedTeam(principal, role) || this.rightsOf(principal).uidOwnerIn(role),
+      principal,
+    };
   }
 
   private recordedTeam(principal: string, role: string): string | undefined {

@@ -1,7 +1,15 @@
 // The changes to tokens that are carried over into a restored state, so that a restore does not undo revocations.
 import { ANY_VERSION, type StateMachine, type RecordWrite } from '../../../consensus/state/index.js';
 import { tokenEndMs, mayHaveDropped } from './changes.js';
-import { API_GENERATION_NAMESPACE, apiGenerationOf, apiGenerationWrite, storedToken, storedTokens, tokenWrite, type StoredToken } from './records.js';
+import {
+  API_GENERATION_NAMESPACE,
+  apiGenerationOf,
+  apiGenerationWrite,
+  storedToken,
+  storedTokens,
+  tokenWrite,
+  type StoredToken,
+} from './records.js';
 
 export interface KeptTokens {
   readonly writes: readonly RecordWrite[];
@@ -60,7 +68,9 @@ export function keepRevokedTokens(
 }
 
 function keepApiGenerations(restored: StateMachine, later: readonly StateMachine[]): RecordWrite[] {
-  const principals = new Set(later.flatMap(({ store }) => store.list(API_GENERATION_NAMESPACE).map(({ key }) => key)));
+  const principals = new Set(
+    later.flatMap(({ store }) => store.list(API_GENERATION_NAMESPACE).map(({ key }) => key)),
+  );
   return [...principals].flatMap((principal) => {
     const generation = Math.max(...later.map((state) => apiGenerationOf(state, principal)));
     return generation > apiGenerationOf(restored, principal) ? apiGenerationWrite(principal, generation) : [];

@@ -82,7 +82,9 @@ export function authHandlers(
         const items = find(replica.stateMachine).map(({ info }) => info);
         if (items.some(({ revoked_ms }) => revoked_ms === 0)) continue;
         const stays = validTokensOf(replica.stateMachine, principal, nowMs()).length > 0;
-        const leftovers = work.leftoversOf(principal).filter((one) => !stays || one.has_valid_token !== undefined);
+        const leftovers = work
+          .leftoversOf(principal)
+          .filter((one) => !stays || one.has_valid_token !== undefined);
         return { index, items, leftovers: leftovers.slice(0, MOST_LEFTOVERS) };
       }
     },

@@ -3,7 +3,10 @@ import type { Access, Principal } from '../../../protocol/auth/index.js';
 import type { api } from '../../../protocol/wire/index.js';
 import { CallerAccess } from './caller-access.js';
 
-export type StoredIdentity = Pick<api.TaskOrigin, 'principal' | 'kind' | 'groups' | 'token_id' | 'policies' | 'api_generation'>;
+export type StoredIdentity = Pick<
+  api.TaskOrigin,
+  'principal' | 'kind' | 'groups' | 'token_id' | 'policies' | 'api_generation'
+>;
 
 /** Returns what `Authority.accessOfStored` needs. It holds no credential. */
 export function storedIdentity(access: Access): StoredIdentity {

@@ -2,7 +2,13 @@
 import { isBoundTo, type ApiIdentity, type Policy } from '../../../protocol/auth/index.js';
 import type { RecordWrite, StateMachine } from '../../../consensus/state/index.js';
 import { tokenEndMs } from './changes.js';
-import { allPolicies, apiGenerationOf, apiGenerationWrite, storedTokens, type StoredToken } from './records.js';
+import {
+  allPolicies,
+  apiGenerationOf,
+  apiGenerationWrite,
+  storedTokens,
+  type StoredToken,
+} from './records.js';
 
 export function revokeTaskTokens(state: StateMachine, principal: string): RecordWrite {
   return apiGenerationWrite(principal, apiGenerationOf(state, principal) + 1);

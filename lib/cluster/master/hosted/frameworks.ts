@@ -18,6 +18,7 @@ import { ContentCheck } from '../scheduler/authorize-content.js';
 import { authorizeLaunch } from '../scheduler/authorize.js';
 import { withLaunchHook } from '../scheduler/launch-hook.js';
 import { attributesOf } from '../scheduler/offer-events.js';
+import { taskInOwnNetwork } from '../scheduler/own-network.js';
 import { UidMissing, assignUid, uidForLaunch } from '../scheduler/owner-uids.js';
 import { factsOf } from '../scheduler/subscribe-command.js';
 import { acceptTaskOf } from '../scheduler/task-specs.js';
@@ -111,7 +112,9 @@ export class HostedFrameworks {
     } catch (error) {
       if (!(error instanceof OwnerUnrecorded)) throw error;
       // As for a team's first uid, the launcher pauses and tries again, which also repeats a write that has failed.
-      updateRecords(context.replica, error.writes).catch((err: unknown) => context.logger.warn({ err }, error.message));
+      updateRecords(context.replica, error.writes).catch((err: unknown) =>
+        context.logger.warn({ err }, error.message),
+      );
       throw new UidMissing(access.uidOwnerIn(roles)!);
     }
   }
@@ -127,11 +130,12 @@ export class HostedFrameworks {
     info: mesos.TaskInfo,
     uidOf: (owner: string, agentId: AgentId) => number,
   ): AcceptTask {
-    const content = new ContentCheck(this.context.replica.stateMachine, access, frameworkId);
+    const { stateMachine } = this.context.replica;
+    const content = new ContentCheck(stateMachine, access, frameworkId);
     return authorizeLaunch(
       { access, roles, user: '', uidOf, content },
       info,
-      acceptTaskOf(info, frameworkId),
+      acceptTaskOf(taskInOwnNetwork({ stateMachine, access, frameworkId, roles }, info), frameworkId),
       false,
     );
   }

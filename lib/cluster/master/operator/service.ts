@@ -182,7 +182,9 @@ export class OperatorService implements MesosOperator {
       const given = operatorCommands(replica.stateMachine, call, this.context.isMovedByFramework).flatMap(
         (one) => withRevocation(this.context, one),
       );
-      const commands = await withRecordedOwners(replica, () => authorizeCommands(replica, access, call, given));
+      const commands = await withRecordedOwners(replica, () =>
+        authorizeCommands(replica, access, call, given),
+      );
       if (call.type === 'DESTROY_VOLUMES')
         this.context.checkDestroy?.(destroyVolumes(call.destroy_volumes.volumes).consumed);
       if (call.type === 'RESERVE_RESOURCES') {

@@ -9,6 +9,7 @@ import type { ContentCheck } from './authorize-content.js';
 import { authorizeStep } from './authorize.js';
 import type { SchedulerCallJob } from './job.js';
 import { convertOperationOf } from './operations.js';
+import { stepInOwnNetwork } from './own-network.js';
 import { uidForLaunch } from './owner-uids.js';
 import type { AcceptStep } from './step.js';
 import { groupTasksOf } from './task-groups.js';
@@ -36,9 +37,12 @@ export function validateStep(
   content: ContentCheck,
 ): AcceptOperation | TepuiError {
   try {
-    const stored = isBuiltInFramework(frameworkId) ? withEncodedLaunches(step) : step;
+    const { stateMachine } = context.replica;
+    const framework = stateMachine.frameworks.get(frameworkId);
+    const stored = isBuiltInFramework(frameworkId)
+      ? withEncodedLaunches(step)
+      : stepInOwnNetwork({ stateMachine, access, frameworkId, roles: framework?.roles ?? [] }, step);
     const operation = operationOf(context, frameworkId, stored);
-    const framework = context.replica.stateMachine.frameworks.get(frameworkId);
     if (operation.type !== 'convert' || step.kind !== 'operation') {
       const uidOf = (owner: string, agentId: AgentId): number => uidForLaunch(context, owner, agentId);
       return authorizeStep(access, framework, step, operation, uidOf, content);
@@ -46,7 +50,8 @@ export function validateStep(
     const kind = step.operation.type as ConversionKind;
     // `checkOwnFramework` has refused the call of an unknown framework, unless the caller may act for all frameworks.
     const { converted } = operation;
-    const owned = framework === null ? converted : authorizeConversion(context.replica, access, kind, null, operation);
+    const owned =
+      framework === null ? converted : authorizeConversion(context.replica, access, kind, null, operation);
     if (kind === 'DESTROY') context.checkDestroy?.(operation.consumed);
     return { ...operation, converted: owned };
   } catch (error) {

@@ -78,7 +78,10 @@ export class ReservationShares {
   private amountOn(resources: Resources, team: string | null, name: string): number {
     return resources
       .filter((one) => one.name === name && one.traits?.revocable !== true && this.payerOf(one) === team)
-      .reduce((sum, { amount }) => sum + (amount.type === 'SCALAR' ? amount.milli : 1000 * countOf(amount)), 0);
+      .reduce(
+        (sum, { amount }) => sum + (amount.type === 'SCALAR' ? amount.milli : 1000 * countOf(amount)),
+        0,
+      );
   }
 
   /** Returns the team that took the resource from the unreserved ones, '' if no team did, or null if it is unreserved. */

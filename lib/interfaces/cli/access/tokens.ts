@@ -46,7 +46,10 @@ export function addTokens(program: Command, run: CommandRunner): void {
     .command('remove')
     .description('Revoke a token on all masters, and end its open streams')
     .argument('[id]', 'the id of the token, or the token itself')
-    .option('--principal <name>', "revoke all tokens of this principal and of its tasks, and list what it leaves behind");
+    .option(
+      '--principal <name>',
+      'revoke all tokens of this principal and of its tasks, and list what it leaves behind',
+    );
   addClientFlags(revoke).action(asAction(run, revokeSome));
   const bootstrap = command
     .command('bootstrap')
@@ -64,7 +67,12 @@ const COLUMNS: readonly Column[] = [
   { title: 'DESCRIPTION', optional: true },
 ];
 
-const LEFTOVER_COLUMNS: readonly Column[] = [{ title: 'KIND' }, { title: 'NAME' }, { title: 'TOKEN' }, { title: 'TO REMOVE IT' }];
+const LEFTOVER_COLUMNS: readonly Column[] = [
+  { title: 'KIND' },
+  { title: 'NAME' },
+  { title: 'TOKEN' },
+  { title: 'TO REMOVE IT' },
+];
 
 async function list(context: Context, operator: Operator): Promise<void> {
   const { index, items } = await operator.invoke(listTokens, {});
@@ -102,9 +110,14 @@ async function revokeSome(context: Context<RevokeFlags>, given: string | undefin
   if ((given === undefined) === (principal === undefined))
     throw new TepuiError('USAGE', 'give either the id of a token or --principal');
   const request = { id: given && (tokenIdOf(given) ?? given), principal };
-  const { index, items, leftovers } = await withOperator(context, (operator) => operator.invoke(revokeToken, request));
+  const { index, items, leftovers } = await withOperator(context, (operator) =>
+    operator.invoke(revokeToken, request),
+  );
   const lines = items.map((info) => `revoked token ${info.id} of ${printable(info.principal)}\n`);
-  const left = leftovers.map(({ has_valid_token: hasValidToken = null, ...rest }) => ({ ...rest, hasValidToken }));
+  const left = leftovers.map(({ has_valid_token: hasValidToken = null, ...rest }) => ({
+    ...rest,
+    hasValidToken,
+  }));
   context.print(
     { index, items: items.map((info) => tokenJson(info, nowOf(context))), leftovers: left },
     () => lines.join('') + describeLeftovers(principal ?? items[0]!.principal, leftovers),
@@ -124,7 +137,9 @@ function describeLeftovers(principal: string, leftovers: api.RevokeTokenReply['l
     `\n${printable(principal)} still has:\n`,
     table(LEFTOVER_COLUMNS, rows),
     has(false) ? 'To give a service or job a valid token, apply it again.\n' : '',
-    has(true) ? 'To revoke a valid token too, run `tepui tokens remove --principal` for its principal.\n' : '',
+    has(true)
+      ? 'To revoke a valid token too, run `tepui tokens remove --principal` for its principal.\n'
+      : '',
   ].join('');
 }
 

@@ -3,6 +3,7 @@ import { askSilentAgents, voterAddresses } from '../../../cluster/master/index.j
 import type { Observation } from '../../notify/index.js';
 import {
   ServiceRecords,
+  findInHostNetwork,
   findSharedUsers,
   parseVolumeName,
   readLastRuns,
@@ -62,7 +63,7 @@ import { volumeParts, type ObservedMaster } from '../source.js';
 import { claimFindings, specFindings } from './specs.js';
 import { surveyMasters, type SurveyedMaster } from './survey.js';
 import { loginFindings, tokenFindings } from './tokens.js';
-import { sharedUserFindings } from './users.js';
+import { hostNetworkFindings, sharedUserFindings } from './users.js';
 import { examineWorkloads } from './workloads.js';
 
 /** The number of recent events in which the doctor looks for crash loops and flapping agents. */
@@ -221,6 +222,7 @@ async function examineFully(
     ...receiverFindings(stateMachine),
     ...claimFindings(conflicts),
     ...sharedUserFindings(sharedUsers),
+    ...hostNetworkFindings(findInHostNetwork(source.orchestrator.world(), access)),
     ...specFindings(warnings),
     ...distinct(masters.flatMap(({ report }) => report?.findings ?? [])),
   ];

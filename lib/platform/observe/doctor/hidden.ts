@@ -216,6 +216,7 @@ const RULES: Readonly<Record<Finding['code'], Rule>> = {
   'offer-hoarding': reporter,
   'unacknowledged-updates': never,
   'shared-user': never,
+  'host-network': never,
   'spec-warning': never,
   'claim-conflict': never,
 };

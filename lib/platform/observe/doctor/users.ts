@@ -63,3 +63,16 @@ function advice({ kind, name, user, cause, author }: SharedUser): Pick<Finding, 
       };
   }
 }
+
+export function hostNetworkFindings(found: readonly Pick<SharedUser, 'kind' | 'name'>[]): Finding[] {
+  return found.slice(0, MOST_OF_A_CODE).map(({ kind, name }) => ({
+    code: 'host-network',
+    severity: 'warning',
+    subject_kind: kind,
+    subject: name,
+    summary: `A team's ${kind} ${name} has a container in the host's network`,
+    evidence: ["it shares the host's loopback with the tasks of other teams"],
+    remedy: 'Apply the spec with `network: bridge` or `network: cluster`. If its policy has network.host, pass `--ignore host-network`.',
+    command: `tepui ${kind}s show ${lastShellArgument(name)}`,
+  }));
+}

@@ -16,6 +16,7 @@ import {
   isVolumeEdit,
   withInheritedLimits,
 } from '../rights/grants.js';
+import { inOwnNetwork } from '../rights/host-network.js';
 import { checkWritableMounts, lockoutWarning, newlyWritten } from '../rights/mounts.js';
 import { checkNotExposed, volumeExposureWrites } from '../rights/old-versions.js';
 import { installationOf, isPackageManager } from '../rights/packages.js';
@@ -177,7 +178,8 @@ function specToStore(situation: ApplyContext, submitted: Submitted): Spec {
   const stored = liveRecord(world, ownerOf(submitted.spec.kind, submitted.spec.name))?.spec;
   const verified = withVerifiedApi(access, submitted.spec);
   const spec = withApiGeneration(apiGeneration, verified, isDerived(submitted) ? stored : undefined);
-  return withKeptPrivileges(world, withoutEchoedPorts(world, withKeptTiming(world, spec)));
+  const kept = withKeptPrivileges(world, withoutEchoedPorts(world, withKeptTiming(world, spec)));
+  return inOwnNetwork(situation, kept, stored);
 }
 
 function withExposures(

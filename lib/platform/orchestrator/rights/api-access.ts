@@ -1,7 +1,7 @@
 // Checks the spec key `api`. It gives tasks an API token, so a caller who decides what they run needs all rights of that token.
 import { UNRESTRICTED, type Access } from '../../../protocol/auth/index.js';
 import { TepuiError } from '../../../base/primitives/index.js';
-import type { Spec } from '../../../workloads/spec/index.js';
+import { kindOf, type Spec } from '../../../workloads/spec/index.js';
 import type { Desired } from '../engine/core.js';
 import type { World } from '../engine/world.js';
 import { apiIdentityOf } from '../launch/index.js';
@@ -40,16 +40,24 @@ export function withApiGeneration(
   const { generation: given = 0, ...api } = spec.api ?? {};
   const { principal } = api;
   const stored = edited?.api?.principal === principal ? edited?.api : undefined;
-  const generation = principal === undefined ? 0 : stored ? (stored.generation ?? 0) : generationOf(principal);
+  const generation =
+    principal === undefined ? 0 : stored ? (stored.generation ?? 0) : generationOf(principal);
   return generation === given ? spec : { ...spec, api: { ...api, ...(generation > 0 && { generation }) } };
 }
 
-/** Returns the services and jobs that exist, each with the restricted principal that last applied it, if any. */
-export function authoredSpecs(world: World): { readonly spec: Spec; readonly author: string | undefined }[] {
+export interface AuthoredSpec {
+  readonly spec: Spec;
+  readonly kind: ReturnType<typeof kindOf>;
+  /** The restricted principal that last applied the spec, if any. */
+  readonly author: string | undefined;
+}
+
+/** Returns the services, jobs and shared volumes that exist. */
+export function authoredSpecs(world: World): AuthoredSpec[] {
   return world.owners().flatMap((owner) => {
     const { spec, deleted, grant } = world.record<Desired<Spec>>(owner)?.value ?? {};
     if (spec === undefined || deleted === true) return [];
-    return { spec, author: grant === UNRESTRICTED ? undefined : grant?.principal };
+    return { spec, kind: kindOf(spec), author: grant === UNRESTRICTED ? undefined : grant?.principal };
   });
 }
 

@@ -12,7 +12,6 @@ import {
   type api,
 } from '../../../protocol/wire/index.js';
 import { backupOf } from './backups/subjects.js';
-import type { World } from '../engine/world.js';
 import { checkMayReplaceFiles } from '../rights/reach.js';
 import { borrowersIn } from './core/users.js';
 import { askEach, callVolumes, type VolumeParts } from './agent-calls.js';
@@ -132,7 +131,11 @@ function checkMayImport(parts: VolumeParts, access: Access, volume: KnownVolume)
  */
 function firstImportTarget(parts: VolumeParts, access: Access, volume: KnownVolume): Target | null {
   const world = parts.view.world();
-  if (access.allows('volume.import', volumeTarget(parts.replica.stateMachine, access, volume)) || !access.allows('service.write')) return null;
+  if (
+    access.allows('volume.import', volumeTarget(parts.replica.stateMachine, access, volume)) ||
+    !access.allows('service.write')
+  )
+    return null;
   const name = volumeAt(world, tenantsIn(world).get(volume.reservation), volume)?.holder.name;
   if (name === undefined || !awaitsImport(world, name)) return null;
   const target = { role: volume.role, name };

@@ -84,6 +84,7 @@ export const FINDING_CODES = [
   'offer-hoarding',
   'unacknowledged-updates',
   'shared-user',
+  'host-network',
   'spec-warning',
   'claim-conflict',
 ] as const;

@@ -7,7 +7,7 @@ import http from 'node:http';
 import path from 'node:path';
 import { gzipSync } from 'node:zlib';
 import { stringify } from 'yaml';
-import { taskInfos } from '../../../../lib/client/index.js';
+import { Scheduler, taskInfos } from '../../../../lib/client/index.js';
 import { packEntries } from '../../../../lib/workloads/spec/archive/index.js';
 import { SecuredCluster } from '../../../unit/protocol/auth/support/secured-cluster.js';
 import { TeamFramework } from '../../../unit/protocol/auth/support/team.js';
@@ -129,6 +129,41 @@ describe('a team with rootInImages on a secure cluster', () => {
     const files = cluster.operator(team).taskFiles('tepui-orchestrator', (await taskOf('shop/web')).id);
     assert.equal(Buffer.from((await files.read('own')).data).toString(), 'own\n');
     await assert.rejects(files.read('link'), { code: 'NO_FILE' });
+  });
+
+  it('has a loopback of its own in a service, a run and a scheduler, and still reaches its host', async () => {
+    const hostNetwork = fs.readlinkSync('/proc/self/ns/net');
+    const serve = 'httpd -p 127.0.0.1:7001 -h /www; exec httpd -f -p $PORT0 -h /www';
+    await succeed(team, ...applying({ name: 'private', command: serve, ports: ['http'], health: '/' }));
+    const { ports } = await until('the service is ready', async () =>
+      (await cluster.admin.services.get('private')).instances.find(({ healthy }) => healthy === true),
+    );
+    assert.equal((await fetch(`http://127.0.0.1:${ports[0]!.port}`)).status, 200);
+    assert.match(
+      await inside('private', 'wget -q -O /dev/null http://127.0.0.1:7001 && echo served'),
+      /served/,
+    );
+    await assert.rejects(fetch('http://127.0.0.1:7001'));
+
+    const server = http.createServer((_, response) => response.end('outside')).listen(0);
+    await once(server, 'listening');
+    const { port } = server.address() as { port: number };
+    const script = `readlink /proc/self/ns/net; wget -q -O - http://$(ip route | awk '/^default/ { print $3 }'):${port}`;
+    const ofRun = await succeed(team, 'run', '--role', 'team', '--image', image, '--', 'sh', '-c', script);
+    const options = { ...cluster.connection(team), name: 'queue', roles: ['team'], onNotice: () => {} };
+    const scheduler = await Scheduler.start(options);
+    const { value } = await scheduler.run({
+      image,
+      command: `(${script}) > $TEPUI_RESULT`,
+      cpus: 0.1,
+      memMb: 64,
+    });
+    await scheduler.close();
+    server.close();
+    for (const output of [ofRun, value!.text()]) {
+      assert.match(output, /^net:\[\d+\]\noutside$/);
+      assert.ok(!output.includes(hostNetwork), output);
+    }
   });
 
   it('lets CI run a migration with `run --like`, but not enter the service itself', async () => {

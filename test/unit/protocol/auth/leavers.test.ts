@@ -56,7 +56,9 @@ describe('revoking the tokens of a principal', function () {
     const { framework } = new TeamFramework({ ...cluster.connection(token), name: 'offers' });
     await framework.start();
     await framework.close();
-    await (await Scheduler.start({ ...cluster.connection(token), name: 'queue', onNotice: () => {} })).close();
+    await (
+      await Scheduler.start({ ...cluster.connection(token), name: 'queue', onNotice: () => {} })
+    ).close();
     assert.equal((await identify(ofService)).principal, 'ann');
 
     const { stdout } = await cluster.cli(cluster.bootstrap.token, 'tokens', 'remove', '--principal', 'ann');
@@ -74,7 +76,10 @@ describe('revoking the tokens of a principal', function () {
 
     const { leftovers } = await cluster.admin.invoke(revokeToken, { principal: 'ann' });
     for (const { kind, remedy } of leftovers) {
-      const words = [...remedy.replaceAll("'", '').split(' ').slice(1), ...(['reservation', 'framework'].includes(kind) ? [] : ['--yes'])];
+      const words = [
+        ...remedy.replaceAll("'", '').split(' ').slice(1),
+        ...(['reservation', 'framework'].includes(kind) ? [] : ['--yes']),
+      ];
       const { code, stderr } = await cluster.cli(cluster.bootstrap.token, ...words);
       assert.equal(code, 0, `${remedy}: ${stderr}`);
     }

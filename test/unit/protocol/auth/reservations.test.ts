@@ -1,6 +1,13 @@
 // Tags: slow, ci
 import assert from 'node:assert/strict';
-import { Framework, Scheduler, scalar, type Offer, type Operator, type TepuiError } from '../../../../lib/client/index.js';
+import {
+  Framework,
+  Scheduler,
+  scalar,
+  type Offer,
+  type Operator,
+  type TepuiError,
+} from '../../../../lib/client/index.js';
 import { volumesService, type mesos } from '../../../../lib/protocol/wire/index.js';
 import { SecuredCluster } from './support/secured-cluster.js';
 
@@ -31,9 +38,16 @@ describe('the reservations and volumes of teams', function () {
   async function offeredTo(who: string, role: string): Promise<string[]> {
     const offers: Offer[] = [];
     const handlers = { offers: (some: readonly Offer[]) => void offers.push(...some), update: () => {} };
-    const framework = new Framework({ ...cluster.connection(tokens[who]), name: who, roles: [role], handlers });
+    const framework = new Framework({
+      ...cluster.connection(tokens[who]),
+      name: who,
+      roles: [role],
+      handlers,
+    });
     await framework.start();
-    const offer = await cluster.waitFor('an offer', async () => offers.find((one) => one.agent_id.value === agent));
+    const offer = await cluster.waitFor('an offer', async () =>
+      offers.find((one) => one.agent_id.value === agent),
+    );
     await framework.teardown();
     return offer
       .resources!.filter((one) => (one.reservations?.length ?? 0) > 0 || (one.role ?? '*') !== '*')
@@ -47,7 +61,10 @@ describe('the reservations and volumes of teams', function () {
     for (const id of ['a1', 'a2']) await cluster.startAgent({}, {}, id);
     agents = (await cluster.admin.agents()).items.map(({ id }) => id);
     agent = agents[0]!;
-    const rules = [{ actions: ['framework', 'volume.export'], roles: ['shared*'] }, { actions: ['agent.read'] }];
+    const rules = [
+      { actions: ['framework', 'volume.export'], roles: ['shared*'] },
+      { actions: ['agent.read'] },
+    ];
     await cluster.put(
       { name: 'shop', team: 'shop', rules },
       { name: 'bank', team: 'bank', rules },
@@ -107,7 +124,10 @@ describe('the reservations and volumes of teams', function () {
       await assert.rejects(volumes.destroy(agent, name), OF_OTHERS);
       await assert.rejects(volumes.create(agent, { id: 'more', role: 'shared', sizeMb: 10 }), OF_OTHERS);
       await assert.rejects(reservations.unreserve(agent, 'shared', 'cpus:1'), OF_OTHERS);
-      await assert.rejects(reservations.reserve(agent, 'shared/sub', 'cpus:1', { from: 'shared' }), OF_OTHERS);
+      await assert.rejects(
+        reservations.reserve(agent, 'shared/sub', 'cpus:1', { from: 'shared' }),
+        OF_OTHERS,
+      );
       const request = { agent_id: agent, ...name, transfer: 't' };
       await assert.rejects(as('mallory').invoke(volumesService.methods.startExport, request), OF_OTHERS);
       await as('bob').volumes.resize(agent, name, 60);
@@ -153,7 +173,7 @@ describe('the reservations and volumes of teams', function () {
     });
   });
 
-  it("offers no framework the volume of a stopped service", async () => {
+  it('offers no framework the volume of a stopped service', async () => {
     const spec = { name: 'db', role: 'db', command: 'exec sleep 600', cpus: 0.1 };
     await cluster.cli(
       tokens['admin']!,
@@ -187,7 +207,12 @@ describe('the reservations and volumes of teams', function () {
     it('holds for a framework that reserves every CPU of all agents at once, so that another team still runs', async () => {
       const offers: Offer[] = [];
       const handlers = { offers: (some: readonly Offer[]) => void offers.push(...some), update: () => {} };
-      const framework = new Framework({ ...cluster.connection(tokens['fay']), name: 'greedy', roles: ['farm'], handlers });
+      const framework = new Framework({
+        ...cluster.connection(tokens['fay']),
+        name: 'greedy',
+        roles: ['farm'],
+        handlers,
+      });
       opened.push(framework);
       await framework.start();
       await cluster.waitFor('two offers', async () => offers.length === 2);
@@ -202,7 +227,11 @@ describe('the reservations and volumes of teams', function () {
         ['QUOTA_EXCEEDED', 'done'],
       );
       await framework.teardown();
-      const other = await Scheduler.start({ ...cluster.connection(tokens['solo']), name: 'other', onNotice: () => {} });
+      const other = await Scheduler.start({
+        ...cluster.connection(tokens['solo']),
+        name: 'other',
+        onNotice: () => {},
+      });
       opened.push(other);
       await other.run({ command: 'true', cpus: 7, memMb: 32 });
     });

@@ -121,7 +121,11 @@ export function seesEntry(access: Access, entry: TrashedFiles): boolean {
   );
 }
 
-export function entryTarget({ replica }: VolumeParts, access: Access, { name, role, resource }: TrashedFiles): Target {
+export function entryTarget(
+  { replica }: VolumeParts,
+  access: Access,
+  { name, role, resource }: TrashedFiles,
+): Target {
   if (resource === undefined) return { id: name, role, owner: '' };
   return { ...resourceTarget(replica.stateMachine, access, null, resource), id: name };
 }

@@ -3,7 +3,7 @@ import type { StateMachine } from '../../../../../lib/consensus/state/index.js';
 import { sharedUserFindings } from '../../../../../lib/platform/observe/doctor/users.js';
 import { planApply, type ApplyContext } from '../../../../../lib/platform/orchestrator/api/apply.js';
 import { restartWrites } from '../../../../../lib/platform/orchestrator/api/changes.js';
-import { findSharedUsers } from '../../../../../lib/platform/orchestrator/index.js';
+import { findInHostNetwork, findSharedUsers } from '../../../../../lib/platform/orchestrator/index.js';
 import { ServiceRecords } from '../../../../../lib/platform/orchestrator/services/records.js';
 import { FULL_ACCESS, UNRESTRICTED } from '../../../../../lib/protocol/auth/index.js';
 import { parseSpec } from '../../../../../lib/workloads/spec/index.js';
@@ -54,6 +54,14 @@ describe('the Unix users of services', () => {
       [...cluster.tasks.values()].map(({ info }) => info.grant?.uidOwner),
       ['package:db', 'package:db'],
     );
+  });
+
+  it("in a container are named by the doctor while a team's stored spec has the host's network", () => {
+    apply({ name: 'of-team', image: 'nginx' });
+    apply({ name: 'bridged', image: 'nginx', network: 'bridge' });
+    apply({ name: 'of-admin', image: 'nginx' });
+    for (const name of ['of-team', 'bridged']) storeAsReleased(name, 'ann');
+    assert.deepEqual(findInHostNetwork(cluster.truth, FULL_ACCESS), [{ kind: 'service', name: 'of-team' }]);
   });
 
   it('stay as they are while a master is old, which refuses a changed spec that needs a uid', () => {
