@@ -3,8 +3,7 @@ import { isLimited, mayUseHostNetwork, toLaunchGrant, type Access } from '../../
 import { TepuiError } from '../../../base/primitives/index.js';
 import { BRIDGE_NETWORK, CLUSTER_NETWORK } from '../../../protocol/wire/index.js';
 import { containersOf, type Spec } from '../../../workloads/spec/index.js';
-import { isScaling } from '../api/conflicts.js';
-import { jsonOf } from '../api/digest.js';
+import { hashOf, jsonOf } from '../api/digest.js';
 import { liveRecord } from '../api/references.js';
 import type { EngineAgent, World } from '../engine/world.js';
 import { isVolumeEdit } from './grants.js';
@@ -14,8 +13,8 @@ function hasContainerInHostNetwork(spec: Spec): boolean {
 }
 
 /**
- * Returns the spec in a network of its own, unless the caller may use the host's. A stored spec stays where it is while only
- * its instances or its volumes' sizes change. `host` is also the default, so it cannot be refused.
+ * Returns the spec in a network of its own, unless the caller may use the host's. A stored spec stays where it is until
+ * a change replaces its tasks anyway. `host` is also the default, so it cannot be refused.
  */
 export function inOwnNetwork(
   { access, agents }: { readonly access: Access; readonly agents: readonly EngineAgent[] },
@@ -23,8 +22,7 @@ export function inOwnNetwork(
   stored: Spec | undefined,
 ): Spec {
   if (!hasContainerInHostNetwork(spec) || mayUseHostNetwork(access, spec.role)) return spec;
-  if (stored && (jsonOf(stored) === jsonOf(spec) || isScaling(stored, spec) || isVolumeEdit(stored, spec)))
-    return spec;
+  if (stored !== undefined && hasSameTasks(stored, spec)) return spec;
   if (spec.kind !== 'job' || spec.gang === undefined) return { ...spec, network: BRIDGE_NETWORK };
   // The ranks of a gang connect to each other on any port, which a bridge does not allow.
   if (agents.some(({ network }) => network !== undefined)) return { ...spec, network: CLUSTER_NETWORK };
@@ -32,6 +30,11 @@ export function inOwnNetwork(
     'PERMISSION_DENIED',
     `job ${spec.name}: a gang with an image needs the cluster network, which no agent is in, or a policy that allows network.host`,
   );
+}
+
+function hasSameTasks(before: Spec, after: Spec): boolean {
+  if (before.kind === 'job' || after.kind === 'job') return jsonOf(before) === jsonOf(after);
+  return hashOf(before, 0) === hashOf(after, 0) || isVolumeEdit(before, after);
 }
 
 /** Finds the readable services and jobs that a limited caller has applied with a container in the host's network. */

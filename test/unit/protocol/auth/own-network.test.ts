@@ -42,7 +42,7 @@ describe("the network of a limited caller's spec", () => {
     for (const access of ALLOWED) assert.equal(networkOf({}, undefined, access), 'host');
   });
 
-  it("stays the host's in a stored spec until more than its instances change", () => {
+  it("stays the host's in a stored spec until a change replaces its tasks", () => {
     assert.equal(networkOf({}, {}), 'host');
     assert.equal(networkOf({ instances: 3 }, {}), 'host');
     assert.equal(networkOf({ image: 'httpd' }, {}), 'bridge');

@@ -469,7 +469,7 @@ describe('what reaches a task', () => {
     assert.deepEqual(records().desired()!.grant, grant);
     apply(FULL_ACCESS, { ...USER, command: 'serve' }, { isEdit: true });
     assert.equal(records().desired()!.grant, UNRESTRICTED);
-    apply(FULL_ACCESS, IMAGE, { isEdit: true });
+    apply(FULL_ACCESS, { ...IMAGE, network: 'bridge' }, { isEdit: true });
     assert.deepEqual(records().desired()!.grant, grant);
   });
 });
