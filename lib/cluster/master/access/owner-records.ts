@@ -37,6 +37,20 @@ export class OwnerUnrecorded extends Error {
   }
 }
 
+/** Commits the missing record. `recorded` counts the earlier ones of the same call, which could displace each other. */
+export async function recordOwner(
+  replica: Replica,
+  { writes }: OwnerUnrecorded,
+  recorded: number,
+): Promise<void> {
+  if (recorded >= ROLES_PER_PRINCIPAL)
+    throw new TepuiError(
+      'TOO_LARGE',
+      `the call names over ${ROLES_PER_PRINCIPAL} new roles or volumes; split it`,
+    );
+  await updateRecords(replica, writes);
+}
+
 /** Calls `authorize` again after each OwnerUnrecorded, once its writes are committed. */
 export async function withRecordedOwners<T>(replica: Replica, authorize: () => T): Promise<T> {
   for (let recorded = 0; ; recorded++) {
@@ -44,9 +58,7 @@ export async function withRecordedOwners<T>(replica: Replica, authorize: () => T
       return authorize();
     } catch (error) {
       if (!(error instanceof OwnerUnrecorded)) throw error;
-      if (recorded === ROLES_PER_PRINCIPAL)
-        throw new TepuiError('TOO_LARGE', 'the call names too many roles; split it');
-      await updateRecords(replica, error.writes);
+      await recordOwner(replica, error, recorded);
     }
   }
 }

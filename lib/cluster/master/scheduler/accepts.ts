@@ -6,7 +6,6 @@ import {
   type TaskId,
 } from '../../../base/primitives/index.js';
 import { NO_RESOURCES } from '../../../base/resources/index.js';
-import { updateRecords } from '../../../consensus/replica/index.js';
 import {
   CONVERSIONS_PER_COMMAND,
   type Accept,
@@ -14,7 +13,7 @@ import {
   type AcceptTask,
 } from '../../../consensus/state/index.js';
 import type { mesos } from '../../../protocol/wire/index.js';
-import { OwnerUnrecorded } from '../access/owner-records.js';
+import { OwnerUnrecorded, recordOwner } from '../access/owner-records.js';
 import { refuseMsOf } from '../allocator/filters.js';
 import type { MasterContext } from '../context.js';
 import { CALL_METHODS } from '../numbers.js';
@@ -91,15 +90,21 @@ export class Accepts {
     else this.acceptSteps(job, call, steps);
   }
 
-  private acceptSteps(job: SchedulerCallJob, call: AcceptCall, steps: readonly AcceptStep[]): void {
+  private acceptSteps(
+    job: SchedulerCallJob,
+    call: AcceptCall,
+    steps: readonly AcceptStep[],
+    recorded = 0,
+  ): void {
     try {
       if (job.stamp === null) this.acceptEach(job, call, steps);
       else this.acceptWhole(job, checkedStamp(job.stamp), call, steps);
     } catch (error) {
       const { context } = this.host;
-      if (error instanceof UidMissing) this.acceptAfter(job, call, steps, assignUid(context, error.owner));
+      if (error instanceof UidMissing)
+        this.acceptAfter(job, call, steps, assignUid(context, error.owner), recorded);
       else if (error instanceof OwnerUnrecorded)
-        this.acceptAfter(job, call, steps, updateRecords(context.replica, error.writes));
+        this.acceptAfter(job, call, steps, recordOwner(context.replica, error, recorded), recorded + 1);
       else if (error instanceof AgentTooOld) this.dropForOldAgent(job, call, steps, error.message);
       else throw error;
     }
@@ -110,12 +115,13 @@ export class Accepts {
     job: SchedulerCallJob,
     call: AcceptCall,
     steps: readonly AcceptStep[],
-    recorded: Promise<unknown>,
+    committed: Promise<void>,
+    recorded: number,
   ): void {
     const taskIds = steps.flatMap(taskInfosOf).map(({ task_id }) => task_id.value as TaskId);
     const end = this.host.launches.begin(job.frameworkId, taskIds);
-    void recorded
-      .then(() => this.acceptSteps(job, call, steps))
+    void committed
+      .then(() => this.acceptSteps(job, call, steps, recorded))
       .catch((error: unknown) => job.answered(refusedBy(error)))
       .finally(end);
   }

@@ -72,7 +72,8 @@ export function hostNetworkFindings(found: readonly Pick<SharedUser, 'kind' | 'n
     subject: name,
     summary: `A team's ${kind} ${name} has a container in the host's network`,
     evidence: ["it shares the host's loopback with the tasks of other teams"],
-    remedy: 'Apply the spec with `network: bridge` or `network: cluster`. If its policy has network.host, pass `--ignore host-network`.',
+    remedy:
+      'Apply the spec with `network: bridge` or `network: cluster`. If its policy has network.host, pass `--ignore host-network`.',
     command: `tepui ${kind}s show ${lastShellArgument(name)}`,
   }));
 }

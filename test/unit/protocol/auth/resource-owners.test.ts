@@ -1,9 +1,19 @@
 import assert from 'node:assert/strict';
-import { createVolumes, fromMesos, parseResources, reserve, type MesosResource } from '../../../../lib/base/resources/index.js';
+import {
+  createVolumes,
+  fromMesos,
+  parseResources,
+  reserve,
+  type MesosResource,
+} from '../../../../lib/base/resources/index.js';
 import { mintToken } from '../../../../lib/cluster/master/access/changes.js';
 import { policyWrite, tokenWrite } from '../../../../lib/cluster/master/access/records.js';
 import { ResourceOwners } from '../../../../lib/cluster/master/index.js';
-import { RESERVERS_NAMESPACE, type PlainCommand, type RecordWrite } from '../../../../lib/consensus/state/index.js';
+import {
+  RESERVERS_NAMESPACE,
+  type PlainCommand,
+  type RecordWrite,
+} from '../../../../lib/consensus/state/index.js';
 import { accept, acceptTask, reserved, volume } from '../../consensus/state/support/accepts.js';
 import { A1, Driver, agent, bytes, framework } from '../../consensus/state/support/driver.js';
 
@@ -11,7 +21,10 @@ const POLICIES = { ann: 'shop', bob: 'shop', solo: 'framework', ops: 'operator' 
 
 function by(principal: string, resources: MesosResource[], labelled = ''): MesosResource[] {
   const labels = { labels: [{ key: labelled }] };
-  return resources.map((one) => ({ ...one, reservations: [{ ...one.reservations![0]!, principal, labels }] }));
+  return resources.map((one) => ({
+    ...one,
+    reservations: [{ ...one.reservations![0]!, principal, labels }],
+  }));
 }
 
 function reserving(resources: MesosResource[]): PlainCommand {
@@ -35,7 +48,10 @@ describe('a volume without a record, as release 0.6.0 stored it', () => {
   function stored(principal?: string) {
     const driver = cluster();
     const plain = volume('v', 60);
-    const given = { ...plain, disk: { ...plain.disk, persistence: { id: 'v', ...(principal && { principal }) } } };
+    const given = {
+      ...plain,
+      disk: { ...plain.disk, persistence: { id: 'v', ...(principal && { principal }) } },
+    };
     const conversions = [reserve(reserved('disk:60', 'batch')), createVolumes([given])];
     driver.done({ kind: 'agent-convert', agentId: A1, conversions });
     const [resource] = fromMesos([given]);
@@ -50,7 +66,8 @@ describe('a volume without a record, as release 0.6.0 stored it', () => {
   });
 
   it('is for every team if an operator has made it', () => {
-    for (const principal of [undefined, 'ops']) assert.deepEqual(stored(principal).offeredTo, Object.keys(POLICIES));
+    for (const principal of [undefined, 'ops'])
+      assert.deepEqual(stored(principal).offeredTo, Object.keys(POLICIES));
   });
 
   it('is known to be that of the team whose task has used it', () => {
