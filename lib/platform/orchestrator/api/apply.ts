@@ -16,7 +16,7 @@ import {
   isVolumeEdit,
   withInheritedLimits,
 } from '../rights/grants.js';
-import { inOwnNetwork } from '../rights/host-network.js';
+import { inAuthorsNetwork, inOwnNetwork } from '../rights/host-network.js';
 import { checkWritableMounts, lockoutWarning, newlyWritten } from '../rights/mounts.js';
 import { checkNotExposed, volumeExposureWrites } from '../rights/old-versions.js';
 import { installationOf, isPackageManager } from '../rights/packages.js';
@@ -175,11 +175,12 @@ export function planApply(situation: ApplyContext, sent: ApplyInput): PlannedCha
 /** Returns the submitted spec with the values that the masters decide. */
 function specToStore(situation: ApplyContext, submitted: Submitted): Spec {
   const { world, access, apiGeneration = (): number => 0 } = situation;
-  const stored = liveRecord(world, ownerOf(submitted.spec.kind, submitted.spec.name))?.spec;
+  const before = liveRecord(world, ownerOf(submitted.spec.kind, submitted.spec.name));
+  const stored = before?.spec;
   const verified = withVerifiedApi(access, submitted.spec);
   const spec = withApiGeneration(apiGeneration, verified, isDerived(submitted) ? stored : undefined);
   const kept = withKeptPrivileges(world, withoutEchoedPorts(world, withKeptTiming(world, spec)));
-  return inOwnNetwork(situation, kept, stored);
+  return inOwnNetwork(situation, isDerived(submitted) ? kept : inAuthorsNetwork(access, kept, before), stored);
 }
 
 function withExposures(

@@ -1,10 +1,11 @@
 // Keeps the containers of a limited caller out of the host's network.
-import { isLimited, mayUseHostNetwork, toLaunchGrant, type Access } from '../../../protocol/auth/index.js';
+import { UNRESTRICTED, isLimited, mayUseHostNetwork, toLaunchGrant, type Access } from '../../../protocol/auth/index.js';
 import { TepuiError } from '../../../base/primitives/index.js';
 import { BRIDGE_NETWORK, CLUSTER_NETWORK } from '../../../protocol/wire/index.js';
 import { containersOf, type Spec } from '../../../workloads/spec/index.js';
 import { hashOf, jsonOf } from '../api/digest.js';
 import { liveRecord } from '../api/references.js';
+import type { Desired } from '../engine/core.js';
 import type { EngineAgent, World } from '../engine/world.js';
 import { isVolumeEdit } from './grants.js';
 
@@ -30,6 +31,17 @@ export function inOwnNetwork(
     'PERMISSION_DENIED',
     `job ${spec.name}: a gang with an image needs the cluster network, which no agent is in, or a policy that allows network.host`,
   );
+}
+
+/**
+ * Returns the spec in the network that it got from its limited author, if someone else applies that author's file. Otherwise an
+ * admin's apply that changes no task would restart them, and lift their limits.
+ */
+export function inAuthorsNetwork(access: Access, spec: Spec, before: Desired<Spec> | null): Spec {
+  if (before === null || before.grant === UNRESTRICTED || !hasContainerInHostNetwork(spec)) return spec;
+  const moved = { ...spec, network: before.spec.network };
+  const isOfOther = isLimited(before.grant) && before.grant.principal !== access.principal.name;
+  return isOfOther && hasSameTasks(before.spec, moved) ? moved : spec;
 }
 
 function hasSameTasks(before: Spec, after: Spec): boolean {

@@ -223,6 +223,8 @@ describe('a team with rootInImages on a secure cluster', () => {
   });
 
   it("runs a pod as any users, which get none of the host's low ports", async () => {
+    // The later tests stay in the host's network too, where executors reach the agent's loopback.
+    await cluster.put({ name: 'on-host', principals: ['ann'], rules: [{ actions: ['network.host'] }] });
     const sidecars = [{ name: 'side', image, user: 'daemon', mem: 64, command: 'sleep 1000' }];
     await succeed(team, ...applying({ name: 'pod', user: 'root', sidecars }));
     assert.equal(await inside('pod.side', 'id -u'), '1');

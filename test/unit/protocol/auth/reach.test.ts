@@ -462,6 +462,14 @@ describe('what reaches a task', () => {
     assert.deepEqual(records('rows').desired()!.grant, grant);
   });
 
+  it("keeps its own network and its limits when an admin scales its author's file", () => {
+    apply(CI, IMAGE);
+    const { grant } = records().desired()!;
+    apply(FULL_ACCESS, { ...IMAGE, instances: 2 });
+    const { spec, grant: after } = records().desired()!;
+    assert.deepEqual([spec.network, spec.instances, after], ['bridge', 2, grant]);
+  });
+
   it("keeps its author's limits through an edit, unless the edit asks for more", () => {
     apply(CI, IMAGE);
     const { grant } = records().desired()!;
