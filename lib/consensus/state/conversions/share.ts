@@ -1,4 +1,4 @@
-// Limits the dynamic reservations of each team. Apply judges it, because a framework reserves on many agents at once.
+// Limits the dynamic reservations of each team. Apply checks it, because a framework reserves on many agents at once.
 import { remembered, utf8Decode } from '../../../base/primitives/index.js';
 import {
   countOf,

@@ -180,7 +180,11 @@ function specToStore(situation: ApplyContext, submitted: Submitted): Spec {
   const verified = withVerifiedApi(access, submitted.spec);
   const spec = withApiGeneration(apiGeneration, verified, isDerived(submitted) ? stored : undefined);
   const kept = withKeptPrivileges(world, withoutEchoedPorts(world, withKeptTiming(world, spec)));
-  return inOwnNetwork(situation, isDerived(submitted) ? kept : inAuthorsNetwork(access, kept, before), stored);
+  return inOwnNetwork(
+    situation,
+    isDerived(submitted) ? kept : inAuthorsNetwork(access, kept, before),
+    stored,
+  );
 }
 
 function withExposures(

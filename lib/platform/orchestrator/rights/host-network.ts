@@ -1,5 +1,11 @@
 // Keeps the containers of a limited caller out of the host's network.
-import { UNRESTRICTED, isLimited, mayUseHostNetwork, toLaunchGrant, type Access } from '../../../protocol/auth/index.js';
+import {
+  UNRESTRICTED,
+  isLimited,
+  mayUseHostNetwork,
+  toLaunchGrant,
+  type Access,
+} from '../../../protocol/auth/index.js';
 import { TepuiError } from '../../../base/primitives/index.js';
 import { BRIDGE_NETWORK, CLUSTER_NETWORK } from '../../../protocol/wire/index.js';
 import { containersOf, type Spec } from '../../../workloads/spec/index.js';

@@ -197,8 +197,8 @@ describe('the reservations and volumes of teams', function () {
     });
 
     it('is half of what others have not reserved, for all its principals, roles and agents together', async () => {
-      await as('fay').reservations.reserve(agents[0]!, 'farm-1', 'mem:2000');
-      await as('fred').reservations.reserve(agents[1]!, 'farm-2', 'mem:2000');
+      await as('fay').reservations.reserve(agents[0]!, 'farm-1', 'mem:1500');
+      await as('fred').reservations.reserve(agents[1]!, 'farm-2', 'mem:2500');
       await assert.rejects(as('fay').reservations.reserve(agents[0]!, 'farm-3', 'mem:200'), OVER_SHARE);
       await assert.rejects(as('solo').reservations.reserve(agents[0]!, 'farm-4', 'mem:2100'), OVER_SHARE);
       await as('solo').reservations.reserve(agents[0]!, 'farm-4', 'mem:1900');
