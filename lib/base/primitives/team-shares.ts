@@ -11,12 +11,13 @@ export interface TeamShare {
 
 // prettier-ignore
 export const TEAM_SHARES = {
-  // Apply reads these five rows, so a change to them needs a command level.
+  // Apply reads these six rows, so a change to them needs a command level.
   stateBytes: { what: "The state's memory budget", unit: 'fraction', total: null, team: 0.5 },
   workBytes: { what: 'That budget, for locks, frameworks and launches', unit: 'fraction', total: null, team: 0.5625 },
   sessionBytes: { what: 'That budget, for sessions and their unacknowledged results', unit: 'fraction', total: null, team: 0.125 },
   records: { what: "The state's records, and the sessions of each kind", unit: 'fraction', total: null, team: 0.5 },
   frameworks: { what: 'Frameworks', unit: 'count', total: null, team: 12_000 },
+  reservations: { what: 'Dynamic reservations of each resource that no one else has reserved', unit: 'fraction', total: null, team: 0.5 },
 
   schedulers: { what: 'Schedulers, including finished ones', unit: 'count', total: null, team: 10_000 },
   fileMb: { what: "Tasks' files (`files.maxMb`, `files.maxMbPerTeam`)", unit: 'MiB', total: 65_536, team: 16_384 },

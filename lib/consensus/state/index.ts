@@ -8,7 +8,7 @@ export type {
 } from './accept/types.js';
 export type { ExecutorExit, ExecutorName, ExecutorView } from './executors/types.js';
 export { CONVERSIONS_PER_COMMAND } from './conversions/apply.js';
-export { RESERVATION_SHARE, RESERVERS_NAMESPACE, reservingTeams } from './conversions/share.js';
+export { RESERVERS_NAMESPACE, reservingTeams } from './conversions/share.js';
 export { isVolume } from './conversions/draft.js';
 export type { OperationStatusView } from './conversions/types.js';
 export { recordsWriteLimits } from './records/limits.js';

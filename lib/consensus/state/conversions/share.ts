@@ -1,5 +1,5 @@
 // Limits the dynamic reservations of each team. Apply checks it, because a framework reserves on many agents at once.
-import { remembered, utf8Decode } from '../../../base/primitives/index.js';
+import { remembered, utf8Decode, TEAM_SHARES } from '../../../base/primitives/index.js';
 import {
   countOf,
   reservedRole,
@@ -15,7 +15,7 @@ import { refusal } from '../refusals/refusal.js';
 import type { State } from '../state.js';
 
 /** The fraction that a team may reserve of each resource, counting only what no one else has reserved. */
-export const RESERVATION_SHARE = 0.5;
+const RESERVATION_SHARE = TEAM_SHARES.reservations.team;
 /** The limit on a team's distinct reservations and volumes on one agent, which has room for four times as many. */
 const ENTRIES_PER_TEAM = 500;
 

@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { setMaxListeners } from 'node:events';
 import { Socket } from 'node:net';
 import { setImmediate } from 'node:timers/promises';
+import { parseResources, reserve } from '../../../../lib/base/resources/index.js';
 import { parserThread, type OffloadTask } from '../../../../lib/base/offload/index.js';
 import {
   SeededRandom,
@@ -20,7 +21,11 @@ import type { SchedulerCallJob } from '../../../../lib/cluster/master/scheduler/
 import { NO_CONDITIONS } from '../../../../lib/cluster/master/scheduler/transactions.js';
 import { SCHEDULER_LIMITS } from '../../../../lib/cluster/master/scheduler/types.js';
 import { CallerThrottle } from '../../../../lib/cluster/master/throttle/index.js';
-import type { Command, StateLimits } from '../../../../lib/consensus/state/index.js';
+import {
+  RESERVERS_NAMESPACE,
+  type Command,
+  type StateLimits,
+} from '../../../../lib/consensus/state/index.js';
 import { znodeCallerOf } from '../../../../lib/interfaces/api/index.js';
 import { SearchTurns } from '../../../../lib/platform/observe/search/turns.js';
 import { planCreation } from '../../../../lib/platform/schedulers/api/create.js';
@@ -40,7 +45,8 @@ import { quiet } from '../../../support/quiet.js';
 import { WatchRig } from '../../../unit/cluster/coordination/history/watch-rig.js';
 import { LockGroup, type TestCaller } from '../../../unit/cluster/coordination/locks/lock-group.js';
 import { World } from '../../../unit/cluster/master/world.js';
-import { Driver, framework } from '../../../unit/consensus/state/support/driver.js';
+import { reserved } from '../../../unit/consensus/state/support/accepts.js';
+import { A1, Driver, agent, framework } from '../../../unit/consensus/state/support/driver.js';
 import { MEMBERS, MIB, fill, teamPolicy, unless, type Member, type Trials } from './trial.js';
 
 /** A master in virtual time that enforces the policies of two teams. */
@@ -209,6 +215,24 @@ export const IN_PROCESS: Trials<TeamWorld> = {
   },
   frameworks: (world) =>
     fillState(world, {}, TEAM_SHARES.frameworks.team, (n) => framework(`f${n}` as FrameworkId)),
+  reservations(world) {
+    const driver = new Driver();
+    driver.done({ ...agent(), commandVersion: 2, resources: parseResources('cpus:20'), protocol: 1 });
+    const writes = MEMBERS.map((key) => {
+      const value = Buffer.from(JSON.stringify([['r', world.access(key).uidOwnerIn('r')]]));
+      return { namespace: RESERVERS_NAMESPACE, key, expectedVersion: 0, value };
+    });
+    driver.done({ kind: 'records-write', term: 0, writes });
+    return fill(TEAM_SHARES.reservations.team * 20, (principal) => {
+      const cpu = {
+        ...reserved('cpus:1', 'r')[0]!,
+        reservations: [{ type: 'DYNAMIC', role: 'r', principal } as const],
+      };
+      const result = driver.runAs(0, { kind: 'agent-convert', agentId: A1, conversions: [reserve([cpu])] });
+      assert.ok(result.ok || result.code === 'QUOTA_EXCEEDED', JSON.stringify(result));
+      return result.ok;
+    });
+  },
   schedulers(world) {
     const [driver, random] = [new Driver(), new SeededRandom(1)];
     const settings = { roles: ['*'] } as unknown as api.SchedulerSettings;
