@@ -291,7 +291,7 @@ export class RuntimeIsolator implements Isolator {
           : []),
       ].sort(parentsFirst),
       joined,
-      oomScoreAdj: container.launch.oom_score_adj,
+      oomScoreAdj: order.oomScore ?? container.launch.oom_score_adj,
       devices: this.options.devicesOf(container),
       // The path is relative, so the runtime's cgroup is below those that have the container's limits.
       cgroupsPath: runtimeCgroup(container.id),

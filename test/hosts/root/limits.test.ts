@@ -133,6 +133,13 @@ describe('an agent that enforces limits', () => {
     rig.master.kill(plain.task, 0);
   });
 
+  it('gives a borrower that score before its first instruction', async () => {
+    const command = { shell: false, value: 'cat', arguments: ['cat', '/proc/self/oom_score_adj'] };
+    run(rig, 'quick', 'cpus:1;mem:64', '', { command, limits: { mem: { value: Infinity } } });
+    assert.ok(Number(await written(rig, 'quick')) > 900);
+    assert.ok(Number(readControl(`/proc/${rig.supervisorPid()}`, 'oom_score_adj')) < 900);
+  });
+
   it('starts a program without a shell in its cgroups, with its own name and variables', async () => {
     const files = ['/proc/self/cmdline', '/proc/self/environ', '/proc/self/cgroup'];
     const cases = [

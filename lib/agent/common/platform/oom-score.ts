@@ -49,6 +49,14 @@ export function lowerOomScore(pid: number | 'self'): boolean {
   return WANTED.some((score) => score < present && setScore(pid, score));
 }
 
+/** Gives this process a score for its next children to inherit. Returns a function that restores the present one. */
+export function passOnOomScore(score: number | undefined): () => void {
+  const own = score === undefined ? undefined : readScore('self');
+  if (score === undefined || own === undefined) return () => {};
+  setScore('self', score);
+  return () => void setScore('self', own);
+}
+
 /** Sets a process's OOM score, which its later children inherit. Returns whether the score changed. */
 export function replaceOomScore(pid: number, score: number): boolean {
   return readScore(pid) !== score && setScore(pid, score);

@@ -81,6 +81,8 @@ export interface SpawnOrder extends TaskRef, ProcessCommand {
   /** The cgroups, at most seven. The supervisor creates them, and after the exit kills their members and removes them. */
   readonly cgroups?: readonly Cgroup[];
   readonly rlimits?: readonly Rlimit[];
+  /** The `oom_score_adj` with which the process starts. A supervisor of release 0.6.0 ignores it. */
+  readonly oomScore?: number;
   /** Files of network, IPC or UTS namespaces to enter. */
   readonly namespaces?: readonly string[];
   /** The bind mounts, which are made in a new mount namespace. */

@@ -4,6 +4,7 @@ import path from 'node:path';
 import type { Readable } from 'node:stream';
 import { giveRoot, makeRoot, removeFile } from '../../common/confined/index.js';
 import { createCgroup, entryOf } from '../../common/platform/cgroup-files.js';
+import { passOnOomScore } from '../../common/platform/oom-score.js';
 import { posixSpawn } from '../../common/platform/posix-spawn.js';
 import { markProcess } from '../../common/platform/rlimits.js';
 import { throughHelper } from './exec/command.js';
@@ -37,6 +38,7 @@ const FIRST_SPARE_FD = 32;
 export const spawnTask: SpawnTask = (order, events, piping) => {
   const opened: OutputFiles = { written: [], spare: [] };
   const unmark = markProcess(order.mark);
+  const restoreScore = passOnOomScore(order.oomScore);
   try {
     openSandbox(order, piping, opened);
     for (const cgroup of order.cgroups ?? []) createCgroup(cgroup);
@@ -47,6 +49,7 @@ export const spawnTask: SpawnTask = (order, events, piping) => {
     const { code, message } = error as NodeJS.ErrnoException;
     events.onFailed(code ?? 'INVALID', message);
   } finally {
+    restoreScore();
     unmark();
     for (const fd of [...opened.written, ...opened.spare]) fs.closeSync(fd);
   }

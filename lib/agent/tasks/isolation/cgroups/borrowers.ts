@@ -1,6 +1,7 @@
 import { totalmem } from 'node:os';
 import { processesIn } from '../../../common/platform/cgroup-files.js';
 import { replaceOomScore } from '../../../common/platform/oom-score.js';
+import type { SpawnOrder } from '../../supervisor/port.js';
 import { limitOf, requestOf } from '../demand.js';
 import type { Container, Isolator } from '../types.js';
 import type { CgroupsIsolator } from './isolator.js';
@@ -23,6 +24,11 @@ export class MemoryBorrowers implements Isolator {
     this.cgroups = cgroups;
   }
 
+  prepare(container: Container, order: SpawnOrder): SpawnOrder {
+    if (!mayBorrow(container) || this.cgroups.cgroup(container) === undefined) return order;
+    return { ...order, oomScore: scoreWithinRequest(container) };
+  }
+
   update(container: Container): void {
     this.settled.delete(container);
     if (mayBorrow(container)) this.setScore(container, scoreWithinRequest(container));
@@ -41,10 +47,9 @@ export class MemoryBorrowers implements Isolator {
     }
   }
 
-  private setScore(container: Container, least: number): void {
+  private setScore(container: Container, score: number): void {
     const cgroup = this.cgroups.cgroup(container);
     if (cgroup === undefined) return;
-    const score = Math.max(least, container.launch.oom_score_adj ?? 0);
     for (let pass = 0; pass < MOST_PASSES; pass++) {
       const changes = processesIn(cgroup).map((pid) => replaceOomScore(pid, score));
       if (!changes.includes(true)) return;
@@ -60,5 +65,5 @@ function mayBorrow(container: Container): boolean {
 /** Kubernetes's score for a burstable pod: a process that outgrows its request between two checks still goes first. */
 function scoreWithinRequest(container: Container): number {
   const share = Math.ceil((1000 * requestOf(container, 'mem') * MEGABYTE) / totalmem());
-  return Math.max(1, FIRST_TO_GO - share);
+  return Math.max(1, FIRST_TO_GO - share, container.launch.oom_score_adj ?? 0);
 }
