@@ -28,10 +28,10 @@ export function runTool(command: string, args: readonly string[], env = process.
  * Returns the cache directory for `name`. Calls `install` to fill it first, unless an earlier installation has
  * completed.
  */
-export function cached(name: string, install: (directory: string) => void): string {
-  const directory = path.join(CACHE, name.replaceAll(/[^\w.-]+/g, '-'));
+export function cached(name: string, install: (directory: string) => void, cache: string = CACHE): string {
+  const directory = path.join(cache, name.replaceAll(/[^\w.-]+/g, '-'));
   const marker = `${directory}.installed`;
-  mkdirSync(CACHE, { recursive: true });
+  mkdirSync(cache, { recursive: true });
   exclusively(`${directory}.lock`, () => {
     if (existsSync(marker) && existsSync(directory)) return;
     for (const one of [marker, directory]) rmSync(one, { recursive: true, force: true });

@@ -6,11 +6,14 @@ import { debianPackages } from './debian-packages.js';
 
 export const HAPROXY_VERSIONS = ['2.6', '3.0'] as const;
 
+/** HAProxy's own user must reach the program, and root's home directory is closed. */
+const PUBLIC_CACHE = '/var/tmp/tepui-test-programs';
+
 /** Installs that release on first use, and returns the program. */
 export function haproxyProgram(version: (typeof HAPROXY_VERSIONS)[number]): string {
   debianPackages('haproxy');
   if (version === '2.6') return '/usr/sbin/haproxy';
-  return path.join(cached('haproxy-trixie', installFromDebian13), 'haproxy');
+  return path.join(cached('haproxy-trixie', installFromDebian13, PUBLIC_CACHE), 'haproxy');
 }
 
 /** Unpacks Debian 13's HAProxy, which runs with its own loader and libraries, so the host's packages stay as they are. */

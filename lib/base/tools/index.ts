@@ -2,6 +2,7 @@ export { SteadyWork, announceBulkWork } from './bulk-work.js';
 export { clientSocket, lsofAddress, type AcceptedConnection, type LocalSocket } from './client-sockets.js';
 export { toolCounts, type ToolCount } from './counts.js';
 export { ToolError } from './error.js';
+export { haproxyUser } from './haproxy-user.js';
 export { KeyedMutex } from './keyed-mutex.js';
 export { LocalUserGate, resolveLocalUsers } from './local-users.js';
 export { findTool, toolPath } from './path.js';

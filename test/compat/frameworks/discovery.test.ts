@@ -1,5 +1,13 @@
 import assert from 'node:assert/strict';
-import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import {
+  chmodSync,
+  existsSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  writeFileSync,
+} from 'node:fs';
 import { Agent } from 'node:http';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
@@ -210,6 +218,7 @@ describe('discovery on a real cluster', () => {
   it('takes over the HAProxy of a killed load balancer with no failed request, and no other HAProxy', async () => {
     const port = await freePort(11);
     const options = { env: { TMPDIR: mkdtempSync(path.join(tmpdir(), 'lb-')) } };
+    chmodSync(options.env.TMPDIR, 0o755);
     const extra = path.join(cluster.dir, 'extra.cfg');
     const plain = ['lb', '--masters', cluster.grpcAddresses.join(), '--listen', `127.0.0.1:${port}`];
     const args = [...plain, '--include', extra];

@@ -19,6 +19,7 @@ describe("systemd's clean-ups", function () {
   it("leave a load balancer's files in /tmp, also when only its HAProxy still runs", async () => {
     const [directory, other] = [path.join(scratch.path, 'lb'), path.join(scratch.path, 'other')];
     for (const one of [directory, other]) fs.mkdirSync(one);
+    fs.chmodSync(scratch.path, 0o755);
     const options = { program: '/usr/sbin/haproxy', directory, includes: [] };
     const config = `frontend web\n  timeout client 1s\n  bind unix@${directory}/web.sock\n`;
     const script = `

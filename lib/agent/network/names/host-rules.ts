@@ -32,7 +32,9 @@ export function hostRuleset(
   const groups = tasks.length === 0 ? [] : all;
   sets.set('root_only', addressSet(all.flatMap((one) => (one.refusesHostUsers ? one.instances : []))));
   sets.set('listed', addressSet(groups.flatMap(({ instances }) => instances)));
-  const balanced = (tasks.length === 0 ? [] : services)
+  // HAProxy is never root, so `root_only` needs the exception too.
+  const balanced = services
+    .filter(({ refusesHostUsers }) => tasks.length > 0 || refusesHostUsers)
     .flatMap(({ instances }) => instances)
     .flatMap(({ address, balanced }) => (address === '' ? [] : balanced.map((one) => `${address} . ${one}`)));
   sets.set('balanced', {

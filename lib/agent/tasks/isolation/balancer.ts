@@ -1,4 +1,4 @@
-import { raiseCpuPriority, raiseSession } from '../../../base/tools/index.js';
+import { haproxyUser, raiseCpuPriority, raiseSession } from '../../../base/tools/index.js';
 import type { SpawnOrder } from '../supervisor/port.js';
 import { processesIn, readControl } from '../../common/platform/cgroup-files.js';
 import { identityOf, thisPlatform } from '../../common/platform/index.js';
@@ -35,7 +35,7 @@ export class BalancerIsolator implements Isolator {
 
   /**
    * Returns the load balancer's processes. HAProxy does not descend from the leader, so without a cgroup it is found by
-   * the task's mark. Any process can give itself that mark, so the user must match too.
+   * the task's mark. Any process can give itself that mark, so the user must be the leader's or HAProxy's.
    */
   private members(container: Container, leader: number): number[] {
     const cgroup = this.cgroupOf(container);
@@ -45,7 +45,8 @@ export class BalancerIsolator implements Isolator {
     if (identity === undefined) return [];
     // Passing the leader excludes older processes, such as the supervisor, which has the rlimit mark during the spawn.
     const marked = platform.membersOf([{ leader: identity, leaderIsOurs: false, mark: markOf(container) }]);
-    return marked.filter((pid) => realUser(pid) === realUser(leader));
+    const users = [realUser(leader), String(haproxyUser()?.uid)];
+    return marked.filter((pid) => users.includes(realUser(pid)));
   }
 }
 

@@ -3,7 +3,7 @@ import { usualOwnerOf } from '../../../base/primitives/index.js';
 import { parseAddress } from '../../../protocol/net/index.js';
 import type { api } from '../../../protocol/wire/index.js';
 import type { Certificates } from './certificates.js';
-import { withReturnPaths } from './client-address.js';
+import { isTransparent, withReturnPaths } from './client-address.js';
 import { withAvailableIpv6 } from './dual-stack.js';
 import type { Forwarding } from './forwarding.js';
 import { renderConfig, serverName, serverOptions, type HaproxyListener } from './haproxy-config.js';
@@ -121,7 +121,10 @@ export class Balancer {
     try {
       if (plan.https !== undefined) await haproxy.setCertificates(pems);
       const load = (one: BalancerPlan): Promise<void> =>
-        haproxy.load(renderConfig(one, listen.replace(/:\d+$/, ''), haproxy.directory, this.options));
+        haproxy.load(
+          renderConfig(one, listen.replace(/:\d+$/, ''), haproxy.directory, this.options),
+          isTransparent(one),
+        );
       await (this.options.traffic?.load(plan, load) ?? load(plan));
       this.pems = pems;
       this.leaving.clear();

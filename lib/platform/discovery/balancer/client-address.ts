@@ -1,13 +1,12 @@
 // Transparent proxying, for `lb.clientAddress`. It works only for instances on HAProxy's own host, since replies from other
 // hosts would bypass HAProxy.
-import fs from 'node:fs';
 import { isIPv4 } from 'node:net';
 import { subnetHas } from '../../../base/primitives/index.js';
 import { parseAddress } from '../../../protocol/net/index.js';
-import { readReturnPaths } from '../../../base/tools/index.js';
+import { readProcessFile, readReturnPaths } from '../../../base/tools/index.js';
 import type { Backend, BalancerPlan } from './plan.js';
 
-const CAP_NET_ADMIN = 1 << 12;
+const CAP_NET_RAW = 1 << 13;
 /**
  * The client addresses that HAProxy cannot use as a connection's source. No packet from the first two subnets can leave the
  * host, and HAProxy would mistake a 6to4 address for the IPv4 address in it.
@@ -16,16 +15,19 @@ const UNUSABLE_SOURCES = ['0.0.0.0/8', '127.0.0.0/8', '2002::/16'];
 
 let isPrivileged: boolean | undefined;
 
-/** Whether HAProxy can connect from a client's address. It refuses `usesrc` unless it is root, and needs CAP_NET_ADMIN. */
-function mayBindForeignAddresses(): boolean {
-  if (process.platform !== 'linux' || process.getuid?.() !== 0) return false;
-  const [, mask = '0'] = /^CapEff:\s*\w*(\w{4})$/m.exec(fs.readFileSync('/proc/self/status', 'utf8')) ?? [];
-  return (Number.parseInt(mask, 16) & CAP_NET_ADMIN) !== 0;
+/** Whether a process can connect from a client's address, which needs CAP_NET_RAW. */
+export function mayBindForeignAddresses(pid: number | 'self'): boolean {
+  const [, mask = '0'] = /^CapEff:\s*\w*(\w{4})$/m.exec(readProcessFile(pid, 'status')) ?? [];
+  return (Number.parseInt(mask, 16) & CAP_NET_RAW) !== 0;
+}
+
+export function isTransparent({ backends }: BalancerPlan): boolean {
+  return backends.some(({ returnPaths = [] }) => returnPaths.length > 0);
 }
 
 export function withReturnPaths(plan: BalancerPlan): BalancerPlan {
   if (!plan.backends.some((one) => one.keepsClient)) return plan;
-  isPrivileged ??= mayBindForeignAddresses();
+  isPrivileged ??= process.getuid?.() === 0 && mayBindForeignAddresses('self');
   const returnPaths = isPrivileged ? readReturnPaths() : [];
   return { ...plan, backends: plan.backends.map((one) => (one.keepsClient ? { ...one, returnPaths } : one)) };
 }

@@ -1,7 +1,7 @@
 import { spawn, type ChildProcess } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import { closeSync } from 'node:fs';
-import { readdir, rename, rm, writeFile } from 'node:fs/promises';
+import { readdir, readFile, rename, rm } from 'node:fs/promises';
 import { connect } from 'node:net';
 import { availableParallelism } from 'node:os';
 import path from 'node:path';
@@ -9,12 +9,14 @@ import type { Readable } from 'node:stream';
 import { text as readAll } from 'node:stream/consumers';
 import { setTimeout as delay } from 'node:timers/promises';
 import { TepuiError, index } from '../../../base/primitives/index.js';
-import { ToolError, raiseSession, runTool } from '../../../base/tools/index.js';
+import { ToolError, haproxyUser, raiseSession, runTool } from '../../../base/tools/index.js';
 import { lockAgainstAgeing } from './ageing.js';
+import { mayBindForeignAddresses } from './client-address.js';
 import { CERTIFICATE_LIST, listenersIn, REPLACED, type HaproxyListener } from './haproxy-config.js';
 import { argumentsOf, processIdentity, isProcessAlive, type BalancerProcessId } from './process-identity.js';
 import { HOSTS_PER_LINE, quoted } from './syntax.js';
 import { openLogPipe } from './traffic/log-pipe.js';
+import { asHaproxyUser, environmentWithoutSecrets, shareDirectory, workingDirectory, writeForHaproxy } from './unprivileged.js';
 
 export interface HaproxyOptions {
   readonly program: string;
@@ -29,6 +31,8 @@ export interface HaproxyOptions {
 const START_ORPHAN = '"$0" "$@" 3>&- & echo $! >&3';
 const START_LIMIT_MS = 30_000;
 const POLL_MS = 20;
+/** The exit code of `setpriv` if the program does not exist. */
+const NOT_FOUND = '127';
 const COMMAND_LIMIT_MS = 10_000;
 /** The most replaced workers that may stay. Each takes memory, and lives for as long as one of its connections does. */
 export const MOST_OLD_WORKERS = 16;
@@ -51,6 +55,8 @@ export class Haproxy {
     readonly master: BalancerProcessId;
     readonly listeners: readonly HaproxyListener[];
   } | null = null;
+  /** The HAProxy that this one has replaced to gain transparent sockets. It finishes its connections. */
+  private predecessor: BalancerProcessId | null = null;
 
   constructor(options: HaproxyOptions) {
     this.options = options;
@@ -79,9 +85,11 @@ export class Haproxy {
   async findMaster(): Promise<BalancerProcessId | null> {
     const [, pid] = /^(\d+)\s+master\b/m.exec(await this.ask('show proc')) ?? [];
     const master = pid === undefined ? null : processIdentity(Number(pid));
-    return master !== null && argumentsOf(master.pid).some((one) => one.startsWith(this.socket))
-      ? master
-      : null;
+    return master !== null && this.isOwnProcess(master.pid) ? master : null;
+  }
+
+  private isOwnProcess(pid: number): boolean {
+    return argumentsOf(pid).some((one) => one.startsWith(this.socket));
   }
 
   /**
@@ -101,11 +109,11 @@ export class Haproxy {
     const lines: string[] = [];
     for (const [pem, [...hosts]] of hostsByPem) {
       const name = `${createHash('sha256').update(pem).digest('hex').slice(0, 32)}.pem`;
-      await writeFile(path.join(directory, name), pem, { mode: 0o600 });
+      await writeForHaproxy(path.join(directory, name), pem);
       for (let i = 0; i < hosts.length; i += HOSTS_PER_LINE)
         lines.push(`${name} ${hosts.slice(i, i + HOSTS_PER_LINE).join(' ')}\n`);
     }
-    await writeFile(path.join(directory, CERTIFICATE_LIST), lines.join(''));
+    await writeForHaproxy(path.join(directory, CERTIFICATE_LIST), lines.join(''));
   }
 
   /** Deletes the certificates' files, so that private keys are in this directory only while HAProxy loads them. */
@@ -117,8 +125,8 @@ export class Haproxy {
   /** Returns why HAProxy cannot load a certificate, such as a short key, or null if it can. Calls must not overlap. */
   async certificateFault(pem: string): Promise<string | null> {
     const [file, config] = [path.join(this.directory, 'trial.crt'), path.join(this.directory, 'trial.cfg')];
-    await writeFile(file, pem, { mode: 0o600 });
-    await writeFile(config, `frontend trial\n  bind unix@/dev/null ssl crt ${quoted(file)}\n`);
+    await writeForHaproxy(file, pem);
+    await writeForHaproxy(config, `frontend trial\n  bind unix@/dev/null ssl crt ${quoted(file)}\n`);
     try {
       await this.check(['-f', config]);
       return null;
@@ -132,21 +140,31 @@ export class Haproxy {
 
   /**
    * Checks the configuration with `haproxy -c`, and then starts or reloads HAProxy with it. On failure, rejects with CONFIG
-   * and leaves the old configuration in force.
+   * and leaves the old configuration in force. `isTransparent` says that it connects from clients' addresses.
    */
-  async load(config: string): Promise<void> {
-    const { program, includes } = this.options;
+  async load(config: string, isTransparent = false): Promise<void> {
+    const { program } = this.options;
+    const includes = await Promise.all(this.options.includes.map((file, i) => this.readableCopy(file, i)));
     const files = (first: string): string[] => [first, ...includes].flatMap((file) => ['-f', file]);
     this.lockFd ??= lockAgainstAgeing(this.directory);
-    await writeFile(`${this.file}.new`, config + THREAD_LIMIT);
+    await writeForHaproxy(`${this.file}.new`, config + THREAD_LIMIT);
     await this.check(files(`${this.file}.new`)).catch((error: unknown) => {
       throw refusalOf(program, error as NodeJS.ErrnoException & { stderr?: string });
     });
     await rename(`${this.file}.new`, this.file);
     const before = this.running ? await this.workers() : [];
     if (this.running) await this.command(`enable server ${REPLACED}`).catch(() => {});
+    // A reload cannot add a capability, so a second HAProxy starts on the same ports.
+    if (
+      isTransparent &&
+      this.adopted !== null &&
+      this.running &&
+      !mayBindForeignAddresses(this.adopted.master.pid)
+    )
+      [this.predecessor, this.adopted] = [this.adopted.master, null];
+    const argv = [program, '-W', '-S', `${this.socket},mode,600`, ...files(this.file)];
     if (this.running) this.signal('SIGUSR2');
-    else await this.start(['-W', '-S', `${this.socket},mode,600`, ...files(this.file)]);
+    else await this.start(asHaproxyUser(argv, isTransparent));
     for (let waitedMs = 0; this.running && waitedMs < START_LIMIT_MS; waitedMs += POLL_MS) {
       if ((await this.workers()).some((pid) => !before.includes(pid))) return this.endOldestWorkers();
       await delay(POLL_MS);
@@ -157,17 +175,31 @@ export class Haproxy {
     );
   }
 
-  /** Runs `haproxy -c` in the current directory, since the program and the included files may have relative paths. */
+  /** Copies an included file for HAProxy's user. If the file cannot be read, HAProxy gets the original, and reports why. */
+  private async readableCopy(file: string, position: number): Promise<string> {
+    const content = haproxyUser() && (await readFile(file).catch(() => undefined));
+    if (content === undefined) return file;
+    const copy = path.join(this.directory, `include-${position}-${path.basename(file)}`);
+    await writeForHaproxy(copy, content);
+    return copy;
+  }
+
+  /** Runs `haproxy -c` as HAProxy's user, which shows whether that user can read all files. */
   private async check(args: readonly string[]): Promise<void> {
-    await runTool(this.options.program, ['-c', ...args], { cwd: '.', env: { PATH: process.env['PATH'] } });
+    await shareDirectory(this.directory);
+    const [file, ...rest] = asHaproxyUser([this.options.program, '-c', ...args]);
+    await runTool(file!, rest, { cwd: workingDirectory(), env: { PATH: process.env['PATH'] } });
   }
 
   private async endOldestWorkers(): Promise<void> {
+    this.signalPredecessor('SIGUSR1');
     const listing = await this.ask('show proc').catch(() => '');
     const byAge = [...listing.matchAll(/^(\d+)\s+worker\s+(\d+)/gm)]
       .map(([, pid, reloads]) => ({ pid: Number(pid), reloads: Number(reloads) }))
       .sort((a, b) => a.reloads - b.reloads);
-    for (const { pid } of byAge.slice(1 + MOST_OLD_WORKERS)) signalIfAlive(pid, 'SIGTERM');
+    // Root must not signal whatever pid an unprivileged HAProxy names.
+    for (const { pid } of byAge.slice(1 + MOST_OLD_WORKERS))
+      if (haproxyUser() === undefined || this.isOwnProcess(pid)) signalIfAlive(pid, 'SIGTERM');
   }
 
   /** The pids of the workers, the current one first; none while HAProxy starts or reloads. */
@@ -201,11 +233,20 @@ export class Haproxy {
   async stop(graceMs: number): Promise<void> {
     if (this.lockFd !== undefined) closeSync(this.lockFd);
     this.lockFd = undefined;
-    if (!this.running) return;
-    this.signal('SIGUSR1');
-    const timer = setTimeout(() => this.signal('SIGTERM'), graceMs);
-    while (this.running) await delay(POLL_MS);
+    const signalAll = (signal: NodeJS.Signals): void => {
+      this.signal(signal);
+      this.signalPredecessor(signal);
+    };
+    signalAll('SIGUSR1');
+    const timer = setTimeout(() => signalAll('SIGTERM'), graceMs);
+    while (this.running || (this.predecessor !== null && isProcessAlive(this.predecessor)))
+      await delay(POLL_MS);
     clearTimeout(timer);
+  }
+
+  private signalPredecessor(signal: NodeJS.Signals): void {
+    if (this.predecessor !== null && isProcessAlive(this.predecessor))
+      signalIfAlive(this.predecessor.pid, signal);
   }
 
   private signal(signal: NodeJS.Signals): void {
@@ -218,16 +259,17 @@ export class Haproxy {
    * which Ctrl-C does not reach. On Linux it is no descendant of this process either, since an agent that stops a task
    * sends SIGTERM to all descendants.
    */
-  private async start(args: readonly string[]): Promise<void> {
-    const { program, onOutput } = this.options;
+  private async start([program = '', ...args]: readonly string[]): Promise<void> {
+    const { onOutput } = this.options;
+    const options = { detached: true, cwd: workingDirectory(), env: environmentWithoutSecrets() };
     const isOrphan = processIdentity(process.pid) !== null;
     const log = openLogPipe(this.directory);
     const child = isOrphan
       ? spawn('/bin/sh', ['-c', START_ORPHAN, program, ...args], {
           stdio: ['ignore', log ?? 'pipe', 'pipe', 'pipe', this.lockFd],
-          detached: true,
+          ...options,
         })
-      : spawn(program, args, { stdio: ['ignore', log ?? 'pipe', 'pipe'], detached: true });
+      : spawn(program, args, { stdio: ['ignore', log ?? 'pipe', 'pipe'], ...options });
     if (log !== undefined) closeSync(log);
     for (const output of [child.stdout, child.stderr]) output?.setEncoding('utf8').on('data', onOutput);
     child.on('error', (error) => onOutput(`${error.message}\n`));
@@ -257,14 +299,19 @@ export function signalIfAlive(pid: number, signal: NodeJS.Signals): void {
 }
 
 function refusalOf(program: string, error: NodeJS.ErrnoException & { stderr?: string }): TepuiError {
-  if (error.code === 'ENOENT') {
+  const user = haproxyUser();
+  if (error.code === 'ENOENT' && user !== undefined)
+    return new TepuiError('CONFIG', 'root needs setpriv to run HAProxy as another user; install util-linux');
+  if (error.code === 'ENOENT' || String(error.code) === NOT_FOUND) {
     return new TepuiError(
       'CONFIG',
       `${program} was not found; install HAProxy 2.6 or later, or name it with --haproxy`,
     );
   }
-  return new TepuiError(
-    'CONFIG',
-    `HAProxy refuses the configuration: ${error.stderr?.trim() || error.message}`,
-  );
+  const cause = error.stderr?.trim() || error.message;
+  const remedy =
+    user && /permission denied|unable to|cannot open|opening file|failed to open/i.test(cause)
+      ? `; HAProxy runs as uid ${user.uid}, who must be able to read its program and files`
+      : '';
+  return new TepuiError('CONFIG', `HAProxy refuses the configuration: ${cause}${remedy}`);
 }

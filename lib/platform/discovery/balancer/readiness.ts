@@ -1,7 +1,8 @@
 import { once } from 'node:events';
-import { rm } from 'node:fs/promises';
+import { lchown, rm } from 'node:fs/promises';
 import { createServer, type Server } from 'node:http';
 import path from 'node:path';
+import { haproxyUser } from '../../../base/tools/index.js';
 import { formatAddress, listenError } from '../../../protocol/net/index.js';
 import { ipv4OnlyWarning } from './dual-stack.js';
 import { READINESS_SOCKET } from './haproxy-config.js';
@@ -36,6 +37,8 @@ export class Readiness {
     // A killed `tepui lb` leaves its socket.
     await rm(socket, { force: true });
     await once(this.behindHaproxy.listen(socket), 'listening');
+    const user = haproxyUser();
+    if (user !== undefined) await lchown(socket, user.uid, user.gid);
   }
 
   /** Opens the separate port for checks. Rejects with PORT_IN_USE or CONFIG. */

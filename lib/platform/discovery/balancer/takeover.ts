@@ -1,11 +1,11 @@
 // Starts an HAProxy, or takes over the HAProxy that a killed `tepui lb` left. Each HAProxy's private directory has a
 // file `owner.PID.START_TIME` with its settings. A successor renames that file, which only one successor can do.
 import { lstat, mkdtemp, readdir, readFile, readlink, rename, writeFile } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { TepuiError } from '../../../base/primitives/index.js';
 import { Haproxy, type HaproxyOptions } from './haproxy.js';
 import { processIdentity, isProcessAlive, type BalancerProcessId } from './process-identity.js';
+import { parentDirectory } from './unprivileged.js';
 
 export type HaproxySettings = Omit<HaproxyOptions, 'directory'>;
 
@@ -21,7 +21,7 @@ const PREFIX = 'tepui-lb-';
 
 /** Creates a private directory, and returns an HAProxy for it that is not started yet. */
 export async function newHaproxy(settings: HaproxySettings): Promise<Haproxy> {
-  const directory = await mkdtemp(path.join(tmpdir(), PREFIX));
+  const directory = await mkdtemp(path.join(parentDirectory(), PREFIX));
   const self = processIdentity(process.pid);
   if (self !== null) await writeFile(ownerFile(directory, self), await textOf(settings));
   return new Haproxy({ ...settings, directory });
@@ -32,9 +32,9 @@ export async function newHaproxy(settings: HaproxySettings): Promise<Haproxy> {
  * listens there, and rejects with PORT_IN_USE if one does but cannot be taken over.
  */
 export async function takeOver(listen: string, settings: HaproxySettings): Promise<Haproxy | null> {
-  const names = (await readdir(tmpdir()).catch(() => [])).filter((name) => name.startsWith(PREFIX));
+  const names = (await readdir(parentDirectory()).catch(() => [])).filter((name) => name.startsWith(PREFIX));
   const inspected = names.map((name) =>
-    inspect(path.join(tmpdir(), name), listen, settings).catch(() => null),
+    inspect(path.join(parentDirectory(), name), listen, settings).catch(() => null),
   );
   const found = (await Promise.all(inspected)).filter((one) => one !== null);
   if (found.length === 0) return null;
@@ -71,7 +71,7 @@ export async function takeOver(listen: string, settings: HaproxySettings): Promi
 
 async function inspect(directory: string, listen: string, settings: HaproxySettings): Promise<Found | null> {
   const stats = await lstat(directory);
-  if (!stats.isDirectory() || stats.uid !== process.getuid?.() || (stats.mode & 0o077) !== 0) return null;
+  if (!stats.isDirectory() || stats.uid !== process.getuid?.() || (stats.mode & 0o007) !== 0) return null;
   const haproxy = new Haproxy({ ...settings, directory });
   const config = await readFile(haproxy.file, 'utf8');
   if (!config.includes(` bind ${listen}\n`)) return null;

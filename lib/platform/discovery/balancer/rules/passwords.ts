@@ -1,9 +1,10 @@
-import { readFile, rm, writeFile } from 'node:fs/promises';
+import { readFile, rm } from 'node:fs/promises';
 import path from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import type { api } from '../../../../protocol/wire/index.js';
 import { writePrivateFile } from '../private-file.js';
 import { declaredRoutes } from '../routes.js';
+import { writeForHaproxy } from '../unprivileged.js';
 
 /** How long an update of HAProxy waits for new digests. If the masters answer in this time, a password change fails no request. */
 const WAIT_MS = 1000;
@@ -78,7 +79,7 @@ export class Passwords {
         continue;
       }
       const file = path.join(this.options.directory, `${value.salt}.digests`);
-      if (!this.files.has(file)) await writeFile(file, `${value.digests.join('\n')}\n`, { mode: 0o600 });
+      if (!this.files.has(file)) await writeForHaproxy(file, `${value.digests.join('\n')}\n`);
       files.add(file);
       lists.set(secret, { file, salt: value.salt });
     }
