@@ -1,10 +1,13 @@
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import com.datastax.driver.core.Cluster;
+import com.datastax.driver.core.RemoteEndpointAwareJdkSSLOptions;
 import com.datastax.driver.core.Row;
 import com.datastax.driver.core.Session;
 import com.sun.net.httpserver.HttpExchange;
 import com.sun.net.httpserver.HttpServer;
+import com.sun.net.httpserver.HttpsConfigurator;
+import com.sun.net.httpserver.HttpsServer;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
@@ -16,6 +19,7 @@ import java.security.MessageDigest;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import javax.net.ssl.SSLContext;
 import org.apache.cassandra.auth.AllowAllAuthenticator;
 import org.apache.cassandra.auth.AuthenticatedUser;
 import org.apache.cassandra.auth.PasswordAuthenticator;
@@ -23,6 +27,7 @@ import org.apache.cassandra.config.DatabaseDescriptor;
 import org.apache.cassandra.db.SystemKeyspace;
 import org.apache.cassandra.exceptions.AuthenticationException;
 import org.apache.cassandra.locator.InetAddressAndPort;
+import org.apache.cassandra.security.PEMBasedSslContextFactory;
 import org.apache.cassandra.service.CassandraDaemon;
 import org.apache.cassandra.service.ClientState;
 import org.apache.cassandra.transport.messages.AuthenticateMessage;
@@ -36,6 +41,7 @@ public final class Node {
   private static final String USER = "cassandra";
   /** Empty with auth=false. */
   private static final String PASSWORD = System.getenv().getOrDefault("PASSWORD", "");
+  private static final boolean HAS_TLS = Boolean.parseBoolean(System.getenv("CLIENT_TLS"));
 
   private Node() {}
 
@@ -79,10 +85,21 @@ public final class Node {
       System.exit(1);
     }
     Files.writeString(JOINED, "");
-    int port = Integer.parseInt(System.getenv("PORT_ADMIN"));
-    HttpServer server = HttpServer.create(new InetSocketAddress(HOST, port), 0);
+    HttpServer server = HAS_TLS ? newHttpsServer() : HttpServer.create();
+    server.bind(new InetSocketAddress(HOST, Integer.parseInt(System.getenv("PORT_ADMIN"))), 0);
     server.createContext("/repair", Node::repair);
     server.start();
+  }
+
+  private static HttpServer newHttpsServer() throws IOException {
+    HttpsServer server = HttpsServer.create();
+    server.setHttpsConfigurator(new HttpsConfigurator(tls()));
+    return server;
+  }
+
+  private static SSLContext tls() throws IOException {
+    return new PEMBasedSslContextFactory(
+        Map.of("keystore", "tls.pem", "truststore", "tls.pem")).createJSSESslContext(true);
   }
 
   private static boolean isOpen(InetSocketAddress address) {
@@ -95,9 +112,13 @@ public final class Node {
   }
 
   /** A node that owns tokens, but is none of the other instances, is this one's predecessor. */
-  private static void replaceLostNode(InetSocketAddress member, List<String> others) {
+  private static void replaceLostNode(InetSocketAddress member, List<String> others)
+      throws IOException {
     Cluster.Builder builder = Cluster.builder().withoutMetrics()
         .withCredentials(USER, PASSWORD).addContactPointsWithPorts(member);
+    if (HAS_TLS) {
+      builder.withSSL(RemoteEndpointAwareJdkSSLOptions.builder().withSSLContext(tls()).build());
+    }
     try (Cluster cluster = builder.build(); Session session = cluster.connect()) {
       for (Row row : session.execute("SELECT peer, peer_port, tokens FROM system.peers_v2")) {
         String address = row.getInet(0).getHostAddress() + ":" + row.getInt(1);

@@ -1,5 +1,5 @@
 name: cassandra
-version: 1.2.0
+version: 1.3.0
 description: An Apache Cassandra ring, with scheduled repairs
 
 parameters:
@@ -19,6 +19,12 @@ parameters:
     upgradeDefault: false
     change: stopped
     description: Whether clients need the generated password, and nodes the generated certificate. Off in older installations.
+  tls:
+    type: boolean
+    default: ${{ params.auth }}
+    upgradeDefault: false
+    change: stopped
+    description: Whether clients and the repair job connect with TLS. Off in older installations.
   repairSchedule:
     default: 0 2 * * 0
     pattern: '[\w*/,:. -]*'
@@ -38,11 +44,12 @@ services:
     mem: '${{ params.heap | times: 1.5 | ceil | plus: 640 }}'
     env:
       HEAP_MB: ${{ params.heap }}
+      CLIENT_TLS: ${{ params.tls }}
       RING_DELAY_MS: '${{ params.ringDelay | times: 1000 }}'
     secrets:
       JMX_PASSWORD: packages/${{ name }}/jmx
       PASSWORD: '${% if params.auth %}packages/${{ name }}/password${% endif %}'
-    secretFiles: { when: params.auth, tls.pem: 'packages/${{ name }}/tls' }
+    secretFiles: { when: params.auth or params.tls, tls.pem: 'packages/${{ name }}/tls' }
     command: exec sh start.sh
     files:
       - { path: jmx.password, content: "cassandra ${{ 'JMX_PASSWORD' | secret }}" }
@@ -76,6 +83,7 @@ jobs:
     env:
       NODES: "${{ 'node' | endpoints: 'admin' }}"
     secrets: { when: params.auth, PASSWORD: 'packages/${{ name }}/password' }
+    secretFiles: { when: params.tls, tls.pem: 'packages/${{ name }}/tls' }
     command: exec "$JAVA" -Xmx64m -XX:TieredStopAtLevel=1 -XX:+UseSerialGC Repair.java
     files:
       - { path: Repair.java, from: Repair.java, template: false }
@@ -89,6 +97,13 @@ commands:
     description: Runs nodetool with your arguments on the first ready node
     steps:
       - { exec: node, command: 'exec sh nodetool.sh -pp "$@"' }
+  certificate:
+    when: params.tls
+    description: Prints the certificate that clients must trust
+    steps:
+      - exec: node
+        on: any
+        command: sed -n '/BEGIN CERT/,/END CERT/p' tls.pem
   password:
     when: params.auth
     description: Prints the password of the user `cassandra`

@@ -1,5 +1,5 @@
 name: kafka
-version: 1.1.0
+version: 1.2.0
 description: Apache Kafka brokers, with KRaft or on Tepui's ZooKeeper port
 
 parameters:
@@ -31,6 +31,12 @@ parameters:
     upgradeDefault: false
     change: stopped
     description: Whether clients and other brokers need the generated password. Off in older installations.
+  tls:
+    type: boolean
+    default: ${{ params.auth }}
+    upgradeDefault: false
+    change: stopped
+    description: Whether all connections use TLS, with the generated certificate. Off in older installations.
   properties:
     type: list
     default: ''
@@ -43,7 +49,9 @@ assert:
 
 java: { min: 11, max: 21 }
 zookeeper: ${{ params.metadata == 'zookeeper' }}
-generatedSecrets: { when: params.auth, password: token }
+generatedSecrets:
+  password: ${% if params.auth %}token${% endif %}
+  tls: ${% if params.tls %}certificate${% endif %}
 software:
   kafka:
     maven:
@@ -61,6 +69,7 @@ services:
       HEAP_MB: ${{ params.heap }}
       CLUSTER_ID: "${{ id | slice: 0, 21 | append: 'A' }}"
     secrets: { when: params.auth, PASSWORD: 'packages/${{ name }}/password' }
+    secretFiles: { when: params.tls, tls.pem: 'packages/${{ name }}/tls' }
     command: exec sh start.sh
     files:
       - { path: start.sh, from: start.sh, template: false }
@@ -98,6 +107,13 @@ commands:
     description: Spreads the partitions of the topics that you name, or of all, over all brokers
     steps:
       - { exec: broker, command: 'exec sh rebalance.sh ${{ params.brokers }} "$@"' }
+  certificate:
+    when: params.tls
+    description: Prints the certificate that clients must trust
+    steps:
+      - exec: broker
+        on: any
+        command: sed -n '/BEGIN CERT/,/END CERT/p' tls.pem
   password:
     when: params.auth
     description: Prints the password of the user `kafka`

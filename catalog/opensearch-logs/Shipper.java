@@ -1,6 +1,7 @@
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static java.nio.file.LinkOption.NOFOLLOW_LINKS;
 
+import java.io.ByteArrayInputStream;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.OutputStream;
@@ -14,6 +15,9 @@ import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
 import java.nio.file.StandardOpenOption;
 import java.nio.file.attribute.BasicFileAttributes;
+import java.security.GeneralSecurityException;
+import java.security.KeyStore;
+import java.security.cert.CertificateFactory;
 import java.time.Instant;
 import java.time.LocalDate;
 import java.time.ZoneOffset;
@@ -25,6 +29,9 @@ import java.util.List;
 import java.util.Properties;
 import java.util.Set;
 import java.util.UUID;
+import javax.net.ssl.HttpsURLConnection;
+import javax.net.ssl.SSLContext;
+import javax.net.ssl.TrustManagerFactory;
 
 /** Sends the lines of stdout and stderr in each sandbox of this agent to OpenSearch. */
 public final class Shipper {
@@ -33,6 +40,8 @@ public final class Shipper {
   private static final String HOST = System.getenv("HOST");
   private static final String LOGIN = "Basic " + Base64.getEncoder().encodeToString(
       ("opensearch:" + System.getenv().getOrDefault("PASSWORD", "")).getBytes(UTF_8));
+  private static final Path TLS = Path.of("tls.pem");
+  private static final String SCHEME = Files.exists(TLS) ? "https://" : "http://";
   /** The sandboxes of this service's instances, past and present. */
   private static final String OWN = System.getenv("TEPUI_SERVICE").replace('/', '_') + ".";
 
@@ -49,7 +58,11 @@ public final class Shipper {
   private Shipper() {}
 
   /** Runs until it is stopped. While OpenSearch is down, the lines wait in their files. */
-  public static void main(String[] args) throws IOException, InterruptedException {
+  public static void main(String[] args)
+      throws GeneralSecurityException, IOException, InterruptedException {
+    if (Files.exists(TLS)) {
+      trustOnly(TLS);
+    }
     inheritOffsets();
     LocalDate prepared = null;
     String lastError = "";
@@ -245,9 +258,25 @@ public final class Shipper {
     return nodes[Math.floorMod(node, nodes.length)];
   }
 
+  /** Trusts only the installation's certificate, so a server's address need not be in it. */
+  private static void trustOnly(Path file) throws GeneralSecurityException, IOException {
+    String pem = Files.readString(file);
+    byte[] certificate = pem.substring(pem.indexOf("-----BEGIN CERTIFICATE")).getBytes(UTF_8);
+    KeyStore store = KeyStore.getInstance("JKS");
+    store.load(null, null);
+    store.setCertificateEntry("server", CertificateFactory.getInstance("X.509")
+        .generateCertificate(new ByteArrayInputStream(certificate)));
+    TrustManagerFactory trust = TrustManagerFactory.getInstance("PKIX");
+    trust.init(store);
+    SSLContext context = SSLContext.getInstance("TLS");
+    context.init(null, trust.getTrustManagers(), null);
+    HttpsURLConnection.setDefaultSSLSocketFactory(context.getSocketFactory());
+    HttpsURLConnection.setDefaultHostnameVerifier((host, session) -> true);
+  }
+
   private static String request(String method, String path, String body) throws IOException {
     HttpURLConnection http =
-        (HttpURLConnection) URI.create("http://" + address() + path).toURL().openConnection();
+        (HttpURLConnection) URI.create(SCHEME + address() + path).toURL().openConnection();
     http.setRequestMethod(method);
     http.setRequestProperty("Authorization", LOGIN);
     http.setConnectTimeout(5000);

@@ -1,5 +1,5 @@
 name: opensearch-logs
-version: 1.3.0
+version: 1.4.0
 description: Ships the stdout and stderr of all tasks into OpenSearch
 
 parameters:
@@ -12,6 +12,11 @@ parameters:
     default: true
     upgradeDefault: false
     description: The parameter `auth` of that OpenSearch. Off in older installations.
+  opensearchTls:
+    type: boolean
+    default: ${{ params.opensearchAuth }}
+    upgradeDefault: false
+    description: The parameter `tls` of that OpenSearch. Off in older installations.
   index:
     default: task-logs
     pattern: '[a-z][a-z0-9_-]*'
@@ -33,6 +38,7 @@ services:
       INDEX: ${{ params.index }}
       DAYS: ${{ params.days }}
     secrets: { when: params.opensearchAuth, PASSWORD: 'packages/${{ params.opensearch }}/password' }
+    secretFiles: { when: params.opensearchTls, tls.pem: 'packages/${{ params.opensearch }}/tls' }
     command: rm -f connected && exec "$JAVA" -Xmx64m -XX:TieredStopAtLevel=1 -XX:+UseSerialGC -XX:+ExitOnOutOfMemoryError Shipper.java
     lookups:
       nodes: { service: '${{ params.opensearch }}/node', port: http, optional: true }
@@ -44,4 +50,4 @@ services:
     ready: { command: test -e connected }
 
 client: |
-  curl ${% if params.opensearchAuth %}-u "opensearch:$(tepui catalog run ${{ params.opensearch }} password)" ${% endif %}'http://${{ params.opensearch | prepend: '/' | append: '/node' | endpoints: 'http' | split: ',' | first }}/${{ params.index }}-*/_search?q=message:error&pretty'
+  curl ${% if params.opensearchAuth %}-u "opensearch:$(tepui catalog run ${{ params.opensearch }} password)" ${% endif %}${% assign address = params.opensearch | prepend: '/' | append: '/node' | endpoints: 'http' | split: ',' | first %}${% if params.opensearchTls %}--cacert <(tepui catalog run ${{ params.opensearch }} certificate) --connect-to ::${{ address }} 'https://tepui.internal${% else %}'http://${{ address }}${% endif %}/${{ params.index }}-*/_search?q=message:error&pretty'

@@ -1,5 +1,5 @@
 name: opensearch
-version: 1.1.0
+version: 1.2.0
 description: An OpenSearch cluster
 
 parameters:
@@ -20,6 +20,12 @@ parameters:
     upgradeDefault: false
     change: stopped
     description: Whether clients and other nodes need the generated password. Off in older installations.
+  tls:
+    type: boolean
+    default: ${{ params.auth }}
+    upgradeDefault: false
+    change: stopped
+    description: Whether all connections use TLS, with the generated certificate. Off in older installations.
   mmap:
     type: boolean
     default: false
@@ -28,10 +34,17 @@ parameters:
 assert:
   - that: params.managers <= params.nodes
     else: managers cannot exceed nodes
+  - when: params.tls
+    that: params.version contains '2.19.'
+    else: tls needs OpenSearch 2.19; for an earlier version, add --set tls=false
 
 java: { min: 11, max: 21 }
+programs:
+  - { when: params.tls, name: curl, else: 'Install it there, as with `apt-get install curl`' }
 allowRoot: false
-generatedSecrets: { when: params.auth, password: token }
+generatedSecrets:
+  password: ${% if params.auth %}token${% endif %}
+  tls: ${% if params.tls %}certificate${% endif %}
 software:
   opensearch:
     conda: ['opensearch=${{ params.version }}']
@@ -48,12 +61,15 @@ services:
     env:
       HEAP_MB: ${{ params.heap }}
       VERSION: ${{ params.version }}
-    secrets: { when: params.auth, PASSWORD: 'packages/${{ name }}/password' }
+    secrets:
+      PASSWORD: ${% if params.auth %}packages/${{ name }}/password${% endif %}
+      TLS: ${% if params.tls %}packages/${{ name }}/tls${% endif %}
     command: exec bash start.sh
     files:
       - { path: start.sh, from: start.sh, template: false }
       - { path: health.sh, from: health.sh, template: false }
       - { path: PasswordPlugin.java, from: PasswordPlugin.java, template: false }
+      - { when: params.tls, path: TlsPlugin.java, from: TlsPlugin.java, template: false }
       - { path: config/log4j2.properties, from: log4j2.properties, template: false }
       - { path: config/opensearch.yml, from: opensearch.yml.liquid }
     ports: [http, transport]
@@ -73,6 +89,13 @@ services:
     update: { deadline: 30m }
 
 commands:
+  certificate:
+    when: params.tls
+    description: Prints the certificate that clients must trust
+    steps:
+      - exec: node
+        on: any
+        command: cat certificate.pem
   password:
     when: params.auth
     description: Prints the password of the user `opensearch`
@@ -90,4 +113,4 @@ note: >-
   ${% unless params.auth %}Warning: whoever reaches these servers can read and change all data.
   catalog/opensearch/README.md#access says how to require a password.${% endunless %}
 client: |
-  curl ${% if params.auth %}-u "opensearch:$(tepui catalog run ${{ name }} password)" ${% endif %}'http://${{ 'node' | endpoints: 'http' | split: ',' | first }}/_cat/nodes?v'
+  curl ${% if params.auth %}-u "opensearch:$(tepui catalog run ${{ name }} password)" ${% endif %}${% assign address = 'node' | endpoints: 'http' | split: ',' | first %}${% if params.tls %}--cacert <(tepui catalog run ${{ name }} certificate) --connect-to ::${{ address }} 'https://tepui.internal${% else %}'http://${{ address }}${% endif %}/_cat/nodes?v'

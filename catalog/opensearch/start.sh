@@ -16,12 +16,18 @@ rm -f recovered
 } >config/jvm.options
 OPENSEARCH_JAVA_HOME=${JAVA_HOME:-$(dirname "$(dirname "$(readlink -f "$(command -v java)")")")}
 export OPENSEARCH_JAVA_HOME OPENSEARCH_PATH_CONF=$PWD/config OPENSEARCH_TMPDIR=$PWD/tmp
-if [ -n "${PASSWORD:-}" ]; then
-  tools=$OPENSEARCH_JAVA_HOME/bin plugin=$home/plugins/password
-  mkdir -p classes "$plugin"
-  "$tools/javac" -J-XX:TieredStopAtLevel=1 -J-XX:+UseSerialGC -proc:none -cp "$home/lib/*" -d classes PasswordPlugin.java
-  "$tools/jar" cf "$plugin/password.jar" -C classes .
-  printf '%s\n' name=password 'description=Requires a password' version=1 classname=PasswordPlugin \
+# Takes the plugin's name, class and description.
+add_plugin() {
+  local tools=$OPENSEARCH_JAVA_HOME/bin plugin=$home/plugins/$1
+  mkdir -p "classes/$1" "$plugin"
+  "$tools/javac" -J-XX:TieredStopAtLevel=1 -J-XX:+UseSerialGC -proc:none -cp "$home/lib/*" -d "classes/$1" "$2.java"
+  "$tools/jar" cf "$plugin/$1.jar" -C "classes/$1" .
+  printf '%s\n' "name=$1" "description=$3" version=1 "classname=$2" \
     java.version=11 "opensearch.version=$VERSION" >"$plugin/plugin-descriptor.properties"
+}
+if [ -n "${PASSWORD:-}" ]; then add_plugin password PasswordPlugin 'Requires a password'; fi
+if [ -n "${TLS:-}" ]; then
+  printf '%s\n' "$TLS" | sed -n '/BEGIN CERT/,/END CERT/p' >certificate.pem
+  add_plugin tls TlsPlugin 'Provides the certificate'
 fi
 exec bash "$home/bin/opensearch" "-Epath.data=$(readlink -f data)" "-Epath.logs=$PWD/logs"

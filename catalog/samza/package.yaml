@@ -1,5 +1,5 @@
 name: samza
-version: 1.1.0
+version: 1.2.0
 description: The processors of one Apache Samza job, which read Kafka and coordinate on Tepui's ZooKeeper port
 
 parameters:
@@ -13,6 +13,11 @@ parameters:
     default: true
     upgradeDefault: false
     description: The parameter `auth` of that Kafka. Off in older installations.
+  kafkaTls:
+    type: boolean
+    default: ${{ params.kafkaAuth }}
+    upgradeDefault: false
+    description: The parameter `tls` of that Kafka. Off in older installations.
   processors:
     {
       type: integer,
@@ -56,6 +61,7 @@ services:
     mem: '${{ params.heap | plus: 256 }}'
     env: { HEAP_MB: '${{ params.heap }}' }
     secrets: { when: params.kafkaAuth, KAFKA_PASSWORD: 'packages/${{ params.kafka }}/password' }
+    secretFiles: { when: params.kafkaTls, kafka.pem: 'packages/${{ params.kafka }}/tls' }
     command: exec sh start.sh
     uris:
       - { uri: '${{ params.jar }}', path: job.jar, extract: false }

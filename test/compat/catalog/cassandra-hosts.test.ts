@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import { writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { Program } from '../../support/program.js';
 import { assertHasAll, describeHostLoss } from './host-loss.js';
@@ -33,7 +34,9 @@ describeHostLoss(site, {
       'CREATE TABLE shop.items (k int PRIMARY KEY)',
     );
     const nodes = (await site.status('cassandra')).endpoints['cql']!.split(',');
-    const main = [path.join(PROGRAMS, 'CqlWriter.java'), await site.password('cassandra'), ...nodes];
+    const trusted = path.join(site.dir, 'cassandra.pem');
+    writeFileSync(trusted, await site.certificate('cassandra'));
+    const main = [path.join(PROGRAMS, 'CqlWriter.java'), trusted, await site.password('cassandra'), ...nodes];
     const writer = new Program('java', [...SMALL_JVM, '-cp', unpackJars(site.dir, 'cassandra'), ...main]);
     await writer.next('written');
     return {

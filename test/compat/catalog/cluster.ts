@@ -68,6 +68,10 @@ export class PackageCluster extends DevCluster {
     return this.tepui('catalog', 'run', name, command, '--', ...args);
   }
 
+  certificate(name: string): Promise<string> {
+    return this.run(name, 'certificate');
+  }
+
   async password(name: string): Promise<string> {
     return (await this.run(name, 'password')).trim();
   }

@@ -17,6 +17,7 @@ describeHostLoss(site, {
       site.dir,
       (await site.status('kafka')).endpoints['bootstrap']!,
       await site.password('kafka'),
+      await site.certificate('kafka'),
     );
     return { acknowledged: () => acknowledged(producer), stop: () => producer.kill() };
   },

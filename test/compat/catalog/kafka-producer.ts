@@ -7,13 +7,23 @@ import { SMALL_JVM, unpackJars } from './jar.js';
 export const FEW_PARTITIONS = 'properties=offsets.topic.num.partitions=3,num.partitions=3';
 
 /** Kafka's VerifiableProducer, which sends 0, 1, 2, … to `numbers` with acks=all, and prints what became of each. */
-export function startProducer(dir: string, bootstrap: string, password: string): Program {
+export function startProducer(
+  dir: string,
+  bootstrap: string,
+  password: string,
+  certificate: string,
+): Program {
   const config = path.join(dir, 'producer.properties');
+  const trusted = path.join(dir, 'kafka.pem');
+  writeFileSync(trusted, certificate);
   const login = `org.apache.kafka.common.security.plain.PlainLoginModule required username="kafka" password="${password}";`;
   const settings = [
     'retries=1000',
     'enable.idempotence=true',
-    'security.protocol=SASL_PLAINTEXT',
+    'security.protocol=SASL_SSL',
+    'ssl.truststore.type=PEM',
+    `ssl.truststore.location=${trusted}`,
+    'ssl.endpoint.identification.algorithm=',
     'sasl.mechanism=PLAIN',
   ];
   writeFileSync(config, [...settings, `sasl.jaas.config=${login}`].join('\n'));

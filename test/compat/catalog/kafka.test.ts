@@ -30,6 +30,7 @@ describe('kafka with three KRaft brokers', () => {
       cluster.dir,
       (await cluster.endpoints('kafka'))['bootstrap']!,
       await cluster.password('kafka'),
+      await cluster.certificate('kafka'),
     );
     await moreAreAcknowledged();
   });

@@ -18,6 +18,7 @@ const DOWNLOADS: Readonly<Record<string, readonly string[]>> = {
     'cassandra',
     'spark --set libraries=org.apache.spark:spark-sql-kafka-0-10_2.12:3.5.7,com.datastax.spark:spark-cassandra-connector-assembly_2.12:3.5.1',
   ],
+  tls: ['kafka', 'cassandra', 'opensearch'],
   samza: ['kafka', 'samza --set jar=/job.jar --set class=Job'],
 };
 

@@ -6,6 +6,7 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import type { DaemonHost } from '../../../chaos/hosts/server.js';
 import { assertHasAll, describeHostLoss, until } from './host-loss.js';
+import { requestOverTls } from './https-request.js';
 import { PackageSite } from './package-site.js';
 
 const PACKAGE = fileURLToPath(new URL('../../../../catalog/opensearch', import.meta.url));
@@ -50,21 +51,22 @@ class SiteWithRoutedLoopback extends PackageSite {
 const site = HAS_ENOUGH_FILES ? new PackageSite() : new SiteWithRoutedLoopback();
 let addresses: string[];
 let authorization: string;
+let certificate: string;
 
 /** Tries the last node that answered, and then the next, as OpenSearch's clients do. */
 async function request(method: string, route: string, body?: object): Promise<string> {
   const [address] = addresses;
-  const response = await fetch(`http://${address}${route}`, {
+  const { status, text } = await requestOverTls(address!, certificate, {
     method,
-    headers: { 'content-type': 'application/json', authorization },
-    body: body ? JSON.stringify(body) : null,
+    path: route,
+    authorization,
+    body,
     signal: AbortSignal.timeout(20_000),
   }).catch((error: unknown) => {
     addresses = [...addresses.filter((one) => one !== address), address!];
     throw error;
   });
-  const text = await response.text();
-  assert.ok(response.ok, text);
+  assert.ok(status < 300, text);
   return text;
 }
 
@@ -83,6 +85,7 @@ describeHostLoss(site, {
   async startWriter() {
     addresses = (await site.status('opensearch')).endpoints['http']!.split(',');
     authorization = `Basic ${btoa(`opensearch:${await site.password('opensearch')}`)}`;
+    certificate = await site.certificate('opensearch');
     await request('PUT', '/notes?wait_for_active_shards=all', { settings: { number_of_shards: 3 } });
     const written: string[] = [];
     const stopping = new AbortController();

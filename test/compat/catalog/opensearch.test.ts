@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { eventually } from '../../support/eventually.js';
 import { PackageCluster, TIMEOUT_MS } from './cluster.js';
+import { requestOverTls } from './https-request.js';
 
 const POLL_MS = 500;
 
@@ -12,19 +13,18 @@ describe('opensearch with two nodes', () => {
   let cluster: PackageCluster;
   let addresses: string[];
   let authorization: string;
+  let certificate: string;
   before(async () => (cluster = await PackageCluster.start({ agents: 1 })));
   after(() => cluster.stop());
 
   async function request(method: string, path: string, body?: object): Promise<string> {
-    // No `connection: close`: Node's fetch then drops the end of a large compressed answer, which has arrived whole.
-    const headers = { 'content-type': 'application/json', authorization };
-    const response = await fetch(`http://${addresses[1]}${path}`, {
+    const { status, text } = await requestOverTls(addresses[1]!, certificate, {
       method,
-      headers,
-      body: body ? JSON.stringify(body) : null,
+      path,
+      authorization,
+      body,
     });
-    const text = await response.text();
-    assert.ok(response.ok, text);
+    assert.ok(status < 300, text);
     return text;
   }
   const nodes = () => request('GET', '/_cat/nodes?h=name,id&full_id&s=name');
@@ -37,15 +37,18 @@ describe('opensearch with two nodes', () => {
     await cluster.install('opensearch', 'nodes=2', 'user=nobody');
     addresses = (await cluster.endpoints('opensearch'))['http']!.split(',');
     authorization = `Basic ${btoa(`opensearch:${await cluster.password('opensearch')}`)}`;
+    certificate = await cluster.certificate('opensearch');
     assert.match(await nodes(), /^node-0 .*\nnode-1 /);
     for (let i = 0; i < 20; i++) await request('PUT', `/notes/_doc/${i}`, { text: `hello ${i}` });
     assert.equal(await found(), 20);
   });
 
   it('answers no client without the password', async () => {
-    for (const headers of [{}, { authorization: `Basic ${btoa('opensearch:')}` }] as Record<string, string>[])
-      for (const route of ['/', '/notes/_search'])
-        assert.equal((await fetch(`http://${addresses[0]}${route}`, { headers })).status, 401, route);
+    for (const login of ['', `Basic ${btoa('opensearch:')}`])
+      for (const path of ['/', '/notes/_search']) {
+        const { status } = await requestOverTls(addresses[0]!, certificate, { path, authorization: login });
+        assert.equal(status, 401, path);
+      }
   });
 
   it('passes the checks that OpenSearch enforces on other addresses than loopback, if the host allows enough files', async () => {

@@ -45,6 +45,10 @@ export class PackageSite extends NetworkSite {
     return this.tepui('catalog', 'run', name, command, '--', ...args);
   }
 
+  certificate(name: string): Promise<string> {
+    return this.run(name, 'certificate');
+  }
+
   async password(name: string): Promise<string> {
     return (await this.run(name, 'password')).trim();
   }

@@ -59,7 +59,7 @@ export async function selfSignedServer(host: string, nowMs: number): Promise<{ c
 }
 
 /**
- * Creates a self-signed certificate and its key, like `selfSignedServer`. The certificate names no host, and is valid
+ * Creates a self-signed certificate and its key, like `selfSignedServer`. The certificate names no real host, and is valid
  * for both TLS clients and servers.
  */
 export async function selfSignedPeer(nowMs: number, pair?: KeyPair): Promise<{ cert: string; key: string }> {

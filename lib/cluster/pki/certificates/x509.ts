@@ -65,7 +65,7 @@ export function signServer(host: string, signing: Signing): Promise<string> {
 }
 
 /**
- * Signs a certificate that is valid for both TLS clients and servers, and names no host. It is for a package's
+ * Signs a certificate that is valid for both TLS clients and servers, and names no real host. It is for a package's
  * programs, which share one key, and for the streams of volume copies, where each agent has its own key that its peers
  * pin.
  */
@@ -75,6 +75,8 @@ export function signPeer(signing: Signing): Promise<string> {
     new x509.BasicConstraintsExtension(false, undefined, true),
     new x509.KeyUsagesExtension(x509.KeyUsageFlags.digitalSignature, true),
     new x509.ExtendedKeyUsageExtension([serverAuth, clientAuth]),
+    // Some clients cannot verify a certificate without checking a name.
+    new x509.SubjectAlternativeNameExtension([{ type: 'dns', value: 'tepui.internal' }]),
   ]);
 }
 

@@ -51,15 +51,16 @@ async function checkAgents(
 }
 
 /** A secret that exists is kept: running tasks use it, or the user has chosen it. */
-async function generateTokens(names: readonly string[], signal: AbortSignal): Promise<void> {
-  for (const name of names) {
-    const digits = Array.from(crypto.getRandomValues(new Uint8Array(64)), (byte) => (byte % 16).toString(16));
-    await call('Secrets/CreateSecret', { name, value: btoa(digits.join('')) }, signal).catch(
-      (error: unknown) => {
-        if (asApiError(error).code !== 'SECRET_EXISTS') throw error;
-      },
-    );
-  }
+async function createSecrets({ tokens, certificates }: api.InstallPlan, signal: AbortSignal): Promise<void> {
+  const values = [...tokens.map((name) => [name, newToken()] as const), ...Object.entries(certificates)];
+  for (const [name, value] of values)
+    await call('Secrets/CreateSecret', { name, value: btoa(value) }, signal).catch((error: unknown) => {
+      if (asApiError(error).code !== 'SECRET_EXISTS') throw error;
+    });
+}
+
+function newToken(): string {
+  return Array.from(crypto.getRandomValues(new Uint8Array(64)), (byte) => (byte % 16).toString(16)).join('');
 }
 
 /** A dry run. Throws an ApiError. */
@@ -90,7 +91,7 @@ export async function install(
     report('Checking the agents');
     await checkAgents(plan, signal);
   }
-  await generateTokens(plan.tokens, signal);
+  await createSecrets(plan, signal);
   for (let stage = 1; ; stage++) {
     const { specs, last, manager } = await call('Catalog/PlanInstall', { ...request, stage }, signal);
     const { changes } = await call(

@@ -1,4 +1,4 @@
-// Findings about installed packages that lack a password, or that use something outdated: the masters' addresses, the CA,
+// Findings about installed packages that lack a password or TLS, or that use something outdated: the masters' addresses, the CA,
 // Tepui's release, or a registry's address.
 import { z } from 'zod';
 import { orElse } from '../../../base/primitives/index.js';
@@ -19,13 +19,15 @@ export interface MasterAddressFacts {
 /** After an upgrade, these packages of the catalogue pick up changes of the masters' addresses and CA by themselves. */
 const FOLLOWING_ORIGINS: readonly string[] = ['lb', 'postgres'];
 
-/** The packages that once had no `auth` parameter. Installations from then have no password, even after an upgrade. */
+/** The packages that once had no parameters `auth` and `tls`. Installations from then have neither, even after an upgrade. */
 const GUARDED_ORIGINS: readonly string[] = ['kafka', 'cassandra', 'opensearch'];
+
+const guardsSchema = z.object({ auth: z.unknown().optional(), tls: z.unknown().optional() }).optional();
 
 const recordSchema = z.object({
   origin: z.string(),
-  settings: z.object({ auth: z.unknown().optional() }).optional(),
-  params: z.object({ auth: z.unknown().optional() }).optional(),
+  settings: guardsSchema,
+  params: guardsSchema,
   api: z.object({ masters: z.string() }).optional(),
   zookeeper: z.object({ servers: z.string() }).optional(),
   registry: z.object({ host: z.string().optional() }).optional(),
@@ -63,11 +65,13 @@ export function packageFindings(
   });
 }
 
-/** Finds installations that predate their package's password, except where the operator has set `auth=false`. */
+/** Finds installations that predate their package's password or TLS, except where the operator has turned that off. */
 export function passwordFindings(services: readonly ServiceView[]): Finding[] {
   return services.flatMap((holder): Finding[] => {
     const { origin = '', settings, params } = readRecord(holder) ?? {};
-    if (!GUARDED_ORIGINS.includes(origin) || params?.auth === true || settings?.auth !== undefined) return [];
+    const lacksPassword = params?.auth !== true && settings?.auth === undefined;
+    const lacksTls = params?.auth === true && params.tls !== true && settings?.tls === undefined;
+    if (!GUARDED_ORIGINS.includes(origin) || !(lacksPassword || lacksTls)) return [];
     const { name } = holder.spec;
     return [
       {
@@ -76,10 +80,12 @@ export function passwordFindings(services: readonly ServiceView[]): Finding[] {
         subject_kind: 'service',
         subject: name,
         identity: `${name} password`,
-        summary: `${name} has no password, so every task of the cluster can read and change its data`,
-        evidence: ['it was installed before its package had one'],
-        remedy: `Stop ${name}, run the command, and start ${name} again. Its clients then need the password: see catalog/${origin}/README.md.`,
-        command: `tepui upgrade ${lastShellArgument(name.split('/')[0]!)} --set auth=true`,
+        summary: lacksTls
+          ? `${name} has no TLS, so its password crosses the network in clear text`
+          : `${name} has no password, so every task of the cluster can read and change its data`,
+        evidence: ['it was installed before its package had that'],
+        remedy: `Stop ${name}, run the command, and start ${name} again. Its clients then need the password and the certificate: see catalog/${origin}/README.md.`,
+        command: `tepui upgrade ${lastShellArgument(name.split('/')[0]!)} --set auth=true --set tls=true`,
       },
     ];
   });

@@ -2,6 +2,7 @@
 import { shareNameOf } from '../../../protocol/auth/index.js';
 import type { Handlers } from '../../../protocol/net/index.js';
 import { parserThread } from '../../../base/offload/index.js';
+import { selfSignedPeer } from '../../../cluster/pki/index.js';
 import type { CatalogMethods, OrchestratorMethods, api } from '../../../protocol/wire/index.js';
 
 interface CatalogSource extends Pick<Handlers<OrchestratorMethods>, 'listServices'> {
@@ -39,7 +40,12 @@ export function catalogHandlers({
         services,
       };
       const [plan] = await parserThread.map(client, (await tasks()).PLAN_INSTALL, [input]);
-      return plan!;
+      const certificates: Record<string, string> = {};
+      for (const secret of Object.keys(plan!.certificates)) {
+        const { cert, key } = await selfSignedPeer(Date.now());
+        certificates[secret] = cert + key;
+      }
+      return { ...plan!, certificates };
     },
   };
 }

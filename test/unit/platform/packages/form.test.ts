@@ -46,17 +46,18 @@ describe("a package for the web UI's form", () => {
     assert.match(plan({ settings: ['metadata=zookeeper'] }).needs_cli, /ZooKeeper/);
   });
 
-  it('names the tokens to generate, and records them for the uninstallation', () => {
-    const { tokens, specs } = plan({});
+  it('names the tokens and certificates to generate, and records them for the uninstallation', () => {
+    const { tokens, certificates, specs } = plan({});
     const record = JSON.parse(
       decodeSpec(plan({ stage: 1 }).specs[0]!).annotations[ANNOTATION]!,
     ) as PackageInstallation;
     assert.deepEqual(tokens, ['packages/queue/password']);
     assert.deepEqual(
       [record.generatedSecrets, Object.values(decodeSpec(specs[0]!).secrets)],
-      [tokens, tokens],
+      [[...tokens, 'packages/queue/tls'], tokens],
     );
-    assert.match(plan({ package_name: 'cassandra', settings: [], archives: [] }).needs_cli, /credentials/);
+    assert.deepEqual(Object.keys(certificates), ['packages/queue/tls']);
+    assert.match(plan({ package_name: 'lb', settings: [], archives: [] }).needs_cli, /credentials/);
   });
 
   it("needs no archive that the masters keep for an admin's or the caller's installation", () => {

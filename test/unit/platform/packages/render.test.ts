@@ -170,6 +170,29 @@ describe('a package', () => {
     }
   });
 
+  it('kafka, cassandra, opensearch and their clients use TLS, unless they were installed without it', () => {
+    const signs = {
+      kafka: ['tls', /SASL_SSL:\/\//],
+      cassandra: ['tls', /client_encryption_options/],
+      opensearch: ['tls', /http.type: netty4-secure/],
+      samza: ['kafkaTls', /producer.security.protocol=SASL_SSL/],
+      'opensearch-logs': ['opensearchTls', /"tls.pem":"packages\/opensearch\/tls"/],
+    } as const;
+    for (const [name, [key, sign]] of Object.entries(signs)) {
+      const hasTls = (settings: object): boolean =>
+        sign.test(
+          JSON.stringify({ ...render(name, { ...REQUIRED[name], ...settings })[0], annotations: null }),
+        );
+      const auth = key.replace('tls', 'auth').replace('Tls', 'Auth');
+      const cases = [{}, { [key]: 'false' }, { [auth]: 'false' }];
+      assert.deepEqual(cases.map(hasTls), [true, false, false], name);
+      const upgraded = packages.parameterValues(packages.loadPackage(name), REQUIRED[name] ?? {}, {
+        [auth]: true,
+      });
+      assert.deepEqual([upgraded[auth], upgraded[key]], [true, false], name);
+    }
+  });
+
   it("spark gives drivers the secrets that it is given, after the job's own", () => {
     const { files } = render('spark', { secrets: 'A=packages/kafka/password,B=b' })[0]!;
     const { content } = files.find(({ path }) => path === 'client/spark-defaults.conf')!;
@@ -182,22 +205,25 @@ describe('a package', () => {
 
   it('changes a parameter with `change: stopped` only while no service runs', () => {
     const check = (before: { auth?: boolean }, auth: boolean, running: string[]) => () =>
-      packages.checkStopped(packages.loadPackage('kafka'), before, { auth }, running);
+      packages.checkStopped(packages.loadPackage('kafka'), before, { auth, tls: false }, running);
     assert.throws(check({}, true, ['one/broker']), /auth cannot change .* `tepui services stop one\/broker`/);
     assert.throws(check({ auth: true }, false, ['one/broker']), /auth cannot change/);
     assert.doesNotThrow(check({}, false, ['one/broker']));
     assert.doesNotThrow(check({}, true, []));
   });
 
-  it('without a password is named by the doctor, unless its operator has chosen that', () => {
+  it('without a password or TLS is named by the doctor, unless its operator has chosen that', () => {
     const commands = (record: object): string[] => {
       const spec = { name: 'one/broker', annotations: { 'tepui.package': JSON.stringify(record) } };
       const view = { spec, status: { manager: 'package:one' } } as unknown as ServiceView;
       return passwordFindings([view]).map(({ command }) => command);
     };
-    for (const params of [{}, { auth: false }])
-      assert.deepEqual(commands({ origin: 'kafka', params }), ['tepui upgrade one --set auth=true']);
-    assert.deepEqual(commands({ origin: 'kafka', params: { auth: true } }), []);
+    for (const params of [{}, { auth: false }, { auth: true }, { auth: true, tls: false }])
+      assert.deepEqual(commands({ origin: 'kafka', params }), [
+        'tepui upgrade one --set auth=true --set tls=true',
+      ]);
+    assert.deepEqual(commands({ origin: 'kafka', params: { auth: true, tls: true } }), []);
+    assert.deepEqual(commands({ origin: 'kafka', params: { auth: true }, settings: { tls: 'no' } }), []);
     assert.deepEqual(commands({ origin: 'kafka', params: { auth: false }, settings: { auth: 'no' } }), []);
     assert.deepEqual(commands({ origin: 'storm', params: {} }), []);
   });

@@ -40,6 +40,7 @@ const NO_PLAN: api.InstallPlan = {
   agent_check: '',
   agent_faults: [],
   tokens: [],
+  certificates: {},
 };
 
 export interface PlanInput {
@@ -109,8 +110,7 @@ function plan(input: PlanInput): Partial<api.InstallPlan> {
   const params = parameterValues(found, settings);
   const needs = renderNeeds(found, params);
   if (needs.zookeeper) return { needs_cli: 'it needs a znode and credentials for the ZooKeeper port' };
-  if ((needs.api ?? needs.registry) || Object.values(needs.generatedSecrets).includes('certificate'))
-    return { needs_cli: 'it needs credentials of its own' };
+  if (needs.api ?? needs.registry) return { needs_cli: 'it needs credentials of its own' };
   const services = statuses.map((one) => ({
     ...one,
     spec: decodeSpec(one.spec_json) as ListedService['spec'],
@@ -121,7 +121,12 @@ function plan(input: PlanInput): Partial<api.InstallPlan> {
   const software = Object.keys(needs.software).filter((key) => !(key in inCluster));
   const archives = { ...inCluster, ...archivesOf(needs, request.archives) };
   if (software.some((key) => !(key in archives))) return { software };
-  const tokens = Object.keys(needs.generatedSecrets).map((key) => generatedSecret(name, key));
+  const secretsOf = (wanted: string): string[] =>
+    Object.entries(needs.generatedSecrets).flatMap(([key, kind]) =>
+      kind === wanted ? generatedSecret(name, key) : [],
+    );
+  const [tokens, certificates] = [secretsOf('token'), secretsOf('certificate')];
+  const secrets = [...tokens, ...certificates];
   const installation: PackageInstallation = {
     name,
     package: found.name,
@@ -130,7 +135,7 @@ function plan(input: PlanInput): Partial<api.InstallPlan> {
     id: installationId(clusterId, name),
     settings,
     params,
-    generatedSecrets: tokens.length > 0 ? tokens : undefined,
+    generatedSecrets: secrets.length > 0 ? secrets : undefined,
     operations: operationsSection(found),
     archives,
   };
@@ -153,6 +158,8 @@ function plan(input: PlanInput): Partial<api.InstallPlan> {
     ...common,
     specs,
     tokens,
+    // The handler fills in the values, since a task of this thread is pure.
+    certificates: Object.fromEntries(certificates.map((secret) => [secret, ''])),
     agent_check: check === null ? '' : JSON.stringify(check.spec),
     agent_faults: [...(check?.faults ?? [])].map(([status, text]) => ({ exit_status: status, text })),
   };
