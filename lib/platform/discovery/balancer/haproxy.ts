@@ -16,7 +16,13 @@ import { CERTIFICATE_LIST, listenersIn, REPLACED, type HaproxyListener } from '.
 import { argumentsOf, processIdentity, isProcessAlive, type BalancerProcessId } from './process-identity.js';
 import { HOSTS_PER_LINE, quoted } from './syntax.js';
 import { openLogPipe } from './traffic/log-pipe.js';
-import { asHaproxyUser, environmentWithoutSecrets, shareDirectory, workingDirectory, writeForHaproxy } from './unprivileged.js';
+import {
+  asHaproxyUser,
+  environmentWithoutSecrets,
+  shareDirectory,
+  workingDirectory,
+  writeForHaproxy,
+} from './unprivileged.js';
 
 export interface HaproxyOptions {
   readonly program: string;
