@@ -1,5 +1,6 @@
 // `npm test -- cgroups-v2 [-- SUITE…]`: runs suites of `inside-main.ts` in a virtual machine that has systemd and only
 // cgroups v2. Needs root on Debian for amd64, and no KVM. The guest has no network interface. GUEST_GREP selects tests.
+// A SUITE may also be the path of a compiled file, relative to this directory, such as `../team-users.test.js`.
 import { debianPackages } from '../../../support/debian-packages.js';
 import { tempDirectory } from '../../../support/temp-directory.js';
 import { PACKAGES, makeGuest } from './image.js';

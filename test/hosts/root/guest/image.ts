@@ -16,6 +16,8 @@ export const PACKAGES = [
   'util-linux',
   'mount',
   'libc-bin',
+  // For the users of teams.
+  'passwd',
 
   'runc',
   'crun',
