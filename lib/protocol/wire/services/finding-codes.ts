@@ -83,8 +83,8 @@ export const FINDING_CODES = [
   'receiver-failing',
   'offer-hoarding',
   'unacknowledged-updates',
-  'shared-user',
   'host-network',
+  'shared-user',
   'spec-warning',
   'claim-conflict',
 ] as const;

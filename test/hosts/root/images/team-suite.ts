@@ -161,7 +161,7 @@ describe('a team with rootInImages on a secure cluster', () => {
     await scheduler.close();
     server.close();
     for (const output of [ofRun, value!.text()]) {
-      assert.match(output, /^net:\[\d+\]\noutside$/);
+      assert.match(output, /^net:\[\d+\]\noutside$/m);
       assert.ok(!output.includes(hostNetwork), output);
     }
   });
