@@ -19,7 +19,7 @@ parameters:
   history: { type: boolean, default: true, description: Whether jobs log their events for a history server. }
   eventLogs:
     default: ''
-    description: 'Where the event logs go. With several hosts, a shared directory or an hdfs:// URL. Default: a directory in /var/tmp.'
+    description: 'Where the event logs go. With several hosts, or agents that are root, a shared directory or an hdfs:// URL. Default: a directory in /var/tmp.'
   openSubmit:
     type: boolean
     default: false

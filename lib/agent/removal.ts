@@ -18,6 +18,7 @@ import { removeNetworkOf } from './network/remove.js';
 import { setBridgePortsOpen } from './network/firewall/forward-chain.js';
 import { toolOutput } from './network/firewall/tools.js';
 import { identityOf, isAlive, thisPlatform } from './common/platform/index.js';
+import { closeViews } from './tasks/isolation/views/view.js';
 import { SecretDirectories } from './tasks/secrets/directories.js';
 
 const POLL_MS = 50;
@@ -38,6 +39,7 @@ export async function removeAgentFromHost(dataDir: string): Promise<void> {
   // failing CNI plug-in cannot keep the host in the cluster.
   for (const bundle of directoriesIn(path.join(meta, 'containers')))
     await removeBundle(bundle).catch(() => {});
+  await closeViews(agentDirectory(dataDir), platform);
   await removeNetworkOf(dataDir);
   if (fs.existsSync(path.join(meta, 'containers'))) await removeIdleBridge();
   await unmountCopySetsOf(dataDir);

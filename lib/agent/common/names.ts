@@ -49,6 +49,7 @@ export interface AgentDirectory {
   readonly wireguardKey: string;
   readonly fetcherCache: string;
   readonly outputStaging: string;
+  readonly views: string;
   readonly tasks: string;
 }
 
@@ -71,6 +72,7 @@ export function agentDirectory(root: string, supervisor = 'supervisor'): AgentDi
     wireguardKey: path.join(meta, 'wireguard.key'),
     fetcherCache: path.join(meta, 'fetcher-cache'),
     outputStaging: path.join(meta, 'outputs'),
+    views: path.join(meta, 'views'),
     tasks: path.join(root, 'tasks'),
   };
 }
@@ -112,6 +114,9 @@ export const SANDBOX = '/mnt/mesos/sandbox';
 
 /** The file in the sandbox of a scheduler's task that $TEPUI_RESULT names. */
 export const RESULT_FILE = '.tepui-result';
+
+/** The directory in the sandbox of a team's task to which $TMPDIR leads. */
+export const TASK_TMP = '.tepui-tmp';
 
 /** The home directory of teams' users, and on most hosts of `nobody`. */
 export const NO_HOME = '/nonexistent';

@@ -30,6 +30,7 @@ import type { WiringContext } from './context.js';
 import { disksOf, parentDirectories, privateDirectories } from './directories.js';
 import type { GangParts } from './gangs.js';
 import { imageIsolators, type ImageIsolatorParts } from './image-isolators.js';
+import { makeViews } from './views.js';
 
 /** The parts that are isolators, or that isolators use. */
 export interface IsolatorParts extends ImageIsolatorParts {
@@ -57,6 +58,9 @@ export function isolatorChain(context: WiringContext, parts: IsolatorParts): Iso
     path.join(directory.meta, 'devices.json'),
   );
   const images = imageIsolators(context, parts, devices);
+  const disk = new DiskIsolator(settings, clock, logger, images.layersOf, data.volumeLimits, (measured) =>
+    options.monitor?.noteVolumes(measured),
+  );
   const sharedWith = (one: Container): string[] => [
     ...data.volumeIsolator.directoriesOf(one),
     ...data.pods.directoriesOf(one),
@@ -107,9 +111,8 @@ export function isolatorChain(context: WiringContext, parts: IsolatorParts): Iso
     new BalancerIsolator((container) => cgroups.cgroup(container)),
     balancerSandboxIsolator(directory.meta, logger),
     net.names.hostTasks,
-    new DiskIsolator(settings, clock, logger, images.layersOf, data.volumeLimits, (measured) =>
-      options.monitor?.noteVolumes(measured),
-    ),
+    disk,
+    makeViews(context, tasks, settings, disk),
     devices,
     processLimitsIsolator,
     glooIsolator,

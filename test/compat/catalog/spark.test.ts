@@ -1,21 +1,10 @@
 import assert from 'node:assert/strict';
-import {
-  chmodSync,
-  copyFileSync,
-  existsSync,
-  mkdirSync,
-  readdirSync,
-  readFileSync,
-  rmSync,
-  writeFileSync,
-} from 'node:fs';
+import { chmodSync, copyFileSync, existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { JOB, SUMS } from '../frameworks/spark/spark.js';
 import { eventually } from '../../support/eventually.js';
 import { PackageCluster, TIMEOUT_MS } from './cluster.js';
 import { blocksOf, shellOn } from './pages.js';
-
-const TAKEN = '/var/tmp/tepui-spark-events.0';
 
 describe('spark on a secure cluster', function () {
   let cluster: PackageCluster;
@@ -28,11 +17,7 @@ describe('spark on a secure cluster', function () {
     chmodSync(file('.'), 0o777);
     copyFileSync(JOB, file('job.py'));
   });
-  after(async () => {
-    await cluster.stop();
-    for (const name of readdirSync('/var/tmp').filter((one) => one.startsWith('tepui-spark-events.')))
-      rmSync(path.join('/var/tmp', name), { recursive: true });
-  });
+  after(() => cluster.stop());
 
   const file = (name: string) => path.join(cluster.dir, 'job', name);
   async function appears(name: string): Promise<void> {
@@ -59,10 +44,7 @@ describe('spark on a secure cluster', function () {
 
   it('installs, and starts a job in cluster mode', async () => {
     await shellOn(cluster)(blocksOf('../catalog/spark/README.md', 'sh', 'On a secure cluster')[0]!);
-    // Another user has taken a name that sorts before the history server's.
-    mkdirSync(TAKEN, { recursive: true });
-    chmodSync(TAKEN, 0o777);
-    const output = await cluster.install('spark', 'maxCores=1');
+    const output = await cluster.install('spark', 'maxCores=1', `eventLogs=${file('events')}`);
     assert.match(output, /^master +mesos:\/\/127\.0\.0\.1:\d+$/m);
     submission = await submit();
     await appears('map-0');
@@ -106,7 +88,6 @@ describe('spark on a secure cluster', function () {
     for (const stage of ['map', 'reduce']) writeFileSync(file(`${stage}-go`), '');
     await appears('result.json');
     assert.deepEqual(JSON.parse(readFileSync(file('result.json'), 'utf8')), SUMS);
-    assert.deepEqual(readdirSync(TAKEN), []);
     const headers = { authorization: `Basic ${btoa(`spark:${await cluster.password('spark')}`)}` };
     const url = `${(await cluster.endpoints('spark'))['history']}/api/v1/applications?status=completed`;
     await eventually(

@@ -52,6 +52,6 @@ describe("systemd's clean-ups", function () {
       );
     };
     assert.equal(parentWith('-t tmpfs tmpfs'), '/run');
-    assert.equal(parentWith('--bind -o ro /usr'), '/dev/shm');
+    assert.equal(parentWith('--bind -o ro /usr'), '/dev/shm/tepui-secrets');
   });
 });

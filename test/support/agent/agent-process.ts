@@ -44,7 +44,15 @@ export interface RigOptions {
   readonly isolation?: Partial<IsolationSettings>;
   readonly options?: Pick<
     AgentOptions,
-    'http' | 'timing' | 'logs' | 'sandboxes' | 'volumes' | 'limits' | 'startTimeoutMs' | 'copiesListen'
+    | 'http'
+    | 'timing'
+    | 'logs'
+    | 'sandboxes'
+    | 'volumes'
+    | 'limits'
+    | 'startTimeoutMs'
+    | 'copiesListen'
+    | 'eviction'
   > &
     Partial<Pick<AgentOptions, 'resources'>>;
   /** The name of the agent's data directory within the rig's temporary directory. Default: `a1`. */
@@ -142,11 +150,12 @@ export class AgentRig {
   }
 
   /** Ends the rig like `close`, but first lets the task supervisor remove the cgroups of its tasks. */
-  async stop(): Promise<void> {
+  async stop(beforeRemoval?: () => void): Promise<void> {
     const supervisor = this.supervisorPid();
     process.kill(supervisor, 'SIGTERM');
     this.agent?.kill('SIGKILL');
     await eventually(() => !isRunning(supervisor), 60_000);
+    beforeRemoval?.();
     this.close();
   }
 

@@ -13,12 +13,13 @@ export {
 } from './entries.js';
 export { encloseFiles, type Enclosure } from './enclosure.js';
 export { giveFiles } from './give.js';
-export { measureTrees } from './measure.js';
+export { measureChanges, measureTrees } from './measure.js';
 export { enterOwnMountNamespace, mountFrom, mountInto, mountOverName, mountWithoutLinks } from './mount.js';
 export { mayRead, openOwnEntry, type OwnEntry } from './own-entry.js';
 export { entriesOf, openConfined, readAt, type OpenFile, type Sandbox } from './read.js';
 export { removeEntries, removeTree } from './remove.js';
 export {
+  claimDirectory,
   giveRoot,
   makeRoot,
   makeRootInThread,

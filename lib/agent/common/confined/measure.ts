@@ -18,13 +18,30 @@ export async function measureTrees(
     rest.length > 0;
     rest = rest.slice(rest.findLastIndex((root) => sizes.has(root)) + 2)
   )
-    for (const [, count, root] of (await du(flag, rest, signal)).matchAll(/^(\d+)\t(.*)$/gm))
+    for (const [, count, root] of (await walk('du', ['-sx', flag, ...rest], signal)).matchAll(
+      /^(\d+)\t(.*)$/gm,
+    ))
       sizes.set(root!, factor * Number(count));
   return sizes;
 }
 
-/** Runs `du` and ignores its exit code: it fails when a file vanishes, but still prints the sums. */
-async function du(flag: string, roots: readonly string[], signal: AbortSignal): Promise<string> {
+/** Measures the bytes of each tree's files that have changed since a time. `find` walks as safely as `du`. */
+export async function measureChanges(
+  roots: readonly string[],
+  sinceMs: number,
+  signal: AbortSignal,
+): Promise<Map<string, number>> {
+  const sizes = new Map<string, number>();
+  const changed = ['-xdev', '-mindepth', '1', '-newerct', `@${sinceMs / 1000}`, '-printf', '%k\n'];
+  for (const root of roots) {
+    const kilobytes = (await walk('find', [root, ...changed], signal)).split('\n');
+    sizes.set(root, 1024 * kilobytes.reduce((sum, line) => sum + Number(line), 0));
+  }
+  return sizes;
+}
+
+/** Runs the tool and ignores its exit code: it fails when a file vanishes, but still prints the sizes. */
+async function walk(tool: 'du' | 'find', args: readonly string[], signal: AbortSignal): Promise<string> {
   const call = {
     ...DISK_WORK,
     timeoutMs: 600_000,
@@ -33,7 +50,7 @@ async function du(flag: string, roots: readonly string[], signal: AbortSignal): 
     cwd: process.cwd(),
     signal,
   };
-  return runTool('du', ['-sx', flag, ...roots], call).then(String, (error: unknown) => {
+  return runTool(tool, args, call).then(String, (error: unknown) => {
     if (error instanceof ToolError && error.code !== 'ENOENT') return error.stdout;
     throw error;
   });

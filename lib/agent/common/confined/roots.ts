@@ -1,3 +1,4 @@
+import { randomUUID } from 'node:crypto';
 import fs from 'node:fs';
 import path from 'node:path';
 import { Directory, hasCode, isRoot, within } from './directory.js';
@@ -44,6 +45,26 @@ async function makeParentInThread(directory: string): Promise<void> {
   await makeParentInThread(path.dirname(directory));
   await fs.promises.mkdir(directory, { recursive: true });
   await openToAllInThread(directory);
+}
+
+/**
+ * Makes a directory of this user in `parent`, and returns its path. Others may write to `parent` if it is sticky, since they
+ * cannot replace the directory afterwards. Another user's entry of that name is renamed.
+ */
+export function claimDirectory(parent: string, name: string, mode: number): string {
+  const directory = path.join(parent, name);
+  const found = fs.lstatSync(directory, { throwIfNoEntry: false });
+  if (found?.isDirectory() !== true || found.uid !== process.geteuid!()) {
+    if (found !== undefined) fs.renameSync(directory, path.join(parent, randomUUID()));
+    try {
+      fs.mkdirSync(directory, 0o700);
+    } catch (error) {
+      if (hasCode(error, 'EEXIST')) return claimDirectory(parent, name, mode);
+      throw error;
+    }
+  }
+  fs.chmodSync(directory, mode);
+  return directory;
 }
 
 /** Changes the owner of the directory, but not of its content. Does nothing if the agent is not root. */

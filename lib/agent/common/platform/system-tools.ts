@@ -13,9 +13,13 @@ export function hasSystemTools(): boolean {
   return (found ||= process.platform === 'linux' && TOOLS.every(isFullVersion));
 }
 
-function isFullVersion(tool: string): boolean {
-  const file = SYSTEM_PATH.split(':')
+export function systemTool(tool: string): string | undefined {
+  return SYSTEM_PATH.split(':')
     .map((directory) => path.join(directory, tool))
     .find((one) => fs.existsSync(one));
+}
+
+function isFullVersion(tool: string): boolean {
+  const file = systemTool(tool);
   return file !== undefined && !/^(busybox|bbsuid|toybox)/.test(path.basename(fs.realpathSync(file)));
 }

@@ -48,6 +48,7 @@ export class HostMonitor {
   private encryption: Pick<api.HostReport, 'encryption'> = {};
   private firewall: Pick<api.HostReport, 'firewall'> = {};
   private history: Pick<api.HostReport, 'history_problem'> = {};
+  private sharedView: Pick<api.HostReport, 'shared_view'> = {};
   private hostRules: Pick<api.HostReport, 'host_rules'> = {};
 
   constructor(options: HostMonitorOptions) {
@@ -95,6 +96,11 @@ export class HostMonitor {
     this.encode();
   }
 
+  setSharedView(shared: api.SharedView | undefined): void {
+    this.sharedView = shared === undefined ? {} : { shared_view: shared };
+    this.encode();
+  }
+
   setShortages(shortages: api.Shortages | undefined): void {
     this.shortages = shortages === undefined ? {} : { shortages };
     this.encode();
@@ -136,6 +142,7 @@ export class HostMonitor {
       ...this.hostRules,
       ...this.history,
       ...this.shortages,
+      ...this.sharedView,
       ...this.images,
       ...this.copies,
       ...(this.options.limitsUnset === true && { limits_unset: true }),

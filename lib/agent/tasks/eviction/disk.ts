@@ -19,6 +19,8 @@ export interface DiskUser {
   readonly stateful: boolean;
   /** The writable layer of the container's image, if it has one. */
   readonly layers: readonly string[];
+  /** The directories behind the /tmp and /var/tmp of the container's team. */
+  readonly teamDirectories?: readonly string[] | undefined;
   /** The volumes that the container can write to. */
   readonly volumes: readonly { readonly directory: string; readonly limitMb?: number }[];
 }
@@ -101,7 +103,7 @@ async function measure(
 ): Promise<Map<string, TaskConsumption<Container>>> {
   const users = disk.users();
   // Measure sandboxes last, so that their sizes do not go stale while large volumes are measured.
-  const all = [...volumeTrees(users), ...users.map(sandboxTrees)];
+  const all = [...volumeTrees(users), ...teamTrees(users), ...users.map(sandboxTrees)];
   const sizes = await walk(all.flatMap(({ directories }) => directories));
   return new Map(
     all.map(({ key, directories, reserved, ...holding }) => {
@@ -141,6 +143,26 @@ function volumeTrees(users: readonly DiskUser[]): Trees[] {
     }
   }
   return [...trees.values()].filter(({ key }) => !ambiguous.has(key));
+}
+
+/** Returns the temporary directories of each team. No file shows its writer, so blame the team's last user without data. */
+function teamTrees(users: readonly DiskUser[]): Trees[] {
+  const trees = new Map<string, Trees>();
+  for (const { container: task, stateful, teamDirectories: directories } of users) {
+    const key = directories?.[0];
+    if (key === undefined || (stateful && trees.get(key)?.stateful === false)) continue;
+    trees.set(key, {
+      key,
+      task,
+      directories: directories!,
+      teamDirectories: directories!,
+      reserved: 0,
+      // Otherwise a team could fill the disk before the first sample, and never be blamed.
+      startsEmpty: true,
+      stateful,
+    });
+  }
+  return [...trees.values()];
 }
 
 const BTRFS = 0x9123683e;

@@ -4,6 +4,7 @@ import { removeEntries, statEntry } from '../../common/confined/index.js';
 import type { Limitation, SpawnOrder } from '../supervisor/port.js';
 import type { Containers } from '../isolation/containers.js';
 import type { Container, Isolator } from '../isolation/types.js';
+import { emptyTeamDirectory } from '../isolation/views/view.js';
 import { isTimesFile } from '../logs/times.js';
 import { diskGauges, type DiskUser, type WatchedDisk } from './disk.js';
 import type { Cause } from './history.js';
@@ -13,7 +14,10 @@ import { PressureWatch, type Gauge, type Level, type WatchPorts } from './watch.
 
 export interface EvictorOptions extends Pick<WatchedDisk, 'directory' | 'reclaim'> {
   readonly settings: EvictionSettings | undefined;
-  readonly containers: () => Pick<Containers, 'all' | 'get' | 'unkeptVolumes' | 'writableLayers'>;
+  readonly containers: () => Pick<
+    Containers,
+    'all' | 'get' | 'teamDirectories' | 'unkeptVolumes' | 'writableLayers'
+  >;
   readonly writableVolumes: (container: Container) => DiskUser['volumes'];
   readonly podExecutorOf: (container: Container) => Container | undefined;
   readonly kill: (container: Container, limitation: Limitation) => void;
@@ -108,7 +112,17 @@ export class Evictor implements Isolator {
     const { frameworkId, executorId } = container;
     const message = evictionMessage(resource, cause, level);
     const fields = { frameworkId, executorId, why: message };
-    if (this.options.containers().get(container.name) === container) {
+    if (cause.teamDirectories !== undefined) {
+      this.ports.logger.warn(fields, 'deleting the temporary files of a team that filled the disk');
+      this.options.kill(container, { reason: 'CONTAINER_LIMITATION_DISK', message });
+      for (const directory of cause.teamDirectories)
+        emptyTeamDirectory(directory).catch((error: unknown) =>
+          this.ports.logger.warn(
+            { directory, error: String(error) },
+            "cannot delete a team's temporary files",
+          ),
+        );
+    } else if (this.options.containers().get(container.name) === container) {
       this.ports.logger.warn(fields, 'evicting a task');
       const reason = resource === 'memory' ? 'CONTAINER_LIMITATION_MEMORY' : 'CONTAINER_LIMITATION_DISK';
       if (resource !== 'memory') this.evictedForDisk.set(container, { reason, message });
@@ -137,6 +151,7 @@ export class Evictor implements Isolator {
         container,
         stateful: this.mayHaveData(container),
         layers: containers.writableLayers(container),
+        teamDirectories: containers.teamDirectories(container),
         volumes: this.options.writableVolumes(container),
       }));
   }
@@ -146,7 +161,13 @@ export class Evictor implements Isolator {
     const sinceMs = this.ports.clock.monotonicMs() - ENDED.keptMs;
     return this.ended
       .filter(({ container, atMs, inode }) => atMs > sinceMs && sandboxInode(container) === inode)
-      .map(({ container }) => ({ container, stateful: true, layers: [], volumes: [] }));
+      .map(({ container }) => ({
+        container,
+        stateful: true,
+        layers: [],
+        teamDirectories: this.options.containers().teamDirectories(container),
+        volumes: [],
+      }));
   }
 
   private mayHaveData(container: Container): boolean {
@@ -189,8 +210,9 @@ function evictionMessage(resource: Resource, cause: Cause<Container>, { free }: 
   const { growth, withinMs, used, reserved, startsEmpty } = cause;
   const amount = (value: number): string => (resource === 'inodes' ? `${value} inodes` : formatSize(value));
   const left = resource === 'inodes' ? amount(free) : `${amount(free)} of ${resource}`;
-  const part = resource === 'memory' ? 'memory' : startsEmpty ? 'sandbox' : 'volume';
+  const own = resource === 'memory' ? 'memory' : startsEmpty ? 'sandbox' : 'volume';
+  const part = cause.teamDirectories === undefined ? `this task's ${own}` : "its team's /tmp and /var/tmp";
   const period = formatDuration(1000 * Math.ceil(withinMs / 1000));
   const reservation = reserved > 0 ? `; it reserves ${amount(reserved)}` : '';
-  return `Evicted: the host had only ${left} left, and this task's ${part} grew by ${amount(growth)} within ${period}, to ${amount(used)}${reservation}`;
+  return `Evicted: the host had only ${left} left, and ${part} grew by ${amount(growth)} within ${period}, to ${amount(used)}${reservation}`;
 }

@@ -10,6 +10,8 @@ export interface TaskConsumption<Task> {
   readonly startsEmpty: boolean;
   /** True if the task may have data to lose. */
   readonly stateful: boolean;
+  /** Set if the use is that of the /tmp and /var/tmp of the task's team. */
+  readonly teamDirectories?: readonly string[];
 }
 
 export interface EvictionSample<Task> {

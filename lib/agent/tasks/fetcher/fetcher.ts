@@ -32,6 +32,8 @@ export interface FetchRequest {
   readonly sandbox: string;
   /** The user whose permissions apply and who owns the files. Default: the agent's user. */
   readonly user?: User | undefined;
+  /** The task's view of the host, in which the URIs of local files are opened. See `SpawnOrder.view`. */
+  readonly view?: string | undefined;
   readonly signal: AbortSignal;
   /** Called at the timeout, since a worker that hangs in the kernel keeps the promise from settling. */
   readonly onTimeout?: () => void;
@@ -132,7 +134,7 @@ class ProcessFetcher implements Fetcher {
 
   private async fetchItems(
     items: readonly Item[],
-    { sandbox, user, inputs, signal }: FetchRequest,
+    { sandbox, user, view, inputs, signal }: FetchRequest,
     onStarted: (label: string) => void,
   ): Promise<void> {
     const { limits } = this;
@@ -152,7 +154,7 @@ class ProcessFetcher implements Fetcher {
           ? openInput(this.cache, inputs!, source.file, signal)
           : isOnMasters
             ? this.openFromMasters(source.kind, source.id, signal)
-            : this.openCached(item, user ?? null, signal));
+            : this.openCached(item, user ?? null, view, signal));
         placements.push({ item, cached: { fd: FIRST_CACHE_FD + files.length, mode: file.mode } });
         files.push(file);
       }
@@ -161,7 +163,7 @@ class ProcessFetcher implements Fetcher {
         return await this.copiers.run({ sandbox, inputs: copies, user: user ?? null }, signal, onStarted);
       }
       const job = { work: { kind: 'sandbox', placements }, user: user ?? null, limits } as const;
-      await this.workers.run({ job, cwd: sandbox, fds: files.map(({ fd }) => fd), signal, onStarted });
+      await this.workers.run({ job, cwd: sandbox, view, fds: files.map(({ fd }) => fd), signal, onStarted });
     } finally {
       await Promise.all(files.map((file) => file.release()));
     }
@@ -195,12 +197,17 @@ class ProcessFetcher implements Fetcher {
     return this.cache.open(kind === 'software' ? id : `upload ${id}`, counted, signal, kind === 'upload');
   }
 
-  private openCached(item: Item, user: User | null, signal: AbortSignal): Promise<CachedFile> {
+  private openCached(
+    item: Item,
+    user: User | null,
+    view: string | undefined,
+    signal: AbortSignal,
+  ): Promise<CachedFile> {
     const identity = JSON.stringify([user?.uid, user?.gid, item.source]);
     const job = { work: { kind: 'cache', item }, user, limits: this.limits } as const;
     return this.cache.open(
       createHash('sha256').update(identity).digest('base64'),
-      async (fd, signal) => (await this.workers.run({ job, cwd: '/', fds: [fd], signal })).mode!,
+      async (fd, signal) => (await this.workers.run({ job, cwd: '/', view, fds: [fd], signal })).mode!,
       signal,
     );
   }

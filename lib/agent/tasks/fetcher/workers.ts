@@ -1,6 +1,7 @@
 import { spawn, type ChildProcess } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
 import { Semaphore, demoteIfLong } from '../../../base/tools/index.js';
+import { systemTool } from '../../common/platform/system-tools.js';
 import type { CopyJob, Job, FetchReport } from './job.js';
 
 /** The only environment variables that a worker inherits. It runs as the task's user, who must not see the others. */
@@ -10,6 +11,7 @@ const NODE_FLAGS = ['--max-old-space-size=256', '--v8-pool-size=0'];
 export interface FetchRun {
   readonly job: Job;
   readonly cwd: string;
+  readonly view?: string | undefined;
   /** The descriptors to pass to the worker, where they are numbered from `FIRST_CACHE_FD`. */
   readonly fds: readonly number[];
   readonly signal: AbortSignal;
@@ -34,9 +36,18 @@ export class Workers {
 }
 
 /** Starts a worker process with the program `worker/NAME.js`. */
-export function startWorker(name: 'main' | 'copier', cwd: string, fds: readonly number[]): ChildProcess {
+export function startWorker(
+  name: 'main' | 'copier',
+  cwd: string,
+  fds: readonly number[],
+  view?: string,
+): ChildProcess {
   const main = fileURLToPath(new URL(`./worker/${name}.js`, import.meta.url));
-  return spawn(process.execPath, [...NODE_FLAGS, main], {
+  // Entering a mount namespace resets the working directory.
+  const enter =
+    view === undefined ? [] : [systemTool('nsenter')!, `--mount=${view}/mnt`, systemTool('env')!, '-C', cwd];
+  const [file, ...args] = [...enter, process.execPath, ...NODE_FLAGS, main];
+  return spawn(file, args, {
     cwd,
     env: Object.fromEntries(INHERITED.map((variable) => [variable, process.env[variable]])),
     // Use a separate process group, or Ctrl-C in the agent's terminal would kill the worker and fail the download.
@@ -45,8 +56,8 @@ export function startWorker(name: 'main' | 'copier', cwd: string, fds: readonly 
   });
 }
 
-function runProcess({ job, cwd, fds, signal, onStarted }: FetchRun): Promise<Done> {
-  const child = startWorker('main', cwd, fds);
+function runProcess({ job, cwd, view, fds, signal, onStarted }: FetchRun): Promise<Done> {
+  const child = startWorker('main', cwd, fds, view);
   demoteIfLong(child);
   return runJob(child, job, signal, onStarted);
 }

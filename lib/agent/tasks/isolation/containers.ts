@@ -108,6 +108,10 @@ export class Containers {
     return this.options.isolators.flatMap((isolator) => isolator.writableLayers?.(container) ?? []);
   }
 
+  teamDirectories(container: Container): readonly string[] | undefined {
+    return this.options.isolators.map((isolator) => isolator.teamDirectories?.(container)).find(Boolean);
+  }
+
   cgroup(container: Container): string | undefined {
     return this.options.isolators.flatMap((isolator) => isolator.cgroup?.(container) ?? [])[0];
   }
@@ -158,6 +162,13 @@ export class Containers {
     const container = this.get(name);
     if (container === undefined || container.pid === null) return;
     this.each(container, (isolator) => isolator.update?.(container));
+  }
+
+  /** Calls `fetch` with the `view` that the order's process will have, if any. */
+  fetchInView(order: SpawnOrder, fetch: (view?: string) => Promise<void>): Promise<void> {
+    const container = this.options.records.describe(order);
+    const views = this.options.isolators.find((isolator) => isolator.fetchInView !== undefined);
+    return container && views ? views.fetchInView!(container, order, fetch) : fetch();
   }
 
   async prepare(given: SpawnOrder, signal: AbortSignal): Promise<SpawnOrder> {

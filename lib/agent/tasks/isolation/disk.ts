@@ -73,6 +73,11 @@ export class DiskIsolator implements Isolator {
     };
   }
 
+  /** Returns how many more bytes the container may write to its sandbox, or Infinity. */
+  spareBytes(container: Container): number {
+    return Math.max(0, (this.enforcedLimit(container) || Infinity) - (this.usedBy(container) ?? 0));
+  }
+
   destroy(container: Container): void {
     this.watched.delete(container);
   }

@@ -5,6 +5,7 @@ import { demandOfTask, infoOf } from '../checkpoint/run-tasks.js';
 import { DemandSum } from '../../common/demand-sum.js';
 import type { SpawnOrder } from '../supervisor/port.js';
 import { executorSandboxOf, sandboxOf } from '../../common/names.js';
+import { runsForTeam } from '../processes/identity.js';
 import { executorProcess, keyWithoutRevision, taskProcess } from '../processes/names.js';
 import { executorOrder, taskOrder, type OrderContext } from '../processes/order.js';
 import {
@@ -98,6 +99,7 @@ export class ContainerRecords {
       ...(stored && { stored }),
       ...(task.restartPolicy && { restartable: true }),
       ...(task.isBalancer && { isBalancer: true }),
+      ...(runsForTeam(task) && { ofTeam: true }),
       ...(task.held && { held: true }),
       pid: null,
       tasks: () => [demandOfTask(task)],
@@ -118,6 +120,7 @@ export class ContainerRecords {
       sandbox: executorSandboxOf(this.context.directory, executor),
       ...(info && { executor: info }),
       launch: readTaskLaunch(executor.frameworkId, info),
+      ...(runsForTeam(executor) && { ofTeam: true }),
       pid: null,
       tasks: () =>
         [...runTasks.of(executor).live].flatMap(({ task }) => (task.executor ? demandOfTask(task) : [])),

@@ -30,6 +30,8 @@ export interface Container {
   readonly isBalancer?: true;
   /** Set for a gang's task, which waits at the start barrier. */
   readonly held?: true;
+  /** Set if the container runs as the user of a team or installation, or a limited caller launched it. */
+  readonly ofTeam?: true;
   /** The process that the supervisor started; null while there is none. */
   pid: number | null;
   /** Returns the requests and limits of the command task, or of the custom executor's tasks that are not terminal. */
@@ -60,6 +62,12 @@ export interface Isolator {
   recover?(containers: readonly Container[]): void;
   /** Sets up the container and returns the changed spawn order, after the URIs are fetched. An error fails the launch. */
   prepare?(container: Container, order: SpawnOrder, signal: AbortSignal): SpawnOrder | Promise<SpawnOrder>;
+  /** Calls `fetch` with the `view` that the container will have, if any, so that a URI names the file that the task would see. */
+  fetchInView?(
+    container: Container,
+    order: SpawnOrder,
+    fetch: (view?: string) => Promise<void>,
+  ): Promise<void>;
   /** Makes the order for the next process of a restartable container. Called in reverse, and in place of `prepare`. */
   restart?(container: Container, order: SpawnOrder, signal: AbortSignal): SpawnOrder | Promise<SpawnOrder>;
   /** Whether `prepare` waits for something that has its own time limit. That wait does not count towards the start timeout. */
@@ -91,6 +99,8 @@ export interface Isolator {
   networks?(container: Container): mesos.NetworkInfo[];
   /** Returns further directories that count as part of the container's sandbox. */
   writableLayers?(container: Container): string[];
+  /** Returns the directories behind /tmp and /var/tmp, if the container shares them only with its team. */
+  teamDirectories?(container: Container): readonly string[] | undefined;
   /** Returns the path of a cgroup that contains all of the container's processes. */
   cgroup?(container: Container): string | undefined;
   imageDigest?(container: Container): string | undefined;

@@ -1,5 +1,5 @@
 // Chooses a command's Unix user on this host, and checks that the masters have authorized it.
-import { UNRESTRICTED, toLaunchGrant, userFault, parseUid } from '../../../protocol/auth/index.js';
+import { UNRESTRICTED, isLimited, toLaunchGrant, userFault, parseUid } from '../../../protocol/auth/index.js';
 import type { AuthorizedLaunch } from '../../../protocol/wire/index.js';
 import type { Platform } from '../../common/platform/index.js';
 import { isOwnerName, ownerUser } from '../../common/platform/owner-users.js';
@@ -18,6 +18,12 @@ const RELEASED_LAUNCH: AuthorizedLaunch = { user: '', privileged: false, grant: 
 
 export function authorizationOf({ authorized }: IdentitySubject): AuthorizedLaunch {
   return authorized ?? RELEASED_LAUNCH;
+}
+
+/** Whether the subject has the uid of a team or installation, or else a launcher with limited rights. */
+export function runsForTeam(subject: IdentitySubject): boolean {
+  const { uid, grant } = authorizationOf(subject);
+  return uid !== undefined || isLimited(grant);
 }
 
 /** Returns the user that a command runs as, or why it may not run. Undefined means the agent's own user. */

@@ -1,4 +1,5 @@
 import { errorMessage } from '../../../base/primitives/index.js';
+import { isHostFileUri } from '../../../protocol/wire/index.js';
 import type { Fetcher } from '../fetcher/index.js';
 import type {
   HeldTask,
@@ -134,6 +135,8 @@ export class PreparingSupervisor implements Supervisor {
     const onProgress = (bytes: number | null): void => this.onFetching(preparation.name, bytes);
     const request = { uris, sandbox, user, signal, onProgress, onTimeout: onOver };
     if (order.imageOnly === true) await fetchUnprivileged(this.fetcher, request);
+    else if (uris?.some(({ value }) => isHostFileUri(value)) === true)
+      await this.containers.fetchInView(order, (view) => this.fetcher.fetch({ ...request, view }));
     else if (uris !== undefined) await this.fetcher.fetch(request);
     onOver();
     return this.containers.prepare(order, signal);

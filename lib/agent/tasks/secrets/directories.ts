@@ -1,6 +1,7 @@
 import fs from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
+import { claimDirectory } from '../../common/confined/index.js';
 
 const SHARED_MEMORY = '/dev/shm';
 const RUN = '/run';
@@ -12,11 +13,9 @@ const TMPFS_MAGIC = 0x0102_1994;
  */
 export class SecretDirectories {
   private readonly links: string;
-  private readonly parent: string;
 
-  constructor(links: string, parent: string = memoryDirectory()) {
+  constructor(links: string) {
     this.links = links;
-    this.parent = parent;
   }
 
   /** Returns the ids of the containers that have a directory. */
@@ -24,10 +23,10 @@ export class SecretDirectories {
     return fs.existsSync(this.links) ? fs.readdirSync(this.links) : [];
   }
 
-  create(containerId: string): string {
+  create(containerId: string, parent: string = memoryDirectory()): string {
     this.remove(containerId);
     fs.mkdirSync(this.links, { recursive: true, mode: 0o700 });
-    const directory = fs.mkdtempSync(path.join(this.parent, 'tepui-secrets-'));
+    const directory = fs.mkdtempSync(path.join(parent, 'tepui-secrets-'));
     fs.symlinkSync(directory, path.join(this.links, containerId));
     return directory;
   }
@@ -49,9 +48,11 @@ export class SecretDirectories {
 }
 
 /** Returns the tmpfs for secrets, preferably /run. In /dev/shm, systemd-logind deletes a user's files at logout (`RemoveIPC`). */
-function memoryDirectory(): string {
+export function memoryDirectory(): string {
   if (isWritableTmpfs(RUN)) return RUN;
-  return fs.existsSync(SHARED_MEMORY) ? SHARED_MEMORY : tmpdir();
+  if (!fs.existsSync(SHARED_MEMORY)) return tmpdir();
+  // A team has its own /dev/shm, in which it sees only this directory of the host's.
+  return process.getuid?.() === 0 ? claimDirectory(SHARED_MEMORY, 'tepui-secrets', 0o711) : SHARED_MEMORY;
 }
 
 function isWritableTmpfs(directory: string): boolean {

@@ -10,6 +10,7 @@ import { lockOwner } from '../../common/lock.js';
 import type { AgentDirectory } from '../../common/names.js';
 import type { Platform } from '../../common/platform/index.js';
 import type { TaskRef } from '../../common/types.js';
+import { enteringOwnView } from '../../compat/viewless-supervisors.js';
 import { EXIT_IN_USE } from './exit-codes.js';
 import type { LaunchSupervisor } from './launcher.js';
 import type { Supervisor, SupervisorEvents, Limitation, SpawnOrder } from './port.js';
@@ -63,6 +64,7 @@ export class SupervisorClient implements Supervisor {
   private state: State = { kind: 'idle' };
   private whenGone: (() => void)[] = [];
   private wasConnected = false;
+  private entersViews = false;
   private fault: string | null = null;
   private silence: TimerHandle | null = null;
 
@@ -76,7 +78,7 @@ export class SupervisorClient implements Supervisor {
   }
 
   run(order: SpawnOrder): void {
-    this.send({ op: 'run', order });
+    this.send({ op: 'run', order: this.entersViews ? order : enteringOwnView(order) });
     if (this.state.kind === 'connected')
       this.silence ??= this.options.timers.after(SILENCE_MS, () => this.setFault(this.hangs(SILENCE_MS)));
   }
@@ -236,6 +238,7 @@ export class SupervisorClient implements Supervisor {
         if (message.version > PROTOCOL_VERSION) return this.newerSupervisor(message.version);
         if (state.kind === 'greeting') state.timer.cancel();
         this.state = { kind: 'connected', socket };
+        this.entersViews = message.views === true;
         events.onTasks(message.tasks);
         break;
       case 'started':

@@ -83,6 +83,11 @@ export interface SpawnOrder extends TaskRef, ProcessCommand {
   readonly rlimits?: readonly Rlimit[];
   /** The `oom_score_adj` with which the process starts. A supervisor of release 0.6.0 ignores it. */
   readonly oomScore?: number;
+  /**
+   * A directory with the files `mnt` and `ipc`: the namespaces of a team's view of the host. The process enters them before
+   * its `mounts` are made, and gets the directory `TASK_TMP` in its sandbox.
+   */
+  readonly view?: string;
   /** Files of network, IPC or UTS namespaces to enter. */
   readonly namespaces?: readonly string[];
   /** The bind mounts, which are made in a new mount namespace. */

@@ -24,6 +24,8 @@ export type FromSupervisor =
       readonly noNewPrivs: true;
       readonly appendsOutput: true;
       readonly stop: true;
+      /** Absent up to 0.6.0, whose supervisors ignore an order's `view`. */
+      readonly views?: true;
       readonly tasks: readonly HeldTask[];
     }
   | { readonly op: 'started'; readonly ref: TaskRef; readonly pid: number }

@@ -11,6 +11,7 @@ import { listSandboxes, type AgentDirectory } from '../../common/names.js';
 import { thisPlatform } from '../../common/platform/index.js';
 import { protectFromOomKiller } from '../../common/platform/oom-score.js';
 import { SYSTEM } from '../../../base/tools/system/index.js';
+import { closeViews } from '../isolation/views/view.js';
 import { Journal } from './journal.js';
 import { OwnDirectory } from './own-directory.js';
 import { killUnknownTasks, settleFormerTasks } from './recovery.js';
@@ -95,7 +96,10 @@ export async function runSupervisor(options: SupervisorProcessOptions): Promise<
     // If the directory was deleted, skip the clean-up. The socket and lock at these paths may be another supervisor's.
     if (!meta.isThere) process.exit(0);
     server.close();
-    void journal.close().then(() => {
+    const viewsClosed = closeViews(directory, platform).catch((error: unknown) =>
+      logger.warn({ error: String(error) }, "cannot close the teams' views"),
+    );
+    void Promise.all([journal.close(), viewsClosed]).then(() => {
       fs.rmSync(directory.supervisorSocket, { force: true });
       lock.release();
       process.exit(0);

@@ -88,6 +88,7 @@ export class SupervisorServer {
       noNewPrivs: true,
       appendsOutput: true,
       stop: true,
+      views: true,
       tasks,
     });
   }

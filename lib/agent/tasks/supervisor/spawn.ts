@@ -2,7 +2,8 @@ import { spawn, type ChildProcess } from 'node:child_process';
 import fs from 'node:fs';
 import path from 'node:path';
 import type { Readable } from 'node:stream';
-import { giveRoot, makeRoot, removeFile } from '../../common/confined/index.js';
+import { giveRoot, makeDirectories, makeRoot, removeFile } from '../../common/confined/index.js';
+import { TASK_TMP } from '../../common/names.js';
 import { createCgroup, entryOf } from '../../common/platform/cgroup-files.js';
 import { passOnOomScore } from '../../common/platform/oom-score.js';
 import { posixSpawn } from '../../common/platform/posix-spawn.js';
@@ -62,12 +63,12 @@ function hasSetup({ rlimits = [], namespaces = [], mounts = [], workingDir }: Sp
 
 function fitsDirectStart(order: SpawnOrder): boolean {
   const { groups = [], cgroups = [] } = order;
-  if (hasSetup(order) || order.noNewPrivs === true || groups.some((group) => group !== order.gid))
-    return false;
+  if (hasSetup(order) || order.view !== undefined || order.noNewPrivs === true) return false;
+  if (groups.some((group) => group !== order.gid)) return false;
   return cgroups.length === 0 || fitsPrologue(order);
 }
 
-function fitsToolStart(order: SpawnOrder): boolean {
+export function fitsToolStart(order: SpawnOrder): boolean {
   return !hasSetup(order) && fitsHostTools(order) && canBeWrapped(order);
 }
 
@@ -204,5 +205,7 @@ function openSandbox(order: SpawnOrder, piping: Piping | undefined, opened: Outp
   makeRoot(sandbox);
   removeFile(sandbox, 'exit.json');
   openOutput(order, piping, opened);
-  if (owner !== undefined) giveRoot(sandbox, owner);
+  if (owner === undefined) return;
+  if (order.view !== undefined) makeDirectories(sandbox, TASK_TMP, owner);
+  giveRoot(sandbox, owner);
 }

@@ -217,6 +217,7 @@ const RULES: Readonly<Record<Finding['code'], Rule>> = {
   'unacknowledged-updates': never,
   'shared-user': never,
   'host-network': never,
+  'shared-view': hostReport,
   'spec-warning': never,
   'claim-conflict': never,
 };

@@ -13,6 +13,7 @@ import { lastShellArgument } from '../words.js';
 import { rankFindings, type Finding } from './finding.js';
 import { firewallFindings } from './firewall.js';
 import { shippingFindings } from './history.js';
+import { sharedViewFindings } from './users.js';
 import { hostRulesFindings } from './host-rules.js';
 import {
   certificateFindings,
@@ -87,6 +88,7 @@ export async function ownReport(
         ...rebootFindings(agent, report, clock.wallMs()),
         ...unsetLimitsFindings(agent, report.limits_unset),
         ...shippingFindings(agent, report.history_problem),
+        ...sharedViewFindings(agent, report.shared_view),
         ...firewallFindings(agent, report.firewall),
         ...hostRulesFindings(agent, report.host_rules, cluster),
         ...certificateFindings(agent, report, clock.wallMs()),

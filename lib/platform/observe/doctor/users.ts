@@ -1,7 +1,9 @@
 import { NOBODY } from '../../../protocol/auth/index.js';
+import type { api } from '../../../protocol/wire/index.js';
 import type { SharedUser } from '../../orchestrator/index.js';
 import { lastShellArgument } from '../words.js';
 import { MOST_OF_A_CODE, type Finding } from './finding.js';
+import type { DoctorHost } from './hosts.js';
 
 /** Reports each service or job that shares its Unix user with others. The last finding also names any beyond `MOST_OF_A_CODE`. */
 export function sharedUserFindings(found: readonly SharedUser[]): Finding[] {
@@ -28,6 +30,28 @@ export function sharedUserFindings(found: readonly SharedUser[]): Finding[] {
       ...advice(one),
     };
   });
+}
+
+/** Reports an agent on which tasks of teams see the host's /tmp or all of its processes. */
+export function sharedViewFindings({ id, name }: DoctorHost, shared: api.SharedView | undefined): Finding[] {
+  if (shared === undefined) return [];
+  const { obstacle, tasks } = shared;
+  const seen = obstacle === '' || shared.shares_files ? 'share /tmp, and see all processes' : 'see all processes';
+  return [
+    {
+      code: 'shared-view',
+      severity: 'warning',
+      subject_kind: 'agent',
+      subject: id,
+      summary: `Tasks of teams on agent ${name} ${seen}`,
+      evidence: [obstacle || `these tasks were started without their team's view: ${tasks.join(', ')}`],
+      remedy:
+        obstacle === ''
+          ? 'Restart these tasks, or their services.'
+          : 'Run the agent on Linux 5.8 or later, with util-linux and the capability CAP_SYS_ADMIN. Then restart the tasks.',
+      command: '',
+    },
+  ];
 }
 
 function advice({ kind, name, user, cause, author }: SharedUser): Pick<Finding, 'remedy' | 'command'> {

@@ -85,6 +85,7 @@ export const FINDING_CODES = [
   'unacknowledged-updates',
   'host-network',
   'shared-user',
+  'shared-view',
   'spec-warning',
   'claim-conflict',
 ] as const;

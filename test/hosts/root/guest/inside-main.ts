@@ -12,6 +12,7 @@ const SUITES: Readonly<Record<string, string>> = {
   'joined-limits': '../joined-limits.test.js',
   'out-of-memory': './out-of-memory-suite.js',
   usage: '../usage.test.js',
+  views: '../team-views.test.js',
   images: '../images/agent-suite.js',
   'images-limits': '../images/limits-suite.js',
   'images-cluster': '../images/cluster-suite.js',

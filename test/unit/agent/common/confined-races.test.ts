@@ -141,6 +141,9 @@ describe('while a task swaps the entries of its tree for links, nothing outside 
       for (const name of ['file', 'dir/f0']) fs.writeFileSync(`${from}/${name}`, 'image');
       confined.moveEntries(from, tree);
     },
+    claimDirectory: () => confined.claimDirectory(path.dirname(tree), path.basename(tree), 0o755),
+    measureChanges: () =>
+      process.platform === 'linux' && confined.measureChanges([tree], 0, new AbortController().signal),
     moveRoot: () => confined.moveRoot(tree, tree),
     makeRoot: () => confined.makeRoot(tree, OWNER),
     makeRootInThread: () => confined.makeRootInThread(tree, OWNER),
@@ -157,6 +160,7 @@ describe('while a task swaps the entries of its tree for links, nothing outside 
   };
   const rounds: Partial<Record<string, number>> = {
     measureTrees: 20,
+    measureChanges: 20,
     giveFiles: 20,
     entriesOf: 200,
     TreeReader: 50,

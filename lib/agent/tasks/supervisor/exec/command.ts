@@ -15,6 +15,7 @@ export type Setup = Pick<
   | 'mark'
   | 'rlimits'
   | 'cgroups'
+  | 'view'
   | 'namespaces'
   | 'mounts'
   | 'noNewPrivs'
@@ -28,6 +29,14 @@ export type Setup = Pick<
 export const SETUP_VARIABLE = 'TEPUI_SETUP';
 /** The prefix that hides the command's variables, such as LD_PRELOAD, from the exec helper, which may run as root. */
 export const VARIABLE_PREFIX = 'T_';
+
+/** Returns the files of all namespaces to enter. Each is named after its kind of namespace, as in /proc/PID/ns. */
+export function namespaceFiles({
+  namespaces = [],
+  view,
+}: Pick<SpawnOrder, 'namespaces' | 'view'>): readonly string[] {
+  return view === undefined ? namespaces : [...namespaces, `${view}/ipc`, `${view}/mnt`];
+}
 
 /** Returns a command that runs the exec helper, which applies the order's isolation and user, and executes its command. */
 export function throughHelper(order: SpawnOrder, reportFd?: number, enclosure?: Enclosure): ProcessCommand {
@@ -43,6 +52,7 @@ export function throughHelper(order: SpawnOrder, reportFd?: number, enclosure?: 
     mark,
     rlimits,
     cgroups,
+    view: order.view,
     namespaces,
     mounts,
     noNewPrivs,
@@ -62,7 +72,7 @@ export function throughHelper(order: SpawnOrder, reportFd?: number, enclosure?: 
  * command that cannot be executed then exits with 126 or 127.
  */
 export function withOwnHelper(order: SpawnOrder, enclosure?: Enclosure): SpawnOrder {
-  const { uid, gid, workingDir: _, ...rest } = order;
+  const { uid, gid, workingDir: _, view: _view, ...rest } = order;
   return {
     ...(uid === undefined || gid === undefined ? {} : { owner: { uid, gid } }),
     ...rest,

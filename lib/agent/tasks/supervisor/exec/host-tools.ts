@@ -5,8 +5,9 @@ import path from 'node:path';
 import { isPathWithin, shellLine, shellWord } from '../../../../base/primitives/index.js';
 import { entryOf } from '../../../common/platform/cgroup-files.js';
 import { markAsRlimit, type Rlimit } from '../../../common/platform/rlimits.js';
-import { SYSTEM_PATH, hasSystemTools } from '../../../common/platform/system-tools.js';
+import { SYSTEM_PATH, hasSystemTools, systemTool } from '../../../common/platform/system-tools.js';
 import type { ProcessCommand, SpawnOrder } from '../port.js';
+import { namespaceFiles } from './command.js';
 
 /** The exit code for a failed setup. The exec helper uses the same one. */
 const NOT_ISOLATED = 126;
@@ -43,16 +44,20 @@ export function mountsOverLink({ mounts = [] }: SpawnOrder): boolean {
   return mounts.some(({ target }) => fs.lstatSync(target, { throwIfNoEntry: false })?.isSymbolicLink());
 }
 
-/** Returns a chain of host tools that applies the order's isolation and user, and then executes its command. */
-export function throughHostTools(order: SpawnOrder): ProcessCommand {
+/**
+ * Returns a chain of host tools that applies the order's isolation and user, and then executes its command. The command
+ * also gets the variables `inherited`, which the caller's parent adds to the chain's environment.
+ */
+export function throughHostTools(order: SpawnOrder, inherited: readonly string[] = []): ProcessCommand {
   // Rename the variables, so that one such as LD_PRELOAD neither affects the tools that run as root nor shows in an argument.
   const hidden = Object.entries(order.env).map(([name, value], i) => [`T${i}`, `${name}=${value}`] as const);
   const argv = [
+    // Entering a mount namespace resets the working directory, so this comes first.
+    ...enterNamespaces(order),
     ...shell([
       ...(order.cgroups ?? []).map((cgroup) => `echo 0 > ${shellWord(entryOf(cgroup))}`),
       shellLine(['cd', order.sandbox]),
     ]),
-    ...enterNamespaces(order),
     ...makeNamespaces(order),
     ...setRlimits(order),
     ...becomeUser(order),
@@ -60,10 +65,16 @@ export function throughHostTools(order: SpawnOrder): ProcessCommand {
     // `env -S` expands the renamed variables to `NAME=value` words before `-i` clears the environment. The option and its
     // string are one argument, since uutils' `env` misreads them as two.
     'env',
-    ['-S-i', '--', ...hidden.map(([name]) => `\${${name}}`)].join(' '),
+    [
+      '-S-i',
+      '--',
+      ...hidden.map(([name]) => `\${${name}}`),
+      ...inherited.map((name) => `${name}=\${${name}}`),
+    ].join(' '),
     ...programWords(order),
   ];
-  return { file: '/bin/sh', argv, env: { ...Object.fromEntries(hidden), PATH: SYSTEM_PATH } };
+  const file = argv[0] === 'sh' ? '/bin/sh' : argv[0]!;
+  return { file, argv, env: { ...Object.fromEntries(hidden), PATH: SYSTEM_PATH } };
 }
 
 /** Returns the argv of a shell that runs the steps, and then executes the arguments that are appended to this argv. */
@@ -71,12 +82,11 @@ function shell(steps: readonly string[]): string[] {
   return ['sh', '-c', `${steps.join(' && ')} || exit ${NOT_ISOLATED}; exec "$@"`, 'sh'];
 }
 
-/** Returns the `nsenter` command. Each file is named after its kind of namespace, as in /proc/PID/ns. */
-function enterNamespaces({ namespaces = [] }: SpawnOrder): string[] {
-  return withOptions(
-    'nsenter',
-    namespaces.map((file) => `--${path.basename(file)}=${file}`),
+function enterNamespaces(order: SpawnOrder): string[] {
+  const options = namespaceFiles(order).map(
+    (file) => `--${path.basename(file).replace('mnt', 'mount')}=${file}`,
   );
+  return options.length === 0 ? [] : [systemTool('nsenter')!, ...options, '--'];
 }
 
 function makeNamespaces({ hostname, mounts = [] }: SpawnOrder): string[] {

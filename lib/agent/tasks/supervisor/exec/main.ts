@@ -5,7 +5,7 @@ import { RUN_VARIABLE } from '../../../common/environment.js';
 import { entryOf } from '../../../common/platform/cgroup-files.js';
 import { closeOnExec, libc } from '../../../common/platform/libc.js';
 import { markProcess, setRlimit } from '../../../common/platform/rlimits.js';
-import { SETUP_VARIABLE, VARIABLE_PREFIX, type Setup } from './command.js';
+import { SETUP_VARIABLE, VARIABLE_PREFIX, namespaceFiles, type Setup } from './command.js';
 import { enclose } from './enclose.js';
 import { bindAll } from './mounts.js';
 import { step } from './step.js';
@@ -16,6 +16,7 @@ import { step } from './step.js';
  */
 
 const SIG_DFL = 0;
+const CLONE_FS = 0x200;
 const CLONE_NEWUTS = 0x0400_0000;
 const PR_SET_NO_NEW_PRIVS = 38;
 const NO_WORKING_DIR = 'NO_WORKING_DIR';
@@ -28,17 +29,12 @@ function revealEnvironment(): void {
     if (name.startsWith(VARIABLE_PREFIX)) process.env[name.slice(VARIABLE_PREFIX.length)] = value;
 }
 
-function isolate({
-  namespaces = [],
-  mounts = [],
-  cgroups = [],
-  rlimits = [],
-  mark,
-  sandbox,
-  hostname,
-  enclosure,
-}: Setup): void {
-  for (const file of namespaces) step(`enter ${file}`, () => libc('setns', fs.openSync(file, 'r'), 0));
+function isolate(setup: Setup): void {
+  const { mounts = [], cgroups = [], rlimits = [], mark, sandbox, hostname, enclosure } = setup;
+  // A thread that shares its root directory with others cannot enter a mount namespace.
+  if (setup.view !== undefined) step('enter the view', () => libc('unshare', CLONE_FS));
+  for (const file of namespaceFiles(setup))
+    step(`enter ${file}`, () => libc('setns', fs.openSync(file, 'r'), 0));
   if (hostname !== undefined) step('set the host name', () => setHostname(hostname));
   if (mounts.length > 0) bindAll(mounts, sandbox);
   for (const cgroup of cgroups) step(`enter ${cgroup.path}`, () => fs.writeFileSync(entryOf(cgroup), '0'));
