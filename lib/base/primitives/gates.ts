@@ -56,6 +56,8 @@ export const LEVEL_OF = {
   reservationShares: 18,
   /** A spec may have `api.generation`. */
   apiGenerations: 18,
+  /** An admin's task that names `nobody` runs under the admins' uid. */
+  adminsUser: 18,
 } as const;
 
 /** The protocol that an agent needs before it gets a feature. */

@@ -53,6 +53,7 @@ export {
   teamSchedulersPathOf,
 } from './scheduler-paths.js';
 export {
+  ADMINS,
   DEFAULT_UIDS,
   NOBODY,
   installationOwner,

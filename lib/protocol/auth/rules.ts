@@ -16,7 +16,7 @@ import {
   teamSchedulersPathOf,
 } from './scheduler-paths.js';
 import type { Target, TargetKind } from './target.js';
-import { NOBODY, teamBehind } from './uid-owners.js';
+import { ADMINS, NOBODY, teamBehind } from './uid-owners.js';
 import { countsAsRoot, parseUid } from './unix-users.js';
 
 /**
@@ -296,6 +296,7 @@ export class Permissions {
   }
 
   private listsOwner(users: readonly string[], uidOwner: string): boolean {
+    if (uidOwner === ADMINS) return isListed(users, (item) => matchesPattern(item, NOBODY));
     if (this.isOwn(uidOwner)) return isListed([NOBODY, ...users], (item) => matchesPattern(item, NOBODY));
     // A pattern for accounts, such as `team*`, must not match `team:shop`.
     return isListed(users, (item) => (item === '*' || item.includes(':')) && matchesPattern(item, uidOwner));

@@ -1,8 +1,11 @@
-// A uid owner is a team, a principal without a team, or an installation of a package. Each has a Unix user of its own.
-// Its name is `team:NAME`, `principal:NAME` or `package:NAME`. No account of a host has a colon in its name.
+// A uid owner is a team, a principal without a team, an installation of a package, or the admins. Each has a Unix user of its own.
+// Its name is `team:NAME`, `principal:NAME`, `package:NAME` or `ADMINS`. No account of a host has a colon in its name.
 
 /** The user that a task names in order to run under the uid of its owner. */
 export const NOBODY = 'nobody';
+
+/** The owner of the tasks that name `nobody`, and whose launcher may be root. Many daemons of a host run as its own `nobody`. */
+export const ADMINS = 'cluster:admins';
 
 /** The uids that the masters give to owners. */
 export interface UidRange {

@@ -117,7 +117,7 @@ export const processFields = {
   user: line
     .optional()
     .describe(
-      "A Unix user of the agent's host. Default: the image's user, or the agent's. For a team or a package without an image, the default and `nobody` stand for its own user.",
+      "A Unix user of the agent's host. Default: the image's user, or the agent's. For a team or a package without an image, the default and `nobody` stand for its own user. An admin's `nobody` stands for the admins' user.",
     ),
   workingDir: line
     .optional()

@@ -146,6 +146,25 @@ describe('the Unix users of teams and installations, on a root agent of a secure
     assert.ok(!all.includes('0'));
   });
 
+  it("keep the host's nobody from the secrets and volumes of an admin's tasks that name it", async () => {
+    const spec = { user: 'nobody', secrets: { PASSWORD: 'password' }, volumes: [{ path: 'data', size: 1 }] };
+    const line = await printed(tokens.admin, 'guarded', 'echo $(id -u) $$ $(realpath data)', spec);
+    const [uid, pid, volume] = line.split(' ');
+    const attempt = `grep -ac hush /proc/${pid}/environ; touch ${volume}/f && echo wrote`;
+    assert.equal(spawnSync('sh', ['-c', attempt], { uid: 65_534, gid: 65_534 }).stdout.toString(), '');
+    assert.ok(Number(uid) >= DEFAULT_UIDS.first, uid);
+    assert.equal(await run(tokens.admin, 'id -u', '--user', 'nobody'), uid);
+    assert.equal(await succeeds(tokens.admin, 'exec', 'guarded', '--', 'id', '-u'), uid);
+  });
+
+  it('give exec the /tmp and the secret files of its task, which no other team sees', async () => {
+    const spec = { user: 'nobody', secretFiles: { password: 'password' } };
+    const script = 'cp password /tmp/tepui-copy; cat password';
+    assert.equal(await printed(tokens.admin, 'copier', script, spec, 'package:copier'), 'hush');
+    assert.equal(await succeeds(tokens.admin, 'exec', 'copier', '--', 'cat', '/tmp/tepui-copy'), 'hush');
+    assert.equal(await run(tokens.bob, 'test -e /tmp/tepui-copy || echo hidden'), 'hidden');
+  });
+
   it('reach their sandbox by its full path below a directory that only root may enter, and nothing else there', async () => {
     fs.writeFileSync(path.join(cluster.dir, 'note'), '', { mode: 0o644 });
     fs.chmodSync(cluster.dir, 0o750);
@@ -282,7 +301,7 @@ describe('the Unix users of teams and installations, on a root agent of a secure
     }
   });
 
-  it('get the files that root or nobody has written to a volume, also in a pod', async () => {
+  it("get the files that an admin's task has written to a volume, also in a pod", async () => {
     const volumes = [{ path: 'data', size: 1 }];
     const sidecars = [{ name: 'side', user: 'nobody', command: 'exec sleep 600', cpus: 0.1, mem: 32 }];
     const write = 'umask 077; mkdir data/d; echo old > data/d/f; ln -s /etc/passwd data/link; id -u';
@@ -291,7 +310,7 @@ describe('the Unix users of teams and installations, on a root agent of a secure
       ['of-root', {}],
       ['of-pod', { user: 'nobody', sidecars }],
     ] as const) {
-      assert.match(await printed(tokens.admin, name, write, { volumes, ...more }), /^(0|65534)$/);
+      assert.notEqual(await printed(tokens.admin, name, write, { volumes, ...more }), uids.ann);
       assert.equal(await printed(tokens.ann, name, append, { volumes, ...more }), `old ${uids.ann}`);
     }
     assert.equal(fs.statSync('/etc/passwd').uid, 0);

@@ -19,7 +19,7 @@ import { authorizeLaunch } from '../scheduler/authorize.js';
 import { withLaunchHook } from '../scheduler/launch-hook.js';
 import { attributesOf } from '../scheduler/offer-events.js';
 import { taskInOwnNetwork } from '../scheduler/own-network.js';
-import { UidMissing, assignUid, uidForLaunch } from '../scheduler/owner-uids.js';
+import { UidMissing, assignUid, hasAdminsUser, uidForLaunch } from '../scheduler/owner-uids.js';
 import { factsOf } from '../scheduler/subscribe-command.js';
 import { acceptTaskOf } from '../scheduler/task-specs.js';
 import { HeldOffers } from './held-offers.js';
@@ -133,7 +133,14 @@ export class HostedFrameworks {
     const { stateMachine } = this.context.replica;
     const content = new ContentCheck(stateMachine, access, frameworkId);
     return authorizeLaunch(
-      { access, roles, user: '', uidOf, content },
+      {
+        access,
+        roles,
+        user: '',
+        uidOf,
+        hasAdminsUser: (task) => hasAdminsUser(this.context, frameworkId, task),
+        content,
+      },
       info,
       acceptTaskOf(taskInOwnNetwork({ stateMachine, access, frameworkId, roles }, info), frameworkId),
       false,

@@ -10,7 +10,7 @@ import { authorizeStep } from './authorize.js';
 import type { SchedulerCallJob } from './job.js';
 import { convertOperationOf } from './operations.js';
 import { stepInOwnNetwork } from './own-network.js';
-import { uidForLaunch } from './owner-uids.js';
+import { hasAdminsUser, uidForLaunch } from './owner-uids.js';
 import type { AcceptStep } from './step.js';
 import { groupTasksOf } from './task-groups.js';
 import { acceptTaskOf } from './task-specs.js';
@@ -45,7 +45,7 @@ export function validateStep(
     const operation = operationOf(context, frameworkId, stored);
     if (operation.type !== 'convert' || step.kind !== 'operation') {
       const uidOf = (owner: string, agentId: AgentId): number => uidForLaunch(context, owner, agentId);
-      return authorizeStep(access, framework, step, operation, uidOf, content);
+      return authorizeStep(access, framework, step, operation, { uidOf, hasAdminsUser: (task) => hasAdminsUser(context, frameworkId, task) }, content);
     }
     const kind = step.operation.type as ConversionKind;
     // `checkOwnFramework` has refused the call of an unknown framework, unless the caller may act for all frameworks.

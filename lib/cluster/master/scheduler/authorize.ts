@@ -1,6 +1,7 @@
 // Authorizes the calls of schedulers. The master that received a call checks it, before it forwards anything to the
 // leader.
 import {
+  ADMINS,
   NOBODY,
   SELF,
   checkLaunch,
@@ -150,7 +151,7 @@ export function authorizeStep(
   framework: FrameworkView | null,
   step: AcceptStep,
   operation: AcceptOperation,
-  uidOf: (owner: string, agentId: AgentId) => number,
+  uids: Pick<Launcher, 'uidOf' | 'hasAdminsUser'>,
   content: ContentCheck,
 ): AcceptOperation {
   if (step.kind === 'operation' || operation.type === 'convert') return operation;
@@ -159,7 +160,7 @@ export function authorizeStep(
       ? [step.info]
       : (step.group.task_group.tasks ?? []).map((task) => ({ ...task, executor: step.group.executor }));
   const user = framework === null ? '' : namedUser(access, framework, frameworkInfoOf(framework));
-  const launcher = { access, roles: framework?.roles ?? [], user, uidOf, content };
+  const launcher = { access, roles: framework?.roles ?? [], user, ...uids, content };
   const tasks = operation.tasks.map((task, i) =>
     authorizeLaunch(launcher, infos[i]!, task, step.kind !== 'task'),
   );
@@ -172,6 +173,8 @@ interface Launcher {
   readonly roles: readonly string[];
   readonly user: string;
   readonly uidOf: (owner: string, agentId: AgentId) => number;
+  /** Whether `nobody` can stand for the admins' uid in this task. Default: no. */
+  readonly hasAdminsUser?: (task: Pick<AcceptTask, 'agentId' | 'executor'>) => boolean;
   readonly content: ContentCheck;
 }
 
@@ -182,7 +185,12 @@ export function authorizeLaunch(
   task: AcceptTask,
   inPod: boolean,
 ): AcceptTask {
-  const rights = authorizeTask(launcher, info);
+  const asNamed = authorizeTask(launcher, info);
+  // A pod's executor runs as the agent's user, so it does not bind the user of its tasks.
+  const isOfAdmins =
+    namesAdminsUser(launcher, info, asNamed) &&
+    launcher.hasAdminsUser?.(inPod ? { ...task, executor: null } : task) === true;
+  const rights = isOfAdmins ? { ...asNamed, uidOwner: ADMINS } : asNamed;
   launcher.content.checkVolumes(launcher.roles, task);
   const launch: AuthorizedLaunch = info.launch?.work === undefined ? rights : { ...rights, scheduled: true };
   const { uidOwner } = launch;
@@ -192,6 +200,16 @@ export function authorizeLaunch(
   if (uploadTeam === undefined) return recordLaunch(task, complete, inPod);
   const recorded = recordLaunch(task, { ...complete, uploadTeam }, inPod);
   return { ...recorded, protocol: Math.max(recorded.protocol, PROTOCOL_OF.storedUploads) };
+}
+
+/** Whether a caller who may be root names `nobody` under enforced policies. The orchestrator decides that for its own tasks. */
+function namesAdminsUser(
+  { access, roles }: Launcher,
+  info: Delegated<mesos.TaskInfo>,
+  { user, uidOwner, grant }: AuthorizedLaunch,
+): boolean {
+  if (user !== NOBODY || uidOwner !== undefined || !grant.root || info.grant !== undefined) return false;
+  return !runsInImage(info) && access.uidOwnerIn(roles) !== undefined;
 }
 
 function recordLaunch(task: AcceptTask, launch: AuthorizedLaunch, inPod: boolean): AcceptTask {

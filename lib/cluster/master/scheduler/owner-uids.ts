@@ -1,8 +1,10 @@
 // Finds the uid under which a task of a team or installation runs.
-import { PROTOCOL_OF } from '../../../base/primitives/index.js';
+import { LEVEL_OF, PROTOCOL_OF } from '../../../base/primitives/index.js';
 import { DEFAULT_UIDS } from '../../../protocol/auth/index.js';
-import type { AgentId } from '../../../base/primitives/index.js';
+import type { AgentId, FrameworkId } from '../../../base/primitives/index.js';
 import { updateRecords } from '../../../consensus/replica/index.js';
+import type { AcceptTask } from '../../../consensus/state/index.js';
+import { findAuthorizedLaunch } from '../../../protocol/wire/index.js';
 import { findUid, uidWrites } from '../access/uids.js';
 import type { MasterContext } from '../context.js';
 
@@ -31,6 +33,19 @@ export function uidForLaunch(
   const uid = findUid(replica.stateMachine, uids, owner);
   if (uid === null) throw new UidMissing(owner);
   return uid;
+}
+
+/** Returns whether a framework's task can have the admins' uid. It cannot if it joins an executor that runs as the host's `nobody`. */
+export function hasAdminsUser(
+  { replica }: MasterContext,
+  frameworkId: FrameworkId,
+  { agentId, executor }: Pick<AcceptTask, 'agentId' | 'executor'>,
+): boolean {
+  const { agents, executors } = replica.stateMachine;
+  const protocol = agents.get(agentId)?.protocol ?? Infinity;
+  if (!replica.allKnow(LEVEL_OF.adminsUser) || protocol < PROTOCOL_OF.uidOwners) return false;
+  const running = executor && executors.get({ agentId, frameworkId, executorId: executor.executorId });
+  return running === null || findAuthorizedLaunch(running.spec)?.uid !== undefined;
 }
 
 export async function assignUid(

@@ -95,11 +95,12 @@ export function drillJob(
   const ports = (service?.ports ?? []).map(
     ({ name, containerPort, hostPort }, i) => [name, containerPort ?? hostPort ?? FIRST_PORT + i] as const,
   );
+  const desired = service === null ? null : new ServiceRecords(world, service.name).desired();
   return {
     spec,
     grant: service === null ? UNRESTRICTED : drillGrant(world, holder.name, service.name, spec),
-    installation:
-      service === null ? undefined : new ServiceRecords(world, service.name).desired()?.installation,
+    installation: desired?.installation,
+    adminsUser: desired?.adminsUser,
     version: 1,
     manager: 'drill',
     createdMs: nowMs,

@@ -36,7 +36,8 @@ export function sharedUserFindings(found: readonly SharedUser[]): Finding[] {
 export function sharedViewFindings({ id, name }: DoctorHost, shared: api.SharedView | undefined): Finding[] {
   if (shared === undefined) return [];
   const { obstacle, tasks } = shared;
-  const seen = obstacle === '' || shared.shares_files ? 'share /tmp, and see all processes' : 'see all processes';
+  const seen =
+    obstacle === '' || shared.shares_files ? 'share /tmp, and see all processes' : 'see all processes';
   return [
     {
       code: 'shared-view',
@@ -75,8 +76,7 @@ function advice({ kind, name, user, cause, author }: SharedUser): Pick<Finding, 
     }
     case 'admin':
       return {
-        remedy:
-          "Apply the spec with a team's token, which gives it that team's user, or name an account that only it uses in `user`.",
+        remedy: `Apply the spec again as an admin${restart}. It then has the admins' own user, who gets its volumes.`,
         command: show,
       };
     case 'restart':

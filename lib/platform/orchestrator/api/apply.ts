@@ -23,6 +23,7 @@ import { installationOf, isPackageManager } from '../rights/packages.js';
 import { ServiceRecords } from '../services/records.js';
 import { rescaled, versionWrites } from '../services/versions.js';
 import { faultLine, keyed, kindOf, type Problem, type Spec } from '../../../workloads/spec/index.js';
+import { takesAdminsUser } from './admins-user.js';
 import { admissionWarnings } from './admission-warnings.js';
 import { FAULTS_SHOWN } from './apply-limits.js';
 import { checkExpected, isScaling, type ExpectedVersion } from './conflicts.js';
@@ -350,10 +351,19 @@ function planSpec(
       mastersBelow,
       'name an account in `user`',
     );
+  const adminsUser = isKept
+    ? before.adminsUser
+    : takesAdminsUser(
+        access,
+        (level) => mastersBelow(level) === null,
+        spec,
+        isSameVersion ? wanted : grant,
+        before,
+      );
   const renewed =
     isTooEarly && before !== null
       ? { grant: before.grant, installation: before.installation }
-      : { grant: wanted, installation };
+      : { grant: wanted, installation, ...(adminsUser && { adminsUser }) };
   const readable = readableAfter(proposal, spec);
   // If the current version came from a rollback, mark that rollback as accepted, so that the status stops reporting it.
   const rollback = kind === 'service' ? records.desired()?.rollback : undefined;
@@ -366,6 +376,7 @@ function planSpec(
       jobs === undefined &&
       isDeepStrictEqual(before!.grant, renewed.grant) &&
       before!.installation === renewed.installation &&
+      (before!.adminsUser === true || adminsUser === undefined) &&
       isDeepStrictEqual(before!.readable, readable) &&
       parents.every((one) => hasReference(world, before, one));
     return planned(
@@ -397,6 +408,7 @@ function planSpec(
       grant,
       mayGainPrivileges: true,
       installation,
+      ...(adminsUser && { adminsUser }),
       readable,
       version,
       manager,
@@ -432,6 +444,7 @@ function planSpec(
       mayGainPrivileges: true,
       ...(requiresVolumes(world, spec, manager) && { requiresVolumes: true }),
       installation,
+      ...(adminsUser && { adminsUser }),
       hash,
       restart,
       cause: 'apply',

@@ -121,6 +121,7 @@ export function restartWrites(situation: ApplyContext, { name }: api.ServiceName
       mayGainPrivileges: desired.mayGainPrivileges,
       requiresVolumes: desired.requiresVolumes,
       installation: desired.installation,
+      adminsUser: desired.adminsUser,
       restart,
       hash: hashOf(spec, restart),
       cause: 'restart',

@@ -196,6 +196,8 @@ export interface Desired<Spec> {
   readonly mayGainPrivileges?: true | undefined;
   /** The package installation whose uid the tasks get. Absent outside packages, and in specs stored up to release 0.5.0. */
   readonly installation?: string | undefined;
+  /** Whether `nobody` stands for the admins' own uid. Absent without enforced policies, and in specs stored up to release 0.6.0. */
+  readonly adminsUser?: true | undefined;
   /** The services that the spec's `lookups` may read. */
   readonly readable?: readonly Readable[] | undefined;
   /** The number of this version of the spec, counted from 1. */

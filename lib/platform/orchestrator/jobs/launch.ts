@@ -162,6 +162,7 @@ export class JobLauncher {
       allowed: runGrant(job, run),
       mayGainPrivileges: job.mayGainPrivileges,
       installation: job.installation,
+      adminsUser: job.adminsUser,
       borrowed: borrowed?.ids,
       shared: located?.shared,
       copySets: located?.copySets,

@@ -9,4 +9,11 @@ export { storedGrant } from './stored-grant.js';
 export { apiIdentityOf, containerRights, grantCovers, usedRights } from './used-rights.js';
 export { withPinnedImage } from './container.js';
 export { softwareNamedBy } from './software.js';
-export { grantedRights, uidNeeds, uidOwnerOf, usesOwnerUid, type GrantedSpec } from './uid-owner.js';
+export {
+  grantedRights,
+  namesNobody,
+  uidNeeds,
+  uidOwnerOf,
+  usesOwnerUid,
+  type GrantedSpec,
+} from './uid-owner.js';

@@ -1,4 +1,4 @@
-import { toLaunchGrant } from '../../../protocol/auth/index.js';
+import { ADMINS, NOBODY, toLaunchGrant } from '../../../protocol/auth/index.js';
 import { add, toMesos, type Resources } from '../../../base/resources/index.js';
 import {
   API_VARIABLES,
@@ -117,7 +117,7 @@ export function launchOperation(given: Spec, grant: Place, identity: LaunchIdent
   if (identity.launcherPort !== undefined) heldPorts.add(identity.launcherPort);
   const taskIds = taskIdsOf(spec, id);
   const ownLabels = Object.entries(spec.labels).map(([key, value]) => ({ key, value }));
-  const uidOwner = uidOwnerOf({ grant: identity.allowed, installation: identity.installation });
+  const ofSpec = uidOwnerOf({ grant: identity.allowed, installation: identity.installation });
   const tasks = containers.map((one, i): Delegated<mesos.TaskInfo> => {
     const own = add(containerDemand(one), i === 0 ? portResources([...heldPorts]) : []);
     const container = withSecretFiles(
@@ -130,6 +130,7 @@ export function launchOperation(given: Spec, grant: Place, identity: LaunchIdent
       portOf,
       portVariableNames,
     });
+    const uidOwner = ofSpec ?? (identity.adminsUser && one.user === NOBODY ? ADMINS : undefined);
     const imageCheck = i === 0 ? imageCheckOf(spec) : undefined;
     return {
       name: i === 0 ? spec.name : `${spec.name}.${one.name}`,

@@ -48,6 +48,7 @@ export interface TaskLaunchFacts {
   readonly requiresVolumes?: true | undefined;
   /** The package installation whose uid the tasks run under, if they belong to a package. */
   readonly installation?: string | undefined;
+  readonly adminsUser?: true | undefined;
 }
 
 interface Setting {

@@ -1,12 +1,13 @@
 // Decides under whose uid the tasks of a service or job run.
 import { PROTOCOL_OF } from '../../../base/primitives/index.js';
 import {
+  NOBODY,
   installationOwner,
   toLaunchGrant,
   type AuthorGrant,
   type LaunchRights,
 } from '../../../protocol/auth/index.js';
-import type { Spec } from '../../../workloads/spec/index.js';
+import { containersOf, type Spec } from '../../../workloads/spec/index.js';
 import type { Want } from '../engine/core.js';
 import { usedRights } from './used-rights.js';
 
@@ -15,6 +16,7 @@ export interface GrantedSpec {
   readonly spec: Spec;
   readonly grant: AuthorGrant;
   readonly installation?: string | undefined;
+  readonly adminsUser?: true | undefined;
 }
 
 /**
@@ -35,9 +37,13 @@ export function grantedRights(granted: GrantedSpec): LaunchRights[] {
 }
 
 export function usesOwnerUid(granted: GrantedSpec): boolean {
-  return (
-    uidOwnerOf(granted) !== undefined && grantedRights(granted).some((one) => one.uidOwner !== undefined)
-  );
+  if (uidOwnerOf(granted) === undefined) return granted.adminsUser === true;
+  return grantedRights(granted).some((one) => one.uidOwner !== undefined);
+}
+
+/** Returns whether a container of the spec has no image, and names `nobody`. */
+export function namesNobody(spec: Spec): boolean {
+  return containersOf(spec).some(({ user, image }) => user === NOBODY && image === undefined);
 }
 
 /** Returns the agent protocol that is needed if the tasks run under a uid of their own. An older agent would use `nobody` or root. */

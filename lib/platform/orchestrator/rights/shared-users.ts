@@ -5,7 +5,7 @@ import type { StateMachine } from '../../../consensus/state/index.js';
 import { containersOf, kindOf, type Spec } from '../../../workloads/spec/index.js';
 import type { Desired } from '../engine/core.js';
 import type { World } from '../engine/world.js';
-import { usesOwnerUid } from '../launch/index.js';
+import { uidOwnerOf, usesOwnerUid } from '../launch/index.js';
 import { ServiceRecords } from '../services/records.js';
 import { installationOf } from './packages.js';
 import { launchedRights } from './task-targets.js';
@@ -17,7 +17,7 @@ export interface SharedUser {
   readonly user: string;
   /**
    * Why the user is shared. `package` or `team`: an earlier release stored the spec, for the package installation or the principal
-   * in `author`. `admin`: an admin's spec names `nobody`. `restart`: the spec has a uid of its own now, but a task from before that
+   * in `author`. `admin`: an earlier release stored an admin's spec that names `nobody`. `restart`: the spec has a uid of its own now, but a task from before that
    * still runs.
    */
   readonly cause: 'package' | 'team' | 'admin' | 'restart';
@@ -62,6 +62,7 @@ function ofTasks(world: World, stateMachine: StateMachine, desired: Desired<Spec
   const old = new ServiceRecords(world, desired.spec.name)
     .instances()
     .flatMap(({ taskIds }) => taskIds.flatMap((id) => launchedRights(stateMachine, id) ?? []))
+    .filter(({ user }) => uidOwnerOf(desired) !== undefined || user === NOBODY)
     .find(({ user, uid, inImage }) => uid === undefined && takesOwnerUid(user, inImage === true));
   return old && { user: old.user, cause: 'restart', author: '' };
 }

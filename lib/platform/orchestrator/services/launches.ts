@@ -149,6 +149,7 @@ export function launchInstance(
         mayGainPrivileges,
         requiresVolumes: launched.requiresVolumes,
         installation: launched.installation,
+        adminsUser: launched.adminsUser,
         pins,
         portCheck,
         filesId,

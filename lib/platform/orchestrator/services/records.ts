@@ -16,6 +16,7 @@ export interface VersionRecord {
   /** Whether agents refuse an image with a VOLUME at which nothing is mounted. Absent in what 0.6.0 or earlier stored. */
   readonly requiresVolumes?: true | undefined;
   readonly installation?: string | undefined;
+  readonly adminsUser?: true | undefined;
   readonly version: number;
   /** A hash of the spec and of `restart`. Instances record it, and those with another hash are replaced. */
   readonly hash: string;

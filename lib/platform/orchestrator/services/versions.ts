@@ -8,7 +8,15 @@ const COUNTS_KEPT = 20;
 
 export type NewVersion = Pick<
   VersionRecord,
-  'spec' | 'grant' | 'mayGainPrivileges' | 'requiresVolumes' | 'installation' | 'hash' | 'restart' | 'cause'
+  | 'spec'
+  | 'grant'
+  | 'mayGainPrivileges'
+  | 'requiresVolumes'
+  | 'installation'
+  | 'adminsUser'
+  | 'hash'
+  | 'restart'
+  | 'cause'
 > &
   Partial<Pick<DesiredService, 'manager' | 'rollback' | 'jobs' | 'readable'>>;
 
@@ -31,6 +39,7 @@ export function versionWrites(records: ServiceRecords, next: NewVersion, nowMs: 
     ...(next.mayGainPrivileges && { mayGainPrivileges: true }),
     ...(next.requiresVolumes && { requiresVolumes: true }),
     ...(next.installation !== undefined && { installation: next.installation }),
+    ...(next.adminsUser && { adminsUser: true }),
     hash,
     restart,
     cause,
@@ -82,6 +91,7 @@ function archived({
   mayGainPrivileges,
   requiresVolumes,
   installation,
+  adminsUser,
 }: VersionRecord): VersionRecord {
   const scaled = firstInstances !== undefined && { firstInstances };
   return {
@@ -96,12 +106,22 @@ function archived({
     ...(mayGainPrivileges && { mayGainPrivileges }),
     ...(requiresVolumes && { requiresVolumes }),
     ...(installation !== undefined && { installation }),
+    ...(adminsUser && { adminsUser }),
   };
 }
 
 /** Returns an earlier version as the next version. It keeps the current number of instances, unless either is `per-agent`. */
 export function revertedTo(
-  { spec: earlier, grant, mayGainPrivileges, requiresVolumes, installation, hash, restart }: VersionRecord,
+  {
+    spec: earlier,
+    grant,
+    mayGainPrivileges,
+    requiresVolumes,
+    installation,
+    adminsUser,
+    hash,
+    restart,
+  }: VersionRecord,
   current: DesiredService,
 ): Omit<NewVersion, 'cause'> {
   // If the hash is the same, restore the earlier routes as they were, since they may be the very change to undo.
@@ -113,6 +133,7 @@ export function revertedTo(
     mayGainPrivileges,
     requiresVolumes,
     installation,
+    adminsUser,
     hash,
     restart,
   };

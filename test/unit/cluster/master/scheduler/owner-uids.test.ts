@@ -28,13 +28,13 @@ function accessOf(name: string): Access {
   };
 }
 
-describe("a limited framework's launch", () => {
+describe("a framework's launch", () => {
   let world: World;
 
-  function subscribe(protocol: number): FakeScheduler {
+  function subscribe(protocol: number, access: Access = accessOf('ann')): FakeScheduler {
     world = new World();
     world.addAgent('a1', resources(4, 4096), 1, [], protocol);
-    const scheduler = new FakeScheduler(world, 1, undefined, accessOf('ann'));
+    const scheduler = new FakeScheduler(world, 1, undefined, access);
     scheduler.subscribe('f');
     return scheduler;
   }
@@ -63,6 +63,28 @@ describe("a limited framework's launch", () => {
     )!;
     assert.equal(uidOwner, 'principal:ann');
     assert.ok(uid! >= DEFAULT_UIDS.first);
+  });
+
+  it("by an admin as nobody gets the admins' uid, unless it joins an executor that runs as the host's nobody", async () => {
+    let isEnforced = false;
+    const scheduler = subscribe(6, {
+      ...FULL_ACCESS,
+      uidOwnerIn: () => (isEnforced ? 'principal:a' : undefined),
+    });
+    const ownerOf = async (id: string, executorId?: string): Promise<string | undefined> => {
+      const { command, ...custom } = taskInfo(id, 'a1');
+      const executor = { executor_id: { value: executorId ?? '' }, command: command! };
+      const task = executorId === undefined ? taskInfo(id, 'a1') : { ...custom, executor };
+      assert.equal((await launch(scheduler, task)).kind, 'accepted');
+      world.advance(2000);
+      return findAuthorizedLaunch(world.stateMachine.tasks.get(scheduler.frameworkId, id as TaskId)!.spec)!
+        .uidOwner;
+    };
+    assert.equal(await ownerOf('first', 'old'), undefined);
+    isEnforced = true;
+    assert.equal(await ownerOf('joins', 'old'), undefined);
+    assert.equal(await ownerOf('plain'), 'cluster:admins');
+    assert.equal(await ownerOf('custom', 'new'), 'cluster:admins');
   });
 
   it('on an agent of 0.5.0 counts as one with an invalid offer, and the agent is offered again later', async () => {

@@ -64,6 +64,28 @@ describe('the Unix users of services', () => {
     assert.deepEqual(findInHostNetwork(cluster.truth, FULL_ACCESS), [{ kind: 'service', name: 'of-team' }]);
   });
 
+  it("of an admin's spec that names nobody are the admins' own from its next apply on, unless a master is old", async () => {
+    cluster.changeAgent('a0', { protocol: 6 });
+    const spec = { name: 'web', user: 'nobody' };
+    const enforced = { access: { ...FULL_ACCESS, uidOwnerIn: () => 'principal:admin' } };
+    const ownersAfterRestart = async (): Promise<(string | undefined)[]> => {
+      const known = new Set(cluster.tasks.keys());
+      const launched = () => [...cluster.tasks].flatMap(([id, { info }]) => (known.has(id) ? [] : info));
+      cluster.call((situation) => restartWrites(situation, { name: 'web' }));
+      await cluster.until(() => launched().length > 0);
+      const owners = launched().map(({ grant }) => grant?.uidOwner);
+      await cluster.healthy('web');
+      return owners;
+    };
+    apply(spec, '', { ...enforced, mastersBelow: (level: number) => (level > 17 ? ['m2'] : null) });
+    await cluster.healthy('web');
+    assert.deepEqual(await ownersAfterRestart(), [undefined]);
+    assert.deepEqual(await findings(), ['The service web runs as the shared user nobody']);
+    apply(spec, '', enforced);
+    assert.deepEqual(await ownersAfterRestart(), ['cluster:admins']);
+    assert.deepEqual(await findings(), []);
+  });
+
   it('stay as they are while a master is old, which refuses a changed spec that needs a uid', () => {
     const old = { mastersBelow: (level: number) => (level > 16 ? ['m2'] : null) };
     apply({ name: 'db/server' }, 'package:db');
