@@ -6,6 +6,7 @@ import type * as Koffi from 'koffi';
 const PROTOTYPES = {
   bind: 'int bind(int fd, const void *address, unsigned int length)',
   execvp: 'int execvp(const char *file, const char **argv)',
+  fchdir: 'int fchdir(int fd)',
   fcntl: 'int fcntl(int fd, int command, ...)',
   getpagesize: 'int getpagesize()',
   getrlimit: 'int getrlimit(int resource, void *limits)',

@@ -11,6 +11,7 @@ import { markProcess } from '../../common/platform/rlimits.js';
 import { throughHelper } from './exec/command.js';
 import { fitsHostTools, throughHostTools } from './exec/host-tools.js';
 import { canBeWrapped, fitsPrologue, withPrologue } from './exec/prologue.js';
+import { inView } from './in-view.js';
 import { openOutput, ownerOf, type OutputFiles, type Piping } from './output.js';
 import type { ProcessCommand, ProcessUser, SpawnOrder } from './port.js';
 import { disown, reap } from './reaper.js';
@@ -85,11 +86,11 @@ function startDirectly(order: SpawnOrder, opened: OutputFiles, events: SpawnEven
  * user can never trace a process that is half set up.
  */
 function startThroughTools(
-  { mark: _inherited, ...order }: SpawnOrder,
+  { mark: _inherited, view, ...order }: SpawnOrder,
   opened: OutputFiles,
   events: SpawnEvents,
 ): void {
-  start(throughHostTools(order), '/', opened, undefined, events);
+  start(throughHostTools(order), '/', opened, undefined, events, view);
 }
 
 function start(
@@ -98,6 +99,7 @@ function start(
   opened: OutputFiles,
   user: ProcessUser | undefined,
   events: SpawnEvents,
+  view?: string,
 ): void {
   const { file, argv, env } = command;
   const fds = new Map([
@@ -106,9 +108,10 @@ function start(
   ]);
   // Unlike `posixSpawn`, Node's spawn can switch users, search PATH, run a script without `#!`, and report why it failed.
   const needsFork = process.platform !== 'linux' || !path.isAbsolute(file) || !isOwnUser(user);
-  const pid =
+  const launch = (): number | undefined =>
     (needsFork ? undefined : posixSpawn({ file, argv, env, cwd, fds })) ??
     fork(command, cwd, opened.written, opened.spare, user, events).pid;
+  const pid = view === undefined ? launch() : inView(view, launch);
   if (pid === undefined) return;
   reap(pid, (code, signal) => events.onExited(code, signal));
   events.onStarted(pid);

@@ -26,6 +26,8 @@ const HIDE_PROCESSES = [
   'mount -n -t proc -o nosuid,nodev,noexec,hidepid=invisible proc /proc',
   'grep -q hidepid=invisible /proc/self/mountinfo',
 ];
+/** Entering a mount namespace leads to its root directory, which would take a task out of the agent's chroot. */
+const NO_CHROOT = `[ "$(nsenter --mount=/proc/self/ns/mnt stat -c %d:%i /)" = "$(stat -c %d:%i /)" ] || { echo it runs in a chroot >&2; exit 1; }`;
 /** A System V segment then ends with its last process, so its memory always counts for a running task. */
 const FREE_SEGMENTS = '{ echo 1 > /proc/sys/kernel/shm_rmid_forced; } 2> /dev/null || true';
 const OWN_MESSAGE_QUEUES =
@@ -54,7 +56,7 @@ export async function makeNamespaces(plan: NamespacePlan): Promise<number> {
 /** Tries out what a view needs. Throws if the tools could not be run, which says nothing about the host. */
 export function probeViewSupport(): ViewSupport {
   if (!hasSystemTools()) return { kind: 'none', obstacle: 'the host lacks util-linux or coreutils' };
-  const refusal = refusalOf(['mount -n --bind /dev/shm /dev/shm']);
+  const refusal = refusalOf(['mount -n --bind /dev/shm /dev/shm', NO_CHROOT]);
   if (refusal !== undefined) return { kind: 'none', obstacle: `the agent may not mount (${refusal})` };
   if (refusalOf(HIDE_PROCESSES) === undefined) return { kind: 'whole' };
   return { kind: 'files-only', obstacle: 'the agent cannot mount /proc with hidepid, which needs Linux 5.8' };
