@@ -45,7 +45,14 @@ export function validateStep(
     const operation = operationOf(context, frameworkId, stored);
     if (operation.type !== 'convert' || step.kind !== 'operation') {
       const uidOf = (owner: string, agentId: AgentId): number => uidForLaunch(context, owner, agentId);
-      return authorizeStep(access, framework, step, operation, { uidOf, hasAdminsUser: (task) => hasAdminsUser(context, frameworkId, task) }, content);
+      return authorizeStep(
+        access,
+        framework,
+        step,
+        operation,
+        { uidOf, hasAdminsUser: (task) => hasAdminsUser(context, frameworkId, task) },
+        content,
+      );
     }
     const kind = step.operation.type as ConversionKind;
     // `checkOwnFramework` has refused the call of an unknown framework, unless the caller may act for all frameworks.
