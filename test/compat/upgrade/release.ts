@@ -14,6 +14,7 @@ export const RELEASE_COMMITS = {
   '0.3.0': 'ea588cb6',
   '0.4.0': 'bb087412',
   '0.5.0': '4de986a00',
+  '0.6.0': '70632e6a2',
 } as const;
 
 export type ReleaseName = keyof typeof RELEASE_COMMITS;
