@@ -341,17 +341,6 @@ class Scheduler:
         error = await self._attachment.ended.wait()
         return None if error.code == "SHUTTING_DOWN" or self._is_removing else error
 
-    async def _end_run(self) -> None:
-        """Ends this replica's run at once, and lets open tasks go on. It needs no election.
-
-        Raises FENCED if another replica has been active since.
-        """
-        if not self._detaching:
-            self._detaching = asyncio.create_task(self._detach_at_end())
-            self._opening.ClearField("settings")
-            await self._attachment.start()
-        await self._attachment.ask(SchedulerStep(finish={"leave_open_tasks": True}))
-
     async def _detach_at_end(self) -> None:
         await self._attachment.ended.wait()
         self._line.end()
@@ -359,7 +348,9 @@ class Scheduler:
             self._attachment.earlier_results = 0
             remedy = "" if self._derives_ids else "; give reuse=False to a task that must run every time"
             results = "result" if count == 1 else "results"
-            log.warning("%s: took %d %s from earlier runs%s", self._attachment.name.name, count, results, remedy)
+            log.warning(
+                "%s: took %d %s from earlier runs%s", self._attachment.name.name, count, results, remedy
+            )
         await self._attachment.background.stop()
         await self.tree.close()
 
@@ -420,7 +411,7 @@ class Scheduler:
 
 
 def _job_run_name() -> str:
-    """Returns a name for the run of the job that this process belongs to. All attempts of that run share it."""
+    """Returns a name for the run of this process's job. All attempts of that run share it."""
     number, due = os.environ.get("TEPUI_JOB_RUN"), os.environ.get("TEPUI_JOB_DUE")
     return f"job run {number}, due {due}" if number and due else ""
 

@@ -19,7 +19,10 @@ OPTIONS = {"cpus": 0.1, "mem_mb": 256, "python": os.path.realpath(sys.executable
 class ExecutorRunsTest(unittest.TestCase):
     def test_a_run_outlasts_an_idle_time_and_ends_at_shutdown(self):
         name = str(uuid.uuid4())
-        with mock.patch.object(_executor, "_IDLE_SECONDS", 0.01), self.assertNoLogs("tepui_client", "WARNING"):
+        with (
+            mock.patch.object(_executor, "_IDLE_SECONDS", 0.01),
+            self.assertNoLogs("tepui_client", "WARNING"),
+        ):
             with Executor(name, **OPTIONS) as executor:
                 for number in (-1, -2):
                     self.assertEqual(executor.submit(abs, number).result(), -number)
@@ -28,7 +31,9 @@ class ExecutorRunsTest(unittest.TestCase):
                 executor.submit(abs, -1).result()
         with self.assertLogs("tepui_client", "WARNING") as logs, Executor(name, **OPTIONS) as executor:
             self.assertEqual(list(executor.map(abs, (-1, -2, -3))), [1, 2, 3])
-        self.assertEqual([one.getMessage() for one in logs.records], [f"{name}: took 2 results from earlier runs"])
+        self.assertEqual(
+            [one.getMessage() for one in logs.records], [f"{name}: took 2 results from earlier runs"]
+        )
 
     def test_the_waiting_calls_of_an_interrupted_program_are_deleted_by_its_successor(self):
         directory = tempfile.TemporaryDirectory()

@@ -26,6 +26,7 @@ from ..errors import OutcomeUnknownError, TepuiError
 from ..offers import task_spec
 from ..proto.schedulers import SchedulerProgress
 from ..scheduler import Scheduler
+from ._scheduler import CallScheduler
 
 if TYPE_CHECKING:
     from typing_extensions import Unpack
@@ -128,7 +129,6 @@ class Executor(concurrent.futures.Executor):
         self._wake: Callable[[], object] = self._stopped.notify_all
         self._is_shut_down = self._is_interrupted = False
         self._totals = SchedulerProgress()
-        #: An idle executor lets go of its scheduler, and returns as the same replica, within the same run.
         self._replica_id, self._is_in_run = uuid.uuid4().hex, False
         _EXECUTORS.add(self)
 
@@ -241,10 +241,10 @@ class Executor(concurrent.futures.Executor):
             with self._lock:
                 self._wake = self._stopped.notify_all
 
-    def _new_scheduler(self, name: str, on_progress: Callable[[SchedulerProgress], object]) -> Scheduler:
-        scheduler = Scheduler(name, on_progress=on_progress, **self._options)
-        scheduler._opening.replica_id, scheduler._derives_ids = self._replica_id, bool(self._name)
-        return scheduler
+    def _new_scheduler(self, name: str, on_progress: Callable[[SchedulerProgress], object]) -> CallScheduler:
+        return CallScheduler(
+            name, self._replica_id, bool(self._name), on_progress=on_progress, **self._options
+        )
 
     async def _start(self, scheduler: Scheduler, changed: asyncio.Event) -> bool:
         """The masters may be unreachable for any time, so it gives up when all calls are cancelled."""
@@ -308,13 +308,13 @@ class Executor(concurrent.futures.Executor):
             self._totals.failed += 1
             future.set_exception(error)
 
-    async def _leave(self, scheduler: Scheduler) -> None:
+    async def _leave(self, scheduler: CallScheduler) -> None:
         try:
             if not self._name:
                 await race(scheduler.remove(), timeout=10)
             elif self._is_shut_down and not self._has_pending():
                 self._is_in_run = False
-                await race(scheduler._end_run(), timeout=10)
+                await race(scheduler.end_run(), timeout=10)
         except (TepuiError, TimeoutError) as error:
             log.info("the executor has left its scheduler as it is: %r", error)
         finally:
