@@ -112,7 +112,11 @@ function start(
     (needsFork ? undefined : posixSpawn({ file, argv, env, cwd, fds })) ??
     fork(command, cwd, opened.written, opened.spare, user, events).pid;
   const pid = view === undefined ? launch() : inView(view, launch);
-  if (pid === undefined) return;
+  if (pid !== undefined) follow(pid, events);
+}
+
+/** It is a function of its own, so that its callback does not keep the command's arguments in memory. */
+function follow(pid: number, events: SpawnEvents): void {
   reap(pid, (code, signal) => events.onExited(code, signal));
   events.onStarted(pid);
 }
