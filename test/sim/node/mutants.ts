@@ -41,8 +41,8 @@ const DURABILITY: readonly Mutant[] = [
 const PARTITIONS: readonly Mutant[] = [
   mutant('answers-not-in-cut', 'what sessions were answered is lost with a restart or a snapshot', [
     'consensus/state/state',
-    'this.sessions.results,',
-    '',
+    'this.sessions.results,\n            this.tree.table,',
+    'this.tree.table,',
   ]),
   mutant('lanes-not-in-cut', 'a restart forgets which sub-batches have run', [
     'consensus/state/state',
@@ -472,8 +472,8 @@ function znodeMutant(rule: string, ...rest: Parameters<typeof mutant>): Mutant {
 const ZNODES: readonly Mutant[] = [
   znodeMutant('znode-transaction', 'transaction-applied-twice', 'a resent transaction is applied again', [
     'cluster/coordination/transactions/transactions',
-    "encodeCommand(session === ''",
-    'encodeCommand(true',
+    "encodeCharged(replica, session === ''",
+    'encodeCharged(replica, true',
   ]),
   znodeMutant(
     'znode-transaction',

@@ -126,7 +126,7 @@ describe('stream of an agent over gRPC', () => {
       incarnation,
       knownRevision,
       tasks,
-      protocol: 6,
+      protocol: 7,
       enforced: [],
       hostAccess: null,
       dnsPort: 0,

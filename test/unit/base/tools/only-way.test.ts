@@ -4,9 +4,9 @@ import path from 'node:path';
 import { fileURLToPath } from 'node:url';
 
 const LIB = fileURLToPath(new URL('../../../../../lib', import.meta.url));
-/** Commands, which a person watches and can interrupt. */
+/** Commands, which a person watches and can interrupt, and the part of an upload that only clients run. */
 const COMMANDS =
-  /^(interfaces\/cli|programs\/(dev|setup))\/|^platform\/packages\/(registries|download-tools|micromamba)|^programs\/import\/key-stores/;
+  /^(interfaces\/cli|programs\/(dev|setup))\/|^platform\/packages\/(registries|download-tools|micromamba)|^programs\/import\/key-stores|^protocol\/files\/work-tree/;
 /** These may use `spawn` and `fork`, for what is not a tool. */
 const STARTERS = [
   // Commands of users, with the limits that they chose.

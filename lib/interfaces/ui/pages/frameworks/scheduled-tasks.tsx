@@ -25,7 +25,7 @@ const OPEN: readonly Phase[] = ['WAITING', 'RUNNING'];
 async function takeSteps(
   { id }: api.SchedulerSummary,
   steps: readonly object[],
-): Promise<JsonForm<api.StepAnswer>[]> {
+): Promise<readonly JsonForm<api.StepAnswer>[]> {
   const { answers } = await call('Schedulers/UpdateScheduler', { scheduler: { id }, steps });
   const refusal = answers.find((answer) => answer.refusal !== undefined)?.refusal;
   // The other steps have taken effect.

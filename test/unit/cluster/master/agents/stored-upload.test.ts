@@ -27,6 +27,7 @@ function launch(state: StateMachine, access: Access, frameworkId = 'f'): AcceptT
     spec: mesosCodecs.taskInfo.encode(info),
     protocol: 1,
     executor: null,
+    resources: [],
   } as unknown as AcceptTask;
   const content = new ContentCheck(state, access, frameworkId as FrameworkId);
   return authorizeLaunch({ access, roles: ['*'], user: 'ann', uidOf: () => 1, content }, info, task, false);

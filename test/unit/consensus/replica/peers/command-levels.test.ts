@@ -4,13 +4,13 @@ import { simpleConfiguration } from '../../../../../lib/consensus/raft/index.js'
 import { CommandLevels } from '../../../../../lib/consensus/replica/peers/command-levels.js';
 import {
   COMMAND_LEVEL,
-  encodeCommand,
+  encodeWithAccount,
   type ClusterStateView,
 } from '../../../../../lib/consensus/state/index.js';
 import { SAMPLES } from '../../state/support/samples.js';
 
 const NODE = 'm1@0000000000000001' as NodeId;
-const NEWEST = encodeCommand({ ...SAMPLES['restore-commit'], commandVersion: 2, revision: 1 });
+const NEWEST = encodeWithAccount(SAMPLES['records-write'], 1);
 
 describe('replica: the command level that all members know', () => {
   let level: number;
