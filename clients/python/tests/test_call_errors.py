@@ -154,3 +154,20 @@ class ErrorsTest(unittest.TestCase):
             print(depth, error.errno)
         """
         self.assertEqual(self.output(program), ["int_parsing", "100 28"])
+
+    def test_a_missing_file_has_a_note_that_the_agent_does_not_share_the_programs_files(self):
+        program = """
+            import traceback
+            pathlib.Path("in.txt").touch()
+            try:
+                call(open, "in.txt")
+            except FileNotFoundError as error:
+                print(error.errno, error.filename, error)
+                note = "agent, which does not share the program's files"
+                print([note in one for one in error.__notes__], note in traceback.format_exc())
+            print(hasattr(raised(lambda: Full("/a")), "__notes__"))
+        """
+        self.assertEqual(
+            self.output(program),
+            ["2 in.txt [Errno 2] No such file or directory: 'in.txt'", "[True] True", "False"],
+        )

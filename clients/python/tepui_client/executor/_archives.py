@@ -18,7 +18,9 @@ import cloudpickle  # type: ignore[import-untyped]
 
 from ._modules import module_name
 
-_WORKER_FILES = "_worker _plain _state _outcomes _exceptions _caches _stores _loans".split()
+_WORKER_FILES = (
+    "_worker _plain _state _outcomes _exceptions _caches _stores _loans _memmaps _dask_config".split()
+)
 #: The flags of a .pyc file that names its source by a hash, and not by a time (PEP 552).
 _CHECKED_HASH = (0b11).to_bytes(4, "little")
 

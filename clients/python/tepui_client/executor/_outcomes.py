@@ -140,6 +140,12 @@ def describe(error: BaseException, classes: dict[str, Any]) -> tuple[bytes, str,
         error.args = (error.msg,)
     frames = error.__traceback__ and error.__traceback__.tb_next
     text = "".join(traceback.format_exception(type(error), error, frames))
+    if isinstance(error, FileNotFoundError):
+        note = "The call ran on an agent, which does not share the program's files. "
+        note += "Pass the content as an argument, or use an absolute path on storage that the agents share."
+        vars(error)["__notes__"] = [*getattr(error, "__notes__", ()), note]
+        # Python 3.10 prints no notes, but it prints this text as the cause.
+        text += f"{note}\n"
     print(text, end="", file=sys.stderr)
     ResultPickler(file := io.BytesIO(), classes).dump(error)
     return file.getvalue(), summary(error), text

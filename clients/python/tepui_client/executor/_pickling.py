@@ -14,15 +14,17 @@ from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, replace
 from functools import lru_cache
-from types import CodeType, FunctionType, ModuleType
+from types import CodeType, FunctionType, ModuleType, SimpleNamespace
 from typing import Any, BinaryIO
 from weakref import WeakValueDictionary
 
 from ._archives import files_digest, modules_archive, worker_archive
 from ._copying import CopyingPickler
+from ._dask_config import DaskConfig, is_default
+from ._dask_targets import mapped_targets
 from ._exceptions import stand_in
 from ._fingerprint import fingerprint
-from ._globals import Reach
+from ._globals import Reach, State
 from ._modules import OwnModules
 from ._outcomes import ResultUnpickler
 from ._versions import Versions
@@ -93,14 +95,15 @@ class _Pieces:
 class _CallPickler(CopyingPickler):
     """Notes the modules that the pickle needs, and the classes that it copies."""
 
-    def __init__(self, file: _Pieces, own: OwnModules) -> None:
+    def __init__(self, file: _Pieces, own: OwnModules, reductions: Mapping[int, tuple[Any, ...]]) -> None:
+        self._reductions = reductions
         self.modules: set[str] = set()
         self.classes: list[type] = []
         self.definitions: list[object] = []
         super().__init__(file, own, self.definitions.append)
 
     def reducer_override(self, value: Any) -> Any:
-        reduced = super().reducer_override(value)
+        reduced = self._reductions.get(id(value)) or super().reducer_override(value)
         if isinstance(value, ModuleType):
             self.modules.add(value.__name__)
         elif isinstance(value, FunctionType) and reduced is not NotImplemented:
@@ -152,7 +155,7 @@ class Packer:
         self._variables, self._versions = variables, Versions(libraries)
         #: The digest and the archive of each set of top-level modules that a call has needed.
         self._archives: dict[frozenset[str], tuple[str, Blob | None]] = {}
-        self._identity = identity
+        self._identity, self._dask_config = identity, DaskConfig()
         self._occurrences: Counter[str] = Counter()
         if missing := [name for name in modules if name.partition(".")[0] not in self._own.needed_by([name])]:
             raise ValueError(f"modules must name your own Python modules, which {missing[0]!r} is not")
@@ -164,15 +167,19 @@ class Packer:
             return self._pack(function, arguments, keywords)
 
     def _pack(self, function: object, arguments: Sequence[object], keywords: Mapping[str, object]) -> Call:
-        pickler = _CallPickler(file := _Pieces(self._share), self._own)
+        memmaps = mapped_targets(function, arguments)
+        pickler = _CallPickler(file := _Pieces(self._share), self._own, memmaps)
         # One pickler keeps an object that two arguments have in common as one object.
         for value in ((len(arguments), list(keywords)), function, *arguments, *keywords.values()):
             pickler.dump(value)
             file.cut()
-        reach = Reach(self._own, [*pickler.modules, *self._always], pickler.definitions)
-        for module in (one for one in (*arguments, *keywords.values()) if type(one) is ModuleType):
-            reach.open(module)
-        pickler.dump(state := reach.state())
+        reach, state = self._reach(pickler, (*arguments, *keywords.values()))
+        changes = self._dask_config.changes() if "dask" in self._libraries(pickler, reach) else []
+        pickler.dump(settings := [one for one in changes if self._can_pickle(one)])
+        if settings:
+            # A setting can have the program's functions, which need their modules and globals.
+            reach, state = self._reach(pickler, (*arguments, *keywords.values()))
+        pickler.dump(state)
         self._own.check_variables(reach.modules, self._variables)
         file.cut()
         named = [(f"{one.__module__}.{one.__qualname__}", one) for one in pickler.classes]
@@ -191,16 +198,33 @@ class Packer:
         if name == "batch_execute_tasks" and "partd.file" in pickler.modules:
             # The stored result of release 0.6.0 for this task of Dask is a directory on one agent.
             name = "create_store"
-        id = f"{name}-{self._id_suffix((function, arguments, keywords, digest, state['values']))}"
+        parts = (function, arguments, keywords, digest, state["values"])
+        changed = [one for one in settings if not is_default(one)]
+        # A stored result does not say whether a memmap's file still has the chunk.
+        is_reusable = self._identity is not None and not memmaps
+        id = f"{name}-{self._id_suffix((*parts, *changed)) if is_reusable else uuid.uuid4().hex[:16]}"
         inputs["worker.zip"] = self._worker
         if modules:
             inputs["modules.marshal"] = modules
-        libraries = self._own.libraries_of(pickler.modules | reach.modules) | reach.dynamic_imports()
-        return Call(id, pickle.dumps(pieces), inputs, classes, pickler.stores, self._versions.of(libraries))
+        versions = self._versions.of(self._libraries(pickler, reach))
+        return Call(id, pickle.dumps(pieces), inputs, classes, pickler.stores, versions)
+
+    def _reach(self, pickler: _CallPickler, arguments: Sequence[object]) -> tuple[Reach, State]:
+        reach = Reach(self._own, [*pickler.modules, *self._always], pickler.definitions)
+        for module in (one for one in arguments if type(one) is ModuleType):
+            reach.open(module)
+        return reach, reach.state()
+
+    def _libraries(self, pickler: _CallPickler, reach: Reach) -> set[str]:
+        return self._own.libraries_of(pickler.modules | reach.modules) | reach.dynamic_imports()
+
+    def _can_pickle(self, value: object) -> bool:
+        with suppress(Exception):
+            CopyingPickler(SimpleNamespace(write=id), self._own).dump(value)
+            return True
+        return False
 
     def _id_suffix(self, call: object) -> str:
-        if self._identity is None:
-            return uuid.uuid4().hex[:16]
         digest = fingerprint((self._identity, call), self._own)[:32]
         self._occurrences[digest] += 1
         return f"{digest}-{self._occurrences[digest]}"

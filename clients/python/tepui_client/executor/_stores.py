@@ -15,11 +15,14 @@ from pathlib import Path
 from typing import Any
 
 
-class _LoansModule:
-    """Is loaded as `_loans.py`, which only a process that has partd can import."""
+class WorkerModule:
+    """Is loaded as a module of the worker's archive, which the caller may be unable to import."""
+
+    def __init__(self, name: str) -> None:
+        self._name = name
 
     def __reduce__(self) -> tuple[Any, ...]:
-        return importlib.import_module, ("_tepui_worker._loans",)
+        return importlib.import_module, (f"_tepui_worker.{self._name}",)
 
 
 def is_temporary_store(value: Any) -> bool:
@@ -29,7 +32,7 @@ def is_temporary_store(value: Any) -> bool:
 
 
 def reduce_to_loan(number: int) -> tuple[Any, ...]:
-    return operator.methodcaller("Loan", number), (_LoansModule(),)
+    return operator.methodcaller("Loan", number), (WorkerModule("_loans"),)
 
 
 def reduce_to_copy(store: Any) -> tuple[Any, ...]:

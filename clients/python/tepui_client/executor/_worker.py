@@ -150,6 +150,8 @@ def main() -> None:
         unpickler = CallUnpickler(io.BufferedReader(_Concatenation(pieces)))
         count, keywords = unpickler.load()
         function, *arguments = [unpickler.load() for _ in range(1 + count + len(keywords))]
+        if settings := unpickler.load():
+            importlib.import_module("._dask_config", __package__).configure(settings)
         state, classes = unpickler.load(), unpickler.load()
         # The standard pickle, which `multiprocessing` uses, looks for the script's definitions here.
         vars(sys.modules["__main__"]).update({one.__qualname__: one for one in unpickler.load()})
