@@ -1,5 +1,6 @@
 'use strict';
-// Refuses retired words in identifiers and file names, and two exported types with one name.
+// Refuses retired words in identifiers and file names, two exported types with one name, and a second
+// definition of a unit or a shared constant.
 // Usage: `node bin/check-names.js [DIRECTORY]`.
 const { existsSync, readFileSync, readdirSync } = require('node:fs');
 const path = require('node:path');
@@ -116,6 +117,29 @@ function addExportedTypes(file, text) {
   });
 }
 
+/** The files that define the units and the constants that modules share. */
+const CONSTANT_FILES = ['lib/base/primitives/text/units.ts', 'lib/base/primitives/shared-constants.ts'];
+const SHARED_CONSTANTS = new Set(
+  CONSTANT_FILES.flatMap((file) =>
+    [...readFileSync(path.join(__dirname, '..', file), 'utf8').matchAll(/^export const (\w+)/gm)].map(
+      ([, name]) => name,
+    ),
+  ),
+);
+const OTHER_UNIT_NAME = /^(?:[KMG]I?B|(?:KIBI|MEBI|GIBI)BYTE|MINUTE|HOUR|DAY|WEEK)$/;
+
+/**
+ * @param {string} file
+ * @param {string} text
+ * @returns {string[]} a line for each unit or shared constant that a file of `lib` defines again
+ */
+function repeatedConstants(file, text) {
+  if (!file.startsWith('lib/') || CONSTANT_FILES.includes(file)) return [];
+  return [...text.matchAll(/\bconst ([A-Z_]+)(?:: number)? = [-\dA-Z]/g)]
+    .filter(([, name]) => SHARED_CONSTANTS.has(name) || OTHER_UNIT_NAME.test(name))
+    .map(([, name]) => `${file}: ${name} repeats a constant of lib/base/primitives; import that one`);
+}
+
 const root = process.argv[2] ?? path.join(__dirname, '..');
 const files = ['bench', 'bin', 'chaos', 'examples', 'lib', 'test']
   .filter((directory) => existsSync(path.join(root, directory)))
@@ -137,6 +161,7 @@ const faults = files.flatMap((file) => {
     ...inPath.map((fault) => `${file}: ${fault}`),
     ...identifierFaults(file, text),
     ...addExportedTypes(file, text),
+    ...repeatedConstants(file, text),
   ];
 });
 for (const fault of faults) console.error(fault);

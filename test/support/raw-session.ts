@@ -1,9 +1,9 @@
 import { once } from 'node:events';
 import { connect, type Socket } from 'node:net';
+import { PASSWORD_BYTES } from '../../lib/base/primitives/index.js';
 import { ZkFrameSplitter } from '../../lib/protocol/wire/zookeeper/frame-splitter.js';
 import {
   NO_SESSION,
-  PASSWORD_BYTES,
   readConnectResponse,
   writeConnectRequest,
   type ConnectResponse,

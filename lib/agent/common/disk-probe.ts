@@ -1,6 +1,6 @@
 import { constants, type StatsFs } from 'node:fs';
 import fs from 'node:fs/promises';
-import { formatSize } from '../../base/primitives/index.js';
+import { MEGABYTE, formatSize } from '../../base/primitives/index.js';
 import { DISK_PRESSURE, type DiskPressureSettings } from './host-settings.js';
 
 export interface DiskFault {
@@ -10,7 +10,6 @@ export interface DiskFault {
   readonly isShortage: boolean;
 }
 
-const MEGABYTE = 2 ** 20;
 /** Linux's O_TMPFILE: a file without a name, so that no probe leaves anything behind. */
 const UNNAMED_FILE = 0o20000000 | constants.O_DIRECTORY | constants.O_WRONLY;
 

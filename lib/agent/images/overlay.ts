@@ -3,10 +3,9 @@
 // `rootfs`.
 import fs from 'node:fs';
 import path from 'node:path';
-import { libc } from '../common/platform/libc.js';
+import { MNT_DETACH, libc } from '../common/platform/libc.js';
 
 const MS = { RDONLY: 1, NOSUID: 2, NODEV: 4, NOEXEC: 8 };
-const MNT_DETACH = 2;
 /** The most layers that fit into the 4 KiB of mount options that the kernel reads. Docker allows 125. */
 const MAX_LAYERS = 160;
 const WRITABLE = ['upperdir=upper', 'workdir=work'];

@@ -1,4 +1,4 @@
-import type { ExecutorId, TaskId } from '../../base/primitives/index.js';
+import { LONGEST_GRACE_MS, type ExecutorId, type TaskId } from '../../base/primitives/index.js';
 import {
   UPLOAD_DIRECTORY,
   decodeTaskSpec,
@@ -35,8 +35,6 @@ type WireLaunch = Extract<WireMasterMessage, { kind: 'launch' }> & Pick<TaskToRu
 
 /** Mesos's default from SIGTERM to SIGKILL (`KillPolicy` of mesos.proto). */
 const KILL_GRACE_MS = 3000;
-/** The cap on grace periods, which keeps them within the range of a timer. */
-const LONGEST_GRACE_MS = 24 * 3_600_000;
 
 const PAUSE: CommandToRun = { shell: true, value: 'exec sleep 2147483647', arguments: [], environment: {} };
 

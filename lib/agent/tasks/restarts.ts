@@ -1,4 +1,10 @@
-import type { Clock, Logger, TimerHandle, Timers } from '../../base/primitives/index.js';
+import {
+  LONGEST_TIMER_MS,
+  type Clock,
+  type Logger,
+  type TimerHandle,
+  type Timers,
+} from '../../base/primitives/index.js';
 import type { RestartPolicy } from '../../protocol/wire/index.js';
 import type { AgentCheckpoint } from './checkpoint/checkpoint.js';
 import type { RestartState } from './checkpoint/model.js';
@@ -21,7 +27,6 @@ export interface RestartOptions {
 const SETTLED_MS = 60_000;
 /** The minimum backoff, so that a delay of 0 does not keep the host busy. */
 const SHORTEST_WAIT_MS = 100;
-const LONGEST_TIMER_MS = 2 ** 31 - 1;
 /**
  * If a stateful instance's restart is overdue by more than this when the agent starts, an operator may have replaced the
  * instance. It then restarts only once the masters confirm it.

@@ -1,5 +1,5 @@
 /** Keeps work whose cost a caller chooses from stalling the event loop. A process has one loop, so all its listeners share these. */
-import { TEAM_SHARES } from '../primitives/index.js';
+import { MEGABYTE, TEAM_SHARES } from '../primitives/index.js';
 import { TaskThread, type ThreadLimits } from './thread.js';
 
 export {
@@ -13,15 +13,13 @@ export {
 } from './slices.js';
 export { serveTasks, type OffloadTask } from './task.js';
 
-const MIB = 1 << 20;
-
 /** It serves the tasks that `lib/programs/node/parser-main.ts` lists. */
 const PROGRAM = new URL('../../../../bin/bundle/parser.js', import.meta.url);
 
 const LIMITS: ThreadLimits = {
   requestsPerPrincipal: TEAM_SHARES.parserRequests.team,
-  bytesPerPrincipal: TEAM_SHARES.parserMb.team * MIB,
-  bytes: TEAM_SHARES.parserMb.total * MIB,
+  bytesPerPrincipal: TEAM_SHARES.parserMb.team * MEGABYTE,
+  bytes: TEAM_SHARES.parserMb.total * MEGABYTE,
   inputMs: 10_000,
   requestMs: 60_000,
   heapMb: 1_024,

@@ -115,3 +115,4 @@ export { remembered } from './remembered.js';
 export { usualOwnerOf } from './usual-ports.js';
 export { precomputed } from './precomputed.js';
 export { DEFAULT_USER_LABEL } from './default-user.js';
+export * from './shared-constants.js';

@@ -1,7 +1,8 @@
 // The passwords of image registries that are tokens with an expiry.
+import { HOUR_MS } from './text/index.js';
+
 declare const atob: (base64: string) => string;
 
-const HOUR_MS = 3_600_000;
 /** The users of Google's access tokens, GitLab's job tokens and Alibaba Cloud's temporary passwords. */
 const HOURLY_USERS = ['oauth2accesstoken', 'gitlab-ci-token', 'cr_temp_user'];
 /** Google's access tokens, and the tokens of GitHub's apps and workflows. */

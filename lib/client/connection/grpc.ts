@@ -1,5 +1,5 @@
 import { lookup } from 'node:dns/promises';
-import { TepuiError, orElse } from '../../base/primitives/index.js';
+import { LONGEST_TIMER_MS, TepuiError, orElse } from '../../base/primitives/index.js';
 import {
   GrpcChannel,
   HANDSHAKE_CLOSED,
@@ -15,7 +15,6 @@ import { bearerOf, plaintextRefusal, type TokenOptions } from './credentials.js'
 import type { Dial, MasterConnection, CallStream, StreamHandlers } from './master-connection.js';
 import { openGrpcStream } from './grpc-streams.js';
 import type { StreamTypes } from './messages.js';
-import { LONGEST_TIMER_MS } from '../../base/tools/system/index.js';
 import { probeTcp } from './tcp-probe.js';
 
 /** Returns a function that creates gRPC connections to masters, with these TLS options and this token. */

@@ -1,4 +1,4 @@
-import { TepuiError } from '../../base/primitives/index.js';
+import { STEPS_PER_REQUEST, TepuiError } from '../../base/primitives/index.js';
 import { schedulersService, type Given, type api } from '../../protocol/wire/index.js';
 import type { MasterRequests } from '../connection/requests.js';
 import { TASK_ID, wireSpecOf } from '../scheduler/spec.js';
@@ -8,7 +8,6 @@ import { checkArgument } from '../tree/arguments.js';
 import { refusalError } from '../tree/channel.js';
 
 const { listScheduledTasks, updateScheduler } = schedulersService.methods;
-const STEPS_PER_CALL = 500;
 
 /** A scheduler's name, or an item of `Operator.schedulers`. A name alone means the caller's scheduler, or its team's. */
 export type SchedulerSelector =
@@ -109,8 +108,8 @@ export class ScheduledTasks {
     ids: readonly string[],
   ): Promise<RefusedTask[]> {
     const refused: RefusedTask[] = [];
-    for (let first = 0; first < ids.length; first += STEPS_PER_CALL) {
-      const some = ids.slice(first, first + STEPS_PER_CALL);
+    for (let first = 0; first < ids.length; first += STEPS_PER_REQUEST) {
+      const some = ids.slice(first, first + STEPS_PER_REQUEST);
       const request = { scheduler: nameOf(scheduler), steps: some.map((id) => ({ [step]: id })) };
       const { answers } = await this.send(updateScheduler, request, 'changes-once');
       for (const [i, { refusal }] of answers.entries())

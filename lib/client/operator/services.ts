@@ -1,4 +1,4 @@
-import { TepuiError } from '../../base/primitives/index.js';
+import { NAMES_PER_LIST, TepuiError } from '../../base/primitives/index.js';
 import type { Spec, JobInput, ServiceInput, ServiceSpec } from '../../workloads/spec/index.js';
 import { decodeSpec } from '../../workloads/spec/compat/index.js';
 import { orchestratorService, type api, type Given, type Unary } from '../../protocol/wire/index.js';
@@ -130,7 +130,6 @@ export type Invoke = <Request, Reply>(
 ) => Promise<Reply>;
 
 const WAIT_MS = 2000;
-const NAMES_PER_LIST = 5000;
 /**
  * The extra time that `apply` allows a busy master for checking each spec. `MS_PER_KIB` adds to it for each KiB of the
  * specs.

@@ -1,6 +1,7 @@
 /** The parts of the placer that the masters use, for the orchestrator and for schedulers. */
 export { fieldOf } from './agent-facts.js';
 export { checkRequest } from './attempt.js';
+export { DEFAULT_WEIGHT } from './candidates.js';
 export { hostsOf, type Bin } from './hosts.js';
 export { checkConstraint, countTest, countsTasks, describeConstraint, valueTest } from './constraints.js';
 export { describeWait, placementOf } from './place.js';

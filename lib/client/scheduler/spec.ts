@@ -1,6 +1,6 @@
 // Checks the types and the spelling of a task's spec, and converts it to its wire form. The masters check the rest.
 import { createHash } from 'node:crypto';
-import { TepuiError } from '../../base/primitives/index.js';
+import { MAX_TASK_RETRIES, TepuiError } from '../../base/primitives/index.js';
 import { scheduledTaskCodec, type Given, type api } from '../../protocol/wire/index.js';
 import type { ImageTaskSpec } from '../framework/tasks.js';
 import {
@@ -17,7 +17,6 @@ import type { TransactionOperation } from '../tree/types.js';
 import type { RunSpec } from './types.js';
 
 const ID_BYTES = 1024;
-const MAX_RETRIES = 1000;
 
 export const isText = (value: unknown): value is string => typeof value === 'string';
 const isAmount = (value: unknown): boolean =>
@@ -77,7 +76,7 @@ const FIELDS: OptionRules = {
   ports: listOf('ports, with 0 for any port', between(0, 65_535).accepts),
   containerPorts: listOf('ports', between(1, 65_535).accepts),
   volumes: TEXTS,
-  retries: between(0, MAX_RETRIES),
+  retries: between(0, MAX_TASK_RETRIES),
   // Mesos counts this time in nanoseconds, in 63 bits.
   timeoutMs: between(1, 9e12),
   priority: between(-(2 ** 31), 2 ** 31 - 1),

@@ -1,4 +1,4 @@
-import { TepuiError } from '../../base/primitives/index.js';
+import { ANY_VERSION, TepuiError } from '../../base/primitives/index.js';
 import {
   ADD_WATCH,
   CREATE_FLAGS,
@@ -15,9 +15,6 @@ import {
 } from '../../protocol/wire/zookeeper/index.js';
 import { serverError } from './errors.js';
 import { ZooKeeperSession, type ZkSessionOptions, type SessionPorts } from './session.js';
-
-/** The expected version that matches any version of a znode. */
-export const ANY_VERSION = -1;
 
 export type NodeKind =
   | { readonly kind: 'persistent' | 'ephemeral'; readonly sequential: boolean }

@@ -1,7 +1,7 @@
+export { ANY_VERSION } from '../../base/primitives/index.js';
 export type { WireAcl, WireStat } from '../../protocol/wire/zookeeper/index.js';
 export { aclText, OPEN_ACL, parseAcl, permissionLetters } from './acl.js';
 export {
-  ANY_VERSION,
   ZooKeeper,
   type NewNode,
   type NodeKind,

@@ -1,6 +1,5 @@
 export {
   CertificateAuthority,
-  DAY_MS,
   fingerprintOf,
   newAuthority,
   newKeyPair,

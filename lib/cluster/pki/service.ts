@@ -1,7 +1,6 @@
-import { TepuiError } from '../../base/primitives/index.js';
+import { DAY_MS, TepuiError } from '../../base/primitives/index.js';
 import type { Handlers } from '../../protocol/net/index.js';
 import type { KeysMethods } from '../../protocol/wire/index.js';
-import { DAY_MS } from './certificates/authority.js';
 import { revokeName } from './joining/agent-keys.js';
 import { Enrolment, type EnrolmentOptions } from './joining/enrolment.js';
 import { JOIN_TTL_MS, newJoinToken } from './joining/join-token.js';

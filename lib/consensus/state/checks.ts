@@ -1,4 +1,4 @@
-import { utf8Length } from '../../base/primitives/index.js';
+import { UUID_BYTES, utf8Length } from '../../base/primitives/index.js';
 import type { Resources } from '../../base/resources/index.js';
 import type { StateLimits } from './limits.js';
 import type { Subject } from './refusals/subjects.js';
@@ -50,7 +50,6 @@ export function resourceKindsFault(
 
 const SLASH = 0x2f;
 const BACKSLASH = 0x5c;
-const UUID_BYTES = 16;
 
 /** Returns a refusal if the text takes more than `limit` bytes in UTF-8. */
 export function textFault(subject: Subject, text: string, limit: number): Refusal | null {

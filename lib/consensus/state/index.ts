@@ -1,3 +1,4 @@
+export { ANY_VERSION } from '../../base/primitives/index.js';
 export type {
   Accept,
   AcceptExecutor,
@@ -13,7 +14,7 @@ export { isVolume } from './conversions/draft.js';
 export type { OperationStatusView } from './conversions/types.js';
 export { recordsWriteLimits } from './records/limits.js';
 export { recordBytes } from './records/records.js';
-export { ANY_VERSION, type RecordsWrite, type RecordView, type RecordWrite } from './records/types.js';
+export type { RecordsWrite, RecordView, RecordWrite } from './records/types.js';
 export type {
   AgentMode,
   AgentVolume,
@@ -172,6 +173,7 @@ export {
   type TaskView,
   type TasksView,
 } from './tasks/types.js';
+export { OWN_GRACE } from './tasks/types.js';
 export { withLaunchRevision } from './tasks/codec.js';
 export { isTerminal } from './tasks/states.js';
 export { MAX_SEQUENCE_SUFFIX_LENGTH } from './tree/create.js';

@@ -1,3 +1,5 @@
+import { KILOBYTE, MEGABYTE } from '../../base/primitives/index.js';
+
 /**
  * The limits of the state machine. They affect results, so they are part of the replicated state: `cluster-init` sets
  * them for all masters, regardless of each master's configuration. The limits on paths and sizes can be raised later by
@@ -46,29 +48,26 @@ export interface StateLimits {
   readonly ephemeralsPerSession: number;
 }
 
-const KIB = 1024;
-const MIB = 1024 * KIB;
-
 export const DEFAULT_LIMITS: StateLimits = {
-  memoryBudgetBytes: 2048 * MIB,
+  memoryBudgetBytes: 2048 * MEGABYTE,
   growthShareMilli: 750,
   records: 16_000_000,
-  commandBytes: 2 * MIB,
-  nodeDataBytes: MIB,
-  pathBytes: 4 * KIB,
+  commandBytes: 2 * MEGABYTE,
+  nodeDataBytes: MEGABYTE,
+  pathBytes: 4 * KILOBYTE,
   sessions: 100_000,
   sessionTimeoutMinMs: 1_000,
   sessionTimeoutMaxMs: 24 * 3_600_000,
   resultsPerSession: 1_024,
   idBytes: 255,
-  specBytes: 256 * KIB,
+  specBytes: 256 * KILOBYTE,
   attributesPerAgent: 256,
   namedResources: 64,
   rolesPerFramework: 64,
   tasksPerLaunch: 500,
   tasksPerAgent: 10_000,
   updatesPerTask: 128,
-  messageBytes: 4 * KIB,
+  messageBytes: 4 * KILOBYTE,
   tasksPerSweep: 500,
   completedTasksPerFramework: 1_000,
   completedFrameworks: 1_000,

@@ -1,7 +1,6 @@
 // Times, as people type and read them.
-import { UNITS, parseQuantity } from '../../base/primitives/index.js';
+import { DAY_MS, UNITS, parseQuantity } from '../../base/primitives/index.js';
 
-const DAY_MS = 86_400_000;
 const TIME =
   /^(?:(?<date>\d{4}-\d\d-\d\d|today|yesterday)[T ]+)?(?<hour>\d\d?):(?<minute>\d\d)(?::(?<second>\d\d)(?:[.,](?<fraction>\d+))?)? *(?<zone>Z|UTC|GMT|[+-]\d\d(?::?[0-5]\d)?)?$/i;
 

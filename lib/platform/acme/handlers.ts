@@ -1,9 +1,8 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { Access } from '../../protocol/auth/index.js';
-import { TepuiError } from '../../base/primitives/index.js';
+import { TepuiError, WEEK_MS } from '../../base/primitives/index.js';
 import { ACME_ACCOUNT_SECRET, acmeSecret } from '../../workloads/spec/ingress/index.js';
 import {
-  WEEK_MS,
   accountWrite,
   hostWrite,
   ordersAt,

@@ -1,5 +1,5 @@
 // Explains why a request to the CA failed, and what to do about it.
-import { WEEK_MS } from '../orchestrator/acme/index.js';
+import { WEEK_MS } from '../../base/primitives/index.js';
 
 const LONGEST_DETAIL = 400;
 

@@ -1,9 +1,7 @@
 // Decides when each host's certificate is next ordered. The rate limits are below those of Let's Encrypt.
-import { exactBackoffMs } from '../../base/primitives/index.js';
+import { HOUR_MS, WEEK_MS, exactBackoffMs } from '../../base/primitives/index.js';
 import {
-  HOUR_MS,
   ORDER_WINDOW_MS,
-  WEEK_MS,
   findZone,
   ordersAt,
   zoneFault,

@@ -1,11 +1,10 @@
 // The runs in which the leader itself starts restic: it saves the state, removes old backups and checks repositories.
 import { mkdir, rm } from 'node:fs/promises';
 import path from 'node:path';
-import { TepuiError } from '../../base/primitives/index.js';
+import { TepuiError, WEEK_MS } from '../../base/primitives/index.js';
 import { BACKUP_KINDS, CLUSTER_SUBJECT, type Repository } from '../../workloads/restic/index.js';
 import type { BackupHistory, Retention } from '../orchestrator/volumes/index.js';
 
-const WEEK_MS = 7 * 24 * 3_600_000;
 /** The number of parts into which a repository's data is divided. Each weekly check reads one part. */
 const CHECK_PARTS = 8;
 

@@ -3,7 +3,6 @@ import { mapInSlices } from '../../base/offload/index.js';
 import { holderNames, volumesUnder, type WorkloadVolume, type World } from '../orchestrator/index.js';
 import type { ObservedMaster } from './source.js';
 
-export const MEGABYTE: number = 2 ** 20;
 const MOST_MEASUREMENTS = 5000;
 
 /**

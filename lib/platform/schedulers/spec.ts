@@ -1,6 +1,6 @@
 // Validates the specs and settings that clients send, and says what makes two specs the same task.
 import { isDeepStrictEqual } from 'node:util';
-import { TepuiError } from '../../base/primitives/index.js';
+import { LONGEST_GRACE_MS, MAX_TASK_RETRIES, TepuiError } from '../../base/primitives/index.js';
 import { DEFAULT_ROLE, roleFault } from '../../base/resources/index.js';
 import {
   checkConstraint,
@@ -16,10 +16,8 @@ import { hexDigest } from './records.js';
 
 const ID_BYTES = 1024;
 const NAME_BYTES = 255;
-const MAX_RETRIES = 1000;
 /** Mesos counts a time limit in nanoseconds, in 63 bits. */
 const LONGEST_TIMEOUT_MS = 9e12;
-const LONGEST_GRACE_MS = 24 * 3_600_000;
 const MAX_PORTS = 1000;
 const MAX_CONSTRAINTS = 64;
 /** The limit for the cost of a task's regular expressions, which the leader compiles in each round of placement. */
@@ -122,7 +120,8 @@ export function checkSpec(spec: api.ScheduledTask): void {
   for (const [name, value] of [...Object.entries(spec.env), ...Object.entries(spec.secrets)])
     if (!/^[^=\0]+$/.test(name) || value.includes('\0'))
       invalid(`the variable ${JSON.stringify(name.slice(0, 100))} needs a name without =, and no zero byte`);
-  if (spec.retries > MAX_RETRIES) invalid(`retries is ${spec.retries}; the limit is ${MAX_RETRIES}`);
+  if (spec.retries > MAX_TASK_RETRIES)
+    invalid(`retries is ${spec.retries}; the limit is ${MAX_TASK_RETRIES}`);
   if (spec.timeout_ms > LONGEST_TIMEOUT_MS) invalid(`its time limit is above ${LONGEST_TIMEOUT_MS} ms`);
   if ((spec.kill_grace_ms ?? 0) > LONGEST_GRACE_MS) invalid('its grace period is above 24 hours');
   if (ports.length > MAX_PORTS) invalid(`it has ${ports.length} ports; the limit is ${MAX_PORTS}`);

@@ -1,4 +1,4 @@
-import { TepuiError, TEAM_SHARES, type TimerHandle } from '../../base/primitives/index.js';
+import { MEGABYTE, TepuiError, TEAM_SHARES, type TimerHandle } from '../../base/primitives/index.js';
 import { commit, updateRecords } from '../../consensus/replica/index.js';
 import {
   ANY_VERSION,
@@ -10,7 +10,6 @@ import { UPLOAD_ID, UPLOAD_LIMITS, ownCodec, type api } from '../../protocol/wir
 import { UPLOAD_NAMESPACE as HEADS, type MasterContext } from '../../cluster/master/index.js';
 
 const PARTS = 'upload-parts';
-const MIB = 2 ** 20;
 const SWEEP_MS = 30_000;
 const STORED = ownCodec<api.StoredUpload>('tepui.v1.StoredUpload');
 
@@ -168,10 +167,10 @@ function checkSpace({ store }: StateMachine, size: number, team: string | null, 
   const check = (kept: readonly api.StoredUpload[], limit: 'total' | 'team', whose: string): void => {
     const [most, mostMb] = [TEAM_SHARES.uploads[limit], TEAM_SHARES.uploadMb[limit]];
     const bytes = kept.reduce((sum, one) => sum + one.size, 0);
-    if (bytes + size <= mostMb * MIB && kept.length < most) return;
+    if (bytes + size <= mostMb * MEGABYTE && kept.length < most) return;
     throw new TepuiError(
       'UPLOADS_FULL',
-      `the masters keep ${kept.length} uploads${whose} with ${Math.ceil(bytes / MIB)} MiB, and the limits are ${most} and ${mostMb} MiB`,
+      `the masters keep ${kept.length} uploads${whose} with ${Math.ceil(bytes / MEGABYTE)} MiB, and the limits are ${most} and ${mostMb} MiB`,
     );
   };
   if (team !== null)

@@ -1,6 +1,6 @@
 import { closeSync, openSync, rmSync, statSync } from 'node:fs';
 import path from 'node:path';
-import { TepuiError } from '../../base/primitives/index.js';
+import { MEGABYTE, TepuiError } from '../../base/primitives/index.js';
 import {
   Context,
   EXIT,
@@ -22,7 +22,6 @@ interface ExportFlags extends ListFlags {
   readonly out: string;
 }
 
-const MB = 2 ** 20;
 /** The schemes for which ZooKeeper needs no setting. */
 const PLAIN_SCHEMES = ['world', 'digest', 'ip'];
 
@@ -75,7 +74,7 @@ async function exportZooKeeper(
     try {
       if (file === undefined) await downloadSnapshot(download, flags, io, bar);
       return await writeDataDir(file ?? download, draft, (bytes) =>
-        bar.update(Math.floor((done += bytes) / MB), null, 'MB written'),
+        bar.update(Math.floor((done += bytes) / MEGABYTE), null, 'MB written'),
       );
     } finally {
       // The cluster's snapshot has more than znodes, such as the sessions' passwords.
@@ -97,7 +96,7 @@ async function downloadSnapshot(
   try {
     await withOperator(new Context(io, flags), (operator) =>
       receiveSnapshot(operator, file, flags.out, consistencyOf(flags).consistency, (bytes) =>
-        bar.update(Math.floor(bytes / MB), null, 'MB received'),
+        bar.update(Math.floor(bytes / MEGABYTE), null, 'MB received'),
       ),
     );
   } finally {

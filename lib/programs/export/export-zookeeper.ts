@@ -1,6 +1,6 @@
 import { closeSync, fsyncSync, mkdirSync, openSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
-import { TepuiError } from '../../base/primitives/index.js';
+import { MEGABYTE, TepuiError } from '../../base/primitives/index.js';
 import { syncDirectory } from '../../base/tools/index.js';
 import {
   PERMISSION,
@@ -34,7 +34,6 @@ export interface ZkExportJson {
 }
 
 const EPOCH = 2 ** 32;
-const MB = 2 ** 20;
 /** ZooKeeper's default for `jute.maxbuffer`. */
 const MAX_BUFFER = 0xf_ffff;
 /** What a request or a reply needs besides a znode's path and data. */
@@ -155,6 +154,6 @@ function neededFlags({ ttlNodes, hardQuotas, largestBytes }: ExportSurvey): stri
   return [
     ...(ttlNodes > 0 ? ['-Dzookeeper.extendedTypesEnabled=true'] : []),
     ...(hardQuotas > 0 ? ['-Dzookeeper.enforceQuota=true'] : []),
-    ...(bytes > MAX_BUFFER ? [`-Djute.maxbuffer=${Math.ceil(bytes / MB) * MB}`] : []),
+    ...(bytes > MAX_BUFFER ? [`-Djute.maxbuffer=${Math.ceil(bytes / MEGABYTE) * MEGABYTE}`] : []),
   ];
 }

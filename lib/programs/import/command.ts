@@ -1,5 +1,5 @@
 import type { Command } from 'commander';
-import { TepuiError } from '../../base/primitives/index.js';
+import { MEGABYTE, TepuiError } from '../../base/primitives/index.js';
 import { EXIT, ProgressBar, count, type CliIo, type AddCommands } from '../../interfaces/cli/index.js';
 import { aligned, print, runner, discardPartial, type JsonFlag, type Runner } from '../offline/index.js';
 import { addDefinitionImports } from './definitions/command.js';
@@ -11,8 +11,6 @@ interface ImportFlags extends JsonFlag {
   readonly logDir?: string;
   readonly allowMissingLogs?: boolean;
 }
-
-const MB = 2 ** 20;
 
 export const addImportCommand: AddCommands = (program, _run, { io, finish }) =>
   addImport(program, io, runner(io, finish));
@@ -63,7 +61,11 @@ async function withProgress(dataDir: string, flags: ImportFlags, io: CliIo): Pro
         say(what);
         let done = 0;
         return (bytes) =>
-          bar.update(Math.ceil((done += bytes) / MB), total === null ? null : Math.ceil(total / MB), 'MB');
+          bar.update(
+            Math.ceil((done += bytes) / MEGABYTE),
+            total === null ? null : Math.ceil(total / MEGABYTE),
+            'MB',
+          );
       },
     });
   } catch (cause) {

@@ -1,11 +1,10 @@
 import { readFileSync } from 'node:fs';
 import { hostname, networkInterfaces } from 'node:os';
-import { FLOATING_LABELS, type Logger } from '../../base/primitives/index.js';
+import { DAY_MS, FLOATING_LABELS, type Logger } from '../../base/primitives/index.js';
 import { SYSTEM } from '../../client/internal/index.js';
 import { assignedIpv6 } from '../../protocol/net/index.js';
 import {
   CertificateAuthority,
-  DAY_MS,
   KeyFile,
   issueToFiles,
   renewalIntervalMs,

@@ -1,9 +1,7 @@
-import { TepuiError, memberOf, type Logger } from '../../base/primitives/index.js';
+import { MEGABYTE, TepuiError, memberOf, type Logger } from '../../base/primitives/index.js';
 import type { Replica } from '../../consensus/replica/index.js';
 import { hasLowDisk, lowDiskBudget } from '../../consensus/state/index.js';
 import type { SpaceState } from '../../consensus/storage/index.js';
-
-const MIB = 2 ** 20;
 
 /** The part of a data directory's space check that is needed here. */
 export interface WatchedSpace {
@@ -40,7 +38,7 @@ export class SpaceWatch {
   warnings(): string[] {
     const { state } = this.space;
     if (state.kind === 'ample') return [];
-    const free = Math.floor(state.freeBytes / MIB);
+    const free = Math.floor(state.freeBytes / MEGABYTE);
     return [
       `its disk is nearly full (${free} MiB free): free some space, since new work is refused unless a majority of the masters has enough`,
     ];

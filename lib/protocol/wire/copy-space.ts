@@ -1,7 +1,7 @@
 // Computes the size of the btrfs file system that holds a set of volumes with copies. Agents allocate this size, and
 // masters count it against quota.
+import { MEGABYTE } from '../../base/primitives/index.js';
 
-const MEGABYTE = 2 ** 20;
 export const COPY_STEP_BYTES: number = 64 * MEGABYTE;
 
 /** Returns the minimum free space that the file system needs in addition to the sizes of its volumes. */

@@ -105,7 +105,7 @@ export { DEFAULT_MAX_LOSS, copyFields } from './copies.js';
 export { networkKeysInUse } from './network-options.js';
 export { absentFieldWarnings, type AbsentField } from './placement-fields.js';
 export { ALIAS } from './names.js';
-export { MOST_PORTS, type PortSpec } from './ports.js';
+export type { PortSpec } from './ports.js';
 export { withHiddenValues } from './hidden-values.js';
 export { KEEPS_IMAGE_VOLUMES, unkeptVolumeText, unkeptVolumes } from './unkept-volumes.js';
 export { localUpload } from './compat/index.js';

@@ -2,7 +2,6 @@ import { z } from 'zod';
 import { label, labels, line, portNumber, withShortForm } from './fields.js';
 import { ruleFields } from './route-rules.js';
 
-export const MOST_PORTS = 256;
 /** The most ACME host names in one spec. Each needs a stored record, and counts against the CA's rate limits. */
 export const MOST_ACME_HOSTS = 100;
 

@@ -1,5 +1,6 @@
 /** The keys that services and jobs have in common. */
 import { z } from 'zod';
+import { MOST_PORTS } from '../../base/primitives/index.js';
 import { containerPathFault } from '../../base/resources/index.js';
 import { roleFault } from '../../base/resources/index.js';
 import { api, checkApi } from './api.js';
@@ -11,7 +12,7 @@ import { lookups } from './lookups.js';
 import { checkNetworkOptions, networkFields } from './network-options.js';
 import { placement } from './placement.js';
 import { sharedVolumes } from './shared-volumes.js';
-import { MOST_ACME_HOSTS, MOST_PORTS, acmeHostNames, port } from './ports.js';
+import { MOST_ACME_HOSTS, acmeHostNames, port } from './ports.js';
 import { checkRoutes } from './route-checks.js';
 import { templateFault } from './templates.js';
 import { upload } from './upload.js';

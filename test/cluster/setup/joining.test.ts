@@ -5,7 +5,8 @@ import { existsSync, readFileSync, rmSync, statSync, utimesSync, writeFileSync }
 import type { AddressInfo } from 'node:net';
 import path from 'node:path';
 import { connect, createServer } from 'node:tls';
-import { DAY_MS, KeyFile, issueToFiles, renewalProof } from '../../../lib/cluster/pki/index.js';
+import { DAY_MS } from '../../../lib/base/primitives/index.js';
+import { KeyFile, issueToFiles, renewalProof } from '../../../lib/cluster/pki/index.js';
 import { GrpcChannel, channelCredentials, type TlsMaterial } from '../../../lib/protocol/net/index.js';
 import { keysService, operatorService, peerKeysService } from '../../../lib/protocol/wire/index.js';
 import { eventually } from '../../support/eventually.js';

@@ -79,6 +79,18 @@ describe('the check of names', () => {
     assert.deepEqual(faults, ['lib/b.ts: Step is also a type of lib/a.ts; give one a more specific name']);
   });
 
+  it('refuses a second definition of a unit or a shared constant, except in tests', () => {
+    const source =
+      'const MEGABYTE = 2 ** 20;\nexport const MIB: number = 1 << 20;\nconst INLINE_BYTES = 1024;';
+    const faults = check({
+      'lib/a.ts': `${source}\nconst READ_BYTES = MEGABYTE;`,
+      'lib/base/primitives/text/units.ts': source,
+      'test/a.ts': source,
+    });
+    assert.deepEqual(namesIn(faults), ['MEGABYTE', 'MIB', 'INLINE_BYTES']);
+    assert.equal(faults[0], 'lib/a.ts: MEGABYTE repeats a constant of lib/base/primitives; import that one');
+  });
+
   it('accepts a released name only where it is released', () => {
     const source = 'const a = { lane: 1, laneCount: 2 };';
     const faults = check({ 'lib/programs/offline/log-command.ts': source, 'lib/client/a.ts': source });

@@ -1,5 +1,5 @@
 import fs from 'node:fs';
-import { libc } from '../platform/libc.js';
+import { MNT_DETACH, libc } from '../platform/libc.js';
 import { Directory, O_PATH, pathOfDescriptor, pin, within } from './directory.js';
 import { protectsHardLinks } from './read.js';
 
@@ -16,7 +16,6 @@ export const MS = {
   SLAVE: 0x80000,
 } as const;
 const MS_NOSYMFOLLOW = 256;
-const MNT_DETACH = 2;
 
 /** Enters a new mount namespace, so that this process's later mounts do not reach the host. */
 export function enterOwnMountNamespace(): void {

@@ -2,6 +2,8 @@ import { createRequire } from 'node:module';
 import { getSystemErrorName, promisify } from 'node:util';
 import type * as Koffi from 'koffi';
 
+export const MNT_DETACH = 2;
+
 /** The C prototypes of the functions that Node lacks. Koffi is loaded at the first call, so the CLI never loads it. */
 const PROTOTYPES = {
   bind: 'int bind(int fd, const void *address, unsigned int length)',

@@ -1,11 +1,11 @@
 import fs from 'node:fs';
 import { isIPv6, type AddressInfo, type Socket } from 'node:net';
+import { DEFAULT_AGENT_PORT } from '../../../base/primitives/index.js';
 import { parseAddress } from '../../../protocol/net/index.js';
 import { swapFileSync } from '../../../base/tools/index.js';
 import type { AgentDirectory } from '../../common/names.js';
 
 const DEFAULT_HOST = '127.0.0.1';
-const DEFAULT_PORT = 5051;
 
 /** Returns the listener's last local address, or null if the agent has never listened. */
 export function rememberedAddress({ httpAddress }: AgentDirectory): string | null {
@@ -34,7 +34,7 @@ export function candidates(
 ): { readonly host: string; readonly ports: readonly number[] } {
   const earlier = remembered === null ? [] : [parseAddress(remembered).port];
   if (configured === undefined) {
-    const preferred = hasExecutors ? [...earlier, DEFAULT_PORT] : [DEFAULT_PORT, ...earlier];
+    const preferred = hasExecutors ? [...earlier, DEFAULT_AGENT_PORT] : [DEFAULT_AGENT_PORT, ...earlier];
     return { host: DEFAULT_HOST, ports: [...preferred, 0] };
   }
   const { host, port } = parseAddress(configured);

@@ -1,4 +1,4 @@
-import type { AgentId, ExecutorId, TaskId } from '../../../base/primitives/index.js';
+import { UUID_BYTES, type AgentId, type ExecutorId, type TaskId } from '../../../base/primitives/index.js';
 import { mesosCodecs, type mesos } from '../../../protocol/wire/index.js';
 import type { ExecutorUpdate } from '../../tasks/executors/types.js';
 import { TASK_STATES, type AgentTaskState } from '../../common/types.js';
@@ -10,7 +10,6 @@ import { HttpRefusal, codecRefusal } from './exchange.js';
  */
 const STATUS_LIMIT_BYTES = 256 << 10;
 const MESSAGE_LIMIT_BYTES = 4 << 10;
-const UUID_BYTES = 16;
 /** A status with only these fields cannot reach the decoder's limits on depth and size, so it skips `checkDecodes`. */
 const SIMPLE_FIELDS: ReadonlySet<string> = new Set([
   'task_id',

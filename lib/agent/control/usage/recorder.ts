@@ -1,5 +1,5 @@
 import { cpus } from 'node:os';
-import type { Clock } from '../../../base/primitives/index.js';
+import { MEGABYTE, type Clock } from '../../../base/primitives/index.js';
 import {
   SampleSender,
   formatSamples,
@@ -12,7 +12,7 @@ import { limitOf, requestOf } from '../../tasks/isolation/demand.js';
 import type { Container } from '../../tasks/isolation/types.js';
 import type { AgentOptions } from '../../options.js';
 import type { AttachedVolume } from '../../common/types.js';
-import { MEGABYTE, sidecarName, workloadOf, type MeasuredTask, type LimitedWorkload } from './task-use.js';
+import { sidecarName, workloadOf, type MeasuredTask, type LimitedWorkload } from './task-use.js';
 import { VolumeSizes } from './volume-sizes.js';
 
 interface Round {

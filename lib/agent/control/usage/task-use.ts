@@ -1,9 +1,9 @@
 // What a container has used between two readings, and which of its limits it has met.
+import { MEGABYTE } from '../../../base/primitives/index.js';
 import type { ReachedLimit } from '../../../cluster/metrics/index.js';
 import { limitOf } from '../../tasks/isolation/demand.js';
 import type { Container, ContainerLoad } from '../../tasks/isolation/types.js';
 
-export const MEGABYTE: number = 2 ** 20;
 const THROTTLED_SHARE = 0.5;
 /** Fractions of the memory limit. A task has reached its limit above `full`, or above `tight` if it is also thrashing. */
 const MEMORY_SHARE = { full: 0.9, tight: 0.75 } as const;

@@ -1,4 +1,5 @@
 import path from 'node:path';
+import { MEGABYTE } from '../../../base/primitives/index.js';
 import {
   CopyGrants,
   NO_TERMS,
@@ -17,7 +18,7 @@ import { Members } from './members.js';
 import { createPrimary, demote, promote, stopTasks, unpackLastSnapshot } from './roles.js';
 import { Serial } from './serial.js';
 import { SetShutdown } from './shutdown.js';
-import { MEGABYTE, SetDisk, type SpaceNeed } from './store/disk.js';
+import { SetDisk, type SpaceNeed } from './store/disk.js';
 import { WORK } from './store/layout.js';
 import { CopySetSnapshots, removeWithSubvolumes } from './store/snapshots.js';
 import { StateFile, type LocalSetMember, type SetState } from './store/state.js';

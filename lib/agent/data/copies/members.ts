@@ -1,5 +1,6 @@
 import fs from 'node:fs';
 import path from 'node:path';
+import { MEGABYTE } from '../../../base/primitives/index.js';
 import { syncFileSystem } from '../../../base/tools/index.js';
 import type { api } from '../../../protocol/wire/index.js';
 import {
@@ -24,7 +25,6 @@ import {
 import { findGate, withoutGate } from '../volumes/gates.js';
 import type { TrashCause } from '../volumes/trash.js';
 import { hasNestedSubvolume, removeSubvolume } from './store/btrfs.js';
-import { MEGABYTE } from './store/disk.js';
 import { LIVE, memberDirectory, memberFileName, uniqueName } from './store/layout.js';
 import type { LocalSetMember, OutgoingFiles } from './store/state.js';
 import type { SetParts } from './types.js';

@@ -1,7 +1,7 @@
 import fs from 'node:fs';
 import path from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { TepuiError } from '../../../base/primitives/index.js';
+import { MEGABYTE, TepuiError } from '../../../base/primitives/index.js';
 import { EMPTY_MARKER, Repository } from '../../../workloads/restic/index.js';
 import { syncFileSystem } from '../../../base/tools/index.js';
 import { required, type api } from '../../../protocol/wire/index.js';
@@ -16,7 +16,6 @@ import { restoreWrapper, sanitizeTree, setRootOwnerAndMode } from './untrusted-t
  * took.
  */
 const LIMITS = { atOnce: 2, waiting: 256, measureMs: 500, restFactor: 10 } as const;
-const MEGABYTE = 2 ** 20;
 
 export interface RestoreDownloadOptions {
   readonly files: api.BackupFiles;

@@ -1,7 +1,6 @@
-import type { TimerHandle, Timers } from '../../../base/primitives/index.js';
+import { MEGABYTE, type TimerHandle, type Timers } from '../../../base/primitives/index.js';
 import { measureTrees } from '../../common/confined/index.js';
 
-const MEGABYTE = 2 ** 20;
 /**
  * A measurement is cached for `KEPT_MS` per `SLOW_MS` that it took, so that an open web page does not keep a disk busy.
  */

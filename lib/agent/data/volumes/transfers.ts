@@ -1,4 +1,10 @@
-import { TepuiError, type Logger, type TimerHandle, type Timers } from '../../../base/primitives/index.js';
+import {
+  MEGABYTE,
+  TepuiError,
+  type Logger,
+  type TimerHandle,
+  type Timers,
+} from '../../../base/primitives/index.js';
 import type { Given, VolumeDirectory, api } from '../../../protocol/wire/index.js';
 import type { VolumeMoment } from '../backups/moment.js';
 import { RestoreDownload, DownloadQueue } from '../restores/download.js';
@@ -14,7 +20,6 @@ import { copyFailure } from './waiting.js';
 import { unlessAborted } from '../../common/abort.js';
 
 const LIMITS = { transfers: 16, idleMs: 60_000 } as const;
-const MEGABYTE = 2 ** 20;
 
 interface Transfer {
   readonly work: VolumeExport | VolumeImport | TrashSource | RestoreDownload;

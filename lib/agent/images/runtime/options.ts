@@ -1,5 +1,11 @@
 // Implements options of `docker run`: the init process, sysctls, the stop signal, tmpfs and /dev/shm.
-import { ORCHESTRATOR_ID, isOptionFault, parseSignal, type Tmpfs } from '../../../base/primitives/index.js';
+import {
+  MEGABYTE,
+  ORCHESTRATOR_ID,
+  isOptionFault,
+  parseSignal,
+  type Tmpfs,
+} from '../../../base/primitives/index.js';
 import { findTool, toolPath } from '../../../base/tools/index.js';
 import type { ValidatedContainer } from '../../../protocol/wire/index.js';
 import type { SpawnOrder } from '../../tasks/supervisor/port.js';
@@ -18,7 +24,6 @@ const WAITING_INITS: readonly string[] = ['catatonit'];
 /** The directories in which Docker's and Podman's packages install their init programs. */
 export const INIT_DIRECTORIES: readonly string[] = ['/usr/libexec/docker', '/usr/libexec/podman'];
 const SIGTERM = 15;
-const MEGABYTE = 2 ** 20;
 /** The size of /dev/shm that any container may have, whatever its memory limit. */
 const LEAST_SHM_MB = 64;
 /**

@@ -1,6 +1,6 @@
 import fs from 'node:fs';
 import path from 'node:path';
-import type { Logger } from '../../../base/primitives/index.js';
+import { MEGABYTE, type Logger } from '../../../base/primitives/index.js';
 import { OVERLAY_REMEDY, detachLeftMount } from '../overlay.js';
 import type { ContainerSettings } from '../../common/container-settings.js';
 import { architectureWarning } from './architecture.js';
@@ -25,7 +25,6 @@ export interface Image extends ImageFacts {
 /** Called every few seconds while a container waits for its image, and then once with null. */
 export type PullListener = (containerId: string, report: PullReport | null) => void;
 
-const MEGABYTE = 2 ** 20;
 const REPORT_MS = 3000;
 const REFUSAL =
   /unauthorized|authentication required|resource is denied|invalid username|403 \(?Forbidden|token has expired/i;

@@ -1,6 +1,6 @@
 import fs from 'node:fs';
 import { findTool, runTool } from '../../../base/tools/index.js';
-import { libc } from '../../common/platform/libc.js';
+import { MNT_DETACH, libc } from '../../common/platform/libc.js';
 import type { PortMapping, api } from '../../../protocol/wire/index.js';
 
 export interface Plugin {
@@ -45,7 +45,6 @@ export interface CniAttachment {
 }
 
 const PLUGIN_LIMIT_MS = 45_000;
-const MNT_DETACH = 2;
 /**
  * The script that lets any user listen on a low port and ping, as in Docker. Containers work without it, so it ignores
  * failures.

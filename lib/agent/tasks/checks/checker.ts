@@ -1,4 +1,4 @@
-import type { TimerHandle, Timers } from '../../../base/primitives/index.js';
+import { LONGEST_TIMER_MS, type TimerHandle, type Timers } from '../../../base/primitives/index.js';
 
 /** The periods that CheckInfo and HealthCheck share. */
 interface Periods {
@@ -10,7 +10,6 @@ interface Periods {
 /** The minimum time between probes, so that an interval of 0 does not keep the agent busy. */
 const SHORTEST_INTERVAL_MS = 100;
 const SLOWDOWN = 1.5;
-const LONGEST_TIMER_MS = 2 ** 31 - 1;
 
 /** Runs a probe repeatedly. The interval counts from the end of the previous probe. */
 export class Checker<Result> {

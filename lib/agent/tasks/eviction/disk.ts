@@ -1,4 +1,5 @@
 import fs from 'node:fs/promises';
+import { MEGABYTE } from '../../../base/primitives/index.js';
 import { measureTrees } from '../../common/confined/index.js';
 import { requestOf } from '../isolation/demand.js';
 import type { Container } from '../isolation/types.js';
@@ -6,7 +7,6 @@ import type { TaskConsumption } from './history.js';
 import { defaultMinFreeDiskMb, defaultMinFreeInodes, type EvictionSettings } from './settings.js';
 import type { Gauge } from './watch.js';
 
-const MEGABYTE = 2 ** 20;
 const DIRECTORIES_PER_RUN = 200;
 /** A change in free space below this fraction of the threshold does not cause a new measurement of the directories. */
 const NOISE_SHARE = 1 / 256;

@@ -1,5 +1,6 @@
 import fs from 'node:fs';
 import { totalmem } from 'node:os';
+import { MEGABYTE } from '../../../base/primitives/index.js';
 import { defaultMinFreeMemMb, type HostMemory } from '../../../cluster/metrics/index.js';
 import { memoryLimitOf } from '../isolation/cgroups/controls.js';
 import { directoryIn, hierarchiesIn, lineage } from '../isolation/cgroups/hierarchies.js';
@@ -10,8 +11,6 @@ import { anonymousBytes, familyOf, processUsage } from '../../common/platform/pr
 import type { TaskConsumption } from './history.js';
 import type { EvictionSettings } from './settings.js';
 import type { Gauge } from './watch.js';
-
-const MEGABYTE = 2 ** 20;
 
 export interface MemoryUser {
   readonly container: Container;

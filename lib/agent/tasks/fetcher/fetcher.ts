@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto';
 import fs from 'node:fs';
 import { promisify } from 'node:util';
-import type { Logger } from '../../../base/primitives/index.js';
+import { MEGABYTE, type Logger } from '../../../base/primitives/index.js';
 import { announceBulkWork } from '../../../base/tools/index.js';
 import { makeRootInThread } from '../../common/confined/index.js';
 import { Cache, PLAIN_MODE, type CachedFile, type CacheDownload } from './cache.js';
@@ -9,7 +9,7 @@ import { Copiers, areSmallInputs } from './copiers.js';
 import { inputItems, openInput, type TaskInputs } from './inputs.js';
 import { fetchError, itemOf, type Item, type Uri } from './item.js';
 import { FIRST_CACHE_FD, type FetchPlacement, type User } from './job.js';
-import { FETCHER_LIMITS, MEGABYTE, type FetcherLimits } from './limits.js';
+import { FETCHER_LIMITS, type FetcherLimits } from './limits.js';
 import { Workers } from './workers.js';
 
 /** The most URIs per command, and the most inputs per worker. Each cached one takes a descriptor while the worker runs. */

@@ -24,5 +24,3 @@ export const FETCHER_LIMITS: FetcherLimits = {
   cacheMb: 2048,
   concurrency: 8,
 };
-
-export const MEGABYTE: number = 2 ** 20;

@@ -1,4 +1,4 @@
-import type { Clock, Logger } from '../../../base/primitives/index.js';
+import { MEGABYTE, type Clock, type Logger } from '../../../base/primitives/index.js';
 import type { VolumeDirectory, api } from '../../../protocol/wire/index.js';
 import { measureTrees } from '../../common/confined/index.js';
 import type { Limitation } from '../supervisor/port.js';
@@ -7,8 +7,6 @@ import { requestOf } from './demand.js';
 import type { IsolationSettings } from './settings.js';
 import { TreeSizes, type TreeQuota } from './tree-sizes.js';
 import type { Container, Isolator, ContainerUsage } from './types.js';
-
-const MEGABYTE = 2 ** 20;
 
 export interface VolumeLimit {
   readonly volume: VolumeDirectory;

@@ -1,9 +1,8 @@
-import type { Clock } from '../../../base/primitives/index.js';
+import { MEGABYTE, type Clock } from '../../../base/primitives/index.js';
 import { familyOf, processUsage, type ProcessUsage } from '../../common/platform/process-usage.js';
 import { limitOf, requestOf } from './demand.js';
 import type { Container, Isolator, ContainerLoad, ContainerUsage } from './types.js';
 
-const MEGABYTE = 2 ** 20;
 /** A scan of the host's processes is reused for this long, so that one scan serves all containers in a request. */
 const FRESH_MS = 200;
 

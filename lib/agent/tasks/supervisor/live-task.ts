@@ -1,4 +1,10 @@
-import { assert, type Clock, type TimerHandle, type Timers } from '../../../base/primitives/index.js';
+import {
+  LONGEST_TIMER_MS,
+  assert,
+  type Clock,
+  type TimerHandle,
+  type Timers,
+} from '../../../base/primitives/index.js';
 import type { ProcessIdentity } from '../../common/platform/index.js';
 import type { Groups } from './groups.js';
 import type { Limitation, Stop } from './port.js';
@@ -21,7 +27,6 @@ interface PendingKill {
   readonly strays: readonly ProcessIdentity[];
 }
 
-const LONGEST_TIMER_MS = 2 ** 31 - 1;
 /** How often to check whether a group that was told to stop has exited. */
 const GROUP_LOOK_MS = 20;
 

@@ -1,7 +1,7 @@
 import { randomUUID } from 'node:crypto';
 import fs from 'node:fs';
 import path from 'node:path';
-import { errorMessage } from '../../../base/primitives/index.js';
+import { MEGABYTE, errorMessage } from '../../../base/primitives/index.js';
 import { Semaphore, announceBulkWork } from '../../../base/tools/index.js';
 import {
   MOST_ENTRIES,
@@ -23,7 +23,7 @@ import {
 } from '../../common/confined/index.js';
 import { shown } from '../../common/confined/tree.js';
 import { descriptorContent } from '../../common/descriptor-content.js';
-import { MEGABYTE, type FetcherLimits } from '../fetcher/limits.js';
+import type { FetcherLimits } from '../fetcher/limits.js';
 
 type Limits = Pick<FetcherLimits, 'concurrency' | 'maxDownloadMb'>;
 

@@ -1,6 +1,13 @@
 import fs from 'node:fs';
 import path from 'node:path';
-import { errorMessage, orElse, type TimerHandle, type Timers } from '../../../base/primitives/index.js';
+import {
+  INLINE_BYTES,
+  MAX_RESULT_BYTES,
+  errorMessage,
+  orElse,
+  type TimerHandle,
+  type Timers,
+} from '../../../base/primitives/index.js';
 import { bytesContent, sendContent } from '../../../protocol/files/index.js';
 import { taskProducts, type api } from '../../../protocol/wire/index.js';
 import { openOwnEntry } from '../../common/confined/index.js';
@@ -11,9 +18,6 @@ import { readStderrEnd } from '../logs/output.js';
 import { removeInputs } from './inputs.js';
 import type { OutputSender } from './outputs.js';
 
-/** The most bytes of a result or of stderr that go into the status, which every master keeps. More goes to the file store. */
-const INLINE_BYTES = 1024;
-const VALUE_BYTES = 64 << 10;
 const STDERR_BYTES = 4096;
 /** How long a failed task waits for its stderr to be stored. After that, its status has only the last `INLINE_BYTES`. */
 const STDERR_WAIT_MS = 10_000;
@@ -142,9 +146,9 @@ function readValue(sandbox: string): Buffer | undefined {
   try {
     if (entry.type !== 'file') throw new Error('$TEPUI_RESULT is a directory; list a directory in `outputs`');
     const { size } = entry.stats;
-    if (size > VALUE_BYTES)
+    if (size > MAX_RESULT_BYTES)
       throw new Error(
-        `$TEPUI_RESULT has ${size} bytes, and the limit is ${VALUE_BYTES >> 10} KiB; write a file, and list it in \`outputs\``,
+        `$TEPUI_RESULT has ${size} bytes, and the limit is ${MAX_RESULT_BYTES >> 10} KiB; write a file, and list it in \`outputs\``,
       );
     const value = Buffer.alloc(size);
     return value.subarray(0, fs.readSync(entry.fd, value, 0, size, 0));

@@ -5,8 +5,16 @@ export { EARLY_RELEASE, formatAgentRelease, formatMasterRelease, isNewerRelease 
 export { wordMatcher } from './search.js';
 export { shellLine, shellQuote, shellWord } from './shell.js';
 export {
+  DAY_MS,
+  DAY_SECONDS,
+  GIGABYTE,
+  HOUR_MS,
+  KILOBYTE,
+  MEGABYTE,
+  MINUTE_MS,
   NO_FAILOVER_TIMEOUT_MS,
   UNITS,
+  WEEK_MS,
   formatAge,
   formatDuration,
   formatFailoverTimeout,

@@ -1,3 +1,14 @@
+// Sizes are powers of 1024 in every spelling, as in Mesos.
+export const KILOBYTE = 1024;
+export const MEGABYTE = 1_048_576;
+export const GIGABYTE = 1_073_741_824;
+
+export const MINUTE_MS = 60_000;
+export const HOUR_MS = 3_600_000;
+export const DAY_MS = 86_400_000;
+export const WEEK_MS = 604_800_000;
+export const DAY_SECONDS = 86_400;
+
 /** The unit of a numeric key, and the suffixes that a value may have instead. */
 export interface ValueUnit {
   /** For error messages. */
@@ -6,22 +17,21 @@ export interface ValueUnit {
   readonly suffixes: ReadonlyMap<string, number>;
 }
 
-/** Powers of 1024 in every spelling, as in Mesos. */
 const BYTES = {
   b: 1,
-  'k kb ki kib': 2 ** 10,
-  'm mb mi mib': 2 ** 20,
-  'g gb gi gib': 2 ** 30,
+  'k kb ki kib': KILOBYTE,
+  'm mb mi mib': MEGABYTE,
+  'g gb gi gib': GIGABYTE,
   't tb ti tib': 2 ** 40,
 };
 
 const MILLISECONDS = {
   ms: 1,
   's sec secs second seconds': 1000,
-  'm min mins minute minutes': 60_000,
-  'h hr hrs hour hours': 3_600_000,
-  'd day days': 86_400_000,
-  'w week weeks': 604_800_000,
+  'm min mins minute minutes': MINUTE_MS,
+  'h hr hrs hour hours': HOUR_MS,
+  'd day days': DAY_MS,
+  'w week weeks': WEEK_MS,
 };
 
 function unit(hint: string, table: Readonly<Record<string, number>>, base: number): ValueUnit {
@@ -34,11 +44,11 @@ function unit(hint: string, table: Readonly<Record<string, number>>, base: numbe
 type UnitName = 'megabytes' | 'bytes' | 'milliseconds' | 'seconds' | 'minutes' | 'cpus' | 'share';
 
 export const UNITS: Readonly<Record<UnitName, ValueUnit>> = {
-  megabytes: unit('a number of megabytes, or a size such as 4G', BYTES, 2 ** 20),
+  megabytes: unit('a number of megabytes, or a size such as 4G', BYTES, MEGABYTE),
   bytes: unit('a number of bytes, or a size such as 4G', BYTES, 1),
   milliseconds: unit('a number of milliseconds, or a duration such as 15s', MILLISECONDS, 1),
   seconds: unit('a number of seconds, or a duration such as 5m', MILLISECONDS, 1000),
-  minutes: unit('a number of minutes, or a duration such as 6h', MILLISECONDS, 60_000),
+  minutes: unit('a number of minutes, or a duration such as 6h', MILLISECONDS, MINUTE_MS),
   cpus: unit('a number such as 4 or 0.5', { m: 1 }, 1000),
   share: unit('a share such as 0.5 or 50%', { '%': 1 }, 100),
 };
@@ -68,17 +78,17 @@ export function formatDuration(ms: number): string {
   const seconds = Math.round(ms / 1000);
   if (seconds < 60) return `${seconds} s`;
   if (seconds < 3600) return twoUnits(seconds, 60, 'min', 's');
-  if (seconds < 86_400) return twoUnits(Math.floor(seconds / 60), 60, 'h', 'min');
+  if (seconds < DAY_SECONDS) return twoUnits(Math.floor(seconds / 60), 60, 'h', 'min');
   return twoUnits(Math.floor(seconds / 3600), 24, 'd', 'h');
 }
 
 /** How long ago: whole seconds, and from a minute on whole minutes. */
 export function formatAge(ms: number): string {
-  return formatDuration(Math.max(0, ms - (ms % (ms < 60_000 ? 1000 : 60_000))));
+  return formatDuration(Math.max(0, ms - (ms % (ms < MINUTE_MS ? 1000 : MINUTE_MS))));
 }
 
 /** The failover timeout of a framework that never expires. Mesos has no value for that, so it is 100 years. */
-export const NO_FAILOVER_TIMEOUT_MS: number = 100 * 365 * 86_400_000;
+export const NO_FAILOVER_TIMEOUT_MS: number = 100 * 365 * DAY_MS;
 
 export function formatFailoverTimeout(ms: number): string {
   return ms >= NO_FAILOVER_TIMEOUT_MS ? 'none' : formatDuration(ms);

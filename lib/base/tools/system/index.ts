@@ -1,14 +1,17 @@
 import { randomBytes } from 'node:crypto';
 // The global of that name is behind a getter.
 import { performance, type PerformanceNodeTiming } from 'node:perf_hooks';
-import { TurnBudget, type Clock, type Random, type Timers } from '../../primitives/index.js';
+import {
+  LONGEST_TIMER_MS,
+  TurnBudget,
+  type Clock,
+  type Random,
+  type Timers,
+} from '../../primitives/index.js';
 import { around } from './shared-timers.js';
 
 const POOL_BYTES = 4096;
 const RESOLVED = Promise.resolve();
-
-/** 24 days. Node takes a timer that is longer for one of 1 ms. */
-export const LONGEST_TIMER_MS: number = 2 ** 31 - 1;
 
 /** Clock, timers and randomness as one bundle, so that tests can replace all three at once. */
 export interface SystemPorts {

@@ -1,7 +1,7 @@
 // Turns a local directory into the archive of an upload.
 import fs from 'node:fs';
 import path from 'node:path';
-import { ARCHIVE_LIMITS, TepuiError } from '../../../base/primitives/index.js';
+import { ARCHIVE_LIMITS, MEGABYTE, TepuiError } from '../../../base/primitives/index.js';
 import { packEntries, type ArchiveEntry } from '../../../workloads/spec/archive/index.js';
 import {
   OWN_IGNORE_FILE,
@@ -11,7 +11,6 @@ import {
 } from '../../../protocol/files/index.js';
 import { UPLOAD_DIRECTORY, UPLOAD_LIMITS } from '../../../protocol/wire/index.js';
 
-const MIB = 2 ** 20;
 /** Before compression. */
 const LIMITS = ARCHIVE_LIMITS.upload;
 const LARGEST_SHOWN = 5;
@@ -63,7 +62,9 @@ export function shrinkingAdvice(entries: readonly DirectoryEntry[]): string {
 }
 
 export function formatSize(bytes: number): string {
-  return bytes < MIB ? `${Math.ceil(bytes / 1024)} KiB` : `${Math.ceil((10 * bytes) / MIB) / 10} MiB`;
+  return bytes < MEGABYTE
+    ? `${Math.ceil(bytes / 1024)} KiB`
+    : `${Math.ceil((10 * bytes) / MEGABYTE) / 10} MiB`;
 }
 
 function pack(root: string, gitIgnored: GitIgnored | undefined): PackedUpload {

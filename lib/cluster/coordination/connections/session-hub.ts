@@ -1,4 +1,5 @@
 import {
+  PASSWORD_BYTES,
   equalBytes,
   randomHex,
   type Clock,
@@ -21,7 +22,6 @@ import type { ConnectingClient, EndCause, SessionKey } from './types.js';
 import { WatcherNumbers } from './watcher-numbers.js';
 
 const ID_BYTES = 8;
-const PASSWORD_BYTES = 16;
 /** How many random session ids are tried if the id is already taken. More collisions than this are not chance. */
 const DRAWS = 3;
 

@@ -1,8 +1,6 @@
-import { TEAM_SHARES } from '../../../base/primitives/index.js';
+import { KILOBYTE, MEGABYTE, TEAM_SHARES } from '../../../base/primitives/index.js';
 
 const { watches, subtreeMb, unreadWatchMb } = TEAM_SHARES;
-const KIB = 1 << 10;
-const MIB = 1 << 20;
 
 /** A limit for one master, and the part of it that one team may use. */
 export interface SharedLimit {
@@ -39,18 +37,18 @@ export interface WatchLimits {
 }
 
 export const WATCH_LIMITS: WatchLimits = {
-  historyBytes: 32 * MIB,
-  chunkBytes: 64 * KIB,
+  historyBytes: 32 * MEGABYTE,
+  chunkBytes: 64 * KILOBYTE,
   streams: { total: watches.total, share: watches.team },
   subtreeZnodes: 250_000,
-  subtreeBytes: 128 * MIB,
-  childNameBytes: 16 * MIB,
+  subtreeBytes: 128 * MEGABYTE,
+  childNameBytes: 16 * MEGABYTE,
   replyZnodes: 500,
-  replyBytes: 256 * KIB,
+  replyBytes: 256 * KILOBYTE,
   scannedChanges: 5_000,
   turnSteps: 1_000,
-  smallBytes: 32 * KIB,
-  stateBytes: { total: subtreeMb.total * MIB, share: subtreeMb.team * MIB },
-  unreadBytes: { total: unreadWatchMb.total * MIB, share: unreadWatchMb.team * MIB },
+  smallBytes: 32 * KILOBYTE,
+  stateBytes: { total: subtreeMb.total * MEGABYTE, share: subtreeMb.team * MEGABYTE },
+  unreadBytes: { total: unreadWatchMb.total * MEGABYTE, share: unreadWatchMb.team * MEGABYTE },
   stallMs: 30_000,
 };

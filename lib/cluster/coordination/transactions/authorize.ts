@@ -1,5 +1,5 @@
 // Turns a client's transaction into the state machine's, if it is valid and the caller's policies allow it.
-import { randomHex, TepuiError, type Random } from '../../../base/primitives/index.js';
+import { ANY_VERSION, randomHex, TepuiError, type Random } from '../../../base/primitives/index.js';
 import { requireLevel, type Replica } from '../../../consensus/replica/index.js';
 import {
   createsSequential,
@@ -23,7 +23,6 @@ import { QUOTA_STATS_PER_MULTI } from '../connections/index.js';
 import { parseSessionKey } from '../znode-sessions/index.js';
 import { planDeleteAll } from './delete-all.js';
 
-const ANY_VERSION = -1;
 /** The most ancestors that the paths of a transaction's operations with parents may have. Each needs a policy check. */
 const ANCESTORS_PER_TRANSACTION = 10_000;
 /** The limit on an ACL that parents get too, because every master processes the ACL once for each parent. */

@@ -1,4 +1,5 @@
 // Builds the operator API's messages for agents, frameworks, executors and operations.
+import { DEFAULT_AGENT_PORT } from '../../../base/primitives/index.js';
 import { formatAddress } from '../../../protocol/net/index.js';
 import { toMesos, type Resources } from '../../../base/resources/index.js';
 import type {
@@ -23,8 +24,6 @@ import { inverseOffers, isDrained, mesosInverseOffer } from '../maintenance/inde
 import { agentInfoOf, frameworkInfoOf } from '../mesos/index.js';
 import { mesosOffer } from '../scheduler/offer-events.js';
 import { byRole, isActive, type OperatorView, type RoleResources } from './cluster-view.js';
-
-const AGENT_PORT = 5051;
 
 const AGENT_CAPABILITIES: readonly mesos.AgentInfoCapability[] = [
   { type: 'MULTI_ROLE' },
@@ -56,7 +55,7 @@ export function agentMessage(
   held: readonly RoleResources[],
 ): master.ResponseGetAgentsAgent {
   const { agentId, hostname, registeredMs, reregisteredMs, mode } = agent;
-  const info = { hostname, port: AGENT_PORT, ...agentInfoOf(agent), id: { value: agentId } };
+  const info = { hostname, port: DEFAULT_AGENT_PORT, ...agentInfoOf(agent), id: { value: agentId } };
   return {
     agent_info: info,
     active: isActive(agent),

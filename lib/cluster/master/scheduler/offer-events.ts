@@ -1,4 +1,4 @@
-import { utf8Length } from '../../../base/primitives/index.js';
+import { DEFAULT_AGENT_PORT, utf8Length } from '../../../base/primitives/index.js';
 import { toMesos } from '../../../base/resources/index.js';
 import { FRAMEWORK_CAPABILITY, type AgentView, type StateMachine } from '../../../consensus/state/index.js';
 import type { mesos } from '../../../protocol/wire/index.js';
@@ -7,8 +7,6 @@ import { agentAddressOf } from '../agents/address.js';
 import { agentInfoOf } from '../mesos/index.js';
 import type { PendingOffer } from '../offers/types.js';
 
-/** The default of `AgentInfo.port`. */
-const AGENT_PORT = 5051;
 const OFFERS_PER_EVENT = 100;
 /**
  * The size limit of an OFFERS event, which is half the maximum size of a message. Limiting the count is not enough,
@@ -77,6 +75,10 @@ export function attributesOf(agent: AgentView): mesos.Attribute[] {
 
 function urlOf(agent: AgentView): mesos.URL {
   const { hostname } = agent;
-  const address = { hostname, ip: agentAddressOf(agent), port: agentInfoOf(agent)?.port ?? AGENT_PORT };
+  const address = {
+    hostname,
+    ip: agentAddressOf(agent),
+    port: agentInfoOf(agent)?.port ?? DEFAULT_AGENT_PORT,
+  };
   return { scheme: 'http', address, path: '/slave(1)' };
 }

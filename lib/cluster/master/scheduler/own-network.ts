@@ -1,6 +1,11 @@
 // Moves the containers of a limited caller from the host's network to the agent's bridge.
 import { mayUseHostNetwork, type Access } from '../../../protocol/auth/index.js';
-import type { AgentId, ExecutorId, FrameworkId } from '../../../base/primitives/index.js';
+import {
+  MOST_PORTS,
+  type AgentId,
+  type ExecutorId,
+  type FrameworkId,
+} from '../../../base/primitives/index.js';
 import type { StateMachine } from '../../../consensus/state/index.js';
 import {
   BRIDGE_NETWORK,
@@ -11,8 +16,8 @@ import {
 } from '../../../protocol/wire/index.js';
 import type { AcceptStep } from './step.js';
 
-/** More ports than a container may map, so that validation refuses a larger range before it is written out. */
-const MOST_PORTS = 129;
+/** More ports than a container may map for both protocols, so that validation refuses a larger range before it is written out. */
+const TOO_MANY_PORTS = MOST_PORTS / 2 + 1;
 
 export interface LaunchingCaller {
   readonly stateMachine: StateMachine;
@@ -71,7 +76,8 @@ function onBridge(container: mesos.ContainerInfo, resources: readonly mesos.Reso
   for (const { begin, end } of resources.flatMap(
     ({ name, ranges }) => (name === 'ports' && ranges?.range) || [],
   ))
-    for (let port = Number(begin); port <= Number(end) && ports.length < MOST_PORTS; port++) ports.push(port);
+    for (let port = Number(begin); port <= Number(end) && ports.length < TOO_MANY_PORTS; port++)
+      ports.push(port);
   const port_mappings = ports.flatMap((port) =>
     ['tcp', 'udp'].map((protocol) => ({ host_port: port, container_port: port, protocol })),
   );

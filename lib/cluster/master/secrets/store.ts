@@ -1,12 +1,11 @@
 import { createHash, timingSafeEqual } from 'node:crypto';
-import { TepuiError, orElse, type Clock } from '../../../base/primitives/index.js';
+import { MAX_SECRET_BYTES, TepuiError, orElse, type Clock } from '../../../base/primitives/index.js';
 import { sealedKeyId, type KeyRing } from '../../pki/index.js';
 import { commit, currentState, updateRecords, type Replica } from '../../../consensus/replica/index.js';
 import type { StateMachine, RecordView, RecordWrite } from '../../../consensus/state/index.js';
 import { ownCodec, type api } from '../../../protocol/wire/index.js';
 
 export const NAMESPACE = 'secrets';
-const LARGEST_BYTES = 512 * 1024;
 const SHA256_BYTES = 32;
 export const STORED = ownCodec<api.StoredSecret>('tepui.v1.StoredSecret');
 
@@ -43,10 +42,10 @@ export class SecretStore {
     alongside: (stateMachine: StateMachine) => RecordWrite[] = () => [],
     account: number = 0,
   ): Promise<api.SecretInfo> {
-    if (value.length > LARGEST_BYTES)
+    if (value.length > MAX_SECRET_BYTES)
       throw new TepuiError(
         'TOO_LARGE',
-        `secret ${name} has ${value.length} bytes; the limit is ${LARGEST_BYTES}`,
+        `secret ${name} has ${value.length} bytes; the limit is ${MAX_SECRET_BYTES}`,
       );
     const sealed = await this.ring.seal(value, contextOf(name));
     const nowMs = this.clock.wallMs();

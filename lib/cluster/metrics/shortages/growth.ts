@@ -1,7 +1,7 @@
 // Forecasts when a disk or volume will be full. A single jump in usage, such as a data import, or a daily rise and fall
 // does not count as a trend.
+import { HOUR_MS } from '../../../base/primitives/index.js';
 
-const HOUR_MS = 3_600_000;
 const KEPT_HOURS = 96;
 const DAYS_LEFT = { warn: 5, clear: 10 } as const;
 /** A warning stays this long after its trend was last seen, so that a night without growth does not clear it. */

@@ -1,8 +1,8 @@
 import { stat, statfs } from 'node:fs/promises';
 import { freemem, totalmem } from 'node:os';
+import { MEGABYTE } from '../../../base/primitives/index.js';
 import type { HostMemory, Measurements } from './shortages.js';
 
-const MEGABYTE = 2 ** 20;
 /**
  * Memory counts as low below this multiple of the eviction threshold, so that the warning comes well before the first
  * eviction.

@@ -6,7 +6,7 @@ import {
   randomBytes,
   type KeyObject,
 } from 'node:crypto';
-import { TepuiError } from '../../../base/primitives/index.js';
+import { DAY_MS, HOUR_MS, TepuiError } from '../../../base/primitives/index.js';
 import { CLUSTER_CA_PREFIX, type CertificateIdentity } from '../../../protocol/net/index.js';
 import {
   KEY_ID_BYTES,
@@ -17,8 +17,6 @@ import {
   type LiveKey,
 } from '../keys/key-set.js';
 
-export const HOUR_MS = 3_600_000;
-export const DAY_MS: number = 24 * HOUR_MS;
 const AUTHORITY_MS = 3650 * DAY_MS;
 /** Certificates are backdated by this much, so that hosts whose clocks are behind accept them. */
 const SKEW_MS = HOUR_MS;

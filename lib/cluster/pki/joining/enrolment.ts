@@ -1,5 +1,6 @@
 import { X509Certificate, type KeyObject } from 'node:crypto';
 import {
+  DAY_MS,
   TepuiError,
   orElse,
   type Clock,
@@ -9,12 +10,7 @@ import {
 import { currentState, listenersOf, type Replica } from '../../../consensus/replica/index.js';
 import { identityOf, type CertificateIdentity } from '../../../protocol/net/index.js';
 import type { api } from '../../../protocol/wire/index.js';
-import {
-  CertificateAuthority,
-  DAY_MS,
-  parsePublicKey,
-  renewalIntervalMs,
-} from '../certificates/authority.js';
+import { CertificateAuthority, parsePublicKey, renewalIntervalMs } from '../certificates/authority.js';
 import { verifyRenewalProof } from '../certificates/renewal-proof.js';
 import type { KeyRing } from '../keys/key-ring.js';
 import { formatKeySet } from '../keys/key-set.js';

@@ -1,6 +1,5 @@
 import { createHash, randomBytes } from 'node:crypto';
-import { TepuiError } from '../../../base/primitives/index.js';
-import { DAY_MS, HOUR_MS } from '../certificates/authority.js';
+import { DAY_MS, HOUR_MS, TepuiError } from '../../../base/primitives/index.js';
 
 export type JoinRole = 'master' | 'agent';
 

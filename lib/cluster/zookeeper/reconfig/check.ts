@@ -1,4 +1,4 @@
-import type { MemberId } from '../../../base/primitives/index.js';
+import { ANY_VERSION, type MemberId } from '../../../base/primitives/index.js';
 import type { MemberSets } from '../../../consensus/replica/index.js';
 import {
   allows,
@@ -19,8 +19,6 @@ export interface RequestedMembership {
   readonly from: MemberSets;
   readonly to: MemberSets;
 }
-
-const ANY_VERSION = -1;
 
 /**
  * Translates a reconfig request into a membership change, or returns the error. The checks have the same order as in

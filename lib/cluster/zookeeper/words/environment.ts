@@ -1,12 +1,10 @@
 import { arch, EOL, freemem, homedir, hostname, release, tmpdir, totalmem, type, userInfo } from 'node:os';
 import { delimiter, sep } from 'node:path';
 import process from 'node:process';
-import { orElse } from '../../../base/primitives/index.js';
+import { MEGABYTE, orElse } from '../../../base/primitives/index.js';
 import { readConfigText, serverNumber } from '../../../consensus/state/index.js';
 import { version } from './format.js';
 import type { WordSource } from './types.js';
-
-const MEGABYTE = 2 ** 20;
 
 /** Returns the values for `envi` under ZooKeeper's names, leaving out those that apply only to Java. */
 export function environmentOf(source: WordSource): Readonly<Record<string, string>> {

@@ -1,6 +1,6 @@
 // Resources as version 1 of the commands and records represents them. Masters of release 0.1.0 count memory and disk in
 // bytes. Every master must decide a version 1 command, and word its refusal, exactly as that release does.
-import { must, type ByteReader, type ByteWriter } from '../../../base/primitives/index.js';
+import { MEGABYTE, must, type ByteReader, type ByteWriter } from '../../../base/primitives/index.js';
 import {
   isPlainScalar,
   makeResource,
@@ -24,7 +24,6 @@ export interface ScalarAmounts {
   readonly others: readonly NamedMilliAmount[];
 }
 
-const MIB = 1024 * 1024;
 /** The largest allowed amount. It is below 2^53 to leave headroom for exact sums. */
 const LARGEST = 2 ** 50;
 const NAME_LENGTH = 255;
@@ -37,8 +36,8 @@ const USUAL_NAMES: ReadonlySet<string> = new Set(['cpus', 'mem', 'disk']);
 export function resourcesOfAmounts({ cpuMilli, memoryBytes, diskBytes, others }: ScalarAmounts): Resources {
   const named = [
     { name: 'cpus', milli: cpuMilli },
-    { name: 'mem', milli: Math.round((memoryBytes / MIB) * 1000) },
-    { name: 'disk', milli: Math.round((diskBytes / MIB) * 1000) },
+    { name: 'mem', milli: Math.round((memoryBytes / MEGABYTE) * 1000) },
+    { name: 'disk', milli: Math.round((diskBytes / MEGABYTE) * 1000) },
     ...others,
   ];
   return normalize(named.map(({ name, milli }) => makeResource(name, { type: 'SCALAR', milli })));
@@ -50,7 +49,7 @@ export function resourcesOfAmounts({ cpuMilli, memoryBytes, diskBytes, others }:
  */
 export function amountsOfResources(resources: Resources): ScalarAmounts {
   const plain = resources.filter(isPlainScalar);
-  const bytesOf = (name: string): number => Math.floor((quantityOf(plain, name) / 1000) * MIB);
+  const bytesOf = (name: string): number => Math.floor((quantityOf(plain, name) / 1000) * MEGABYTE);
   return {
     cpuMilli: quantityOf(plain, 'cpus'),
     memoryBytes: bytesOf('mem'),

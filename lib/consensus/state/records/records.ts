@@ -1,4 +1,4 @@
-import { index, must, unindex } from '../../../base/primitives/index.js';
+import { ANY_VERSION, index, must, unindex } from '../../../base/primitives/index.js';
 import { countFault, firstFault, lengthFault, textFault } from '../checks.js';
 import { readList, writeList, type CodecsOf } from '../codec.js';
 import type { CommandResult } from '../results.js';
@@ -6,13 +6,7 @@ import type { Digest } from '../store/digest.js';
 import { ObjectTable, type RecordCodec } from '../store/object-table.js';
 import { effectResult, refuseWith, type Refusal, type CommandContext } from '../command-context.js';
 import { recordsWriteLimits } from './limits.js';
-import {
-  ANY_VERSION,
-  type RecordsView,
-  type RecordsWrite,
-  type RecordView,
-  type RecordWrite,
-} from './types.js';
+import type { RecordsView, RecordsWrite, RecordView, RecordWrite } from './types.js';
 import { refusal } from '../refusals/refusal.js';
 
 const RECORD_FIXED_BYTES = 384;

@@ -1,6 +1,3 @@
-/** The `expectedVersion` that skips the version check. It also matches a record that does not exist. */
-export const ANY_VERSION = -1;
-
 export interface RecordWrite {
   readonly namespace: string;
   readonly key: string;

@@ -1,8 +1,8 @@
 // A restore or recovery begins a new history of the state. Its revisions must be above those of every earlier history,
 // including histories of which no data is left. It therefore begins at the wall clock in microseconds, which advances
 // faster than a cluster can write.
-import { TepuiError, utf8Decode, utf8Encode } from '../../../base/primitives/index.js';
-import { ANY_VERSION, type RecordsView, type RecordWrite } from '../records/types.js';
+import { ANY_VERSION, TepuiError, utf8Decode, utf8Encode } from '../../../base/primitives/index.js';
+import type { RecordsView, RecordWrite } from '../records/types.js';
 
 const NAMESPACE = 'restores';
 const START = 'start';

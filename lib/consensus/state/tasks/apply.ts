@@ -8,6 +8,7 @@ import { effectResult, refuse, refuseWith, type Refusal, type CommandContext } f
 import { completeIfAcknowledged, boundsEndedTasks, applyStatusChange, type StatusChange } from './report.js';
 import { isAllowedTransition, isReportable, isTerminal } from './states.js';
 import {
+  OWN_GRACE,
   TASK_SOURCE,
   type TaskAcknowledge,
   type TaskKill,
@@ -15,8 +16,6 @@ import {
   type TaskUpdate,
 } from './types.js';
 import { refusal } from '../refusals/refusal.js';
-
-const OWN_GRACE = -1;
 
 export function applyKill(state: State, context: CommandContext, command: TaskKill): CommandResult {
   const { frameworkId, taskId } = command;

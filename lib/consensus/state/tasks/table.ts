@@ -1,4 +1,5 @@
 import {
+  KEPT_STATUS_BYTES,
   findTrailer,
   must,
   TepuiError,
@@ -34,12 +35,6 @@ import {
 import { UpdateTable } from './updates.js';
 
 const TASK_FIXED_BYTES = 288;
-
-/**
- * The maximum size of the last status that a task's record keeps. A status can carry much framework data, which is not
- * worth keeping for the task's whole life.
- */
-const KEPT_STATUS_BYTES = 4_096;
 
 const NO_BYTES = new Uint8Array(0);
 

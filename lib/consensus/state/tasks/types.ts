@@ -2,6 +2,9 @@ import type { AgentId, ExecutorId, FrameworkId, TaskId } from '../../../base/pri
 import type { Resources } from '../../../base/resources/index.js';
 import type { ScalarAmounts } from '../compat/scalar-amounts.js';
 
+/** The `graceMs` of a kill that uses the task's own grace period. */
+export const OWN_GRACE = -1;
+
 /** Mesos v1 TaskState numbers. */
 export const TASK_STATE: {
   readonly STARTING: 0;

@@ -1,5 +1,5 @@
 // The operations that a transaction has in addition to ZooKeeper's.
-import { LEVEL_OF } from '../../../base/primitives/index.js';
+import { ANY_VERSION, LEVEL_OF } from '../../../base/primitives/index.js';
 import { textFault } from '../checks.js';
 import type { Refusal } from '../command-context.js';
 import type { StateLimits } from '../limits.js';
@@ -30,7 +30,6 @@ const CONTENDERS_PER_LOCK = 10_000;
 /** A contender joins the queue, follows its znode, and deletes it. */
 const CONTENDER_PERMISSIONS = [PERMISSION.create, PERMISSION.read, PERMISSION.delete];
 
-const ANY_VERSION = -1;
 const NO_DATA = new Uint8Array(0);
 
 /** The context of a transaction's operations. */

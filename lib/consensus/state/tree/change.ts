@@ -1,4 +1,4 @@
-import { LEVEL_OF } from '../../../base/primitives/index.js';
+import { ANY_VERSION, LEVEL_OF } from '../../../base/primitives/index.js';
 import type { Refusal, CommandContext } from '../command-context.js';
 import { PERMISSION } from './acl.js';
 import { EMPTY_OUTCOME, refused, type OpOutcome, type OpContext, type TreeTables } from './op-context.js';
@@ -11,8 +11,6 @@ import type { UndoLog } from './undo.js';
 import { refusal } from '../refusals/refusal.js';
 
 type Op<Name extends TreeOp['op']> = Extract<TreeOp, { readonly op: Name }>;
-
-const ANY_VERSION = -1;
 
 export function applySet(tree: TreeTables, at: OpContext, op: Op<'set'>): OpOutcome {
   const { nodes, quotas } = tree;

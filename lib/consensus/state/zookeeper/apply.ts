@@ -1,4 +1,10 @@
-import { LEVEL_OF, equalBytes, type NodeId, type SessionId } from '../../../base/primitives/index.js';
+import {
+  LEVEL_OF,
+  PASSWORD_BYTES,
+  equalBytes,
+  type NodeId,
+  type SessionId,
+} from '../../../base/primitives/index.js';
 import type { CommandResult } from '../results.js';
 import type { State } from '../state.js';
 import { applyMulti, applyOp } from '../tree/apply.js';
@@ -34,7 +40,6 @@ import type {
  * or a TTL.
  */
 const ID = /^[0-7][0-9a-f]{15}$/;
-const PASSWORD_BYTES = 16;
 
 export function applyOpen(state: State, context: CommandContext, command: CoordinationOpen): CommandResult {
   const { session, timeoutMs, member } = command;

@@ -1,6 +1,6 @@
-import { ByteReader, ByteWriter, MalformedError } from '../../../base/primitives/index.js';
+import { ANY_VERSION, ByteReader, ByteWriter, MalformedError } from '../../../base/primitives/index.js';
 import type { StateLimits } from '../limits.js';
-import { ANY_VERSION, type RecordsView, type RecordsWrite } from '../records/types.js';
+import type { RecordsView, RecordsWrite } from '../records/types.js';
 
 /** The limits on ZooKeeper clients that can change after `cluster-init`. One record holds them for all masters. */
 export interface TreeLimits {

@@ -1,5 +1,11 @@
 import { messageOf } from '../directory/failure-latch.js';
 
+/**
+ * The exit code of `level-probe.ts` for corruption that LevelDB reports as an error. The master treats it like a crash
+ * of that program, because its own reads might abort before they get that error.
+ */
+export const EXIT_DAMAGED = 3;
+
 /** Returns the `code` of the innermost error in the chain of causes that has one, or an empty string. */
 export function codeOf(error: unknown): string {
   let code = '';

@@ -5,6 +5,7 @@ import { readFile, rm, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { TepuiError } from '../../../base/primitives/index.js';
+import { EXIT_DAMAGED } from './level-errors.js';
 
 /**
  * The file that marks a database as damaged, so that the next start moves the database aside instead of opening it.
@@ -25,9 +26,6 @@ const MARK = 'found-damaged';
 const ATTEMPTS = 'opening';
 const PROBE_AFTER_STARTS = 2;
 const SHORT_MS = 60_000;
-
-/** The exit code of `level-probe.ts` when LevelDB reports corruption. */
-const EXIT_DAMAGED = 3;
 
 /** The signals that mean that a process crashed, as opposed to being killed from outside. */
 const CRASH_SIGNALS: readonly (NodeJS.Signals | null)[] = [

@@ -1,5 +1,5 @@
 import { Level } from 'level';
-import { isCorruption } from './level-errors.js';
+import { EXIT_DAMAGED, isCorruption } from './level-errors.js';
 
 /**
  * A standalone program that reads and compacts the whole database named by its first argument. Some damage fails an
@@ -13,11 +13,6 @@ const database = new Level<Uint8Array, Uint8Array>(directory, {
   createIfMissing: false,
 });
 const SLICE = 1000;
-/**
- * The exit code for corruption that LevelDB reports as an error. The master treats it like a crash of this program,
- * because its own reads might abort before they get that error.
- */
-const EXIT_DAMAGED = 3;
 
 async function readAll(): Promise<void> {
   const iterator = database.iterator();

@@ -1,5 +1,6 @@
 import type { Access } from '../../../protocol/auth/index.js';
 import {
+  LONGEST_GRACE_MS,
   TepuiError,
   memberOf,
   type MemberId,
@@ -43,8 +44,6 @@ import { sendSnapshot, type Backups } from './snapshot.js';
 import { bootsOf, summarizeAgent, summarizeFramework, summarizeTask } from '../summaries.js';
 
 const HEARTBEAT_MS = 5000;
-/** Longer than agents let a task linger; what is meant by it is "never". */
-const LONGEST_GRACE_MS = 24 * 3_600_000;
 
 /** Asks other masters for their status, and answers them. */
 export interface StatusRelay {

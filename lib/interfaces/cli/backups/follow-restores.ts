@@ -1,5 +1,5 @@
 // Following restores, which the cluster carries out with or without this command.
-import { TepuiError, formatSize } from '../../../base/primitives/index.js';
+import { MEGABYTE, TepuiError, formatSize } from '../../../base/primitives/index.js';
 import type { Operator } from '../../../client/index.js';
 import { camel } from '../../../client/internal/index.js';
 import { restoresService, type api } from '../../../protocol/wire/index.js';
@@ -10,7 +10,6 @@ import { printable } from '../table.js';
 import { duringOutage } from '../volumes/moves.js';
 
 const POLL_MS = 200;
-const MEGABYTE = 2 ** 20;
 
 export function describeProgress({ done_bytes: done, total_bytes: total }: api.RestoreStatus): string {
   return total === 0 ? '' : `${formatSize(done)} of ${formatSize(total)}`;

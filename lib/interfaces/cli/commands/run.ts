@@ -200,7 +200,7 @@ function refuseGangFlags({ mpi, hostNetwork, within, timeLimit }: RunFlags): voi
 /** The characters that ids may hold. The length leaves space for the number behind the name. */
 const NAME = /^[A-Za-z0-9][A-Za-z0-9._-]{0,199}$/;
 const MOST_INSTANCES = 10_000;
-const MOST_PORTS = 1000;
+const MOST_RUN_PORTS = 1000;
 
 function nameOf(program: string): string {
   const name = path.basename(program).replaceAll(/[^\w.-]/g, '-');
@@ -245,7 +245,8 @@ function specOf({ flags }: Context<RunFlags>, argv: readonly string[]): CommandR
     throw new TepuiError('USAGE', `--instances ${instances} is above the limit of ${MOST_INSTANCES}`);
   }
   const portCount = Math.max(wholeNumber('--ports', flags.ports, 0), flags.publish?.length ?? 0);
-  if (portCount > MOST_PORTS) throw new TepuiError('USAGE', `--ports ${portCount} is above ${MOST_PORTS}`);
+  if (portCount > MOST_RUN_PORTS)
+    throw new TepuiError('USAGE', `--ports ${portCount} is above ${MOST_RUN_PORTS}`);
   if (flags.role === '') throw new TepuiError('USAGE', '--role must not be empty');
   return {
     name,

@@ -1,4 +1,5 @@
 /** What `tepui lb` prints while it runs. */
+import { DAY_MS } from '../../../base/primitives/index.js';
 import type { Operator } from '../../../client/index.js';
 import { labelWarnings, type BalancerPlan } from '../../../platform/discovery/balancer/index.js';
 import { swapFileSync } from '../../../base/tools/index.js';
@@ -7,7 +8,6 @@ import type { Context } from '../context.js';
 import { printable } from '../table.js';
 import type { LbFlags } from './settings.js';
 
-export const DAY_MS = 86_400_000;
 const EXPIRY_NOTICE_MS = 14 * DAY_MS;
 
 export async function warnOfExpiry(operator: Operator, warn: (text: string) => void): Promise<void> {

@@ -1,6 +1,6 @@
 /** The loop of `tepui lb`, which keeps HAProxy in line with the services. */
 import { rm } from 'node:fs/promises';
-import { TepuiError } from '../../../base/primitives/index.js';
+import { DAY_MS, TepuiError } from '../../../base/primitives/index.js';
 import type { Operator } from '../../../client/index.js';
 import { SYSTEM } from '../../../client/internal/index.js';
 import { CatalogueCopy } from '../../../workloads/dns/catalogue-copy/index.js';
@@ -23,7 +23,7 @@ import { printable } from '../table.js';
 import { forwardingSettings, ipv6ListenAddress, newFloatingAddress } from './entry.js';
 import { followMasters } from './follow-masters.js';
 import { httpsPortOf, savedRoutesFile, settingsOf, stopSettings, type LbFlags } from './settings.js';
-import { labelReporter, reporter, warnOfExpiry, DAY_MS } from './reports.js';
+import { labelReporter, reporter, warnOfExpiry } from './reports.js';
 import { newTraffic } from './traffic.js';
 
 type Service = api.DiscoveredService;

@@ -4,7 +4,7 @@ import { constants, createWriteStream, statSync } from 'node:fs';
 import { mkdir, rename, rm } from 'node:fs/promises';
 import path from 'node:path';
 import { pipeline } from 'node:stream/promises';
-import { TepuiError, errorMessage, formatSize } from '../../../base/primitives/index.js';
+import { MEGABYTE, TepuiError, errorMessage, formatSize } from '../../../base/primitives/index.js';
 import type { TaskFiles } from '../../../client/index.js';
 import type { mesos } from '../../../protocol/wire/index.js';
 import { FOLLOW_TIMEOUT_MS } from '../commands/files.js';
@@ -24,8 +24,6 @@ export interface DownloadSource {
   readonly taskId: string;
   readonly subdirectory: string;
 }
-
-const MB = 2 ** 20;
 
 export class RunDownloads {
   private readonly context: Context;
@@ -122,8 +120,8 @@ export class RunDownloads {
     async function* counted(): AsyncGenerator<Uint8Array, void> {
       for await (const data of files.download(remote)) {
         bytes += data.length;
-        if (bytes > MB)
-          bar.update(Math.ceil(bytes / MB), Math.ceil(Number(entry.size) / MB), `MB of ${local}`);
+        if (bytes > MEGABYTE)
+          bar.update(Math.ceil(bytes / MEGABYTE), Math.ceil(Number(entry.size) / MEGABYTE), `MB of ${local}`);
         yield data;
       }
     }

@@ -1,7 +1,7 @@
 // `tepui volumes export` and `import`.
 import fs from 'node:fs';
 import { addAbortSignal, Readable } from 'node:stream';
-import { TepuiError } from '../../../base/primitives/index.js';
+import { MEGABYTE, TepuiError } from '../../../base/primitives/index.js';
 import type { Operator, StoredVolume, VolumeAddress } from '../../../client/index.js';
 import { withOperator } from '../commands/with-operator.js';
 import type { Context } from '../context.js';
@@ -34,7 +34,6 @@ type Copy<T> = (
   moved: (bytes: number) => void,
 ) => Promise<{ readonly bytes: number; readonly warnings: readonly string[] }>;
 
-const MEGABYTE = 2 ** 20;
 const READ_BYTES = 128 << 10;
 
 export function exportVolume(context: Context<CopyFlags>, owner: string, which?: string): Promise<number> {

@@ -1,6 +1,6 @@
 // Fills a volume that has `awaitImport`, and then lets its users start.
 import fs from 'node:fs';
-import { TepuiError } from '../../../base/primitives/index.js';
+import { MEGABYTE, TepuiError } from '../../../base/primitives/index.js';
 import type { Operator } from '../../../client/index.js';
 import { withImportDone } from '../../../workloads/spec/compat/index.js';
 import type { Context } from '../context.js';
@@ -21,8 +21,6 @@ export interface FirstImport {
   /** Later edits of the source are to be delivered, so its digest must not depend on times. */
   readonly followsEdits: boolean;
 }
-
-const MEGABYTE = 2 ** 20;
 
 export async function importFirstContent(
   context: Context,

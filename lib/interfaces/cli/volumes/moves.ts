@@ -1,5 +1,5 @@
 // Following moves and adoptions, which the cluster carries out with or without this command.
-import { TepuiError } from '../../../base/primitives/index.js';
+import { MEGABYTE, TepuiError } from '../../../base/primitives/index.js';
 import type { Move, Operator } from '../../../client/index.js';
 import type { Context } from '../context.js';
 import { EXIT } from '../exit.js';
@@ -9,7 +9,6 @@ import { printable } from '../table.js';
 import { describeVolume, volumesWithData } from './confirm.js';
 
 const POLL_MS = 300;
-const MEGABYTE = 2 ** 20;
 
 export function describeMove(move: Move, names: ReadonlyMap<string, string>, waiting = ''): string {
   const { state, message, adoption } = move;

@@ -1,6 +1,5 @@
+import { HOUR_MS, WEEK_MS } from '../../../base/primitives/index.js';
 import {
-  HOUR_MS,
-  WEEK_MS,
   readTxtRecords,
   readZone,
   txtWrite,

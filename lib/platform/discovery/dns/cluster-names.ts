@@ -1,5 +1,5 @@
 import { isIP } from 'node:net';
-import { appendAt, type FrameworkId } from '../../../base/primitives/index.js';
+import { DEFAULT_AGENT_PORT, appendAt, type FrameworkId } from '../../../base/primitives/index.js';
 import { ServiceNames, TASK_NAME, frameworkLabels, type DnsEndpoint } from '../../../workloads/dns/index.js';
 import { agentAddressOf } from '../../../cluster/master/agents/index.js';
 import { httpAddressOf } from '../../../cluster/master/index.js';
@@ -16,7 +16,6 @@ import { TaskNames, type NamedTask } from './task-names.js';
  */
 const INNER_NAME = /^(?:service|marathon|marathon\.slave|_(?:tcp|udp)(?:\..+)?)$/;
 const BUILT_IN = /^(?:_framework\._tcp\.)?(marathon|chronos)$/;
-const AGENT_PORT = 5051;
 
 /** Resolves every DNS name of the cluster: those of services, tasks, masters and agents. */
 export class ClusterNames {
@@ -119,7 +118,7 @@ export class ClusterNames {
       .filter(({ status }) => status.kind === 'connected' || status.kind === 'disconnected');
     return live.map((agent) => ({
       host: agentAddressOf(agent),
-      port: agentInfoOf(agent)?.port ?? AGENT_PORT,
+      port: agentInfoOf(agent)?.port ?? DEFAULT_AGENT_PORT,
     }));
   }
 

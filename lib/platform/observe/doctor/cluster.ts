@@ -1,11 +1,10 @@
 // Findings about the cluster's snapshots, key exports, authentication, memory budget and diverged state.
-import { memberOf, formatDuration, formatSize } from '../../../base/primitives/index.js';
+import { DAY_MS, memberOf, formatDuration, formatSize } from '../../../base/primitives/index.js';
 import { hasLowDisk, type StateMachine } from '../../../consensus/state/index.js';
 import { formatNames } from '../../../workloads/display/index.js';
 import { CLUSTER, type Finding } from './finding.js';
 import type { SurveyedMaster } from './survey.js';
 
-const DAY_MS = 86_400_000;
 const BUDGET_SHARE = { warning: 0.8, critical: 0.95 } as const;
 
 /** Returns the age of the newest backup, or null if no master that answered knows of a backup. */

@@ -1,5 +1,5 @@
 import type { Access } from '../../../protocol/auth/index.js';
-import { formatSize } from '../../../base/primitives/index.js';
+import { MEGABYTE, formatSize } from '../../../base/primitives/index.js';
 import {
   ServiceRecords,
   manualOption,
@@ -11,7 +11,7 @@ import {
   type ServiceView,
   type World,
 } from '../../orchestrator/index.js';
-import { MEGABYTE, usedVolumes, type Measurement, type UsedVolume } from '../volume-use.js';
+import { usedVolumes, type Measurement, type UsedVolume } from '../volume-use.js';
 import { lastShellArgument } from '../words.js';
 import { remedyFields, type Finding } from './finding.js';
 

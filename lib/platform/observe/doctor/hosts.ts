@@ -1,5 +1,5 @@
 // Findings about the host of a master or an agent: its disk, certificates, pending reboot and clock.
-import { formatDuration, formatSize, shellWord } from '../../../base/primitives/index.js';
+import { GIGABYTE, formatDuration, formatSize, shellWord } from '../../../base/primitives/index.js';
 import { replacementDueMs, lifetimeMsOf, type HostMetrics } from '../../../cluster/metrics/index.js';
 import type { Finding } from './finding.js';
 
@@ -9,7 +9,6 @@ export interface DoctorHost {
   readonly name: string;
 }
 
-const GB = 2 ** 30;
 const CRITICAL_EXPIRY_MS = 3 * 86_400_000;
 const REBOOT_OVERDUE_MS = 7 * 86_400_000;
 const SKEW_MS = { warning: 1000, critical: 30_000 } as const;
@@ -26,12 +25,12 @@ export function diskFindings(
   full: boolean,
 ): Finding[] {
   const { disk_free_bytes: free, disk_bytes: total } = facts;
-  const isLow = total > 0 && free < Math.min(Math.max(GB, total * 0.05), 10 * GB, total * 0.25);
+  const isLow = total > 0 && free < Math.min(Math.max(GIGABYTE, total * 0.05), 10 * GIGABYTE, total * 0.25);
   if (!isLow && !full) return [];
   return [
     {
       code: 'low-disk',
-      severity: full || (free < total * 0.01 && free < GB) ? 'critical' : 'warning',
+      severity: full || (free < total * 0.01 && free < GIGABYTE) ? 'critical' : 'warning',
       ...about(host),
       summary: `The disk of ${host.kind} ${host.name} is nearly full`,
       evidence: [

@@ -1,10 +1,10 @@
 // Findings about hosts that are short of memory, and about disks and volumes that will soon be full.
 import type { Access } from '../../../protocol/auth/index.js';
-import { formatSize, shellWord } from '../../../base/primitives/index.js';
+import { MEGABYTE, formatSize, shellWord } from '../../../base/primitives/index.js';
 import { manualOption, option, seesVolume, type World } from '../../orchestrator/index.js';
 import type { api } from '../../../protocol/wire/index.js';
 import type { WorkloadShortages } from '../shortages.js';
-import { MEGABYTE, placeKey, usedVolumes } from '../volume-use.js';
+import { placeKey, usedVolumes } from '../volume-use.js';
 import { lastShellArgument, counted } from '../words.js';
 import { remedyFields, type Finding } from './finding.js';
 import type { DoctorHost } from './hosts.js';

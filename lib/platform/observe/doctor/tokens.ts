@@ -1,9 +1,8 @@
-import { formatDuration } from '../../../base/primitives/index.js';
+import { DAY_MS, formatDuration } from '../../../base/primitives/index.js';
 import type { api } from '../../../protocol/wire/index.js';
 import { lastShellArgument } from '../words.js';
 import { CLUSTER, type Finding } from './finding.js';
 
-const DAY_MS = 86_400_000;
 const NOTICE_MS = 14 * DAY_MS;
 /** A token is reported for this long after its expiry, so that notifications do not call the expiry a resolution. */
 const AFTER_EXPIRY_MS = 7 * DAY_MS;

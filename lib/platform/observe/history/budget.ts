@@ -1,6 +1,7 @@
 // Shares a log store's volume among the sources of logs (owners), such as services. Any owner may fill the first 40%. A
 // further 30% is rationed over the days of retention, so that the store does not reach the 70% at which it deletes
 // everyone's oldest day.
+import { DAY_SECONDS } from '../../../base/primitives/index.js';
 import type { StoreState } from '../../../workloads/history/index.js';
 
 export interface Capacity {
@@ -14,7 +15,6 @@ const RATIONED = 0.3;
 export const FULL_FROM = 0.8;
 /** Inserts are rate-limited so that all agents together need at least this long, several probes, to fill a store. */
 const FILL_SECONDS = 30;
-const DAY_SECONDS = 86_400;
 
 /** A metrics store fuller than `from` takes a sample only `everyMs`. This starts early, as space is freed monthly. */
 const THINNING = [

@@ -1,12 +1,10 @@
 import { FULL_ACCESS } from '../../../protocol/auth/index.js';
-import type { AgentId } from '../../../base/primitives/index.js';
+import { DAY_MS, type AgentId } from '../../../base/primitives/index.js';
 import { ServiceRecords, orchestratorHandlers } from '../../orchestrator/index.js';
 import { isRebuilding } from '../../backups/rebuild/index.js';
 import type { StateMachine } from '../../../consensus/state/index.js';
 import { volumeParts, type ObservedMaster } from '../source.js';
 import { isOnlyStoreWithPast } from './ages.js';
-
-const DAY_MS = 86_400_000;
 
 /** On the leader, replaces history stores whose host is gone with empty ones. Returns a function that stops this. */
 export function replaceLostStores(source: ObservedMaster): () => void {

@@ -1,4 +1,5 @@
 import { nextSlice } from '../../../base/offload/index.js';
+import { MEGABYTE } from '../../../base/primitives/index.js';
 import { FULL_ACCESS } from '../../../protocol/auth/index.js';
 import { FAILING, OUT, agentsIn } from '../../../cluster/master/health/index.js';
 import { roleTree, type RoleSummary } from '../../../cluster/master/index.js';
@@ -29,7 +30,7 @@ import { observedServices } from '../services.js';
 import { volumeParts, type ObservedMaster } from '../source.js';
 import type { Recorder } from '../timeline/recorder.js';
 import { restartReport, stateWord } from '../timeline/task-events.js';
-import { MEGABYTE, ownMeasurements, usedVolumes } from '../volume-use.js';
+import { ownMeasurements, usedVolumes } from '../volume-use.js';
 import { backupValues } from './backups.js';
 import { CallMetrics } from './calls.js';
 import { MASTER_METRICS, MOST } from './catalogue.js';

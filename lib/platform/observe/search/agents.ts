@@ -1,7 +1,7 @@
 // Searches the task logs on the agents. The masters may have forgotten where a service ran, so all agents are asked, up to
 // a limit.
 import { setTimeout as delay } from 'node:timers/promises';
-import { TepuiError, utf8Decode } from '../../../base/primitives/index.js';
+import { MINUTE_MS, TepuiError, utf8Decode } from '../../../base/primitives/index.js';
 import {
   toSearchCall,
   type Matches,
@@ -25,7 +25,6 @@ const TARGETS_MS = 2500;
 const RETRY_MS = 100;
 const ANSWER_BYTES = { shared: 768 << 10, least: 8 << 10 };
 const MOST_NAMED = 5;
-const MINUTE_MS = 60_000;
 
 interface Holder {
   readonly agent: AgentView;

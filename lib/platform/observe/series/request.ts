@@ -1,5 +1,5 @@
 // Validates a request for series, and divides its time span into steps.
-import { TepuiError } from '../../../base/primitives/index.js';
+import { DAY_MS, TepuiError } from '../../../base/primitives/index.js';
 import type { SampleSource, SampleValues } from '../../../workloads/history/index.js';
 import { SAMPLE_MS } from '../../../cluster/metrics/index.js';
 import type { api } from '../../../protocol/wire/index.js';
@@ -48,7 +48,6 @@ const METRICS: Readonly<Record<SeriesKind, readonly Metric[]>> = {
   route: TRAFFIC,
 };
 
-const DAY_MS = 86_400_000;
 const MOST = { days: 31, points: 1000, nameLength: 1024 } as const;
 const USUAL_POINTS = 240;
 /** The time within which the samples of all hosts reach a store. Newer samples are not read. */

@@ -1,8 +1,7 @@
 // The ACME record of a host name, and how certificate orders change it. The record outlives the route, so applying a service again
 // does not reset its rate limits.
+import { HOUR_MS, WEEK_MS } from '../../../base/primitives/index.js';
 
-export const HOUR_MS = 3_600_000;
-export const WEEK_MS: number = 7 * 24 * HOUR_MS;
 /** The period in which Let's Encrypt counts an account's orders. */
 export const ORDER_WINDOW_MS: number = 3 * HOUR_MS;
 const ATTEMPTS_KEPT = 120;

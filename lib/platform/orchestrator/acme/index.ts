@@ -1,8 +1,6 @@
 /** The stored state of ACME, which the issuer and the claims of host names share. */
 export {
-  HOUR_MS,
   ORDER_WINDOW_MS,
-  WEEK_MS,
   isSpent,
   ordersAt,
   withAttempt,

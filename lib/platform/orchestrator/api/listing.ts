@@ -1,7 +1,7 @@
 // Lists services, and implements the long poll that waits for one to change.
 import { createHash } from 'node:crypto';
 import type { Access } from '../../../protocol/auth/index.js';
-import { TepuiError } from '../../../base/primitives/index.js';
+import { NAMES_PER_LIST, TepuiError } from '../../../base/primitives/index.js';
 import { askSilentAgents } from '../../../cluster/master/index.js';
 import { eachInSlices, inSlice, mapInSlices } from '../../../base/offload/index.js';
 import { currentState } from '../../../consensus/replica/index.js';
@@ -17,7 +17,6 @@ import { shownSpec } from './shown-spec.js';
 
 const DEFAULT_WAIT_MS = 5_000;
 const LONGEST_WAIT_MS = 60_000;
-const NAMES_PER_LIST = 5_000;
 
 export async function listServices(
   parts: ApiParts,

@@ -1,4 +1,5 @@
 // How much disk the records promise to a role, whether or not it is reserved yet.
+import { MEGABYTE } from '../../../base/primitives/index.js';
 import { quantityOf, roleAndAncestors } from '../../../base/resources/index.js';
 import { kindOf, type Spec } from '../../../workloads/spec/index.js';
 import { copyHeadroomBytes, copySpaceBytes } from '../../../protocol/wire/index.js';
@@ -12,8 +13,6 @@ import { holdingOf } from '../volumes/core/reservations.js';
 import { liveSpec } from '../volumes/core/users.js';
 import { lastMoveOf, volumesOf } from '../compat/stored-volumes.js';
 import { instanceVolumeName, type HolderRef } from '../volumes/volume.js';
-
-const MEGABYTE = 2 ** 20;
 
 export interface DiskPlan {
   /** The disk for all volumes at their full size. Volumes with copies count with their whole file system on each agent. */

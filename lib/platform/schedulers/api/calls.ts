@@ -1,5 +1,5 @@
 // Checks the steps that a scheduler's client sends, such as submit or cancel, and forwards them to the leader.
-import { TepuiError } from '../../../base/primitives/index.js';
+import { STEPS_PER_REQUEST, TepuiError } from '../../../base/primitives/index.js';
 import { authorizeTransaction, describeOperation } from '../../../cluster/coordination/index.js';
 import { CALL_METHODS, storedIdentity } from '../../../cluster/master/index.js';
 import { currentState, type CallReply } from '../../../consensus/replica/index.js';
@@ -17,7 +17,6 @@ import { auditSteps } from './audit.js';
 import { checkSettingsAllowed } from './create.js';
 import { inSlices, type ApiContext } from './ports.js';
 
-const STEPS_PER_REQUEST = 500;
 const OWN_OPERATIONS = 100;
 const OWN_BYTES = 1 << 20;
 const USER_BYTES = 255;

@@ -1,12 +1,9 @@
 // Reads the tasks that a program has asked for, with their values.
-import { TepuiError } from '../../../base/primitives/index.js';
+import { MAX_RESULT_BYTES, TepuiError } from '../../../base/primitives/index.js';
 import { apiRefusal, retryAdviceOf, type api } from '../../../protocol/wire/index.js';
 import type { SchedulerHead, StoredTask } from '../records.js';
 import { taskInfo, unknownTaskInfo, type InfoOptions } from '../task-info.js';
 import type { ApiContext } from './ports.js';
-
-/** The largest value that an agent stores. */
-const VALUE_BYTES = 64 * 1024;
 
 /** Estimates the bytes that the task takes in a reply, with its value and standard error. */
 export function infoBytes(task: StoredTask | null): number {
@@ -27,7 +24,7 @@ export async function readResult(
   const file = options.seesContent ? (produced?.value_file ?? produced?.stderr_file) : undefined;
   const describe = (products: api.TaskProducts | undefined): api.ScheduledTaskInfo =>
     taskInfo(task, { ...options, products });
-  if (file === undefined || file.size > VALUE_BYTES) return describe(produced);
+  if (file === undefined || file.size > MAX_RESULT_BYTES) return describe(produced);
   const isValue = file === produced!.value_file;
   try {
     return describe({ ...produced!, [isValue ? 'value' : 'stderr']: await readFile(file) });

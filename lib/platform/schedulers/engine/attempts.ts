@@ -1,4 +1,5 @@
 import {
+  INLINE_BYTES,
   formatDuration,
   orElse,
   type FrameworkId,
@@ -10,6 +11,7 @@ import { teamOf, taskStateName } from '../../../cluster/master/index.js';
 import { updateStatus, withDrainReason } from '../../../cluster/master/hosted/index.js';
 import { inThisTerm } from '../../../consensus/replica/index.js';
 import {
+  OWN_GRACE,
   TASK_STATE,
   encodeCommand,
   isTerminal,
@@ -31,13 +33,11 @@ const MESSAGE_CHARACTERS = 500;
 /** A task's record remembers the agents of at most this many failed attempts, so that retries can avoid them. */
 const FAILURES_KEPT = 32;
 const DIGEST_CHARACTERS = 71;
-const INLINE_BYTES = 1_024;
 const SLICE_MS = 4;
 /** The longest timer. A longer wait is split into parts, since the wall clock can jump. */
 const LONGEST_WAIT_MS = 60_000;
 /** How long the acknowledgement of an attempt's last update waits for a commit whose Raft entry it can share. */
 const ACKNOWLEDGE_MS = 100;
-const OWN_GRACE = -1;
 
 const UNKNOWN_TO_MASTERS: api.TaskRecordOutcome = {
   state: 'TASK_LOST',

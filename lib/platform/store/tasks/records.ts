@@ -6,7 +6,7 @@ import type { Access } from '../../../protocol/auth/index.js';
 import { ownCodec, type api } from '../../../protocol/wire/index.js';
 
 /** A file of at most this size is stored inside its record, and costs no sync of its own. */
-export const INLINE_BYTES = 1024;
+export const INLINE_FILE_BYTES = 1024;
 const STORED = ownCodec<api.StoredTaskFile>('tepui.v1.StoredTaskFile');
 const MARKER = new Uint8Array(0);
 

@@ -20,7 +20,7 @@ import type { StorePeers } from '../copies/peers.js';
 import { FileLedger, type FilesConfig } from './ledger.js';
 import { MajorityCopier } from './majority.js';
 import { recordMissingFiles } from './missing.js';
-import { INLINE_BYTES, fileWrite } from './records.js';
+import { INLINE_FILE_BYTES, fileWrite } from './records.js';
 import { readableFile, writerTeam, type AgentNamer } from './rights.js';
 
 export const FILES_DIRECTORY = 'files';
@@ -64,7 +64,7 @@ export class TaskFileStore {
       unrecordedMs: Math.min(ABANDONED_MS, config.graceMs),
       sizeOf: (sha256) => {
         const size = findFile(replica.stateMachine, sha256)?.size ?? 0;
-        return size > INLINE_BYTES ? size : null;
+        return size > INLINE_FILE_BYTES ? size : null;
       },
       missing: lostFile,
       report: (count, moment) => recordMissingFiles(replica, count, moment !== 'changed'),
@@ -145,7 +145,7 @@ export class TaskFileStore {
   }
 
   private async read(sha256: string, file: api.StoredTaskFile, offset: number): Promise<Uint8Array> {
-    if (file.size <= INLINE_BYTES || offset >= file.size) return file.data.subarray(offset);
+    if (file.size <= INLINE_FILE_BYTES || offset >= file.size) return file.data.subarray(offset);
     return this.mirror.read(sha256, offset);
   }
 
@@ -153,7 +153,7 @@ export class TaskFileStore {
     const { sha256, size } = delivery;
     const { arrivals } = this.mirror;
     checkPart(part, FILE_PART_BYTES);
-    if (size <= INLINE_BYTES) return this.writeInline(delivery, part.data, leaseMs);
+    if (size <= INLINE_FILE_BYTES) return this.writeInline(delivery, part.data, leaseMs);
     if (arrivals.find(delivery) === undefined) {
       const isHeld = await this.admit(delivery);
       if (isHeld && (await this.keepsCopy(delivery))) {

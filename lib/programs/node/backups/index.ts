@@ -1,4 +1,4 @@
-import type { Clock, Logger, Timers } from '../../../base/primitives/index.js';
+import { MINUTE_MS, type Clock, type Logger, type Timers } from '../../../base/primitives/index.js';
 import type { BackupSource, Replica } from '../../../consensus/replica/index.js';
 import type { BackupConfig } from '../config/backup.js';
 import { BackupDirectory } from './directory.js';
@@ -12,8 +12,6 @@ export interface ScheduledBackupsHost {
   readonly timers: Timers;
   readonly logger: Logger;
 }
-
-const MINUTE_MS = 60_000;
 
 /** The scheduled backups of one master, as its configuration wants them; started at once. */
 export async function startBackups(

@@ -1,7 +1,6 @@
 import { z } from 'zod';
 import { EXECUTOR_TIMING, type ExecutorTiming } from '../../../agent/control/settings/index.js';
-
-const DAY_MS = 86_400_000;
+import { DAY_MS } from '../../../base/primitives/index.js';
 
 export const executorsSchema: z.ZodType<ExecutorTiming> = z.strictObject({
   registrationTimeoutMs: z

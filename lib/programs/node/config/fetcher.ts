@@ -1,7 +1,6 @@
 import { z } from 'zod';
 import { FETCHER_LIMITS, type FetcherLimits } from '../../../agent/control/settings/index.js';
-
-const DAY_MS = 86_400_000;
+import { DAY_MS } from '../../../base/primitives/index.js';
 
 /** The `fetcher` section of an agent's configuration. */
 export const fetcherSchema: z.ZodType<FetcherLimits, object> = z.strictObject({

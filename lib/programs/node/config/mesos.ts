@@ -1,5 +1,5 @@
 import { z } from 'zod';
-import { TepuiError, pathFault } from '../../../base/primitives/index.js';
+import { DAY_MS, TepuiError, pathFault } from '../../../base/primitives/index.js';
 import { DEFAULT_MINIMUM, MASTER_LIMITS, parseMinimum } from '../../../cluster/master/index.js';
 
 /** Settings for Mesos frameworks. */
@@ -12,7 +12,6 @@ export interface MesosConfig {
 }
 
 const MAX_PATH_LENGTH = 255;
-const DAY_MS = 86_400_000;
 
 const zkPath = z
   .string()

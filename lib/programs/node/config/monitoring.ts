@@ -1,8 +1,8 @@
 import { z } from 'zod';
+import { HOUR_MS } from '../../../base/primitives/index.js';
 import { DEFAULT_MAX_SHARE_OUT } from '../../../cluster/master/health/index.js';
 
 const MAX_CHECKS = 32;
-const HOUR_MS = 3_600_000;
 
 export const logFileSchema = z.strictObject({
   maxFileMb: z

@@ -4,6 +4,7 @@ import { totalmem } from 'node:os';
 import path from 'node:path';
 import { z } from 'zod';
 import { defaultMinFreeDiskMb } from '../../../agent/control/settings/index.js';
+import { MEGABYTE } from '../../../base/primitives/index.js';
 
 export interface SystemReserved {
   readonly memMb: number;
@@ -16,7 +17,6 @@ export interface HostSize {
   readonly freeDiskMb: number;
 }
 
-const MEGABYTE = 2 ** 20;
 const RESERVED_MEM_MB = { least: 512, most: 4096 } as const;
 const LEAST_OFFERED_MEM_MB = 512;
 

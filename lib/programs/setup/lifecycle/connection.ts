@@ -1,7 +1,7 @@
 // How a command reaches the cluster that this host belongs to, whichever context is the current one.
 import { setTimeout as pause } from 'node:timers/promises';
 import { HOST_PRINCIPAL_PREFIX } from '../../../protocol/auth/index.js';
-import { TepuiError, formatDuration } from '../../../base/primitives/index.js';
+import { DAY_MS, TepuiError, formatDuration } from '../../../base/primitives/index.js';
 import {
   Context,
   printable,
@@ -15,7 +15,7 @@ import type { Operator, TlsOptions } from '../../../client/index.js';
 import { isRepeatable } from '../../../client/internal/index.js';
 import { listenOf, type MasterConfig } from '../../node/config/index.js';
 import { keysDirOf, mastersKnownTo } from '../../node/index.js';
-import { CertificateAuthority, DAY_MS, KeyFile, newKeyPair } from '../../../cluster/pki/index.js';
+import { CertificateAuthority, KeyFile, newKeyPair } from '../../../cluster/pki/index.js';
 import type { LifecycleFlags, LocalProcess } from './local-host.js';
 
 /** It outlasts the move of large volumes. The key never leaves this process. */

@@ -1,3 +1,4 @@
+import { MOST_PORTS } from '../../../base/primitives/index.js';
 import type * as mesos from '../mesos/index.js';
 import { throwInvalid, quoted, throwUnsupported } from './faults.js';
 
@@ -17,8 +18,6 @@ export const BRIDGE_NETWORK = 'bridge';
  * ordinary CNI network.
  */
 export const CLUSTER_NETWORK = 'cluster';
-
-const MOST_PORTS = 256;
 
 export function parseContainerNetwork(container: mesos.ContainerInfo, path: string): NetworkSpec {
   const infos = container.network_infos ?? [];

@@ -1,18 +1,12 @@
 // StatusDetails are encoded as an extension field inside their TaskStatus, so masters store and forward them
 // with it.
-import { ORCHESTRATOR_ID } from '../../../base/primitives/index.js';
+import { KEPT_STATUS_BYTES, ORCHESTRATOR_ID } from '../../../base/primitives/index.js';
 import type * as api from '../generated/tepui.js';
 import type * as mesos from '../mesos/index.js';
 import { mesosCodecs } from '../mesos/mesos-codecs.js';
 import { dropUnknownFields, unknownFieldsOf, withUnknownFields } from '../message/protobuf.js';
 import { taskStatusExtension } from './codecs.js';
 import { detailsFromLabels, statusLabels } from './labels.js';
-
-/**
- * Masters keep a task's last status only up to this size. The value must match the limit in
- * lib/consensus/state/tasks/table.ts.
- */
-const KEPT_STATUS_BYTES = 4_096;
 
 /**
  * Adds `details` to a task's status: as labels, and for the orchestrator's tasks also as an extension field. The labels

@@ -1,4 +1,5 @@
 // Finds and validates the references to secrets in Mesos messages.
+import { MAX_SECRET_NAME_LENGTH } from '../../../base/primitives/index.js';
 import { throwInvalid, quoted } from '../containers/faults.js';
 import type * as mesos from './index.js';
 
@@ -19,7 +20,6 @@ export interface SecretUse {
 }
 
 const NAME = /^[A-Za-z0-9_][\w.-]*(?:\/[A-Za-z0-9_][\w.-]*)*$/;
-const LONGEST_NAME = 200;
 
 /**
  * Returns the name under which a secret is stored. Removes a leading slash, which DC/OS puts in its names. Throws
@@ -27,9 +27,9 @@ const LONGEST_NAME = 200;
  */
 export function secretName(given: string, field = 'the name of the secret'): string {
   const name = given.replace(/^\//, '');
-  if (name.length <= LONGEST_NAME && NAME.test(name)) return name;
+  if (name.length <= MAX_SECRET_NAME_LENGTH && NAME.test(name)) return name;
   return throwInvalid(
-    `${field} is ${quoted(given)}; use up to ${LONGEST_NAME} letters, digits and ._- with / between parts, such as team-a/db`,
+    `${field} is ${quoted(given)}; use up to ${MAX_SECRET_NAME_LENGTH} letters, digits and ._- with / between parts, such as team-a/db`,
   );
 }
 

@@ -4,8 +4,6 @@ import type { JuteWriter } from './jute-writer.js';
 /** The session id 0, which means "no session". A client sends it to ask for a new session. */
 export const NO_SESSION = '0000000000000000';
 
-export const PASSWORD_BYTES = 16;
-
 /** The first frame that a ZooKeeper client sends on a connection. */
 export interface ConnectRequest {
   readonly protocolVersion: number;

@@ -1,9 +1,9 @@
+export { PASSWORD_BYTES } from '../../../base/primitives/index.js';
 export { ZK_ERROR, type ZkError } from './error-codes.js';
 export { FrameLengthError } from '../frames/frame-splitter.js';
 export { FRAME_LIMIT_BYTES, ZkFrameSplitter } from './frame-splitter.js';
 export {
   NO_SESSION,
-  PASSWORD_BYTES,
   readConnectRequest,
   readConnectResponse,
   writeConnectRequest,

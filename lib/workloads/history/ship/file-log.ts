@@ -1,9 +1,10 @@
 import fs from 'node:fs';
 import type { Clock } from '../../../base/primitives/index.js';
+import { LONGEST_LINE_BYTES } from '../../../protocol/wire/index.js';
 import { ownerKey, type SourceFields } from '../lines.js';
 import { dropMarker, encodeMessage, type ShippingGap } from './encode.js';
 import type { ShipmentBatch, ShippedLog, ShippingPosition } from './log.js';
-import { LINE_FEED, LONGEST_LINE_BYTES, LogWindow, type LogFileSegment } from './window.js';
+import { LINE_FEED, LogWindow, type LogFileSegment } from './window.js';
 
 export type { LogFileSegment };
 

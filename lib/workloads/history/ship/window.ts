@@ -1,4 +1,5 @@
 // Splits a stretch of a log into lines, at the same places as `LineSplitter` in the client.
+import { LONGEST_LINE_BYTES } from '../../../protocol/wire/index.js';
 import type { ShippingPosition } from './log.js';
 
 export interface Mark {
@@ -17,7 +18,6 @@ export interface LogFileSegment {
   read(offset: number, maxBytes: number): { readonly data: Buffer; readonly marks?: readonly Mark[] };
 }
 
-export const LONGEST_LINE_BYTES: number = 64 << 10;
 export const LINE_FEED = 0x0a;
 /** The most reads for one window. A task can forge its index of timestamps, and so make each read return one byte. */
 const MOST_READS = 40;

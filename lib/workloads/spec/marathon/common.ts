@@ -5,6 +5,7 @@
 import path from 'node:path';
 import { z } from 'zod';
 import type { KeyPath } from '../../../base/documents/index.js';
+import { DAY_SECONDS } from '../../../base/primitives/index.js';
 import { canonicalJson } from '../canonical.js';
 import { type Refuse } from '../workload.js';
 import { isEmpty } from './reading.js';
@@ -131,7 +132,6 @@ export const checkTiming = {
 };
 
 const SHORTEST_INTERVAL_SECONDS = 0.1;
-const DAY_SECONDS = 86_400;
 
 /** Translates the timing of a health check. In Mesos a timeout of 0 means none, so it becomes a day. */
 export function timingOf(check: z.output<z.ZodObject<typeof checkTiming>>): object {

@@ -1,7 +1,7 @@
 // Parses ISO 8601 repeating intervals (`R5/2030-01-01T02:30:00/P1D`) and single times.
 import { Temporal } from 'temporal-polyfill';
+import { DAY_MS } from '../../../base/primitives/index.js';
 
-const DAY_MS = 86_400_000;
 const SHORTEST_PERIOD_MS = 1000;
 const LONGEST_PERIOD_MS = 1000 * 366 * DAY_MS;
 /** The end of the year 9999. */

@@ -3,12 +3,8 @@ import fs from 'node:fs';
 import path from 'node:path';
 import { readLoad } from '../../../../lib/agent/tasks/isolation/cgroups/controls.js';
 import type { Container } from '../../../../lib/agent/tasks/isolation/types.js';
-import {
-  MEGABYTE,
-  findReachedLimits,
-  useBetween,
-  workloadOf,
-} from '../../../../lib/agent/control/usage/task-use.js';
+import { findReachedLimits, useBetween, workloadOf } from '../../../../lib/agent/control/usage/task-use.js';
+import { MEGABYTE } from '../../../../lib/base/primitives/index.js';
 import { tempDirectory } from '../../../support/temp-directory.js';
 
 const container = {

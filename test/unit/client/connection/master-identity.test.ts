@@ -2,11 +2,12 @@ import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { createSecureServer } from 'node:http2';
 import type { AddressInfo } from 'node:net';
+import { DAY_MS } from '../../../../lib/base/primitives/index.js';
 import { dialGrpc } from '../../../../lib/client/connection/grpc.js';
 import { probeMasters } from '../../../../lib/client/internal/index.js';
 import { socketWires } from '../../../../lib/client/zookeeper/wire.js';
 import type { CertificateIdentity } from '../../../../lib/protocol/net/index.js';
-import { CertificateAuthority, DAY_MS, newAuthority, newKeyPair } from '../../../../lib/cluster/pki/index.js';
+import { CertificateAuthority, newAuthority, newKeyPair } from '../../../../lib/cluster/pki/index.js';
 import { authority, certificate, type Identity } from '../../../support/certificates.js';
 
 const [DIALLED, PRIVATE] = ['127.0.0.1', '192.0.2.1'];

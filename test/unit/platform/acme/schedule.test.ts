@@ -1,7 +1,6 @@
 import assert from 'node:assert/strict';
+import { HOUR_MS, WEEK_MS } from '../../../../lib/base/primitives/index.js';
 import {
-  HOUR_MS,
-  WEEK_MS,
   isSpent,
   withAttempt,
   withCertificate,

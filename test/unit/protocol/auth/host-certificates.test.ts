@@ -1,8 +1,9 @@
 import assert from 'node:assert/strict';
 import { X509Certificate } from 'node:crypto';
+import { DAY_MS } from '../../../../lib/base/primitives/index.js';
 import { certificateIdentity } from '../../../../lib/cluster/master/access/authenticate.js';
 import type { CertificateIdentity } from '../../../../lib/protocol/net/index.js';
-import { CertificateAuthority, DAY_MS, newAuthority, newKeyPair } from '../../../../lib/cluster/pki/index.js';
+import { CertificateAuthority, newAuthority, newKeyPair } from '../../../../lib/cluster/pki/index.js';
 
 async function policiesOf(identity: CertificateIdentity, ownsCa: boolean): Promise<readonly string[]> {
   const nowMs = Date.UTC(2027, 0);

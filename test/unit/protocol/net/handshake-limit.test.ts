@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import type { AddressInfo } from 'node:net';
 import { connect, createServer, type ConnectionOptions } from 'node:tls';
+import { DAY_MS } from '../../../../lib/base/primitives/index.js';
 import {
   GrpcServer,
   gateHandshakes,
@@ -10,7 +11,7 @@ import {
   type TlsMaterial,
 } from '../../../../lib/protocol/net/index.js';
 import { newKeyPair } from '../../../../lib/cluster/pki/certificates/authority.js';
-import { CertificateAuthority, DAY_MS, newAuthority } from '../../../../lib/cluster/pki/index.js';
+import { CertificateAuthority, newAuthority } from '../../../../lib/cluster/pki/index.js';
 import { slowChain } from '../../../support/certificates.js';
 
 describe("a listener that trusts only the cluster's own CA", () => {

@@ -6,10 +6,10 @@ import { connect, type AddressInfo, type Socket } from 'node:net';
 import path from 'node:path';
 import { text } from 'node:stream/consumers';
 import { TLSSocket, connect as connectTls } from 'node:tls';
+import { DAY_MS } from '../../../../lib/base/primitives/index.js';
 import { acceptTlsToo, loadTls, paceRequests, type TlsFiles } from '../../../../lib/protocol/net/index.js';
 import {
   CertificateAuthority,
-  DAY_MS,
   issueToFiles,
   newAuthority,
   type KeySet,

@@ -1,9 +1,6 @@
 import assert from 'node:assert/strict';
-import {
-  LONGEST_LINE_BYTES,
-  LogWindow,
-  type LogFileSegment,
-} from '../../../../lib/workloads/history/ship/window.js';
+import { LONGEST_LINE_BYTES } from '../../../../lib/protocol/wire/index.js';
+import { LogWindow, type LogFileSegment } from '../../../../lib/workloads/history/ship/window.js';
 
 function segment(file: number, text: string): LogFileSegment {
   const data = Buffer.from(text);

@@ -1,5 +1,6 @@
 // Computes how much of a disk a staging copy must leave free.
 import fs from 'node:fs';
+import { MEGABYTE } from '../../../../base/primitives/index.js';
 import {
   defaultMinFreeDiskMb,
   defaultMinFreeInodes,
@@ -8,7 +9,6 @@ import {
 import type { DiskPressureSettings } from '../../../common/host-settings.js';
 import type { VolumeSettings } from '../../volumes/settings.js';
 
-const MEGABYTE = 2 ** 20;
 /** Extra free space and inodes, for what tasks write between two checks. Each is capped at `largestShare` of the disk. */
 const MARGIN = { mb: 512, inodes: 5000, largestShare: 0.05 } as const;
 

@@ -1,5 +1,6 @@
 import fs from 'node:fs';
 import path from 'node:path';
+import { MEGABYTE } from '../../../../base/primitives/index.js';
 import { DISK_WORK, runTool, syncDirectorySync } from '../../../../base/tools/index.js';
 import { COPY_STEP_BYTES as STEP_BYTES, copySpaceBytes } from '../../../../protocol/wire/index.js';
 import { diskReserve, type SpaceSettings } from '../../backups/staging/space.js';
@@ -10,7 +11,6 @@ import { btrfs, isOnBtrfs } from './btrfs.js';
 import { COPIES, MOUNT } from './layout.js';
 import { CopySetSnapshots, removeWithSubvolumes } from './snapshots.js';
 
-export const MEGABYTE: number = 2 ** 20;
 /**
  * The image's mount options. A discard would punch holes into the image. Frequent commits free the space of deleted
  * snapshots sooner.

@@ -1,10 +1,10 @@
 import path from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
+import { MEGABYTE } from '../../../../base/primitives/index.js';
 import { announceBulkWork } from '../../../../base/tools/index.js';
 import type { api } from '../../../../protocol/wire/index.js';
 import { Serial } from '../serial.js';
 import { hasChanged } from '../store/btrfs.js';
-import { MEGABYTE } from '../store/disk.js';
 import { parsePosition } from '../store/snapshots.js';
 import { readJson, writeHint } from '../store/state.js';
 import type { SetParts } from '../types.js';

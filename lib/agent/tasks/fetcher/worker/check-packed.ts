@@ -1,9 +1,8 @@
 // Any client can send a bundle or an upload, so the agent enforces the same size limits as the CLI that packs them.
 import { createHash } from 'node:crypto';
 import { Parser, type ReadEntry } from 'tar';
-import { ARCHIVE_LIMITS, type ArchiveLimits } from '../../../../base/primitives/index.js';
+import { ARCHIVE_LIMITS, MEGABYTE, type ArchiveLimits } from '../../../../base/primitives/index.js';
 import type { PackedArchive } from '../item.js';
-import { MEGABYTE } from '../limits.js';
 import { decompress } from './decompress.js';
 import { partsOf } from './sandbox-writer.js';
 

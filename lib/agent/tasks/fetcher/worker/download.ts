@@ -3,8 +3,9 @@ import fs from 'node:fs';
 import http from 'node:http';
 import https from 'node:https';
 import { Readable } from 'node:stream';
+import { MEGABYTE } from '../../../../base/primitives/text/index.js';
 import type { FetchSource } from '../item.js';
-import { MEGABYTE, type FetcherLimits } from '../limits.js';
+import type { FetcherLimits } from '../limits.js';
 import { chunksOf } from './chunks.js';
 
 const MAX_REDIRECTS = 10;

@@ -1,4 +1,5 @@
 import { totalmem } from 'node:os';
+import { MEGABYTE } from '../../../../base/primitives/index.js';
 import { processesIn } from '../../../common/platform/cgroup-files.js';
 import { replaceOomScore } from '../../../common/platform/oom-score.js';
 import type { SpawnOrder } from '../../supervisor/port.js';
@@ -6,7 +7,6 @@ import { limitOf, requestOf } from '../demand.js';
 import type { Container, Isolator } from '../types.js';
 import type { CgroupsIsolator } from './isolator.js';
 
-const MEGABYTE = 2 ** 20;
 const FIRST_TO_GO = 1000;
 /** The most passes over a container's processes. One may fork between being listed and being changed. */
 const MOST_PASSES = 4;

@@ -1,7 +1,7 @@
 import fs from 'node:fs';
 import { availableParallelism } from 'node:os';
 import path from 'node:path';
-import type { Logger } from '../../../../base/primitives/index.js';
+import { MEGABYTE, type Logger } from '../../../../base/primitives/index.js';
 import { hasImage } from '../../../../protocol/wire/index.js';
 import type { Limitation, SpawnOrder } from '../../supervisor/port.js';
 import { oomMessage, processesIn, readControl, writeControl } from '../../../common/platform/cgroup-files.js';
@@ -26,7 +26,6 @@ interface Placement {
   readonly cgroup: string;
 }
 
-const MEGABYTE = 2 ** 20;
 /** The smallest memory limit. It has Mesos's value, as do the two CPU weights below. */
 const MIN_MEMORY_MB = 32;
 const SHARES_PER_CPU = 1024;

@@ -1,5 +1,5 @@
 // Counts the files in a team's /tmp, /var/tmp and /dev/shm against the limits of its running tasks.
-import type { Clock, Logger } from '../../../../base/primitives/index.js';
+import { MEGABYTE, type Clock, type Logger } from '../../../../base/primitives/index.js';
 import { measureChanges, measureTrees } from '../../../common/confined/index.js';
 import { usedSpace } from '../../../common/platform/used-space.js';
 import type { Limitation } from '../../supervisor/port.js';
@@ -9,7 +9,6 @@ import { TreeSizes } from '../tree-sizes.js';
 import type { Container } from '../types.js';
 import { emptyTeamDirectory, type TeamView } from './view.js';
 
-const MEGABYTE = 2 ** 20;
 /** What a team may keep in /dev/shm however small its tasks are, so that one task can leave a file for the next. */
 const LEAST_SHARED_MEMORY_BYTES = 64 * MEGABYTE;
 

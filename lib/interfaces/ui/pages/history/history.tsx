@@ -1,4 +1,5 @@
 import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks';
+import { MINUTE_MS } from '../../../../base/primitives/text/index.js';
 import { Copyable, Prose } from '../../components/basics.js';
 import { Choice, useSettled } from '../../components/controls.js';
 import { Card, Gaps, Loaded, Notice } from '../../components/page.js';
@@ -11,15 +12,7 @@ import { HistoryChart } from './chart.js';
 import { MARKS, findSubjectEvents, type FoundEvents } from './events.js';
 import { SpanLogs } from './lines.js';
 import { findCharts } from './series.js';
-import {
-  MINUTE_MS,
-  RANGES,
-  fitDefaultRange,
-  selectSpan,
-  usePeriod,
-  zoomParams,
-  type Period,
-} from './span.js';
+import { RANGES, fitDefaultRange, selectSpan, usePeriod, zoomParams, type Period } from './span.js';
 import { eventLink, type HistorySubject } from './subject.js';
 import { TimeAxis } from './time-axis.js';
 

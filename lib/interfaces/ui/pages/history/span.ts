@@ -1,11 +1,9 @@
 // The time that the charts cover, and the part of it that is selected. Both are in the page's link.
 import { useEffect, useState } from 'preact/hooks';
+import { DAY_MS, HOUR_MS, MINUTE_MS } from '../../../../base/primitives/text/index.js';
 import { useStore, visible } from '../../data/store.js';
 import { route, setParams } from '../../shell/router.js';
 
-export const MINUTE_MS = 60_000;
-export const HOUR_MS = 60 * MINUTE_MS;
-export const DAY_MS = 24 * HOUR_MS;
 const FOLLOW_EVERY_MS = 15_000;
 
 export const RANGES = [

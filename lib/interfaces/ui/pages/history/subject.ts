@@ -1,8 +1,9 @@
+import { MINUTE_MS } from '../../../../base/primitives/text/index.js';
 import type { ApiRequest, api } from '../../data/http.js';
 import { can } from '../../data/identity.js';
 import { links } from '../../shell/links.js';
 import { href, withQuery } from '../../shell/router.js';
-import { MINUTE_MS, RANGES, zoomParams } from './span.js';
+import { RANGES, zoomParams } from './span.js';
 
 const BEFORE_MS = 5 * MINUTE_MS;
 const AFTER_MS = 5000;

@@ -1,11 +1,12 @@
 // What all charts of a history share: the times, the marks, and the selection by pointer or keyboard.
 import type { ComponentChildren } from 'preact';
 import { useMemo, useRef } from 'preact/hooks';
+import { MINUTE_MS } from '../../../../base/primitives/text/index.js';
 import { words } from '../../data/format.js';
 import type { api } from '../../data/http.js';
 import { ObservableValue, useStore } from '../../data/store.js';
 import { MARKS, markOf } from './events.js';
-import { MINUTE_MS, selectSpan, type Period, type HistorySpan } from './span.js';
+import { selectSpan, type Period, type HistorySpan } from './span.js';
 
 /** A click or an arrow key selects one of so many equal parts. */
 const PARTS = 24;

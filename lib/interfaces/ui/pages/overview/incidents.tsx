@@ -1,5 +1,6 @@
 // What went wrong lately, also if everything is healthy again.
 import { useState } from 'preact/hooks';
+import { DAY_MS, MINUTE_MS } from '../../../../base/primitives/text/index.js';
 import { Ago } from '../../components/basics.js';
 import { Choice } from '../../components/controls.js';
 import { Card, Loaded } from '../../components/page.js';
@@ -9,7 +10,6 @@ import { useLoad } from '../../data/query.js';
 import { useParam } from '../../shell/router.js';
 import { MARKS, findEvents, markOf } from '../history/events.js';
 import { EventGaps } from '../history/history.js';
-import { DAY_MS, MINUTE_MS } from '../history/span.js';
 import { eventLink } from '../history/subject.js';
 import { findFailingFrameworks, type FailingFramework } from './failing-frameworks.js';
 

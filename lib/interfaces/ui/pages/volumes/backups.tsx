@@ -1,5 +1,5 @@
 import { useRef } from 'preact/hooks';
-import { formatSize } from '../../../../base/primitives/text/index.js';
+import { DAY_MS, formatSize } from '../../../../base/primitives/text/index.js';
 import { Action } from '../../components/action.js';
 import { Ago, Facts, Prose, State } from '../../components/basics.js';
 import { Card, Loaded, Notice } from '../../components/page.js';
@@ -9,7 +9,6 @@ import { dateTime, message } from '../../data/format.js';
 import type { ApiRequest, api } from '../../data/http.js';
 import { useAllowed } from '../../data/identity.js';
 import { ONCE, useLoad, useQuery } from '../../data/query.js';
-import { DAY_MS } from '../history/span.js';
 import { DrillProblem, LastDrill, backupState } from './proof.js';
 
 const ENDED = ['done', 'failed', 'cancelled'];

@@ -1,11 +1,10 @@
 // Chooses agents for a gang among the resources that are free now, following the preferences of its spec.
-import { fieldOf, valueTest } from '../../../../client/placement/index.js';
+import { DEFAULT_WEIGHT, fieldOf, valueTest } from '../../../../client/placement/index.js';
 import type { Owner } from '../records.js';
 import type { RecordClaim, World } from '../world.js';
 import type { GangProspect } from './outlook.js';
 import { openingsOn, packWithMasterPort, type Opening, type Seats } from './packing.js';
 
-const DEFAULT_WEIGHT = 50;
 /** What one recent failure takes off an agent's score. As in the placer, it is below the default weight of an affinity. */
 const ONE_FAILURE = 10;
 const MORE_FAILURES = 1e9;

@@ -1,11 +1,10 @@
 // When a volume's drill is due, and what state it is in.
-import { exactBackoffMs } from '../../../../base/primitives/index.js';
+import { HOUR_MS, exactBackoffMs } from '../../../../base/primitives/index.js';
 import type { api } from '../../../../protocol/wire/index.js';
 import type { WorkloadVolume } from '../../volumes/volume.js';
 import type { BackupHistory } from './records.js';
 import type { DrillRecord } from './drill-records.js';
 
-const HOUR_MS = 3_600_000;
 const DELAYS = { everyMs: 24 * HOUR_MS, overdueMs: 24 * HOUR_MS, obstacleMs: HOUR_MS / 4 } as const;
 
 export interface Drilled {

@@ -1,6 +1,6 @@
 // Lists the backup system's work items, and says when each is due and what state it is in. An item is a volume's backup, the backup
 // of the cluster's state, or a repository's prune or check.
-import { exactBackoffMs } from '../../../../base/primitives/index.js';
+import { DAY_MS, HOUR_MS, MINUTE_MS, exactBackoffMs } from '../../../../base/primitives/index.js';
 import { mapInSlices } from '../../../../base/offload/index.js';
 import { CLUSTER_SUBJECT, LOCK_EXPIRY_MS } from '../../../../workloads/restic/index.js';
 import { parseSchedule } from '../../../../workloads/spec/index.js';
@@ -23,9 +23,6 @@ import {
   type BackupSettings,
 } from './records.js';
 
-const MINUTE_MS = 60_000;
-const HOUR_MS = 60 * MINUTE_MS;
-const DAY_MS = 24 * HOUR_MS;
 const EVERY_MS = { cluster: HOUR_MS, prune: DAY_MS, check: 7 * DAY_MS } as const;
 /** The delay before a new volume's first backup. Its application has usually set up its files by then. */
 const FIRST_AFTER_MS = 5 * MINUTE_MS;

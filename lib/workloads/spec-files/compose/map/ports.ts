@@ -4,7 +4,7 @@
  */
 import { createHash } from 'node:crypto';
 import type { KeyPath } from '../../../../base/documents/index.js';
-import { MOST_PORTS } from '../../../spec/index.js';
+import { MOST_PORTS } from '../../../../base/primitives/index.js';
 import type { ComposePort } from '../load/index.js';
 import type { ComposeFrame, ComposeWorkload } from './frame.js';
 import { choosesUpdateOrder, overrideValue } from './overrides.js';

@@ -1,12 +1,11 @@
 /** Maps a container's reservations and limits. As in Compose, there is no limit unless the file sets one. */
-import { isOptionFault, parseTmpfs } from '../../../../base/primitives/index.js';
+import { MEGABYTE, isOptionFault, parseTmpfs } from '../../../../base/primitives/index.js';
 import type { KeyPath } from '../../../../base/documents/index.js';
 import type { DeviceRequest } from '../load/index.js';
 import type { ComposeFrame, ComposeWorkload } from './frame.js';
 
 /** The default reservation, which is the same as in a spec. */
 const USUAL = { cpus: 0.1, mem: 128 } as const;
-const MEGABYTE = 2 ** 20;
 const CPU_SHARES = { usual: 1024, most: 10_240 } as const;
 const DEFAULT_CPU_PERIOD = 100_000;
 

@@ -1,13 +1,12 @@
 /** Maps `secrets`. Each secret of the file becomes a secret of the cluster, which `apply` sets. No spec holds its value. */
 import { posix } from 'node:path';
+import { MAX_SECRET_BYTES, MAX_SECRET_NAME_LENGTH } from '../../../../base/primitives/index.js';
 import { parseCredentials } from '../../../spec/ingress/index.js';
 import type { KeyPath } from '../../../../base/documents/index.js';
 import type { ComposeFrame, SecretNeed } from './frame.js';
 import { passwordSecretKeys } from './routes.js';
 
-const LARGEST_BYTES = 512 * 1024;
 const NAME = /^[\w.-]+(?:\/[\w.-]+)*$/;
-const LONGEST_NAME = 200;
 
 /**
  * The label with the times at which a service's secrets were set. A new value thus makes a new version of the service,
@@ -71,11 +70,11 @@ function needOf(frame: ComposeFrame, key: string): SecretNeed | undefined {
   const at = ['secrets', key];
   const secret = frame.project.secrets[key]!;
   const name = clusterSecretName(frame, key)!;
-  if (!NAME.test(name) || name.length > LONGEST_NAME)
+  if (!NAME.test(name) || name.length > MAX_SECRET_NAME_LENGTH)
     return refused(
       frame,
       [...at, 'name'],
-      `must have up to ${LONGEST_NAME} letters, digits and ._- with / between parts`,
+      `must have up to ${MAX_SECRET_NAME_LENGTH} letters, digits and ._- with / between parts`,
     );
   const value = secret.external === true ? null : valueOf(frame, key, at);
   return value === undefined ? undefined : { name, at, value };
@@ -86,7 +85,9 @@ function valueOf(frame: ComposeFrame, key: string, at: KeyPath): Buffer | undefi
   const { file, environment } = project.secrets[key]!;
   const refuse = (field: string, text: string): undefined => refused(frame, [...at, field], text);
   const limited = (field: string, value: Buffer): Buffer | undefined =>
-    value.length <= LARGEST_BYTES ? value : refuse(field, 'is larger than 512 KiB, the limit for a secret');
+    value.length <= MAX_SECRET_BYTES
+      ? value
+      : refuse(field, 'is larger than 512 KiB, the limit for a secret');
   if (environment !== undefined) {
     const text = loaded.variableAt(at, environment);
     return text === undefined
@@ -96,7 +97,7 @@ function valueOf(frame: ComposeFrame, key: string, at: KeyPath): Buffer | undefi
   if (file === undefined) return refused(frame, at, 'needs `file`, `environment` or `external: true`');
   return frame.attempt([...at, 'file'], () => {
     if (loaded.files.stat(file)?.kind === 'file')
-      return limited('file', loaded.files.read(file, LARGEST_BYTES));
+      return limited('file', loaded.files.read(file, MAX_SECRET_BYTES));
     return refuse(
       'file',
       `there is no file ${loaded.writtenPath([...at, 'file']) ?? file}. Create it, or store the secret with \`tepui secrets set\` and write \`external: true\``,
