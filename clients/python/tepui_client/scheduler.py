@@ -330,7 +330,7 @@ class Scheduler:
         """Ends this replica, so that a standby takes over. The tasks go on."""
         count = self.counts.waiting + self.counts.running
         if count and not (self._attachment.ended.error or self._is_removing):
-            text = "%s: %d unfinished tasks go on without this program; to cancel them, run `%s`"
+            text = "%s: its open tasks (%d) go on without this program; to cancel them, run `%s`"
             log.warning(text, self._attachment.name.name, count, self._cancel_command())
         await self._detach()
         await self._files.close()
@@ -346,11 +346,8 @@ class Scheduler:
         self._line.end()
         if count := self._attachment.earlier_results:
             self._attachment.earlier_results = 0
-            remedy = "" if self._derives_ids else "; give reuse=False to a task that must run every time"
-            results = "result" if count == 1 else "results"
-            log.warning(
-                "%s: took %d %s from earlier runs%s", self._attachment.name.name, count, results, remedy
-            )
+            text = "%s: took %d %s from earlier runs; give reuse=False to work that must run every time"
+            log.warning(text, self._attachment.name.name, count, "result" if count == 1 else "results")
         await self._attachment.background.stop()
         await self.tree.close()
 

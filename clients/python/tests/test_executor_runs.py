@@ -32,8 +32,16 @@ class ExecutorRunsTest(unittest.TestCase):
         with self.assertLogs("tepui_client", "WARNING") as logs, Executor(name, **OPTIONS) as executor:
             self.assertEqual(list(executor.map(abs, (-1, -2, -3))), [1, 2, 3])
         self.assertEqual(
-            [one.getMessage() for one in logs.records], [f"{name}: took 2 results from earlier runs"]
+            [one.getMessage().split(";")[0] for one in logs.records],
+            [f"{name}: took 2 results from earlier runs"],
         )
+
+    def test_without_reuse_each_run_repeats_its_calls(self):
+        name, values = str(uuid.uuid4()), []
+        for reuse in (True, True, False):
+            with Executor(name, reuse=reuse, **OPTIONS) as executor:
+                values.append(executor.submit(os.urandom, 8).result())
+        self.assertEqual([values[0] == one for one in values], [True, True, False])
 
     def test_the_waiting_calls_of_an_interrupted_program_are_deleted_by_its_successor(self):
         directory = tempfile.TemporaryDirectory()

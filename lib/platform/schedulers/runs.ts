@@ -44,14 +44,15 @@ export function runFields(
   };
 }
 
-/** Returns the notice for a replica that takes over an unfinished run, or null. */
+/** Returns the notice for a replica that goes on with an earlier replica's run, or null. */
 export function describeContinuation(head: SchedulerHead, replica: Newcomer, nowMs: number): string | null {
   const { name = '', started_ms: startedMs = 0, ended_index: endedIndex = 0 } = head.run ?? {};
-  const isOver = head.finished_ms > 0 || endedIndex > 0;
-  if (isOver || replica.replica_id === head.replica_id || beginsRun(head, replica)) return null;
-  const which = name === '' ? 'an unfinished run' : `the unfinished run ${JSON.stringify(name)}`;
+  const wasStandbyAtEnd = replica.token <= endedIndex;
+  if (wasStandbyAtEnd || replica.replica_id === head.replica_id || beginsRun(head, replica)) return null;
+  const state = head.finished_ms > 0 || endedIndex > 0 ? 'finished' : 'unfinished';
+  const which = name === '' ? `an ${state} run` : `the ${state} run ${JSON.stringify(name)}`;
   const age = startedMs === 0 ? 'before the upgrade' : `${formatAge(nowMs - startedMs)} ago`;
-  return `continues ${which} that began ${age}, with its results and its images; to begin a new run, give the option run a new name`;
+  return `continues ${which} that began ${age}, and keeps its results even if an image or a secret has changed; to begin a new run, give the option run a new name`;
 }
 
 /** Returns whether the task waits, and only an earlier replica has asked for it. Such a task is not launched. */

@@ -56,6 +56,7 @@ class Executor(concurrent.futures.Executor):
         name: str | None = None,
         *,
         run: str | None = None,
+        reuse: bool = True,
         max_workers: int = 1000,
         cpus: float = 1,
         mem_mb: float = 1024,
@@ -93,6 +94,7 @@ class Executor(concurrent.futures.Executor):
         spec: dict[str, Any] = {"cpus": cpus, "mem_mb": mem_mb, "retries": retries, "timeout": timeout}
         spec |= {"image": image, "constraints": as_list("constraints", constraints)}
         spec |= {"scalars": dict(scalars or {}), "env": dict(env or {}), "secrets": dict(secrets or {})}
+        spec |= {} if reuse else {"reuse": False}
         spec["command"] = worker_command(os.fspath(python) if python else None, bool(image))
         task_spec(None, **spec)
         identity = (

@@ -11,6 +11,9 @@ import type { PlanningContext } from './planning.js';
 const UNCHECKED =
   'release 0.6.0 did not record the images, secrets and libraries of its results, so those results count as current; later changes will run their tasks again';
 
+const OWN_IDS =
+  "results under the program's own ids are reused even if their image or secret has changed; to run such a task again, forget it or leave out its id";
+
 /** A result that holds may have a new `record`, which says that this run has checked it. */
 export type ReuseVerdict =
   { readonly kind: 'holds'; readonly record: TaskRecord } | { readonly kind: 'outdated' | 'awaits-registry' };
@@ -36,13 +39,16 @@ export function checkReuse(
   const wasChecked = record.checked_in === runNumber(head);
   if (reuse === false && !wasChecked) return { kind: 'outdated' };
   remarks.isEarlierResult = isReplica && phase !== 'EXPIRED';
-  if (!remarks.isEarlierResult || wasChecked || !((derived && record.derived) || versions !== undefined))
-    return holds;
+  if (!remarks.isEarlierResult || wasChecked) return holds;
 
   const { spec, used = {} } = record;
   let present = { ...secretsUsed(state, spec), ...(versions !== undefined && { versions }) };
   const differs = (key: keyof api.QueuedTaskUsed): boolean =>
     used[key] !== undefined && present[key] !== undefined && used[key] !== present[key];
+  if (!(derived && record.derived) && versions === undefined) {
+    if (differs('secrets') || hasTag(spec)) remarks.notify('reuse', OWN_IDS);
+    return holds;
+  }
   const outdated = (cause: string): ReuseVerdict => {
     remarks.notify('reuse', `${cause} has changed since an earlier run, so its tasks run again`);
     return { kind: 'outdated' };

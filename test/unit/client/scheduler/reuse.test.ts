@@ -41,12 +41,16 @@ describe('what a run of a Scheduler reuses', () => {
     assert.deepEqual(await rig.program(specs), []);
   });
 
-  it("keeps the results under the user's own ids", async () => {
-    const specs = [work('a', { id: 'a', image, secrets })];
-    await rig.program(specs);
+  it("keeps the results under the user's own ids, with one notice if they may be outdated", async () => {
+    const withSecret = ['a', 'b'].map((id) => work(id, { id, secrets }));
+    const withImage = [work('c', { id: 'c', image })];
+    const notices = (): number => rig.reuseNotices.filter((text) => text.includes('own ids')).length;
+    await rig.program([...withSecret, ...withImage]);
+    assert.deepEqual([await rig.program(withSecret), notices()], [[], 0]);
     rig.push(BUILDS[1]);
     await rig.setSecret('production');
-    assert.deepEqual(await rig.program(specs), []);
+    assert.deepEqual([await rig.program(withSecret), notices()], [[], 1]);
+    assert.deepEqual([await rig.program(withImage), notices()], [[], 1]);
   });
 
   it('repeats nothing after a restart, although a tag and a secret have changed, and says how old the run is', async () => {
@@ -100,6 +104,7 @@ describe('what a run of a Scheduler reuses', () => {
     assert.deepEqual(await rig.program(specs, 'close', { run: 'monday' }), ['fetch']);
     assert.deepEqual(await rig.program(specs, 'finish', { run: 'tuesday' }), ['fetch']);
     assert.deepEqual(await rig.program(specs, 'finish', { run: 'tuesday' }), []);
+    assert.match(rig.reuseNotices[0]!, /^continues the finished run "tuesday"/);
   });
 
   it("names a run after the job's run, which its attempts share", () => {
@@ -118,7 +123,7 @@ describe('what a run of a Scheduler reuses', () => {
     await rig.awaited(first.finish());
     const standby = await rig.awaited(waiting);
     assert.equal(await rig.settled(standby, fetch), 'TASK_FINISHED');
-    assert.deepEqual(rig.started, ['fetch']);
+    assert.deepEqual([rig.started, rig.reuseNotices], [['fetch'], []]);
   });
 
   it('begins a run if another program has opened the finished scheduler', async () => {
