@@ -1,13 +1,13 @@
 // Tags: slow
 import assert from 'node:assert/strict';
 import { X509Certificate, createPrivateKey } from 'node:crypto';
-import { chmodSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { create } from 'tar';
 import { Operator } from '../../../lib/client/index.js';
 import { DevCluster } from '../../support/dev-cluster.js';
 import { eventually } from '../../support/eventually.js';
-import { tempDirectory } from '../../support/temp-directory.js';
+import { sharedDirectory } from '../../support/temp-directory.js';
 import { tepui } from '../../support/tepui-process.js';
 import { writePackage } from '../../unit/platform/packages/support.js';
 
@@ -68,13 +68,13 @@ commands:
 `;
 
 describe('the package commands', () => {
-  let dir: ReturnType<typeof tempDirectory>;
+  let dir: ReturnType<typeof sharedDirectory>;
   let cluster: DevCluster;
   let operator: Operator;
   let archive: string;
 
   before(async () => {
-    dir = tempDirectory();
+    dir = sharedDirectory();
     mkdirSync(path.join(dir.path, 'app'));
     writeFileSync(path.join(dir.path, 'app/file'), 'fetched');
     archive = path.join(dir.path, 'app.tar');
@@ -190,8 +190,6 @@ services:
   });
 
   it("run a service's job before it starts, with the address of a service above it", async () => {
-    // On a root agent, the package's tasks run as a user of their own.
-    chmodSync(dir.path, 0o777);
     const log = path.join(dir.path, 'order');
     const yaml = `
 services:

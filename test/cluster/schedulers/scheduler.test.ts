@@ -16,7 +16,7 @@ import {
 import { DevCluster } from '../../support/dev-cluster.js';
 import { eventually } from '../../support/eventually.js';
 import { Program, TIMEOUT_MS } from '../../support/program.js';
-import { tempDirectory } from '../../support/temp-directory.js';
+import { sharedDirectory } from '../../support/temp-directory.js';
 
 const SDK = new URL('../../../lib/client/index.js', import.meta.url).href;
 
@@ -25,7 +25,7 @@ describe('Scheduler, on a secure cluster', function () {
   let cluster: DevCluster;
   let blue: ConnectionOptions;
   let green: ConnectionOptions;
-  let shared: ReturnType<typeof tempDirectory>;
+  let shared: ReturnType<typeof sharedDirectory>;
   let dir: string;
   let name: string;
   let notices: SchedulerNotice[];
@@ -45,7 +45,7 @@ describe('Scheduler, on a secure cluster', function () {
   }
 
   before(async () => {
-    shared = tempDirectory();
+    shared = sharedDirectory();
     cluster = await DevCluster.start({ agents: 2, secure: true });
     blue = await connectionOf('blue', 'framework');
     green = await connectionOf('green', 'framework');
@@ -56,7 +56,7 @@ describe('Scheduler, on a secure cluster', function () {
     notices = [];
     dir = path.join(shared.path, name);
     mkdirSync(dir);
-    for (const one of [shared.path, dir]) chmodSync(one, 0o777);
+    chmodSync(dir, 0o777);
   });
 
   afterEach(() => Promise.all(opened.splice(0).map((one) => one.close())));

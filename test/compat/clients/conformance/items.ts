@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
-import { chmodSync, closeSync, existsSync, openSync, readFileSync, writeSync } from 'node:fs';
+import { closeSync, existsSync, openSync, readFileSync, writeSync } from 'node:fs';
 import path from 'node:path';
 import { eventually } from '../../../support/eventually.js';
 import { TIMEOUT_MS, type Program } from '../../../support/program.js';
-import { tempDirectory } from '../../../support/temp-directory.js';
+import { sharedDirectory } from '../../../support/temp-directory.js';
 import { startProgram, type ProgramCommand } from './rig.js';
 
 const MAX_RESTARTS = 4;
@@ -15,7 +15,7 @@ export class Items {
   readonly count: number;
   private readonly envOf: (replica: string) => NodeJS.ProcessEnv;
   private readonly name: string;
-  private readonly directory = tempDirectory();
+  private readonly directory = sharedDirectory();
   private readonly permits: number;
   private readonly programs: Program[] = [];
   private released = 0;
@@ -27,7 +27,6 @@ export class Items {
     this.envOf = envOf;
     this.name = name;
     this.count = count;
-    chmodSync(this.directory.path, 0o777);
     execFileSync('mkfifo', ['-m', '666', this.file('permits')]);
     this.permits = openSync(this.file('permits'), 'r+');
   }

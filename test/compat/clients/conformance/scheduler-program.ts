@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
-import { chmodSync, existsSync, readFileSync, writeFileSync } from 'node:fs';
+import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
-import { tempDirectory } from '../../../support/temp-directory.js';
+import { sharedDirectory } from '../../../support/temp-directory.js';
 import { TreeProgram } from './tree-program.js';
 
 /** A conformance program in the mode `scheduler`. */
@@ -27,11 +27,7 @@ export class SchedulerProgram extends TreeProgram {
 
 /** A directory that a case shares with its tasks, which note their starts there and wait at gates. */
 export class TaskGates {
-  private readonly directory = tempDirectory();
-
-  constructor() {
-    chmodSync(this.directory.path, 0o777);
-  }
+  private readonly directory = sharedDirectory();
 
   /** The names of the commands that have started, sorted. */
   get starts(): string[] {
