@@ -8,7 +8,7 @@ const DOCS = /^docs\/|\.md$/;
 /** No other file imports these, so they matter only to the parts that run them. */
 const NODE_ONLY_TESTS = /^test\/(?:unit|sim|cluster)\/.*\.test\.ts$/;
 
-const PARTS_THAT_CHECK_EVERYTHING = /^(?:build|install|static|skips)$/;
+const PARTS_THAT_CHECK_EVERYTHING = /^(?:build|ci|install|static|skips)$/;
 const PARTS_WITH_NODE_ONLY_TESTS = /^(?:test|node|slow|operator-api|my-framework|sim-services)(?:-|$)/;
 
 /**

@@ -99,18 +99,47 @@ tests() {
   echo "== $name: $good passed, $bad failed, $pending skipped, exit $status, $((SECONDS - begun)) s"
 }
 
-# run_tests ARGUMENT…: the tests that `npm test` selects with these arguments. They may use everything on the host.
-run_tests() {
-  tests "npm test -- $*" "${whole_path[@]}" npm test -- "$@"
+# host_step NAME COMMAND…: a step that may use everything on the host.
+host_step() {
+  step "$1" "${whole_path[@]}" "${@:2}"
 }
 
-# side_by_side A B: runs two functions of steps at once. Only for steps whose result does not depend on timing.
+# host_tests NAME COMMAND…: tests that may use everything on the host.
+host_tests() {
+  tests "$1" "${whole_path[@]}" "${@:2}"
+}
+
+# idle_step NAME COMMAND…: a step that gets only the processor time that nothing else wants, until `end_idle_priority`. It must
+# have no timeouts, and hold no lock. Linux may share the processors between sessions first, so its session gets the lowest weight too.
+idle_step() {
+  local step_limit_seconds=$((3 * step_limit_seconds))
+  if [ -e "$scratch/idle.ended" ]; then
+    step "$@"
+  else
+    step "$1" setsid --wait sh -c 'echo $$ >"$0"; echo 19 >/proc/self/autogroup; exec /usr/bin/chrt --idle 0 "$@"' \
+      "$scratch/idle.session" "${@:2}"
+    rm -f "$scratch/idle.session"
+  fi
+}
+
+# Gives the running and the later idle steps normal priority. Other work on a shared host could otherwise starve them.
+end_idle_priority() {
+  local session pid
+  touch "$scratch/idle.ended"
+  read -r session <"$scratch/idle.session" || return 0
+  echo 0 >"/proc/$session/autogroup"
+  for pid in $(ps -o pid= -s "$session"); do /usr/bin/chrt --all-tasks --other --pid 0 "$pid"; done
+} 2>/dev/null
+
+# side_by_side A B: runs two functions of steps at once, and prints the output of B last. Only A may call `tests`, which counts
+# the new lines of the one report.
 side_by_side() {
-  local counts="$scratch/beside.counts" output="$scratch/beside.out" more_passed=0 more_failed=1
+  local counts="$scratch/$2.counts" output="$scratch/$2.out" more_passed=0 more_failed=1 pid
   rm -f "$counts"
   background_steps "$2" "$counts" >"$output" &
+  pid=$!
   "$1"
-  wait $!
+  wait "$pid"
   cat "$output"
   [ -s "$counts" ] && read -r more_passed more_failed <"$counts"
   passed=$((passed + more_passed))
@@ -119,26 +148,14 @@ side_by_side() {
 
 # background_steps FUNCTION FILE: runs steps with a log of their own, and writes their counts to the file.
 background_steps() {
-  local log="$scratch/beside.log" passed=0 failed=0
+  local log="$scratch/$1.log" passed=0 failed=0
   "$1"
   echo "$passed $failed" >"$2"
 }
 
+# in_a_clone NAME COMMAND…: a step in a fresh clone of HEAD.
 in_a_clone() {
-  local name=$1
-  shift
-  rm -rf "$scratch/clone"
-  git clone -q . "$scratch/clone"
-  step "$name" env -C "$scratch/clone" "$@"
-}
-
-install_packages() {
-  step "install $*" "${whole_path[@]}" DEBIAN_FRONTEND=noninteractive flock /var/lock/tepui-tests-apt sh -c \
-    'apt-get update -qq && apt-get -o DPkg::Lock::Timeout=300 install -y -qq --no-install-recommends "$@"' sh "$@"
-}
-
-install_zookeeper() {
-  step 'install ZooKeeper and its clients' "${whole_path[@]}" sh test/compat/zookeeper/clients/install.sh
+  step "$1" sh -c 'rm -rf "$0" && git clone -q . "$0" && cd "$0" && exec "$@"' "$scratch/clone" "${@:2}"
 }
 
 install_node() {
@@ -151,13 +168,8 @@ on_node() {
   install_node "$1" && "$2" "$3 on Node $1" env PATH="$scratch/node-$1/bin:$PATH" "${@:4}"
 }
 
-installs_and_linters() {
-  install_zookeeper
-  install_node "$node_lts"
-  step 'linters for Java, Python and shell' "${whole_path[@]}" npm run check -- foreign
-  step 'linters for Go and the schemas' "${whole_path[@]}" npm run check -- go
-  in_a_clone 'npm ci in a clone' npm ci
-  in_a_clone 'install for another platform' npm install --os=darwin --cpu=arm64 --ignore-scripts
+main_job_on_lts() {
+  on_node "$node_lts" step 'main job' node .ci/smoke.mjs
 }
 
 # The last line counts the tests and steps that ran.

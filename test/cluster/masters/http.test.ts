@@ -1,4 +1,4 @@
-// Tags: slow, ci
+// Tags: slow, ci, serial
 import assert from 'node:assert/strict';
 import { must } from '../../../lib/base/primitives/index.js';
 import { DevCluster } from '../../support/dev-cluster.js';

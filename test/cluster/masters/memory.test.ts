@@ -1,4 +1,4 @@
-// Tags: slow, ci
+// Tags: slow, ci, serial
 import { readFileSync } from 'node:fs';
 import { Tree } from '../../../lib/client/index.js';
 import { LoopbackCluster, freeListeners } from '../../support/loopback-cluster.js';

@@ -1,4 +1,4 @@
-// Tags: slow, ci
+// Tags: slow, ci, serial
 import assert from 'node:assert/strict';
 import { DevCluster } from '../../support/dev-cluster.js';
 import { Conversation } from '../../compat/mesos/conversation.js';

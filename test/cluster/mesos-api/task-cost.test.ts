@@ -1,4 +1,4 @@
-// Tags: slow, ci
+// Tags: slow, ci, serial
 // These counts vary little with the host's speed and load. `npm run bench -- tasks --counts` shows more of them.
 import assert from 'node:assert/strict';
 import fs from 'node:fs';

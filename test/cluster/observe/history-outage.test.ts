@@ -1,4 +1,4 @@
-// Tags: slow, ci
+// Tags: slow, ci, serial
 import assert from 'node:assert/strict';
 import { freePort } from '../../../chaos/cluster/ports.js';
 import { HISTORY_SERVERS_SECRET } from '../../../lib/protocol/auth/index.js';

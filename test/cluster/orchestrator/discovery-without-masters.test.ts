@@ -1,4 +1,4 @@
-// Tags: slow, ci
+// Tags: slow, ci, serial
 import assert from 'node:assert/strict';
 import { Resolver } from 'node:dns/promises';
 import { readFileSync, writeFileSync } from 'node:fs';

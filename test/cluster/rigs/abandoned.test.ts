@@ -1,4 +1,4 @@
-// Tags: slow, ci
+// Tags: slow, ci, serial
 import assert from 'node:assert/strict';
 import { fileURLToPath } from 'node:url';
 import { isRunning } from '../../support/agent/processes.js';

@@ -2,8 +2,11 @@
 import { readFileSync, readdirSync } from 'node:fs';
 import path from 'node:path';
 
-/** `slow`: too slow for a plain `npm test`. `ci`: .ci/run runs the file. `release`: the release check runs tests of the file. */
-const TAGS = ['slow', 'ci', 'release'];
+/**
+ * `slow`: too slow for a plain `npm test`. `ci`: a suite of .ci/run has the file. `serial`: .ci/run runs no other test
+ * beside the file. `release`: the release check runs tests of the file.
+ */
+const TAGS = ['slow', 'ci', 'serial', 'release'];
 
 /** The directories whose tests need nothing but Node. */
 export const NODE_ONLY: readonly string[] = ['unit', 'sim', 'cluster'];

@@ -1,4 +1,4 @@
-// Tags: slow, ci
+// Tags: slow, ci, serial
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import type { MemberId } from '../../../../lib/base/primitives/index.js';

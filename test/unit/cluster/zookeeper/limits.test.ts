@@ -1,4 +1,4 @@
-// Tags: slow, ci
+// Tags: slow, ci, serial
 import assert from 'node:assert/strict';
 import type { Socket } from 'node:net';
 import type { SessionId } from '../../../../lib/base/primitives/index.js';

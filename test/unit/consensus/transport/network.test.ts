@@ -1,4 +1,4 @@
-// Tags: slow, ci
+// Tags: slow, ci, serial
 import { SeededRandom } from '../../../../lib/base/primitives/index.js';
 import { NetworkTransport, TRANSPORT_TIMINGS } from '../../../../lib/consensus/transport/index.js';
 import { parseAddress } from '../../../../lib/protocol/net/index.js';

@@ -1,4 +1,4 @@
-// Tags: slow, ci
+// Tags: slow, ci, serial
 import assert from 'node:assert/strict';
 import type { SessionId, TepuiError } from '../../../../lib/base/primitives/index.js';
 import { StreamBacklog } from '../../../../lib/interfaces/api/grpc/backlog.js';
