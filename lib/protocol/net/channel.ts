@@ -1,6 +1,7 @@
-import { Client, Metadata, connectivityState, type ChannelOptions } from '@grpc/grpc-js';
+import { Client, Metadata, connectivityState, type CallOptions as GrpcCallOptions, type ChannelOptions, type StatusObject } from '@grpc/grpc-js';
 import { TepuiError } from '../../base/primitives/index.js';
 import { formatAddress, parseAddress } from './address.js';
+import { CallProgress } from './call-progress.js';
 import { ClientStream } from './client-stream.js';
 import { OwnedConnections } from './connections.js';
 import {
@@ -29,6 +30,12 @@ export interface CallOptions {
   /** The call fails with DEADLINE if it takes longer than this. */
   readonly deadlineMs?: number;
   readonly metadata?: Readonly<Record<string, string>>;
+}
+
+interface PreparedCall {
+  readonly metadata: Metadata;
+  readonly grpcOptions: GrpcCallOptions;
+  readonly toError: (status: StatusObject) => TepuiError;
 }
 
 /** The size limit for replies: the largest message that any Tepui server may send. */
@@ -106,17 +113,18 @@ export class GrpcChannel {
     options: CallOptions = {},
   ): Promise<Response> {
     const bytes = method.request.encode(request);
+    const { metadata, grpcOptions, toError } = this.prepare(options);
     const response = await new Promise<Buffer | undefined>((resolve, reject) => {
       this.client.makeUnaryRequest(
         method.path,
         identity,
         identity,
         bytes,
-        metadataOf(options, this.authorization),
-        deadlineOf(options),
+        metadata,
+        grpcOptions,
         (error, value) => {
           if (error === null) resolve(value);
-          else reject(errorFromStatus(error, this.address));
+          else reject(toError(error));
         },
       );
     });
@@ -128,14 +136,15 @@ export class GrpcChannel {
     method: Bidi<Request, Response>,
     options: CallOptions = {},
   ): ClientStream<Request, Response> {
+    const { metadata, grpcOptions, toError } = this.prepare(options);
     const raw = this.client.makeBidiStreamRequest(
       method.path,
       identity,
       identity,
-      metadataOf(options, this.authorization),
-      deadlineOf(options),
+      metadata,
+      grpcOptions,
     );
-    return new ClientStream(raw, method.request, method.response, this.address);
+    return new ClientStream(raw, method.request, method.response, toError);
   }
 
   /** Opens a server-streaming call, which sends one request and receives a stream of responses. */
@@ -144,15 +153,16 @@ export class GrpcChannel {
     request: Request,
     options: CallOptions = {},
   ): ClientStream<never, Response> {
+    const { metadata, grpcOptions, toError } = this.prepare(options);
     const raw = this.client.makeServerStreamRequest(
       method.path,
       identity,
       identity,
       method.request.encode(request),
-      metadataOf(options, this.authorization),
-      deadlineOf(options),
+      metadata,
+      grpcOptions,
     );
-    return new ClientStream<never, Response>(raw, null, method.response, this.address);
+    return new ClientStream<never, Response>(raw, null, method.response, toError);
   }
 
   /** Closes the connection immediately. Calls in progress fail. */
@@ -160,15 +170,17 @@ export class GrpcChannel {
     this.client.close();
     this.connections.destroy();
   }
-}
 
-function metadataOf(options: CallOptions, authorization: (() => string) | undefined): Metadata {
-  const metadata = new Metadata();
-  if (authorization !== undefined) metadata.set('authorization', authorization());
-  for (const [name, value] of Object.entries(options.metadata ?? {})) metadata.set(name, value);
-  return metadata;
-}
-
-function deadlineOf(options: CallOptions): { deadline: number } | object {
-  return options.deadlineMs === undefined ? {} : { deadline: Date.now() + options.deadlineMs };
+  private prepare({ deadlineMs, metadata: headers = {} }: CallOptions): PreparedCall {
+    const metadata = new Metadata();
+    if (this.authorization !== undefined) metadata.set('authorization', this.authorization());
+    for (const [name, value] of Object.entries(headers)) metadata.set(name, value);
+    const progress = new CallProgress();
+    const deadline = Date.now() + (deadlineMs ?? Infinity);
+    return {
+      metadata,
+      grpcOptions: { credentials: progress.credentials, deadline },
+      toError: (status) => errorFromStatus(status, this.address, progress.mayHaveBeenSent),
+    };
+  }
 }

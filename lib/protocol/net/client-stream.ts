@@ -9,7 +9,7 @@ import {
 import { assert, must, type TepuiError } from '../../base/primitives/index.js';
 import type { MessageCodec } from '../wire/index.js';
 import { BATCH_HEADER, BatchWriter, unbatch } from './message-batches.js';
-import { asTepuiError, errorFromStatus } from './status.js';
+import { asTepuiError } from './status.js';
 
 type RawStream = ClientDuplexStream<Buffer, Buffer> | ClientReadableStream<Buffer>;
 
@@ -39,7 +39,7 @@ export class ClientStream<Request, Response> {
     raw: RawStream,
     requests: MessageCodec<Request> | null,
     responses: MessageCodec<Response>,
-    address: string,
+    toError: (status: StatusObject) => TepuiError,
   ) {
     this.raw = raw;
     this.requests = requests;
@@ -47,10 +47,10 @@ export class ClientStream<Request, Response> {
     // grpc-js emits `error` in addition to `status` for a failed call. Both carry the same status, so the first one is
     // kept.
     raw.on('error', (error: ServiceError) => {
-      this.ending ??= { error: errorFromStatus(error, address) };
+      this.ending ??= { error: toError(error) };
     });
     raw.on('status', (status: StatusObject) => {
-      this.ending ??= { error: status.code === Status.OK ? null : errorFromStatus(status, address) };
+      this.ending ??= { error: status.code === Status.OK ? null : toError(status) };
       // If the stream is paused, messages that arrived before the status may still be buffered. Close only after they
       // are delivered.
       if (raw.readableLength === 0) this.close();

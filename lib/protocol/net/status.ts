@@ -172,12 +172,13 @@ function textOf(metadata: Metadata, key: string): string {
 
 /**
  * Converts the status of a failed call into a TepuiError. If the status has Tepui's trailing metadata, the result is
- * the server's own error. Otherwise the code is derived from the status, and a broken connection counts as "not done"
- * only if the request never left this process. In that second case the message starts with `address`, if it is given.
+ * the server's own error. Otherwise the code is derived from the status, the message starts with `address`, and the
+ * call counts as "not done" only if the caller knows that the request never left this process.
  */
 export function errorFromStatus(
   failed: StatusObject | ServiceError,
   address: string | null = null,
+  mayHaveBeenSent: boolean = true,
 ): TepuiError {
   const code = textOf(failed.metadata, CODE_KEY);
   if (code !== '') {
@@ -190,7 +191,8 @@ export function errorFromStatus(
   }
   const remedy = failed.code === Status.UNIMPLEMENTED ? OLDER_MASTER : '';
   const details = failed.details.replace(EMPTY_NOTE, '') + remedy;
-  return new TepuiError(codeFromGrpcStatus(failed), address === null ? details : `${address}: ${details}`, {
+  const derived = codeFromGrpcStatus(failed, mayHaveBeenSent);
+  return new TepuiError(derived, address === null ? details : `${address}: ${details}`, {
     fields: { grpcStatus: failed.code },
   });
 }
@@ -201,17 +203,15 @@ const OLDER_MASTER = `. This master runs an older release. Upgrade the masters o
 /** Matches the empty note that grpc-js appends to its error messages when the name resolver has nothing to report. */
 const EMPTY_NOTE = /\s*Resolution note:\s*$/;
 
-/** Matches the messages with which grpc-js reports a failure before the request was sent. */
-const NEVER_SENT = /^No connection established|^Name resolution failed|^Stream refused by server/;
-
 const PLAIN: Partial<Record<Status, ErrorCode>> = {
   [Status.DEADLINE_EXCEEDED]: 'DEADLINE',
   [Status.UNIMPLEMENTED]: 'UNSUPPORTED',
   [Status.UNAUTHENTICATED]: 'UNAUTHENTICATED',
 };
 
-function codeFromGrpcStatus({ code, details }: StatusObject | ServiceError): ErrorCode {
-  if (code === Status.UNAVAILABLE && NEVER_SENT.test(details)) {
+function codeFromGrpcStatus({ code, details }: StatusObject, mayHaveBeenSent: boolean): ErrorCode {
+  if (code === Status.UNAVAILABLE && !mayHaveBeenSent) {
+    // Both codes mean "not done". The text is Tepui's own, from the failed handshake.
     return details.includes(CERTIFICATE_REFUSED) ? 'TLS' : 'UNREACHABLE';
   }
   return PLAIN[code] ?? 'OUTCOME_UNKNOWN';

@@ -55,22 +55,13 @@ describe('errors over gRPC', () => {
     );
   });
 
-  it('without a code of ours count as surely not done only when nothing was sent', () => {
-    assert.equal(
-      plain(Status.UNAVAILABLE, 'No connection established. Last error: connect').code,
-      'UNREACHABLE',
-    );
-    assert.equal(plain(Status.UNAVAILABLE, 'Connection dropped').code, 'OUTCOME_UNKNOWN');
+  it('without a code of ours have an unknown outcome, unless the caller knows that nothing was sent', () => {
+    const unavailable = { code: Status.UNAVAILABLE, details: 'any text', metadata: new Metadata() };
+    assert.equal(errorFromStatus(unavailable, 'm1:5060', false).code, 'UNREACHABLE');
+    assert.equal(errorFromStatus(unavailable, 'm1:5060').code, 'OUTCOME_UNKNOWN');
     assert.equal(plain(Status.CANCELLED, 'Call cancelled').certainty, 'unknown');
     assert.equal(plain(Status.INTERNAL, 'Received RST_STREAM with code 2').certainty, 'unknown');
     assert.equal(plain(Status.DEADLINE_EXCEEDED, 'Deadline exceeded').code, 'DEADLINE');
-    assert.equal(
-      plain(
-        Status.UNAVAILABLE,
-        'No connection established. Last error: a certificate failed verification: self-signed certificate',
-      ).code,
-      'TLS',
-    );
   });
 
   it('fit the header that carries them, whatever they quote: half a letter, or a whole request', () => {
