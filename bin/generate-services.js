@@ -6,7 +6,7 @@ const path = require('node:path');
 /** @typedef {import('protobufjs').Method} Method */
 
 /** lib/protocol/wire/services exports these, with hand-written codecs for their hot methods. */
-const HAND_CODED = new Set(['Agent', 'Coordination', 'Peer', 'Scheduler']);
+const HAND_CODED = new Set(['Agent', 'Peer', 'Scheduler']);
 
 /** @param {string} name */
 function camel(name) {

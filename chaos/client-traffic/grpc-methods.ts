@@ -86,20 +86,11 @@ export const RECORDED_METHODS: ReadonlyMap<string, RecordedMethod> = new Map([
   ...rows(coordinationService, {
     openSession: null,
     closeSession: null,
-    read: null,
-    write: {
-      call: ({ operation }) => ({ kind: 'write', text: `${operation.kind} ${operation.path}` }),
-      reply: ({ sequence, outcome }) => ({
-        sequence,
-        outcome: outcomeOf(outcome.kind === 'refused' ? outcome : null),
-      }),
-    },
   }),
   ...rows(znodesService, {
     // `streamReader` maps its items to the rows below.
     connect: null,
     transact: TRANSACTION,
-    transactStream: TRANSACTION,
     readZnode: null,
     readSubtree: null,
     watch: null,

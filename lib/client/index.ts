@@ -6,7 +6,8 @@ export {
   type Certainty,
   type ErrorCode,
 } from '../base/primitives/index.js';
-export type { Quantities, ReadConsistency, Stat, master } from '../protocol/wire/index.js';
+export type { Quantities, ReadConsistency, master } from '../protocol/wire/index.js';
+export type { Stat } from './tree/types.js';
 export type {
   EstimatedContainer,
   Estimator,

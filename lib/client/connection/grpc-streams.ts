@@ -55,7 +55,6 @@ const BIDI_METHODS: Record<BidiName, unknown> = {
   attach: schedulersService.methods.attach,
   agent: agentService.methods.connect,
   znodes: ZNODE_REQUEST_STREAM,
-  transact: znodesService.methods.transactStream,
   keepAlive: znodesService.methods.keepAlive,
 };
 

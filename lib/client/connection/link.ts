@@ -6,11 +6,6 @@ import { isDenial, memberAnswered } from './refusals.js';
 import type { SystemPorts } from '../../base/tools/system/index.js';
 
 export interface LinkHandlers<M extends keyof StreamTypes> {
-  /** Opens the stream, in place of `connection.open`. */
-  open?(
-    connection: MasterConnection,
-    handlers: StreamHandlers<StreamTypes[M]['reply']>,
-  ): CallStream<StreamTypes[M]['request']>;
   /**
    * Called after connecting and before the stream opens. `done(null)` opens the stream. An error counts as a failure of
    * this master.
@@ -141,7 +136,7 @@ export class StreamLink<M extends keyof StreamTypes> {
         if (open !== null && this.state === open) this.streamEnded(open, error);
       },
     };
-    const stream = this.handlers.open?.(connection, handlers) ?? connection.open(this.method, handlers);
+    const stream = connection.open(this.method, handlers);
     const heardAt = this.world.clock.monotonicMs();
     open = {
       kind: 'open',

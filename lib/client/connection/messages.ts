@@ -31,6 +31,5 @@ export interface StreamTypes {
   readonly agent: Exchange<WireAgentMessage, WireMasterMessage>;
   /** The connection joins the requests into batches. */
   readonly znodes: Exchange<Given<api.ZnodeRequest>, api.ZnodeReplies>;
-  readonly transact: Exchange<Given<api.TransactRequest>, api.TransactReply>;
   readonly keepAlive: Exchange<api.KeepAliveRequest, api.KeepAliveReply>;
 }

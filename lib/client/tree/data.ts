@@ -1,8 +1,8 @@
 import { isUint8Array } from 'node:util/types';
 import { TepuiError } from '../../base/primitives/index.js';
-import type { Stat, api } from '../../protocol/wire/index.js';
+import type { api } from '../../protocol/wire/index.js';
 import { describeValue, isRecord, wrongArgument } from './arguments.js';
-import type { Found, Znode, ZnodeContent, ZnodeData } from './types.js';
+import type { Found, Stat, Znode, ZnodeContent, ZnodeData } from './types.js';
 
 export const NO_DATA: Uint8Array = new Uint8Array(0);
 

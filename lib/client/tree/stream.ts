@@ -3,7 +3,6 @@ import type { Given, api } from '../../protocol/wire/index.js';
 import { StreamLink } from '../connection/link.js';
 import type { CallStream } from '../connection/master-connection.js';
 import { ID_KINDS, kindOfId, refusalError, type ChannelUser, type ZnodeChannel } from './channel.js';
-import { openAtAnyRelease } from './compat/separate-calls.js';
 import type { TreeContext } from './context.js';
 import { TreeReads } from './reads.js';
 import { SILENCE_MS, TreeSubscriptions } from './subscriptions.js';
@@ -31,7 +30,6 @@ export class ZnodeStream implements ZnodeChannel {
     const users = (this.users = [this.writes, this.reads, this.subscriptions]);
     this.link = new StreamLink('znodes', context.endpoints, context.world, {
       sharesConnection: true,
-      open: openAtAnyRelease,
       opened: (stream, connection) => {
         this.current = stream;
         for (const user of users) user.attach(connection);

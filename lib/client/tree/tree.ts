@@ -1,6 +1,6 @@
 import { setMaxListeners } from 'node:events';
 import { TepuiError } from '../../base/primitives/index.js';
-import type { Given, Stat, api } from '../../protocol/wire/index.js';
+import type { Given, api } from '../../protocol/wire/index.js';
 import { closeSession } from '../connection/close-session.js';
 import { checkAddresses, systemPorts, type ClientPorts } from '../connection/connection.js';
 import { Deferred } from '../connection/deferred.js';
@@ -40,30 +40,7 @@ import { Registrar } from './registration.js';
 import { SessionOpener } from './session-opener.js';
 import { ZnodeStream } from './stream.js';
 import { SubtreeSource } from './subtree.js';
-import type {
-  CampaignOptions,
-  CreateOptions,
-  Created,
-  Found,
-  FoundAcl,
-  Grant,
-  Leader,
-  ElectionGrant,
-  LockOptions,
-  ReadOptions,
-  Registration,
-  SemaphoreOptions,
-  Subtree,
-  Transacted,
-  TransactionOperation,
-  TreeOptions,
-  WatchLeaderOptions,
-  WatchUpdate,
-  Written,
-  ZnodeAcl,
-  ZnodeData,
-  ZnodeWatchOptions,
-} from './types.js';
+import type { CampaignOptions, CreateOptions, Created, ElectionGrant, Found, FoundAcl, Grant, Leader, LockOptions, ReadOptions, Registration, SemaphoreOptions, Stat, Subtree, Transacted, TransactionOperation, TreeOptions, WatchLeaderOptions, WatchUpdate, Written, ZnodeAcl, ZnodeData, ZnodeWatchOptions } from './types.js';
 import { WatchSource } from './watch.js';
 import type { Committed } from './writes.js';
 

@@ -1,5 +1,5 @@
 import type { TepuiError } from '../../base/primitives/index.js';
-import type { ReadConsistency, Stat } from '../../protocol/wire/index.js';
+import type { ReadConsistency } from '../../protocol/wire/index.js';
 import type { ConnectionOptions } from '../connection/connection.js';
 
 /** The options of a `Tree`. */
@@ -312,4 +312,20 @@ export interface ElectionGrant extends Grant {
 export interface Leader extends Znode {
   /** The leader's fencing token. */
   readonly token: number;
+}
+
+/** The revisions, times and sizes of a znode, named as in ZooKeeper's Stat. */
+export interface Stat {
+  readonly czxid: number;
+  readonly mzxid: number;
+  readonly pzxid: number;
+  readonly ctimeMs: number;
+  readonly mtimeMs: number;
+  readonly version: number;
+  readonly cversion: number;
+  readonly dataLength: number;
+  readonly numChildren: number;
+  readonly aversion: number;
+  /** The id of the session that owns the znode. It is empty unless the znode is ephemeral. */
+  readonly ephemeralOwner: string;
 }

@@ -1,9 +1,9 @@
-import { WATCH_CREDIT, type Stat, type api } from '../../protocol/wire/index.js';
+import { WATCH_CREDIT, type api } from '../../protocol/wire/index.js';
 import { ReadZnode, statFromWire, znodeFromWire } from './data.js';
 import type { FeedSink, FeedSource } from './feed.js';
 import { StalenessReport } from './staleness.js';
 import type { TreeSubscriptions, ZnodeSubscription } from './subscriptions.js';
-import type { WatchUpdate, ZnodeChange, ZnodeWatchOptions } from './types.js';
+import type { Stat, WatchUpdate, ZnodeChange, ZnodeWatchOptions } from './types.js';
 
 /** A watch gets no more credit once it has buffered this much. One state or revision is always buffered whole. */
 const MAX_BUFFERED_UPDATES = 1000;

@@ -1,7 +1,22 @@
-// Refuses load balancers that are older than the previous release.
+// Refuses clients and load balancers that are older than the previous release.
 import { PREVIOUS_RELEASE, TepuiError } from '../../base/primitives/index.js';
-import type { Caller } from '../../protocol/net/index.js';
+import type { Caller, GrpcServer } from '../../protocol/net/index.js';
 import type { api } from '../../protocol/wire/index.js';
+
+/** The methods that only older clients call. They were bidirectional streams, and their names are never used again. */
+export const REMOVED_METHODS: readonly string[] = [
+  '/tepui.v1.Coordination/Read',
+  '/tepui.v1.Coordination/Write',
+  '/tepui.v1.Znodes/TransactStream',
+];
+
+/** gRPC's own answer to an unknown method would make a client say that the master is too old. */
+export function refuseRemovedMethods(server: GrpcServer): void {
+  for (const path of REMOVED_METHODS) {
+    const message = `the masters no longer serve ${path}; upgrade the client to release ${PREVIOUS_RELEASE.version} or later, or call Znodes.Connect`;
+    server.refuse(path, new TepuiError('UNSUPPORTED', message));
+  }
+}
 
 /**
  * Throws UNSUPPORTED for a load balancer that would serve routes without their rules. That of release 0.4.0 names itself,

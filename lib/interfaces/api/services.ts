@@ -74,13 +74,10 @@ export const SERVICES: readonly ServiceRow[] = [
   row(coordinationService, {
     openSession: 'session.open',
     closeSession: 'session.open',
-    read: 'tree.read',
-    write: 'tree.write',
   }),
   row(znodesService, {
     connect: 'tree.call',
     transact: 'tree.write',
-    transactStream: 'tree.write',
     readZnode: 'tree.read',
     readSubtree: 'tree.read',
     watch: 'tree.read',

@@ -210,6 +210,12 @@ export class GrpcServer {
     this.raw.addService(definition, implementation);
   }
 
+  /** Fails each call of the method at `path` with `error`, without reading its requests. */
+  refuse(path: string, error: TepuiError): void {
+    const fail = (call: ServerDuplexStream<Buffer, Buffer>): void => void call.emit('error', grpcStatusOf(error));
+    this.raw.register(path, fail, identity, identity, 'bidi');
+  }
+
   /**
    * Starts listening, and resolves with the bound port. If `port` is 0, the system chooses a free port. Rejects with
    * PORT_IN_USE, TLS or CONFIG.

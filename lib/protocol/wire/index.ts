@@ -21,16 +21,6 @@ export {
 } from './services/agent.js';
 export type { MessageCodec } from './codec.js';
 export { errorFromRefusal, refusalOf, type ReadConsistency, type WireRefusal } from './services/common.js';
-export {
-  coordinationService,
-  type CoordinationMethods,
-  type ReadReply,
-  type ReadRequest,
-  type Stat,
-  type TreeOperation,
-  type WriteReply,
-  type TreeWriteRequest,
-} from './services/coordination.js';
 export { FrameSplitter, type FrameVisitor } from './frames/frame-splitter.js';
 export { FrameBatch, decodeFrames, type NumberedFrame } from './frames/frames.js';
 export { framesWithLength, encodeWithLength } from './frames/frames-message.js';

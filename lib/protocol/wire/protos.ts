@@ -14,10 +14,9 @@ const NUMBERS: IConversionOptions = { longs: Number, enums: String, oneofs: true
 const MESOS: IConversionOptions = { ...NUMBERS, longs: String };
 
 export type SchemaFile =
-  'coordination' | 'scheduler' | 'agent' | 'mesos' | 'executor' | 'relay' | 'quota' | 'master';
+  'scheduler' | 'agent' | 'mesos' | 'executor' | 'relay' | 'quota' | 'master';
 
 const FILES: Readonly<Record<SchemaFile, { readonly path: string; readonly reading: IConversionOptions }>> = {
-  coordination: { path: 'tepui/v1/coordination.proto', reading: NUMBERS },
   relay: { path: 'tepui/v1/relay.proto', reading: MESOS },
   scheduler: { path: 'tepui/v1/scheduler.proto', reading: MESOS },
   agent: { path: 'tepui/v1/agent.proto', reading: MESOS },

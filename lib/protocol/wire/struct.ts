@@ -1,6 +1,6 @@
 // Building blocks for hand-written codecs, which only performance-critical methods have. See CONTRIBUTING.md.
 import { MalformedError, assert } from '../../base/primitives/index.js';
-import { unknownOneofError, unknownEnumError } from './message/values.js';
+import { unknownOneofError } from './message/values.js';
 
 /** A decoded protobuf message as a plain object. Fields have snake_case names, and unset fields are absent. */
 export type WireObject = Record<string, unknown>;
@@ -127,24 +127,6 @@ export const bytes: FieldCodec<Uint8Array> = {
     if (value.length > 0) raw[name] = value;
   },
 };
-
-/**
- * Creates the codec for an enum field, whose values are names. An absent field reads as the first name. A value that is
- * not in `names`, such as a number from a newer release, throws UNSUPPORTED.
- */
-export function enumField<T extends string>(names: readonly [T, ...T[]]): FieldCodec<T> {
-  return {
-    read: (raw, name) => {
-      const value = raw[name];
-      if (value === undefined) return names[0];
-      if (names.includes(value as T)) return value as T;
-      throw unknownEnumError(name, value);
-    },
-    write: (raw, name, value) => {
-      if (value !== names[0]) raw[name] = value;
-    },
-  };
-}
 
 /** Creates the codec for a required message field. Reading throws `MalformedError` if the field is absent. */
 export function nested<T>(codec: Codec<T>): FieldCodec<T> {

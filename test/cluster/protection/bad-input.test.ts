@@ -105,7 +105,7 @@ describe('bad input', function () {
     it('that is no message is refused as MALFORMED, on calls and on streams', async () => {
       const malformed = { code: 'MALFORMED', status: 3 };
       assert.deepEqual(await raw.unary('/tepui.v1.Operator/KillTask', GARBAGE), malformed);
-      for (const stream of ['Scheduler/Connect', 'Agent/Connect', 'Coordination/Write']) {
+      for (const stream of ['Scheduler/Connect', 'Agent/Connect', 'Znodes/KeepAlive']) {
         assert.deepEqual(await raw.stream(`/tepui.v1.${stream}`, GARBAGE), malformed, stream);
       }
     });

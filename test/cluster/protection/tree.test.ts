@@ -182,7 +182,7 @@ describe('the tree of a cluster with auth', function () {
     assert.deepEqual(await errors(await fresh(), login('token', bootstrap.token), setAcl('/')), [ok, ok]);
   });
 
-  it('keeps a token to its paths, over ZooKeeper and over Coordination', async () => {
+  it('keeps a token to its paths, over ZooKeeper and over gRPC', async () => {
     const expected: [ZkRequest, number][] = [
       [login('digest', `kafka:${kafka}`), ok],
       [{ op: OP.exists, path: '/apps', watch: false }, ok],

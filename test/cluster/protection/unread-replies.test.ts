@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
 import { connect, type Socket } from 'node:net';
-import { coordinationService, filesService, znodesService } from '../../../lib/protocol/wire/index.js';
+import { filesService, znodesService } from '../../../lib/protocol/wire/index.js';
 import { eventually } from '../../support/eventually.js';
 import { putZnode } from './shares/at-master.js';
 import { SharedMaster } from './shares/shared-master.js';
@@ -55,8 +55,8 @@ describe('a client that reads no replies', function () {
   });
 
   it('loses its connection once its streams hold more than the whole budget', async () => {
-    const method = coordinationService.methods.read;
-    const request = method.request.encode({ id: 1, path: '/large', children: false, consistency: 'LOCAL' });
+    const method = znodesService.methods.connect;
+    const request = method.request.encode({ requests: [{ id: 1, read: read('/large') }] });
     const [bobs, anns] = [rig.deafConnection(), rig.deafConnection()];
     await rig.askDeafly(bobs, 'bob', method.path, request);
     let streams = 0;

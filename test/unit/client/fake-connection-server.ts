@@ -37,8 +37,6 @@ export async function serve(group: FakeGroup): Promise<{ server: GrpcServer; add
   server.add(coordinationService, {
     openSession: (request) => group.call(address, coordinationService.methods.openSession, request),
     closeSession: (request) => group.call(address, coordinationService.methods.closeSession, request),
-    read: (stream) => stream.end(),
-    write: (stream) => stream.end(),
   });
   address = `127.0.0.1:${await server.listen('127.0.0.1', 0)}`;
   return { server, address };

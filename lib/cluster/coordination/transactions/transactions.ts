@@ -7,9 +7,7 @@ import {
   OPEN_ACL,
   type NodeStat,
   type Refusal,
-  type ResultValue,
   type Transaction,
-  type TransactionWrite,
   type TreeOp,
   type TreeView,
 } from '../../../consensus/state/index.js';
@@ -135,7 +133,7 @@ function transactionAnswer(outcome: ProposalOutcome, wanted: api.Transaction): T
   const result = outcome.kind === 'applied' ? outcome.result : null;
   if (answer.kind === 'refused')
     return refusedAnswer(answer, result?.ok === false ? (result.operation ?? null) : null, wanted);
-  const writes = result?.ok === true ? writesOf(result.value, wanted) : null;
+  const writes = result?.ok === true && result.value.kind === 'transaction' ? result.value.writes : null;
   if (writes === null) {
     const message = 'the session has used this sequence number for a request that was not a transaction';
     return refusedAnswer(refusedBy({ code: 'INVALID_ARGUMENT', message }), null, wanted);
@@ -151,15 +149,6 @@ function transactionAnswer(outcome: ProposalOutcome, wanted: api.Transaction): T
         : { path: asked.path, stat: null, unfinished: true };
   }
   return { kind: 'committed', index: answer.value.index, term: answer.value.term, results };
-}
-
-/** Returns the writes of a transaction's result, or null if the result is not that of a transaction. */
-function writesOf(value: ResultValue, { operations }: api.Transaction): readonly TransactionWrite[] | null {
-  if (value.kind === 'transaction') return value.writes;
-  // A master of 0.5.0 proposes a request of `Coordination.Write` as a plain command, and the client may resend it here.
-  if (operations.length !== 1) return null;
-  if (value.kind === 'node') return [{ operation: 0, path: null, stat: value.stat }];
-  return operations[0]!.delete === undefined ? null : [];
 }
 
 /** Names the refused operation in the message, unless it is the only one and the message has its path. */

@@ -30,6 +30,7 @@ import {
 import { withAdmission } from '../admit.js';
 import { serve, type ServedService } from '../services.js';
 import { withSlicedReplies } from '../sliced-replies.js';
+import { refuseRemovedMethods } from '../old-clients.js';
 import { coordinationHandlers } from './coordination.js';
 import { describeStatus, operatorHandlers, type StatusRelay } from './operator.js';
 import { addReflection, reflectionGate, servedDescriptors } from './reflection.js';
@@ -111,7 +112,7 @@ export class GrpcListener {
     this.statusRelay = options.statusRelay?.(() => describeStatus(options));
     const operator = operatorHandlers(options, this.statusRelay);
     this.served = [
-      serve(coordinationService, coordinationHandlers(coordination, options.znodes, options.tree)),
+      serve(coordinationService, coordinationHandlers(coordination)),
       serveZnodes(options.znodes, options.tree),
       serve(operatorService, operator),
       serve(mesosOperatorService, options.mesosOperator),
@@ -122,6 +123,7 @@ export class GrpcListener {
     ].map((served) => (options.authority ? withAdmission(served, options.authority) : served));
     for (const { service, handlers } of this.served.map(withSlicedReplies))
       this.server.add(service, handlers);
+    refuseRemovedMethods(this.server);
     this.services = this.served.map(({ service }) => service.name);
     this.health = new HealthImplementation();
     this.health.addToServer(this.server.raw);

@@ -1,14 +1,12 @@
 import { CATALOGUE, TepuiError, isErrorCode, type ErrorCode } from '../../../base/primitives/index.js';
 import { isRetryAdvice, retryAdviceOf } from './retry.js';
-import { bool, enumField, struct, text, type Codec, type FieldCodec } from '../struct.js';
+import { bool, struct, text, type Codec } from '../struct.js';
 
 /**
  * A `LINEARIZABLE` read reflects every write that was acknowledged before the read began. A `LOCAL` read may return
  * stale data.
  */
 export type ReadConsistency = 'LINEARIZABLE' | 'LOCAL';
-
-export const readConsistency: FieldCodec<ReadConsistency> = enumField(['LINEARIZABLE', 'LOCAL']);
 
 /**
  * An error that is sent as a message inside a stream. If the sender runs another release, `code` may be unknown to this

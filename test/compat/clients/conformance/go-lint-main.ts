@@ -1,22 +1,24 @@
 // `npm run check -- go`: checks the Go client, the benchmark's Go program and the schemas, and installs the tools.
 import { spawnSync } from 'node:child_process';
 import path from 'node:path';
+import { expectedBufFindings } from '../../../support/removed-from-wire.js';
 import { tempDirectory } from '../../../support/temp-directory.js';
 import { PREVIOUS, extractRelease } from '../../upgrade/release.js';
 import { GO_LOAD_MODULE, GO_MODULE, buf, generateGoStubs, goEnv, goProgram } from './go-tools.js';
 
 const env = goEnv(goProgram('honnef.co/go/tools/cmd/staticcheck@v0.8.2'));
 
-/** Runs a command in the Go module. `remedy` is printed if it fails. */
-function check(name: string, [command, ...args]: readonly string[], remedy = ''): void {
+/** Runs a command in the Go module. `remedy` is printed if it fails. It may fail if `isExpected` holds for each line. */
+function check(name: string, [command, ...args]: readonly string[], remedy = '', isExpected: (line: string) => boolean = () => false): void {
   const { status, stdout, stderr, error } = spawnSync(command!, args, {
     cwd: GO_MODULE,
     env,
     encoding: 'utf8',
   });
   if (error !== undefined) throw error;
-  console.log(status === 0 ? `${name}: ok` : `${name}: FAILED\n${stdout}${stderr}${remedy}`);
-  if (status !== 0) process.exitCode = 1;
+  const isOk = status === 0 || `${stdout}${stderr}`.trim().split('\n').every(isExpected);
+  console.log(isOk ? `${name}: ok` : `${name}: FAILED\n${stdout}${stderr}${remedy}`);
+  if (!isOk) process.exitCode = 1;
 }
 
 const scratch = tempDirectory();
@@ -24,7 +26,13 @@ extractRelease(PREVIOUS, scratch.path, 'protos');
 // FILE is buf's strictest category.
 const rules = { version: 'v2', breaking: { use: ['FILE'] } };
 const against = ['--against', path.join(scratch.path, 'protos'), '--config', JSON.stringify(rules)];
-check('buf breaking', ['env', '-C', '../../protos', buf(), 'breaking', ...against]);
+const expected = expectedBufFindings();
+check(
+  'buf breaking',
+  ['env', '-C', '../../protos', buf(), 'breaking', ...against],
+  'Only what test/unit/protocol/wire/golden/removed.txt lists may be removed.',
+  (line) => expected.some((finding) => line.endsWith(finding)),
+);
 
 generateGoStubs(scratch.path);
 check(

@@ -35,7 +35,7 @@ export class ZnodeListener {
   constructor(host: Pick<Host, 'alive'>, znodes: ZnodeServices, coordination: CoordinationService) {
     this.host = host;
     this.add(serveZnodes(znodes, undefined));
-    this.add(serve(coordinationService, coordinationHandlers(coordination, znodes)));
+    this.add(serve(coordinationService, coordinationHandlers(coordination)));
     // The SDK pings with Status, and reads only whether the master knows a leader.
     this.handlers.set(operatorService.methods.status.path, () => ({
       leader: znodes.replica.leadership().kind === 'none' ? '' : 'known',

@@ -5,7 +5,7 @@ import { HttpDecoder } from '../../../../chaos/client-traffic/http-decoder.js';
 import { ZooKeeperDecoder } from '../../../../chaos/client-traffic/zookeeper-decoder.js';
 import { withProxyPorts } from '../../../../chaos/faults/replica-proxies.js';
 import type { SessionId } from '../../../../lib/base/primitives/index.js';
-import { coordinationService, encodeWithLength } from '../../../../lib/protocol/wire/index.js';
+import { encodeWithLength, znodesService } from '../../../../lib/protocol/wire/index.js';
 import {
   JuteWriter,
   NO_SESSION,
@@ -20,6 +20,7 @@ import {
 } from '../../../../lib/protocol/wire/zookeeper/index.js';
 import { until } from '../../../support/system-ports.js';
 import { rawPost } from '../../interfaces/api/http/scheduler-world.js';
+import { remove, transaction } from '../../interfaces/api/znodes/requests.js';
 
 const session = '00a1b2c3d4e5f607' as SessionId;
 const HANDSHAKE = { timeoutMs: 4000, session, password: new Uint8Array(16), readOnly: null };
@@ -116,10 +117,9 @@ describe("the decoders of a client's traffic", () => {
   });
 
   it('tell two gRPC methods with the same request apart by their paths, also in a compressed header', async () => {
-    const { write, read } = coordinationService.methods;
-    const operation = { kind: 'delete', path: '/a', expectedVersion: -1 } as const;
+    const { transact: write, readZnode: read } = znodesService.methods;
     const request = (stream: number, path: Buffer) => {
-      const message = { session, sequence: stream, acknowledgedBelow: 1, operation };
+      const message = { ...transaction([remove('/a')]), session, sequence: stream };
       // In HPACK (RFC 7541), these bytes are `:method: POST`, `:scheme: http` and `:authority: a`.
       const headers = Buffer.concat([Buffer.of(0x83, 0x86, 0x01, 1, 0x61), path]);
       const data = Buffer.concat([Buffer.of(0), encodeWithLength(write.request, message)]);

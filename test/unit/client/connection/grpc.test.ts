@@ -32,12 +32,9 @@ async function member(
     credentials: serverCredentials(null, 'ignored'),
     messageLimitBytes: CLIENT_MESSAGE_LIMIT_BYTES,
   });
-  const notUsed = (): Promise<never> => Promise.reject(new Error('not used'));
   server.add(coordinationService, {
     openSession: () => Promise.resolve({ session: 'abc', timeout_ms: 600_000, index: 1 }),
     closeSession: () => Promise.resolve({ index: 2 }),
-    read: () => void notUsed,
-    write: () => void notUsed,
   });
   const connect = (stream: ServerStream<api.ZnodeRequests, api.ZnodeReplies>): void =>
     stream.listen({

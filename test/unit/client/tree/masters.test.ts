@@ -131,29 +131,6 @@ describe("the SDK's Tree with real masters", function () {
     assert.deepEqual([registration.isPresent, (await other.get('/members/a')).text()], [false, 'next']);
   });
 
-  it('works with masters of 0.5.0, which lack the stream', async () => {
-    cluster = await ZnodeCluster.start({ without: ['connect'] });
-    const [tree, other] = [connect(), connect()];
-    const watch = other.watch('/a');
-    await watch.next();
-    const grant = await tree.lock('/l');
-    const waiting = other.lock('/l');
-    await tree.transaction([grant.fence, { op: 'create', path: '/a' }]);
-    for (let i = 0; i < 1100; i++) await tree.set('/a', { json: i });
-    assert.equal((await tree.leader('/l'))?.token, grant.token);
-    await grant.release();
-    await waiting;
-    assert.deepEqual(
-      [(await tree.get('/a')).json(), (await tree.readSubtree('/a')).znodes.length],
-      [1099, 1],
-    );
-    await watch.next();
-    for (let i = 0; i < 1100; i++) {
-      const update = (await watch.next()).value!;
-      assert.equal(update.type === 'changes' && update.changes[0]!.json(), i);
-    }
-  });
-
   it('applies a transaction whole or not at all, and a watch shows it as one update', async () => {
     cluster = await ZnodeCluster.start();
     const tree = connect();

@@ -4,7 +4,7 @@ import { connect } from 'node:http2';
 import { createServer } from 'node:net';
 import type { AddressInfo } from 'node:net';
 import { Client, compressionAlgorithms, credentials, status, type ServiceError } from '@grpc/grpc-js';
-import { TepuiError, type SessionId } from '../../../../lib/base/primitives/index.js';
+import { TepuiError } from '../../../../lib/base/primitives/index.js';
 import {
   GrpcChannel,
   GrpcServer,
@@ -16,53 +16,40 @@ import {
 import {
   coordinationService,
   operatorService,
+  znodesService,
   type CoordinationMethods,
-  type WriteReply,
-  type TreeWriteRequest,
+  type ZnodesMethods,
   type api,
 } from '../../../../lib/protocol/wire/index.js';
 import { TcpPath } from '../../../support/tcp-path.js';
 
-const STAT = {
-  czxid: 1,
-  mzxid: 1,
-  pzxid: 1,
-  ctimeMs: 0,
-  mtimeMs: 0,
-  version: 0,
-  cversion: 0,
-  dataLength: 0,
-  numChildren: 0,
-  aversion: 0,
-  ephemeralOwner: '',
-};
+type Methods = Pick<CoordinationMethods, 'openSession'> & Pick<ZnodesMethods, 'keepAlive'>;
+type Served = ServerStream<api.KeepAliveRequest, api.KeepAliveReply>;
 
-function writeOf(sequence: number): TreeWriteRequest {
-  const operation = { kind: 'delete', path: '/a', expectedVersion: 0 } as const;
-  return { session: '00' as SessionId, sequence, acknowledgedBelow: 0, operation };
+const { keepAlive } = znodesService.methods;
+/** One unary and one bidirectional method. */
+const SERVICE = { ...znodesService, methods: { openSession: coordinationService.methods.openSession, keepAlive } };
+
+function renewal(id: number): api.KeepAliveRequest {
+  return { znode_session: 'key', id };
 }
 
-function done(sequence: number): WriteReply {
-  return { sequence, outcome: { kind: 'done', term: 3, index: sequence, stat: STAT } };
+function done(id: number): api.KeepAliveReply {
+  return { id } as api.KeepAliveReply;
 }
 
 function unexpected(): never {
   throw new Error('not called in this test');
 }
 
-const NOTHING: Handlers<CoordinationMethods> = {
-  openSession: unexpected,
-  closeSession: unexpected,
-  write: unexpected,
-  read: unexpected,
-};
+const NOTHING: Handlers<Methods> = { openSession: unexpected, keepAlive: unexpected };
 
 describe('a gRPC listener', () => {
   let server: GrpcServer;
   let channel: GrpcChannel;
 
-  async function serve(handlers: Partial<Handlers<CoordinationMethods>>): Promise<void> {
-    server.add(coordinationService, { ...NOTHING, ...handlers });
+  async function serve(handlers: Partial<Handlers<Methods>>): Promise<void> {
+    server.add(SERVICE, { ...NOTHING, ...handlers });
     const port = await server.listen('127.0.0.1', 0);
     channel = new GrpcChannel(`127.0.0.1:${port}`, { credentials: channelCredentials(null, false) });
   }
@@ -76,12 +63,12 @@ describe('a gRPC listener', () => {
     await server.stop(0);
   });
 
-  function collect(handle: (stream: ServerStream<TreeWriteRequest, WriteReply>) => void) {
-    return serve({ write: handle }).then(() => {
-      const stream = channel.open(coordinationService.methods.write);
+  function collect(handle: (stream: Served) => void) {
+    return serve({ keepAlive: handle }).then(() => {
+      const stream = channel.open(keepAlive);
       const replies: number[] = [];
       const closed = new Promise<TepuiError | null>((resolve) => {
-        stream.listen({ message: (reply) => replies.push(reply.sequence), closed: resolve });
+        stream.listen({ message: (reply) => replies.push(reply.id), closed: resolve });
       });
       return { stream, replies, closed };
     });
@@ -150,13 +137,13 @@ describe('a gRPC listener', () => {
   it('streams both ways, in order, and ends well', async () => {
     const { stream, replies, closed } = await collect((served) => {
       served.listen({
-        message: (request) => served.write(done(request.sequence)),
+        message: (request) => served.write(done(request.id)),
         ended: () => {
           served.end();
         },
       });
     });
-    for (let sequence = 1; sequence <= 500; sequence++) stream.write(writeOf(sequence));
+    for (let id = 1; id <= 500; id++) stream.write(renewal(id));
     stream.end();
     assert.equal(await closed, null);
     assert.deepEqual(
@@ -168,17 +155,16 @@ describe('a gRPC listener', () => {
   it('ends a stream with the code when a message is malformed', async () => {
     let served = 0;
     await serve({
-      write: (stream) => {
+      keepAlive: (stream) => {
         stream.listen({ message: () => served++ });
       },
     });
-    const { write } = coordinationService.methods;
-    const garbage = { ...write.request, encode: () => Buffer.from('ff', 'hex') };
-    const stream = channel.open({ ...write, request: garbage });
+    const garbage = { ...keepAlive.request, encode: () => Buffer.from('ff', 'hex') };
+    const stream = channel.open({ ...keepAlive, request: garbage });
     const closed = new Promise<TepuiError | null>((resolve) => {
       stream.listen({ message: () => {}, closed: resolve });
     });
-    stream.write(writeOf(1));
+    stream.write(renewal(1));
     assert.equal((await closed)?.code, 'MALFORMED');
     assert.equal(served, 0);
   });
@@ -188,7 +174,7 @@ describe('a gRPC listener', () => {
     let tellGone = (): void => {};
     const cancelled = new Promise<void>((resolve) => (tellGone = resolve));
     await serve({
-      write: (served) => {
+      keepAlive: (served) => {
         served.accept();
         served.listen({
           message: () => {},
@@ -199,7 +185,7 @@ describe('a gRPC listener', () => {
         });
       },
     });
-    const stream = channel.open(coordinationService.methods.write);
+    const stream = channel.open(keepAlive);
     stream.listen({
       message: () => {},
       started: () => {
@@ -216,26 +202,26 @@ describe('a gRPC listener', () => {
     const options = { credentials: serverCredentials(null, 'ignored'), messageLimitBytes: 4 << 20 };
     server = new GrpcServer({ ...options, silenceMs: 300 });
     const gone = new Promise<void>((resolve) => {
-      const write = (served: ServerStream<TreeWriteRequest, WriteReply>): void => {
+      const handle = (served: Served): void => {
         served.listen({ message: () => way.sever(), closed: resolve });
       };
-      server.add(coordinationService, { ...NOTHING, write });
+      server.add(SERVICE, { ...NOTHING, keepAlive: handle });
     });
     const way = new TcpPath('127.0.0.1', await server.listen('127.0.0.1', 0));
     channel = new GrpcChannel(await way.open(), { credentials: channelCredentials(null, false) });
-    const stream = channel.open(coordinationService.methods.write);
+    const stream = channel.open(keepAlive);
     stream.listen({ message: () => {}, closed: () => {} });
-    stream.write(writeOf(1));
+    stream.write(renewal(1));
     await gone;
     way.close();
   });
 
   it('pings a connection only while it has no call with heartbeats of its own', async () => {
     const options = { credentials: serverCredentials(null, 'ignored'), messageLimitBytes: 4 << 20 };
-    const { path } = coordinationService.methods.write;
+    const { path } = keepAlive;
     server = new GrpcServer({ ...options, silenceMs: 900, ownHeartbeats: path });
-    const served: ServerStream<TreeWriteRequest, WriteReply>[] = [];
-    server.add(coordinationService, { ...NOTHING, write: (stream) => void served.push(stream) });
+    const served: Served[] = [];
+    server.add(SERVICE, { ...NOTHING, keepAlive: (stream) => void served.push(stream) });
     const address = `127.0.0.1:${await server.listen('127.0.0.1', 0)}`;
     channel = new GrpcChannel(address, { credentials: channelCredentials(null, false) });
     const [calling, idle] = [connect(`http://${address}`), connect(`http://${address}`)];

@@ -4,7 +4,7 @@ import { constants, createServer, type ServerHttp2Stream } from 'node:http2';
 import type { AddressInfo } from 'node:net';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { GrpcChannel } from '../../../../lib/protocol/net/index.js';
-import { coordinationService } from '../../../../lib/protocol/wire/index.js';
+import { znodesService } from '../../../../lib/protocol/wire/index.js';
 
 const ROUNDS = 20;
 
@@ -16,8 +16,8 @@ const server = createServer().on('stream', (stream: ServerHttp2Stream) => {
 });
 await once(server.listen(0, '127.0.0.1'), 'listening');
 const channel = new GrpcChannel(`127.0.0.1:${(server.address() as AddressInfo).port}`, { credentials: null });
-const { read } = coordinationService.methods;
-const method = { ...read, request: { ...read.request, encode: () => Buffer.alloc(8) } };
+const { keepAlive } = znodesService.methods;
+const method = { ...keepAlive, request: { ...keepAlive.request, encode: () => Buffer.alloc(8) } };
 
 for (let round = 0; round < ROUNDS; round++) {
   const [reset, other] = [channel.open(method), channel.open(method)];

@@ -56,8 +56,6 @@ describe('TLS', () => {
         return { session: 's', timeout_ms: 0, index: 0 };
       },
       closeSession: unexpected,
-      write: unexpected,
-      read: unexpected,
     });
     const port = await server.listen('127.0.0.1', 0);
     const channel = new GrpcChannel(`127.0.0.1:${port}`, {

@@ -3,7 +3,6 @@ import type { AgentId, FrameworkId, SessionId, TaskId } from '../../../../lib/ba
 import { TepuiError } from '../../../../lib/base/primitives/index.js';
 import {
   agentService,
-  coordinationService,
   mesosCodecs,
   toMilliseconds,
   toNanoseconds,
@@ -15,7 +14,6 @@ import {
   type WireMasterMessage,
   type SchedulerReply,
   type SchedulerRequest,
-  type TreeWriteRequest,
   type mesos,
 } from '../../../../lib/protocol/wire/index.js';
 import { peerService as generatedPeer } from '../../../../lib/protocol/wire/generated/peer-service.js';
@@ -30,87 +28,59 @@ function refusedWith(code: string): (error: unknown) => boolean {
 }
 
 describe('messages of tepui.v1', () => {
-  const write: TreeWriteRequest = {
+  const { request, response } = schedulerService.methods.call;
+  const revive: SchedulerRequest = {
     session,
     sequence: 300,
     acknowledgedBelow: 2 ** 53 - 1,
-    operation: { kind: 'set', path: '/a', data: Uint8Array.of(1, 2), expectedVersion: -1 },
+    call: { type: 'REVIVE' },
   };
 
   it('have the bytes that protobuf prescribes', () => {
-    const bytes = coordinationService.methods.write.request.encode(write);
     assert.equal(
-      bytes.toString('hex'),
+      request.encode(revive).toString('hex'),
       '0a1030303030303030303030303030306162' + // 1: session, 16 bytes
         '10ac02' + // 2: sequence 300
-        '18ffffffffffffff0f' + // 3: acknowledged_below 2^53 - 1
-        '2a0a' + // 5: set, 10 bytes
-        '0a022f61' + // 1: path
-        '12020102' + // 2: data
-        '1801', // 3: expected_version, zigzag of -1
+        '1a021005' + // 3: call, 2 bytes, with 2: type 5
+        '20ffffffffffffff0f', // 4: acknowledged_below 2^53 - 1
     );
-  });
-
-  it('are read back as they were written', () => {
-    const { request } = coordinationService.methods.write;
-    const read = request.decode(request.encode(write));
-    assert.deepEqual(
-      { ...read, operation: { ...read.operation, data: null } },
-      {
-        ...write,
-        operation: { ...write.operation, data: null },
-      },
-    );
-    assert.equal(read.operation.kind === 'set' && Buffer.from(read.operation.data).toString('hex'), '0102');
   });
 
   it('mean zero, empty and false by what is absent', () => {
-    const { request, response } = coordinationService.methods.read;
-    assert.deepEqual(request.decode(Buffer.alloc(0)), {
-      id: 0,
-      path: '',
-      consistency: 'LINEARIZABLE',
-      children: false,
+    assert.deepEqual(response.decode(Buffer.from('12021200', 'hex')), {
+      kind: 'refused',
+      sequence: 0,
+      refusal: { code: '', message: '', outcomeUnknown: false },
     });
-    const refused = response.decode(Buffer.from('2200', 'hex'));
-    assert.deepEqual(refused.outcome, { kind: 'refused', code: '', message: '', outcomeUnknown: false });
   });
 
   it('are malformed when a counter does not fit a safe integer', () => {
-    const tooLarge = Buffer.from('108080808080808010', 'hex');
-    assert.throws(() => coordinationService.methods.write.request.decode(tooLarge), refusedWith('MALFORMED'));
+    const tooLarge = Buffer.from('108080808080808010' + '1a021005', 'hex');
+    assert.throws(() => request.decode(tooLarge), refusedWith('MALFORMED'));
   });
 
   it('are malformed when they end early or a part is missing', () => {
-    const { methods } = coordinationService;
-    assert.throws(
-      () => methods.write.request.decode(Buffer.from('2a0a0a022f61', 'hex')),
-      refusedWith('MALFORMED'),
-    );
-    const doneWithoutStat = Buffer.from('12020801', 'hex');
-    assert.throws(() => methods.write.response.decode(doneWithoutStat), refusedWith('MALFORMED'));
+    assert.throws(() => request.decode(Buffer.from('1a0a1005', 'hex')), refusedWith('MALFORMED'));
+    const refusedWithoutRefusal = Buffer.from('12020801', 'hex');
+    assert.throws(() => response.decode(refusedWithoutRefusal), refusedWith('MALFORMED'));
   });
 
   it('are unsupported when a oneof holds nothing that this release knows', () => {
-    assert.throws(
-      () => coordinationService.methods.write.request.decode(Buffer.from('1001', 'hex')),
-      refusedWith('UNSUPPORTED'),
-    );
+    assert.throws(() => response.decode(Buffer.from('4801', 'hex')), refusedWith('UNSUPPORTED'));
   });
 
   it('above their limit are refused by name, at either side', () => {
-    const { request } = coordinationService.methods.write;
-    const operation = { kind: 'create', path: '/a', data: new Uint8Array((4 << 20) + 1) } as const;
-    assert.throws(() => request.encode({ ...write, operation }), refusedWith('TOO_LARGE'));
+    const long = { ...revive, session: 'x'.repeat((4 << 20) + 1) as SessionId };
+    assert.throws(() => request.encode(long), refusedWith('TOO_LARGE'));
     assert.throws(() => request.decode(Buffer.alloc((4 << 20) + 1)), refusedWith('TOO_LARGE'));
   });
 
   it('keep a false and an empty member of a oneof apart from an absent one', () => {
-    const { response } = operatorService.methods.events;
+    const events = operatorService.methods.events.response;
     const heartbeat = { index: 7, heartbeat: false };
-    assert.deepEqual(response.decode(response.encode(heartbeat)), heartbeat);
+    assert.deepEqual(events.decode(events.encode(heartbeat)), heartbeat);
     const removed = { index: 8, agent_removed: '' };
-    assert.deepEqual(response.decode(response.encode(removed)), removed);
+    assert.deepEqual(events.decode(events.encode(removed)), removed);
   });
 });
 

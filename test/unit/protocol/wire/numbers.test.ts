@@ -4,6 +4,7 @@ import { fileURLToPath } from 'node:url';
 import type { AnyDefinition } from '@grpc/proto-loader';
 import { protosDirectory } from '../../../../lib/protocol/wire/schema-files.js';
 import { describedSchemas } from '../../../support/described-schemas.js';
+import { REMOVED_FROM_WIRE } from '../../../support/removed-from-wire.js';
 
 interface FieldShape {
   readonly name: string;
@@ -75,6 +76,16 @@ describe('numbers on the wire', () => {
       .split('\n')
       .filter((line) => line !== '' && !now.has(line));
     assert.deepEqual(gone, [], 'these lines of test/unit/protocol/wire/golden/numbers.txt no longer hold');
+  });
+
+  it('of removed methods and fields are never used again', () => {
+    // A method's path, or a message with a field's number.
+    const slotOf = (line: string): string => line.replace(/^(\S+)(?: \S+ = (\d+))?.*/, '$1 $2');
+    const removed = new Set(REMOVED_FROM_WIRE.map(slotOf));
+    assert.deepEqual(
+      numbersOnTheWire().filter((line) => removed.has(slotOf(line))),
+      [],
+    );
   });
 
   it('are all listed, so that a new one is pinned from its first day', () => {

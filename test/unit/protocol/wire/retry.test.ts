@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { TepuiError, type ErrorCode } from '../../../../lib/base/primitives/index.js';
 import { refused, replyOf } from '../../../../lib/cluster/master/scheduler/replies.js';
+import { transactReply } from '../../../../lib/interfaces/api/grpc/znodes/transactions.js';
 import { grpcStatusOf } from '../../../../lib/protocol/net/status.js';
 import {
-  coordinationService,
   ownCodec,
   schedulerService,
   type api,
@@ -20,12 +20,8 @@ describe('the advice on retries in a refusal', () => {
 
   it('is in the reply to a write, and in the trailers of a failed call', () => {
     for (const [code, advice] of Object.entries(ADVICE)) {
-      const outcome = { kind: 'refused', code, message: '', outcomeUnknown: false } as const;
-      const bytes = coordinationService.methods.write.response.encode({ sequence: 1, outcome });
-      assert.equal(
-        ownCodec<{ refused: api.Refusal }>('tepui.v1.WriteReply').decode(bytes).refused.retry,
-        advice,
-      );
+      const answer = { kind: 'refused', code: code as ErrorCode, message: '', unknown: false } as const;
+      assert.equal(transactReply(1, { ...answer, operation: null }).refused?.retry, advice);
       const trailer = grpcStatusOf(new TepuiError(code as ErrorCode, '')).metadata.get('tepui-retry');
       assert.deepEqual(trailer, [advice.toLowerCase().replace('_', '-')]);
     }

@@ -4,9 +4,8 @@ import type {
   ZnodeServices,
 } from '../../../../cluster/coordination/index.js';
 import type { TreeGuard } from '../../../../cluster/master/access/index.js';
-import type { Handlers, ServerStream } from '../../../../protocol/net/index.js';
+import type { Handlers } from '../../../../protocol/net/index.js';
 import { retryAdviceOf, type api, type ZnodesMethods } from '../../../../protocol/wire/index.js';
-import { REQUESTS_IN_FLIGHT, StreamBacklog } from '../backlog.js';
 import { znodeCallerOf } from './caller.js';
 import { apiStat } from './stat.js';
 
@@ -45,7 +44,7 @@ export class StreamTransactions {
 export function transactionHandlers(
   znodes: ZnodeServices,
   guard: TreeGuard | undefined,
-): Pick<Handlers<ZnodesMethods>, 'transact' | 'transactStream'> {
+): Pick<Handlers<ZnodesMethods>, 'transact'> {
   return {
     transact: (request, caller) =>
       new Promise((resolve) => {
@@ -53,42 +52,7 @@ export function transactionHandlers(
           resolve(transactReply(request.sequence, answer)),
         );
       }),
-    transactStream: (stream) =>
-      serveTransactions(
-        stream,
-        znodes,
-        znodeCallerOf(stream.caller, guard),
-        (request) => request,
-        transactReply,
-      ),
   };
-}
-
-/** Serves a stream with one transaction in each request, and one reply for each. */
-export function serveTransactions<Request, Reply>(
-  stream: ServerStream<Request, Reply>,
-  znodes: ZnodeServices,
-  caller: ZnodeCaller,
-  toTransaction: (request: Request) => api.TransactRequest,
-  toReply: (sequence: number, answer: TransactionAnswer) => Reply,
-): void {
-  const transactions = new StreamTransactions(znodes, caller);
-  const backlog = new StreamBacklog(stream, REQUESTS_IN_FLIGHT);
-  const sent = (): void => backlog.sent();
-  stream.listen({
-    message(message) {
-      const request = toTransaction(message);
-      backlog.begin();
-      transactions.transact(request, (answer) =>
-        backlog.answer(() => stream.writeThen(toReply(request.sequence, answer), sent)),
-      );
-    },
-    ended: () => backlog.endWhenDone(),
-    closed() {
-      transactions.closed();
-      backlog.closed();
-    },
-  });
 }
 
 export function transactReply(sequence: number, answer: TransactionAnswer): api.TransactReply {

@@ -1,54 +1,9 @@
 import assert from 'node:assert/strict';
 import type { GrpcChannel } from '../../../../../lib/protocol/net/index.js';
-import { WATCH_CREDIT, znodesService, type Given, type api } from '../../../../../lib/protocol/wire/index.js';
-import { Received } from '../listener-world.js';
+import { WATCH_CREDIT } from '../../../../../lib/protocol/wire/index.js';
+import { Connection } from './connection.js';
 import { check, commit, contend, create, openSession, openZnodeSession, remove, set } from './requests.js';
 import { ZnodeCluster } from './znode-cluster.js';
-
-const { connect } = znodesService.methods;
-
-/** One stream, whose requests may also be given as bytes. */
-class Connection {
-  private readonly stream;
-  readonly received: Received<api.ZnodeReplies>;
-  private readonly session: string;
-  private sequence = 0;
-
-  constructor(client: GrpcChannel, session: string) {
-    const request = { encode: (bytes: Buffer) => bytes, decode: (bytes: Uint8Array) => Buffer.from(bytes) };
-    this.stream = client.open({ ...connect, request });
-    this.received = new Received(this.stream);
-    this.session = session;
-  }
-
-  send(...requests: (Given<api.ZnodeRequest> | Buffer)[]): void {
-    const encode = (one: Given<api.ZnodeRequest>) =>
-      connect.request.encode({ requests: [one as api.ZnodeRequest] });
-    this.stream.write(Buffer.concat(requests.map((one) => (Buffer.isBuffer(one) ? one : encode(one)))));
-  }
-
-  end(): Promise<string> {
-    this.stream.end();
-    return this.received.end();
-  }
-
-  numbered(operations: api.Operation[], key = ''): Given<api.TransactRequest> {
-    return {
-      session: this.session,
-      sequence: ++this.sequence,
-      transaction: { operations, znode_session: key },
-    };
-  }
-
-  repliesTo(id: number): api.ZnodeReply[] {
-    return this.received.messages.flatMap(({ replies }) => replies.filter((reply) => reply.id === id));
-  }
-
-  async reply(id: number, position = 0): Promise<api.ZnodeReply> {
-    await this.received.until(() => this.repliesTo(id).length > position);
-    return this.repliesTo(id)[position]!;
-  }
-}
 
 describe('Znodes.Connect', () => {
   let cluster: ZnodeCluster;

@@ -1,17 +1,13 @@
 import assert from 'node:assert/strict';
-import type { SessionId } from '../../../../../lib/base/primitives/index.js';
 import { HOST_LOCK } from '../../../../../lib/protocol/auth/index.js';
 import type { GrpcChannel } from '../../../../../lib/protocol/net/index.js';
 import {
   authService,
-  coordinationService,
   znodesService,
   type api,
-  type ReadReply,
-  type TreeOperation,
-  type WriteReply,
 } from '../../../../../lib/protocol/wire/index.js';
 import { Received } from '../listener-world.js';
+import { Connection } from './connection.js';
 import {
   attempt,
   check,
@@ -58,26 +54,6 @@ describe('the rights of gRPC clients in the tree', () => {
   });
 
   after(() => cluster.stop());
-
-  async function oldWrite(
-    client: GrpcChannel,
-    session: string,
-    sequence: number,
-    operation: TreeOperation,
-  ): Promise<WriteReply['outcome']> {
-    const stream = client.open(coordinationService.methods.write);
-    const received = new Received<WriteReply>(stream);
-    stream.write({ session: session as SessionId, sequence, acknowledgedBelow: 1, operation });
-    return (await received.count(1))[0]!.outcome;
-  }
-
-  async function oldRead(client: GrpcChannel, path: string): Promise<string> {
-    const stream = client.open(coordinationService.methods.read);
-    const received = new Received<ReadReply>(stream);
-    stream.write({ id: 1, path, consistency: 'LINEARIZABLE', children: false });
-    const { outcome } = (await received.count(1))[0]!;
-    return outcome.kind === 'node' ? 'read' : outcome.code;
-  }
 
   it("refuse a whole transaction for one operation on an excepted path or another team's", async () => {
     const { key } = await openZnodeSession(blue);
@@ -164,61 +140,14 @@ describe('the rights of gRPC clients in the tree', () => {
     assert.equal((await read(red, '/shared/digest', { acl: true })).acl[2]!.id, 'user:x');
   });
 
-  it('apply to Coordination.Read and Coordination.Write with the same identities', async () => {
-    const path = '/shared/old';
-    await commit(blue, [create(path, { acl: [OWN] })]);
-    assert.deepEqual([await oldRead(blue, path), await oldRead(red, path)], ['read', 'NO_AUTH']);
-    const operations: TreeOperation[] = [
-      { kind: 'set', path, data: DATA, expectedVersion: 0 },
-      { kind: 'create', path: `${path}/a`, data: DATA },
-      { kind: 'create', path: `${path}/`, data: DATA },
-      { kind: 'delete', path: `${path}/a`, expectedVersion: -1 },
-    ];
-    const outcomes = async (client: GrpcChannel): Promise<unknown[]> => {
-      const session = await openSession(client);
-      const all = [];
-      for (const [i, operation] of operations.entries())
-        all.push(await oldWrite(client, session, i + 1, operation));
-      return all.map((one) => (one.kind === 'done' ? one.stat.dataLength : one.code));
-    };
-    assert.deepEqual(await outcomes(red), ['NO_AUTH', 'NO_AUTH', 'BAD_PATH', 'NO_AUTH']);
-    assert.deepEqual(await outcomes(blue), [1, 1, 'BAD_PATH', 0]);
-  });
-
-  it('give a resent Write its first reply, whichever command a master has made of it', async () => {
-    const session = (await openSession(blue)) as SessionId;
-    const command = { kind: 'tree-create', path: '/blue/one', data: DATA } as const;
-    const proposal = { outcome: null };
-    cluster.group.command(
-      cluster.leader,
-      { kind: 'in-session', session, sequence: 1, acknowledgedBelow: 1, command },
-      proposal,
-    );
-    await cluster.group.until('the write is applied', () => proposal.outcome !== null);
-    await blue.call(znodesService.methods.transact, {
-      ...transaction([create('/blue/two')]),
-      session,
-      sequence: 2,
-    });
-    for (const [i, path] of ['/blue/one', '/blue/two'].entries()) {
-      const outcome = await oldWrite(blue, session, i + 1, { kind: 'create', path, data: DATA });
-      assert.equal(
-        outcome.kind === 'done' && outcome.stat.czxid,
-        cluster.state.tree.exists(path)!.czxid,
-        path,
-      );
-    }
-  });
-
   it('end with a revoked token, whose streams close and whose znode session then expires', async () => {
     const client = await team('leaver', '/shared');
     const { key } = await openZnodeSession(client, 20_000);
     const renewals = client.open(znodesService.methods.keepAlive);
-    const writes = client.open(znodesService.methods.transactStream);
-    const streams = [new Received<api.KeepAliveReply>(renewals), new Received<api.TransactReply>(writes)];
+    const writes = new Connection(client, await openSession(client));
+    const streams = [new Received<api.KeepAliveReply>(renewals), writes.received];
     renewals.write({ znode_session: key, id: 1 });
-    const request = transaction([create('/shared/leaver', { ephemeral: true })], key);
-    writes.write({ ...request, session: await openSession(client), sequence: 1 });
+    writes.transact(writes.numbered([create('/shared/leaver', { ephemeral: true })], key));
     for (const stream of streams) await stream.count(1);
     assert.notEqual(cluster.state.tree.exists('/shared/leaver'), null);
     await admin.call(authService.methods.revokeToken, { principal: 'leaver' } as api.RevokeTokenRequest);

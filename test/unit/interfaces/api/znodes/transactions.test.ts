@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import type { SessionId } from '../../../../../lib/base/primitives/index.js';
 import type { GrpcChannel } from '../../../../../lib/protocol/net/index.js';
 import { znodesService, type api } from '../../../../../lib/protocol/wire/index.js';
-import { Received } from '../listener-world.js';
+import { Connection } from './connection.js';
 import {
   attempt,
   check,
@@ -210,18 +210,15 @@ describe('Znodes.Transact', () => {
   });
 
   it("applies a stream's transactions in order, also when costly ones must wait", async () => {
-    const numbered = { session: await openSession(client), acknowledged_below: 1 };
-    const stream = client.open(methods.transactStream);
-    const received = new Received<api.TransactReply>(stream);
+    const stream = new Connection(client, await openSession(client));
     const deepest = `/order${'/d'.repeat(900)}`;
     for (let sequence = 1; sequence <= 20; sequence++) {
       const first = sequence % 2 === 1 ? [create(`${deepest}/${sequence}`, { parents: true })] : [];
-      stream.write({ ...transaction([...first, set('/order', '', sequence - 1)]), ...numbered, sequence });
+      stream.transact(stream.numbered([...first, set('/order', '', sequence - 1)]));
     }
-    stream.write(transaction([create('/unnumbered')]));
-    stream.end();
-    assert.equal(await received.end(), 'ended well');
-    const replies = received.messages.toSorted((a, b) => a.sequence - b.sequence);
+    stream.transact(transaction([create('/unnumbered')]));
+    assert.equal(await stream.end(), 'ended well');
+    const replies = await stream.transacted(21);
     assert.deepEqual(replies.map(outcome), ['INVALID_ARGUMENT', ...Array<string>(20).fill('committed')]);
   });
 });
@@ -237,11 +234,10 @@ describe('a transaction that is resent after its leader was lost', () => {
         transaction([create('/queue/n-', { sequential: true, parents: true }), contend('/lock')], key),
         transaction([check('/queue'), check('/later')]),
       ].map((request, i) => ({ ...request, session, sequence: i + 1 }));
-      const send = async (client: GrpcChannel): Promise<readonly api.TransactReply[]> => {
-        const stream = client.open(methods.transactStream);
-        const received = new Received<api.TransactReply>(stream);
-        for (const request of requests) stream.write(request);
-        return (await received.count(2)).toSorted((a, b) => a.sequence - b.sequence);
+      const send = (client: GrpcChannel): Promise<api.TransactReply[]> => {
+        const stream = new Connection(client, session);
+        stream.transact(...requests);
+        return stream.transacted(2);
       };
       const replies = await send(first);
       assert.deepEqual(replies.map(outcome), ['committed', 'NO_NODE at 1']);
@@ -259,35 +255,6 @@ describe('a transaction that is resent after its leader was lost', () => {
       );
     } finally {
       await cluster.stop();
-    }
-  });
-});
-
-describe('a write that a master of 0.5.0 has proposed as a plain command', () => {
-  let cluster: ZnodeCluster;
-
-  before(async () => void (cluster = await ZnodeCluster.start()));
-
-  after(() => cluster.stop());
-
-  it('gets its first result when it is resent', async () => {
-    const client = cluster.client();
-    const session = await openSession(client);
-    const data = Buffer.from('x');
-    const writes = [
-      [{ kind: 'tree-create', path: '/a', data }, create('/a', { data }), 1],
-      [{ kind: 'tree-delete', path: '/a', expectedVersion: -1 }, remove('/a'), undefined],
-    ] as const;
-    for (const [position, [command, operation, length]] of writes.entries()) {
-      const sequence = position + 1;
-      const numbered = { kind: 'in-session', session, sequence, acknowledgedBelow: 1, command };
-      await cluster.commit(numbered as never);
-      const request = { ...transaction([operation]), session, sequence, acknowledged_below: 1 };
-      const { committed } = await client.call(methods.transact, request);
-      assert.deepEqual(
-        committed?.results.map(({ stat }) => stat?.data_length),
-        [length],
-      );
     }
   });
 });

@@ -57,11 +57,11 @@ export class ZnodeCluster {
     this.isSecured = isSecured;
   }
 
-  /** With `secured`, the masters enforce policies. They lack the methods that `without` names. */
-  static async start({ size = 1, secured = false, without = [] as string[] } = {}): Promise<ZnodeCluster> {
+  /** With `secured`, the masters enforce policies. */
+  static async start({ size = 1, secured = false } = {}): Promise<ZnodeCluster> {
     const cluster = new ZnodeCluster(await Group.serving({ size }), secured);
     const { group } = cluster;
-    for (const process of group.alive) await cluster.startMaster(process, without);
+    for (const process of group.alive) await cluster.startMaster(process);
     await group.until('all masters know each other', () =>
       group.alive.every(({ member }) => member.allKnow(COMMAND_LEVEL)),
     );
@@ -144,7 +144,6 @@ export class ZnodeCluster {
 
   private async startMaster(
     { id, member: replica, clock, timers }: TestProcess,
-    without: string[],
   ): Promise<void> {
     const context = { replica, clock, timers, random: this.group.random.split() };
     const auth = { mode: this.isSecured ? 'enforce' : 'off', bootstrapToken: this.bootstrap.digest } as const;
@@ -164,13 +163,12 @@ export class ZnodeCluster {
       messageLimitBytes: CLIENT_MESSAGE_LIMIT_BYTES,
     });
     for (const served of [
-      serve(coordinationService, coordinationHandlers(coordination, znodes, guard)),
+      serve(coordinationService, coordinationHandlers(coordination)),
       serveZnodes(znodes, guard),
       serve(authService, authHandlers(master.authority, replica, clock)),
     ]) {
       const { service, handlers } = withAdmission(served, master.authority);
-      const methods = Object.entries(service.methods).filter(([name]) => !without.includes(name));
-      server.add({ ...service, methods: Object.fromEntries(methods) }, handlers);
+      server.add(service, handlers);
     }
     this.authorities.set(id, master.authority);
     master.start();
