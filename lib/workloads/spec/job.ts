@@ -43,10 +43,6 @@ const fields = z.strictObject({
       'Services that must be deployed before a run starts, and jobs, written as `job:NAME`, whose last run must have succeeded.',
     ),
   dependsOnStart,
-  oncePerApply: z
-    .boolean()
-    .default(false)
-    .describe('Has no effect: services that are applied together share one run by default.'),
   oncePerService: z
     .boolean()
     .default(false)

@@ -12,6 +12,7 @@ import { jobName, line, serviceName } from './fields.js';
 import { jobSchema, type JobSpec } from './job.js';
 import { serviceSchema, type ServiceSpec } from './service.js';
 import { withoutLaterDefaults } from './compat/defaults.js';
+import { withoutRemovedKeys } from './compat/removed-keys.js';
 import { toStoredForm } from './compat/volumes.js';
 import { volumeSchema } from './volume.js';
 import { defaultRole } from './default-roles.js';
@@ -43,7 +44,7 @@ export function checkSpec(value: unknown): CheckedSpec {
   const kind = (isRecord(value) ? value['kind'] : undefined) ?? 'service';
   if (kind !== 'service' && kind !== 'job' && kind !== 'volume')
     return { problems: [{ path: ['kind'], text: 'must be service, job or volume' }] };
-  const result = SCHEMAS[kind].safeParse(value, PLAIN_ISSUES);
+  const result = SCHEMAS[kind].safeParse(isRecord(value) ? withoutRemovedKeys(value) : value, PLAIN_ISSUES);
   if (!result.success)
     return {
       problems: problemsOf(result.error.issues.slice(0, MAX_ISSUES), shapeOfKind(kind)).map(withRoutesAdvice),

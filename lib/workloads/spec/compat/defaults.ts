@@ -1,6 +1,7 @@
 // Adds and removes the defaults of "later keys", which specs gained after the first release. It validates nothing.
 import { isDeepStrictEqual } from 'node:util';
 import { LATER_KEYS, type LaterKey } from './later-keys.js';
+import { withoutRemovedKeys } from './removed-keys.js';
 
 type Section = Readonly<Record<string, unknown>>;
 
@@ -80,9 +81,12 @@ function keysFor({ kind = 'service' }: Kinded, keys: readonly LaterKey[]): Later
   return keys.filter((key) => key.kind === kind);
 }
 
-/** Fills in the defaults of keys added since the first release, which a stored spec omits. Unknown keys are kept. */
+/**
+ * Fills in the defaults of keys added since the first release, which a stored spec omits. Removed keys are dropped, and
+ * unknown ones are kept.
+ */
 export function withLaterDefaults<T extends Kinded>(spec: T, keys = LATER_KEYS): T {
-  return filled(spec, treeFor(spec, keys)) as T;
+  return filled(withoutRemovedKeys(spec), treeFor(spec, keys)) as T;
 }
 
 /**

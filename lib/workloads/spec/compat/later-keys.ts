@@ -101,7 +101,6 @@ export const LATER_KEYS: readonly LaterKey[] = [
   { kind: 'service', path: ['imageCheck', 'grace'] },
   { kind: 'service', path: ['imageCheck', 'failures'] },
   { kind: 'job', path: ['dependsOn'] },
-  { kind: 'job', path: ['oncePerApply'], default: false },
   { kind: 'job', path: ['startChildrenOnFailure'], default: false },
   { kind: 'service', path: ['health', 'portNumber'] },
   { kind: 'service', path: ['sidecars', '*', 'health', 'portNumber'] },

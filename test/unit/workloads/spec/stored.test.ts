@@ -16,6 +16,7 @@ import {
   withoutLaterDefaults,
   type Spec,
 } from '../../../../lib/workloads/spec/index.js';
+import { loadText } from '../../../../lib/workloads/spec-files/read/index.js';
 import { jobSchema } from '../../../../lib/workloads/spec/job.js';
 import { serviceSchema } from '../../../../lib/workloads/spec/service.js';
 import { LATER_KEYS, type LaterKey } from '../../../../lib/workloads/spec/compat/later-keys.js';
@@ -93,6 +94,23 @@ describe('a record that 5dbb4db2 wrote', () => {
       assert.deepEqual(Buffer.from(encodeRecord(record)), bytes);
     });
   }
+});
+
+describe('the removed key oncePerApply', () => {
+  const job = parseSpec({ kind: 'job', name: 'migrate', command: 'true' });
+  const old = { ...withoutLaterDefaults(job), oncePerApply: true };
+
+  it('is dropped from a stored job, so that an unchanged file changes nothing', () => {
+    const { spec } = decodeRecord(encodeRecord({ spec: old, grant: UNRESTRICTED })) as { spec: Spec };
+    assert.equal(encodeSpec(spec), encodeSpec(job));
+    assert.deepEqual(decodeSpec(JSON.stringify(old)), job);
+  });
+
+  it('is dropped from what a CLI of 0.6.0 sends, and from a file', () => {
+    assert.deepEqual(parseSpec(JSON.stringify(old)), job);
+    const file = 'kind: job\nname: migrate\ncommand: "true"\noncePerApply: true\n';
+    assert.deepEqual(loadText('job.yaml', file)[0]!.spec, job);
+  });
 });
 
 describe('later keys', () => {

@@ -47,9 +47,6 @@ function mapJob(frame: ComposeFrame, workload: ComposeWorkload): void {
   const { condition, attempts, delay, at } = restartOf(workload);
   if (instances === 0) draft.set('manual', true, workload.at);
   else if (instances !== 'per-agent') draft.set('count', instances, workload.at);
-  // A leader of release 0.5.0 needs `oncePerApply` to let services share one run. Dropping the key would also give each
-  // stored job a new version, although its file is unchanged.
-  draft.set('oncePerApply', true, workload.at);
   if (!['', 'no', 'none'].includes(condition)) {
     draft.set('retries', attempts || USUAL_RETRIES, at);
     draft.set('retryDelay', delay ?? RETRY_SECONDS, at);

@@ -147,7 +147,7 @@ describe('a Compose project as specs', () => {
         'gone: {image: app, profiles: [other]}',
       ].join('\n'),
     );
-    assertHas(job('z-init'), { dependsOn: ['shop/db'], retries: 4, oncePerApply: true });
+    assertHas(job('z-init'), { dependsOn: ['shop/db'], retries: 4 });
     assertHas(job('migrate'), { dependsOn: ['job:shop/z-init'], retries: 0 });
     assert.deepEqual(service('web').dependsOn, ['shop/db', 'job:shop/z-init', 'job:shop/migrate']);
   });
