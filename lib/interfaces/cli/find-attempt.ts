@@ -7,8 +7,8 @@ import type { TaskFlags } from './find-task.js';
 export type ReadableTask = Pick<TaskSummary, 'frameworkId' | 'id' | 'name' | 'agentId' | 'state' | 'message'>;
 
 const UNLISTED: readonly string[] = ['UNKNOWN_TASK', 'UNKNOWN_FRAMEWORK'];
-/** The last two come from the masters of release 0.5.0, and to a caller without any policy. */
-const NO_ATTEMPT: readonly string[] = ['UNKNOWN_TASK', 'UNSUPPORTED', 'PERMISSION_DENIED'];
+/** A caller without any policy gets PERMISSION_DENIED. */
+const NO_ATTEMPT: readonly string[] = ['UNKNOWN_TASK', 'PERMISSION_DENIED'];
 
 /**
  * Handles the failure to find a task in the masters' list, which has only each framework's latest tasks. The attempt of a

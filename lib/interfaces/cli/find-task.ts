@@ -19,7 +19,6 @@ export interface TaskFlags extends ClientFlags {
 
 const MAX_LISTED = 5;
 const NO_SERVICE: readonly string[] = ['UNKNOWN_SERVICE', 'PERMISSION_DENIED', 'INVALID_ARGUMENT'];
-const ABSENT: readonly string[] = [...NO_SERVICE, 'UNSUPPORTED'];
 
 export const FRAMEWORK_FLAG = [
   '--framework <framework>',
@@ -112,7 +111,7 @@ export async function isTaskMeant(
 }
 
 function ignoreAbsence(error: unknown): undefined {
-  if (!(error instanceof TepuiError && ABSENT.includes(error.code))) throw error;
+  if (!(error instanceof TepuiError && NO_SERVICE.includes(error.code))) throw error;
 }
 
 /** A framework chooses the names and ids of its tasks. It must not get the input that is meant for another role's service or job. */

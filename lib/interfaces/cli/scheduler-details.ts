@@ -62,7 +62,7 @@ export function schedulerFields({ id, state, replicas, progress }: SchedulerSumm
   })
     .map(([phase, tasks]) => `${count(tasks)} ${phase}`)
     .join(', ');
-  // A scheduler of release 0.5.0 has no id, and its replicas launch its tasks.
+  // A scheduler that is kept in znodes has no id, and its replicas launch its tasks.
   if (state === 'idle' && id === '')
     return {
       activeReplica: 'none, so no task is launched until the program is started again',

@@ -61,20 +61,6 @@ export async function findDestination(
   return ownRegistry(operator, own.address, name.slice(address.length));
 }
 
-/** Resolves with the registry's login, if the caller may have it. Masters of release 0.5.0 give it to all who may push. */
-async function openRepository(
-  operator: Operator,
-  request: api.OpenRepositoryRequest,
-): Promise<api.RegistryLogin | undefined> {
-  const { methods } = registriesService;
-  try {
-    return (await operator.invoke(methods.openRepository, request)).login;
-  } catch (error) {
-    if (!(error instanceof TepuiError) || error.code !== 'UNSUPPORTED') throw error;
-    return operator.invoke(methods.getRegistryLogin, { address: request.address });
-  }
-}
-
 /** Its password stays in this process. */
 function ownRegistry(operator: Operator, address: string, prefix: string): Destination {
   const name = address + prefix;
@@ -86,7 +72,7 @@ function ownRegistry(operator: Operator, address: string, prefix: string): Desti
     async use({ repository, role, claim }, work) {
       const target = { address, repository: `${prefix}/${repository}`.slice(1), role };
       const run = (client: RepositoryClient) => work(ownRepository(`${name}/${repository}`, client));
-      const login = await openRepository(operator, { ...target, claim });
+      const { login } = await operator.invoke(registriesService.methods.openRepository, { ...target, claim });
       if (login === undefined) return run(new RelayedClient(operator, target));
       route ??= new RegistryRoute(operator, login);
       return route.use(target.repository, run);

@@ -1,7 +1,6 @@
 /** Stores a service's builds under their names, and finds them again. */
 import { TepuiError } from '../../../base/primitives/index.js';
 import type { BuildNeed } from '../../../workloads/spec-files/read/index.js';
-import { findUnnamedPush } from '../compat/unnamed-pushes.js';
 import type { Builder } from './builder.js';
 import type { ImageRepository } from './destination.js';
 import { LATEST, LATEST_NAMED, registryTag } from './tags.js';
@@ -10,8 +9,6 @@ export interface Push {
   /** Where the next apply finds it. */
   readonly tag: string;
   readonly digest: string;
-  /** Why it may not be the build that the file means. */
-  readonly doubt?: string;
 }
 
 export async function findTag(repository: ImageRepository, tag: string): Promise<Push | null> {
@@ -20,12 +17,11 @@ export async function findTag(repository: ImageRepository, tag: string): Promise
 }
 
 /** The build that has the name in the service's `image`.  */
-export async function findPush(
+export function findPush(
   repository: ImageRepository,
   { image, names: [name = ''] }: BuildNeed,
 ): Promise<Push | null> {
-  if (image === undefined) return findTag(repository, LATEST);
-  return (await findTag(repository, registryTag(name))) ?? findUnnamedPush(repository, image, name);
+  return findTag(repository, image === undefined ? LATEST : registryTag(name));
 }
 
 /**
@@ -33,9 +29,7 @@ export async function findPush(
  * the tag is written each time.
  */
 export async function recordUse(repository: ImageRepository, push: Push, isOwn: boolean): Promise<void> {
-  if (push.tag === LATEST || (!isOwn && push.doubt === undefined)) return;
-  if (isOwn || (await repository.find(push.tag)) !== push.digest)
-    await repository.setTag(push.tag, push.digest);
+  if (isOwn && push.tag !== LATEST) await repository.setTag(push.tag, push.digest);
 }
 
 /** Resolves with the digest. */

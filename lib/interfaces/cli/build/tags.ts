@@ -4,7 +4,7 @@ import { imageReferenceOf } from '../../../base/primitives/index.js';
 
 /** The last push. */
 export const LATEST = 'latest';
-/** The last push that also got the tags of its names. If `LATEST` differs, release 0.3.0 pushed that. */
+/** The last push too. Without this tag, the CLI of 0.6.0 would take `LATEST` for the build of any name. */
 export const LATEST_NAMED = 'tepui-latest';
 
 /**
@@ -24,6 +24,6 @@ export function builtNames(name: string, tags: readonly string[]): string[] {
     .sort((a, b) => a.localeCompare(b, 'en', { numeric: true }));
 }
 
-export function shortHash(text: string): string {
+function shortHash(text: string): string {
   return createHash('sha256').update(text).digest('hex').slice(0, 8);
 }

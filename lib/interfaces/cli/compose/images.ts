@@ -12,7 +12,6 @@ import { withArgumentsInCacheKeys } from '../build/dockerfile.js';
 import { buildOrder } from '../build/order.js';
 import { findPush, findTag, ifPossible, pushBuild, recordUse, type Push } from '../build/pushes.js';
 import { LATEST, registryTag } from '../build/tags.js';
-import { printable } from '../table.js';
 import { buildsOf } from './builds-of.js';
 import { describeOtherBuilds } from './other-builds.js';
 import type { ComposeFindings, StepRun } from './steps.js';
@@ -83,7 +82,7 @@ async function findImages(
 
 /** As in Compose, a service that also has `image` can do without a build. */
 async function lastImages(run: StepRun, destination: Destination | null): Promise<ComposeFindings> {
-  const { project, context } = run;
+  const { project } = run;
   const { builds } = project.needs;
   const found = destination === null ? [] : await findImages(run, destination);
   const pushed = imagesByKey(found);
@@ -103,19 +102,12 @@ async function lastImages(run: StepRun, destination: Destination | null): Promis
       path: need.at,
       text: `was never built, so ${need.image} is pulled; --build builds it${await describeOtherBuilds(run, destination, need)}`,
     });
-  for (const { need, image, doubt } of found) {
-    if (doubt === undefined) continue;
-    const note = { path: need.at, text: doubt };
-    // --strict does not count it while the image stays, so an upgrade fails no pipeline.
-    if (project.answers.deployed?.get(need.name)?.image !== image) notes.push(note);
-    else context.io.err(`tepui: warning: ${printable(composeLines(project.source, [note])[0]!)}\n`);
-  }
   return {
     answers: { images: { ...pushed, ...Object.fromEntries(unbuilt.map(({ key, image }) => [key, image!])) } },
     warnings: composeLines(project.source, notes),
     // A diff shows only digests.
     notes: found
-      .filter(({ need, key, doubt }) => key === need.key && need.image !== undefined && doubt === undefined)
+      .filter(({ need, key }) => key === need.key && need.image !== undefined)
       .filter(({ need, image }) => project.answers.deployed?.get(need.name)?.image !== image)
       .map(({ need, digest }) => `${need.name}: the build of ${need.image} is ${digest}`),
   };

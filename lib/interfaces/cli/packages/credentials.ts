@@ -19,12 +19,8 @@ export async function createSecret(operator: Operator, name: string, text: strin
   try {
     await operator.invoke(secrets.createSecret, { name, value: Buffer.from(text) });
   } catch (error) {
-    const code = error instanceof TepuiError ? error.code : null;
-    if (code === 'SECRET_EXISTS') return false;
-    // A master of 0.5.0 lacks the method.
-    if (code !== 'UNSUPPORTED') throw error;
-    if ((await storedSecrets(operator)).has(name)) return false;
-    await storeSecret(operator, name, text);
+    if (error instanceof TepuiError && error.code === 'SECRET_EXISTS') return false;
+    throw error;
   }
   return true;
 }

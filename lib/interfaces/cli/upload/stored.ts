@@ -57,11 +57,9 @@ async function storeDirectory(
   try {
     return await client.upload(directory, { signal, onListed, gitIgnored: context.flags.gitIgnored });
   } catch (cause) {
-    const isTooLarge =
-      cause instanceof TepuiError && ['TOO_LARGE', 'FILES_FULL', 'UNSUPPORTED'].includes(cause.code);
+    const isTooLarge = cause instanceof TepuiError && ['TOO_LARGE', 'FILES_FULL'].includes(cause.code);
     if (!isTooLarge || listed === undefined) throw cause;
-    const need = cause.code === 'UNSUPPORTED' ? 'A directory this large needs all masters upgraded. ' : '';
-    throw new TepuiError(cause.code, printable(`${cause.message}. ${need}${shrinkingAdvice(listed)}`), {
+    throw new TepuiError(cause.code, printable(`${cause.message}. ${shrinkingAdvice(listed)}`), {
       cause,
     });
   } finally {

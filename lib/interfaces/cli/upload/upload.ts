@@ -21,7 +21,7 @@ const TIMEOUT_MS = 30_000;
 
 /**
  * Sends a directory for tasks, and calls `use` with the URI that names it. Only a directory that is too large for the
- * replicated state goes to the store of files, which masters and agents of release 0.5.0 lack.
+ * replicated state goes to the store of files.
  */
 export function withTaskUpload(
   context: Context<ClientFlags & UploadFlags>,

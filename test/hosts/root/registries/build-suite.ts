@@ -191,32 +191,6 @@ describe("apply --build, with CI's token and the registry's port closed", () => 
     }
   });
 
-  const warning = /warning: .*0\.3\.0 pushed as `latest`/;
-
-  /** Returns the flag that names the registry. */
-  function pushAsOldRelease(registry: string, project: string): string {
-    const address = registry === 'own' ? own.address : REGISTRY;
-    const old = other.push('old', '--config.env=BUILT=old', '--config.cmd=sleep', '--config.cmd=9999');
-    const latest = `docker://${address}/${project}/app:latest`;
-    runTool('skopeo', ['copy', '-q', '--dest-tls-verify=false', `docker://${old}`, latest]);
-    writeProject(project, { app: TAGGED });
-    return `--registry=${address}`;
-  }
-
-  for (const name of ['own', 'foreign'])
-    it(`finds what 0.3.0 pushed as latest to the ${name} registry, also after a later build`, async () => {
-      const flag = pushAsOldRelease(name, name);
-      assert.match(await apply(name, '1', flag), warning);
-      assert.match(await apply(name, '1', flag, '--strict'), /unchanged/);
-      await apply(name, '2', flag, '--build');
-      assert.doesNotMatch(await apply(name, '2', flag), warning);
-      assert.equal(await builtOf(`${name}/app`), '2');
-      const mistyped = await apply(name, '22', flag, '--dry-run');
-      assert.match(mistyped, /never built, so app:22 is pulled/);
-      assert.match(await apply(name, '1', flag), warning);
-      assert.equal(await builtOf(`${name}/app`), 'old');
-    });
-
   it("pushes a layer that is larger than a master's largest request", async () => {
     writeProject('large', { app: { build: '.' } });
     cluster.write('large/Dockerfile', `${DOCKERFILE}COPY data /data\n`);
