@@ -1,4 +1,4 @@
-// Lists the schedulers that are still in release 0.5.0's format, and checks who may remove them.
+// Lists the schedulers that are kept in znodes, and checks who may remove them.
 import { orElse, type FrameworkId } from '../../../base/primitives/index.js';
 import { checkFramework, seesFramework } from '../../../cluster/master/index.js';
 import type { StateMachine } from '../../../consensus/state/index.js';
@@ -14,7 +14,7 @@ import {
   type ZnodeScheduler,
 } from './stored.js';
 
-/** Yields the visible schedulers of release 0.5.0, and null for each other znode, so that the work can be sliced. */
+/** Yields the visible schedulers in znodes, and null for each other znode, so that the work can be sliced. */
 export function* listZnodeSchedulers(
   state: StateMachine,
   access: Access,

@@ -1,19 +1,12 @@
-// The call OpenScheduler, with which the clients of release 0.5.0 keep a scheduler in znodes.
+// The call OpenScheduler, which keeps a framework's id in a znode, in the format of release 0.5.0's schedulers.
 import { TepuiError, randomHex, type Random } from '../../../base/primitives/index.js';
-import {
-  OPEN_ACL,
-  type StateMachine,
-  type TransactionOp,
-  type TreeView,
-} from '../../../consensus/state/index.js';
+import type { StateMachine, TransactionOp, TreeView } from '../../../consensus/state/index.js';
 import { schedulerPathOf } from '../../../protocol/auth/index.js';
-import { TASK_DIRECTORIES, schedulerHeadCodec, type api } from '../../../protocol/wire/index.js';
+import { schedulerHeadCodec, type api } from '../../../protocol/wire/index.js';
 import { checkNewScheduler } from '../api/create.js';
 import { headKey, readHead, wasTornDown } from '../records.js';
+import { createZnodeOp } from '../znodes.js';
 import { frameworkOf, readZnodeScheduler, updateHead } from './stored.js';
-
-const CHILDREN = ['status', 'data', 'tasks', ...TASK_DIRECTORIES];
-const PERSISTENT = { acl: OPEN_ACL, mode: 'persistent', ttlMs: 0 } as const;
 
 /**
  * Returns the reply to OpenScheduler, or the operations that must be committed before there is one. Throws a TepuiError
@@ -29,7 +22,7 @@ export function planOpen(
   if (readHead(state, headKey(name, path)) !== null)
     throw new TepuiError(
       'UNSUPPORTED',
-      `the masters run the queue of scheduler ${name}; upgrade this program's Tepui client`,
+      `the masters run the queue of scheduler ${name}; open it with a client's Scheduler, or use another name`,
     );
   const stored = readZnodeScheduler(state.tree, path);
   if (czxid !== 0 && (stored?.stat.czxid !== czxid || stored.head.removing))
@@ -38,7 +31,7 @@ export function planOpen(
   const { head, stat } = stored;
   if (head.removing)
     throw new TepuiError('OVERLOADED', `an earlier scheduler ${name} is still being removed`);
-  const repairs = head.finished ? [] : missingChildren(state.tree, path);
+  const repairs = head.finished ? [] : missingData(state.tree, path);
   if (repairs.length > 0)
     return [{ op: 'check-czxid', path, czxid: stat.czxid, version: stat.version }, ...repairs];
   if (head.finished || !wasTornDown(frameworkOf(state, stored)))
@@ -65,16 +58,12 @@ function creation(
   });
   const container = tree.exists(path);
   return [
-    container === null
-      ? { op: 'create-with-parents', path, data, fromDepth: 1, ...PERSISTENT }
-      : { op: 'set', path, data, version: container.version },
-    ...missingChildren(tree, path),
+    container === null ? createZnodeOp(path, data) : { op: 'set', path, data, version: container.version },
+    ...missingData(tree, path),
   ];
 }
 
-/** Returns the operations that recreate a scheduler's deleted child znodes, which a replica needs to launch or finish. */
-function missingChildren(tree: TreeView, head: string): TransactionOp[] {
-  return CHILDREN.map((child) => `${head}/${child}`)
-    .filter((path) => tree.exists(path) === null)
-    .map((path) => ({ op: 'create', path, data: new Uint8Array(0), ...PERSISTENT }));
+/** Returns the operation that creates the znode for the program's own data, unless that znode exists. */
+function missingData(tree: TreeView, path: string): TransactionOp[] {
+  return tree.exists(`${path}/data`) === null ? [createZnodeOp(`${path}/data`)] : [];
 }

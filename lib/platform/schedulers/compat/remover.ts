@@ -27,7 +27,7 @@ export interface SchedulerRemoverPorts {
   readonly logger: Logger;
 }
 
-/** The leader's loop that removes the schedulers of release 0.5.0 which are marked for removal, or whose retention has passed. */
+/** The leader's loop that removes the schedulers in znodes which are marked for removal, or whose retention has passed. */
 export class SchedulerRemover {
   private readonly ports: SchedulerRemoverPorts;
   private readonly timer: LeaderTimer;

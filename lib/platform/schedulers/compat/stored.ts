@@ -1,4 +1,4 @@
-// Reads the znodes in which release 0.5.0 keeps a scheduler. Its principal may have written anything into them.
+// Reads a scheduler that release 0.5.0 or OpenScheduler has put into znodes. Its principal may have written anything into them.
 import { TEAM_SHARES, type FrameworkId } from '../../../base/primitives/index.js';
 import type {
   FrameworkView,
@@ -21,7 +21,7 @@ export interface ZnodeScheduler {
   readonly head: api.SchedulerHead;
 }
 
-/** Returns the scheduler of release 0.5.0 whose main znode is at `path`, or null if that znode is missing or invalid. */
+/** Returns the scheduler whose main znode is at `path`, or null if that znode is missing or invalid. */
 export function readZnodeScheduler(tree: TreeView, path: string): ZnodeScheduler | null {
   const names = parseSchedulerPath(path);
   const znode = names === null ? null : tree.peek(path);

@@ -1503,7 +1503,7 @@ type SchedulerSummary struct {
 	Progress *SchedulerProgress `protobuf:"bytes,8,opt,name=progress,proto3" json:"progress,omitempty"`
 	// When the leader will remove a finished scheduler, in ms since the Unix epoch, or 0 for never.
 	ExpiresMs uint64 `protobuf:"varint,9,opt,name=expires_ms,json=expiresMs,proto3" json:"expires_ms,omitempty"`
-	// For `SchedulerName.id`. Empty for a scheduler of release 0.5.0 that has not been adopted.
+	// For `SchedulerName.id`. Empty for a scheduler of OpenScheduler, or one of release 0.5.0 that has not been adopted.
 	Id string `protobuf:"bytes,10,opt,name=id,proto3" json:"id,omitempty"`
 	// The team whose members share the scheduler, or empty.
 	Team          string             `protobuf:"bytes,11,opt,name=team,proto3" json:"team,omitempty"`
@@ -1742,8 +1742,9 @@ func (x *RemoveSchedulerReply) GetIndex() uint64 {
 	return 0
 }
 
-// The data of the znode at the `path` of a scheduler of release 0.5.0. Below it, `status` holds a SchedulerProgress, and
-// `tasks/D/HASH` a TaskRecord. HASH is the first 32 hexadecimal digits of the SHA-256 of the task's id, and D is their first.
+// The data of the znode at the `path` of a scheduler of OpenScheduler or of release 0.5.0. Below the latter, `status` holds a
+// SchedulerProgress, and `tasks/D/HASH` a TaskRecord. HASH is the first 32 hexadecimal digits of the SHA-256 of the task's
+// id, and D is their first.
 type SchedulerHead struct {
 	state       protoimpl.MessageState `protogen:"open.v1"`
 	FrameworkId string                 `protobuf:"bytes,1,opt,name=framework_id,json=frameworkId,proto3" json:"framework_id,omitempty"`

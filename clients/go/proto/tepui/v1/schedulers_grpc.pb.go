@@ -50,7 +50,6 @@ type SchedulersClient interface {
 	//
 	// The stream ends for good with FRAMEWORK_REMOVED if the scheduler or its framework was removed, with RESTORED if a
 	// restore has taken back what the client may have seen, and with FENCED if another replica has become the active one.
-	// It is refused with UNSUPPORTED while a master of release 0.5.0 is a member.
 	Attach(ctx context.Context, opts ...grpc.CallOption) (grpc.BidiStreamingClient[AttachRequest, AttachReply], error)
 	// Takes steps without a stream, for small clients. It waits for no result.
 	UpdateScheduler(ctx context.Context, in *UpdateSchedulerRequest, opts ...grpc.CallOption) (*UpdateSchedulerReply, error)
@@ -61,9 +60,9 @@ type SchedulersClient interface {
 	// Starts to remove a scheduler. The leader then deposes its replicas, kills its tasks, removes its framework and
 	// deletes its results and znodes. A scheduler that is started with the same name afterwards runs all of its tasks again.
 	RemoveScheduler(ctx context.Context, in *RemoveSchedulerRequest, opts ...grpc.CallOption) (*RemoveSchedulerReply, error)
-	// For the clients of release 0.5.0, whose replicas run the tasks themselves and keep a TaskRecord for each in a znode.
-	// It returns the caller's scheduler with this name, and creates it if there is none. It is refused with UNSUPPORTED once
-	// a replica of this release has adopted the scheduler.
+	// For a framework that places its own tasks. Returns the caller's scheduler with this name, and creates it if there is
+	// none. Such a scheduler has no queue: it keeps a framework id, and znodes for an election and the program's data. It is
+	// refused with UNSUPPORTED if the masters run a queue of that name.
 	OpenScheduler(ctx context.Context, in *OpenSchedulerRequest, opts ...grpc.CallOption) (*OpenSchedulerReply, error)
 }
 
@@ -161,7 +160,6 @@ type SchedulersServer interface {
 	//
 	// The stream ends for good with FRAMEWORK_REMOVED if the scheduler or its framework was removed, with RESTORED if a
 	// restore has taken back what the client may have seen, and with FENCED if another replica has become the active one.
-	// It is refused with UNSUPPORTED while a master of release 0.5.0 is a member.
 	Attach(grpc.BidiStreamingServer[AttachRequest, AttachReply]) error
 	// Takes steps without a stream, for small clients. It waits for no result.
 	UpdateScheduler(context.Context, *UpdateSchedulerRequest) (*UpdateSchedulerReply, error)
@@ -172,9 +170,9 @@ type SchedulersServer interface {
 	// Starts to remove a scheduler. The leader then deposes its replicas, kills its tasks, removes its framework and
 	// deletes its results and znodes. A scheduler that is started with the same name afterwards runs all of its tasks again.
 	RemoveScheduler(context.Context, *RemoveSchedulerRequest) (*RemoveSchedulerReply, error)
-	// For the clients of release 0.5.0, whose replicas run the tasks themselves and keep a TaskRecord for each in a znode.
-	// It returns the caller's scheduler with this name, and creates it if there is none. It is refused with UNSUPPORTED once
-	// a replica of this release has adopted the scheduler.
+	// For a framework that places its own tasks. Returns the caller's scheduler with this name, and creates it if there is
+	// none. Such a scheduler has no queue: it keeps a framework id, and znodes for an election and the program's data. It is
+	// refused with UNSUPPORTED if the masters run a queue of that name.
 	OpenScheduler(context.Context, *OpenSchedulerRequest) (*OpenSchedulerReply, error)
 	mustEmbedUnimplementedSchedulersServer()
 }

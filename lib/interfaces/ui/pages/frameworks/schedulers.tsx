@@ -35,7 +35,7 @@ export function SchedulerCard({ scheduler, isOwnPage = false }: Props & { isOwnP
   return (
     <Card title="Scheduler" aside={<RemoveScheduler scheduler={scheduler} />}>
       {state === 'paused' && <p class="muted">No task is launched until a program starts or submits.</p>}
-      {/* A scheduler of release 0.5.0 has no id, and its replicas launch its tasks. */}
+      {/* A scheduler that is kept in znodes has no id, and its replicas launch its tasks. */}
       {state === 'idle' && id === '' && (
         <p class="muted">
           No replica runs, so no task is launched until the program is started again. The counts are those of

@@ -46,7 +46,7 @@ function headOf(frameworkId: string, more: Partial<api.SchedulerHead> = {}): Uin
   });
 }
 
-describe('the znodes of a scheduler of release 0.5.0', () => {
+describe('a scheduler that is kept in znodes', () => {
   let rig: SchedulerRig;
 
   beforeEach(() => {
@@ -80,6 +80,23 @@ describe('the znodes of a scheduler of release 0.5.0', () => {
     assert.equal(statusOf(id.value), 'connected');
     return { id: id.value, path };
   }
+
+  it("keeps its framework's id for a program that opens it again, and has a znode for the program's data", async () => {
+    const [first, second] = [await open(BLUE), await open(BLUE)];
+    assert.deepEqual(second, first);
+    assert.deepEqual(rig.stateMachine.tree.children(first.path), ['data']);
+  });
+
+  it('is listed with the counts that release 0.5.0 stored, and removed when its retention ends', async () => {
+    const path = schedulerPathOf('blue', 's');
+    rig.put(path, headOf('f', { finished: true, retention_ms: 30_000 }));
+    rig.put(`${path}/status`, schedulerProgressCodec.encode({ succeeded: 7 } as api.SchedulerProgress));
+    await rig.pass(29_000);
+    const [{ state, progress }] = (await list(BLUE)).items as [api.SchedulerSummary];
+    assert.deepEqual([state, progress!.succeeded], ['finished', 7]);
+    await rig.pass(2_000);
+    assert.ok(!rig.has(path));
+  });
 
   it("lists a principal's schedulers only to it, and to whoever may read every framework", async () => {
     const { id } = await subscribed(BLUE);
