@@ -4,14 +4,13 @@
 // single caller uses all in turn, so that it does not matter which server leads. Any error ends the program.
 import path from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { cached, runTool } from '../../../chaos/software/cache.js';
+import { runTool } from '../../../chaos/software/cache.js';
 import { GO_LOAD_MODULE, goEnv } from '../../../test/compat/clients/conformance/go-tools.js';
 import { PYTHON_CLIENT, toolsPython } from '../../../test/compat/clients/conformance/python-tools.js';
-import { extractRelease } from '../../../test/compat/upgrade/release.js';
 import { Program } from '../../../test/support/program.js';
 import { MOST_CALLERS, type Load } from './rows.js';
 
-export const CLIENTS = ['go', 'typescript', 'python', 'python-0.5.0'] as const;
+export const CLIENTS = ['go', 'typescript', 'python'] as const;
 export type ClientName = (typeof CLIENTS)[number];
 /** One of Tepui's clients, or etcd's Go client. */
 export type SideName = ClientName | 'etcd';
@@ -37,11 +36,11 @@ export function loadCommand(side: SideName): LoadCommand {
         args: [fileURLToPath(new URL('typescript-main.js', import.meta.url))],
       };
     case 'python':
-      return pythonCommand(PYTHON_CLIENT);
-    case 'python-0.5.0': {
-      const release = cached(side, (directory) => extractRelease('0.5.0', directory, 'clients/python'));
-      return pythonCommand(path.join(release, 'clients/python'));
-    }
+      return {
+        file: toolsPython(),
+        args: ['-B', 'bench/coordination/loads/load.py'],
+        env: { PYTHONPATH: PYTHON_CLIENT },
+      };
   }
 }
 
@@ -49,10 +48,6 @@ function goCommand(system: string): LoadCommand {
   const file = path.resolve('.tepui/bench/go-load');
   runTool('go', ['-C', GO_LOAD_MODULE, 'build', '-buildvcs=false', '-o', file, '.'], goEnv());
   return { file, args: [system] };
-}
-
-function pythonCommand(PYTHONPATH: string): LoadCommand {
-  return { file: toolsPython(), args: ['-B', 'bench/coordination/loads/load.py'], env: { PYTHONPATH } };
 }
 
 export interface Turn {

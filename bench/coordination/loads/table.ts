@@ -1,7 +1,7 @@
 import type { RateFigures } from '../parts.js';
 import type { LoadFigures } from './measure.js';
 
-const HEADER = ['row', 'client', 'a second', '÷ etcd', '÷ 0.5.0', "servers' µs", "client's µs"];
+const HEADER = ['row', 'client', 'a second', '÷ etcd', "servers' µs", "client's µs"];
 const TEXT_COLUMNS = 2;
 
 function ratio(one: RateFigures, other: RateFigures | undefined): string {
@@ -16,7 +16,6 @@ export function loadTable(figures: LoadFigures): string[] {
       side,
       one.perSecond.toFixed(0),
       ratio(one, sides.etcd),
-      side === 'python' ? ratio(one, sides['python-0.5.0']) : '',
       (one.serversMs * 1000).toFixed(1),
       (one.clientsMs * 1000).toFixed(1),
     ]),

@@ -40,7 +40,31 @@ import { Registrar } from './registration.js';
 import { SessionOpener } from './session-opener.js';
 import { ZnodeStream } from './stream.js';
 import { SubtreeSource } from './subtree.js';
-import type { CampaignOptions, CreateOptions, Created, ElectionGrant, Found, FoundAcl, Grant, Leader, LockOptions, ReadOptions, Registration, SemaphoreOptions, Stat, Subtree, Transacted, TransactionOperation, TreeOptions, WatchLeaderOptions, WatchUpdate, Written, ZnodeAcl, ZnodeData, ZnodeWatchOptions } from './types.js';
+import type {
+  CampaignOptions,
+  CreateOptions,
+  Created,
+  ElectionGrant,
+  Found,
+  FoundAcl,
+  Grant,
+  Leader,
+  LockOptions,
+  ReadOptions,
+  Registration,
+  SemaphoreOptions,
+  Stat,
+  Subtree,
+  Transacted,
+  TransactionOperation,
+  TreeOptions,
+  WatchLeaderOptions,
+  WatchUpdate,
+  Written,
+  ZnodeAcl,
+  ZnodeData,
+  ZnodeWatchOptions,
+} from './types.js';
 import { WatchSource } from './watch.js';
 import type { Committed } from './writes.js';
 

@@ -1,4 +1,11 @@
-import { Client, Metadata, connectivityState, type CallOptions as GrpcCallOptions, type ChannelOptions, type StatusObject } from '@grpc/grpc-js';
+import {
+  Client,
+  Metadata,
+  connectivityState,
+  type CallOptions as GrpcCallOptions,
+  type ChannelOptions,
+  type StatusObject,
+} from '@grpc/grpc-js';
 import { TepuiError } from '../../base/primitives/index.js';
 import { formatAddress, parseAddress } from './address.js';
 import { CallProgress } from './call-progress.js';
@@ -137,13 +144,7 @@ export class GrpcChannel {
     options: CallOptions = {},
   ): ClientStream<Request, Response> {
     const { metadata, grpcOptions, toError } = this.prepare(options);
-    const raw = this.client.makeBidiStreamRequest(
-      method.path,
-      identity,
-      identity,
-      metadata,
-      grpcOptions,
-    );
+    const raw = this.client.makeBidiStreamRequest(method.path, identity, identity, metadata, grpcOptions);
     return new ClientStream(raw, method.request, method.response, toError);
   }
 

@@ -212,7 +212,8 @@ export class GrpcServer {
 
   /** Fails each call of the method at `path` with `error`, without reading its requests. */
   refuse(path: string, error: TepuiError): void {
-    const fail = (call: ServerDuplexStream<Buffer, Buffer>): void => void call.emit('error', grpcStatusOf(error));
+    const fail = (call: ServerDuplexStream<Buffer, Buffer>): void =>
+      void call.emit('error', grpcStatusOf(error));
     this.raw.register(path, fail, identity, identity, 'bidi');
   }
 

@@ -13,8 +13,7 @@ import { storedLayouts } from './message/stored-layouts.js';
 const NUMBERS: IConversionOptions = { longs: Number, enums: String, oneofs: true };
 const MESOS: IConversionOptions = { ...NUMBERS, longs: String };
 
-export type SchemaFile =
-  'scheduler' | 'agent' | 'mesos' | 'executor' | 'relay' | 'quota' | 'master';
+export type SchemaFile = 'scheduler' | 'agent' | 'mesos' | 'executor' | 'relay' | 'quota' | 'master';
 
 const FILES: Readonly<Record<SchemaFile, { readonly path: string; readonly reading: IConversionOptions }>> = {
   relay: { path: 'tepui/v1/relay.proto', reading: MESOS },

@@ -92,15 +92,14 @@ describe('the coordination benchmark', () => {
     assert.deepEqual(ratios({ lock: { tepui: rate(300) } }), []);
   });
 
-  it("divides each client's rate by etcd's, and Python's also by that of release 0.5.0", () => {
+  it("divides each client's rate by etcd's", () => {
     const rate = (perSecond: number) => ({ perSecond, serversMs: 0.25, clientsMs: 0.01 });
-    const set = { go: rate(900), python: rate(150), 'python-0.5.0': rate(75), etcd: rate(300) };
+    const set = { go: rate(900), python: rate(150), etcd: rate(300) };
     assert.deepEqual(loadTable({ set }), [
-      "row  client        a second  ÷ etcd  ÷ 0.5.0  servers' µs  client's µs",
-      'set  go                 900    3.00                 250.0         10.0',
-      'set  python             150    0.50     2.00        250.0         10.0',
-      'set  python-0.5.0        75    0.25                 250.0         10.0',
-      'set  etcd               300                         250.0         10.0',
+      "row  client  a second  ÷ etcd  servers' µs  client's µs",
+      'set  go           900    3.00        250.0         10.0',
+      'set  python       150    0.50        250.0         10.0',
+      'set  etcd         300                250.0         10.0',
     ]);
     assert.equal(loadTable({ set: { go: rate(900) } })[0], "row  client  a second  servers' µs  client's µs");
   });

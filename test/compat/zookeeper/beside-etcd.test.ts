@@ -46,7 +46,7 @@ describe('the coordination benchmark beside etcd and ZooKeeper', function () {
 
   it('runs each operation through each client', async () => {
     const rows = 'set,single-get,one-lock,tls-locks';
-    assertLoads(await bench(`--rows ${rows}`), rows, 'go,typescript,python,python-0.5.0,etcd');
+    assertLoads(await bench(`--rows ${rows}`), rows, 'go,typescript,python,etcd');
   });
 
   it('runs the loads with large values, and on servers that have just started', async () => {

@@ -9,7 +9,12 @@ import { GO_LOAD_MODULE, GO_MODULE, buf, generateGoStubs, goEnv, goProgram } fro
 const env = goEnv(goProgram('honnef.co/go/tools/cmd/staticcheck@v0.8.2'));
 
 /** Runs a command in the Go module. `remedy` is printed if it fails. It may fail if `isExpected` holds for each line. */
-function check(name: string, [command, ...args]: readonly string[], remedy = '', isExpected: (line: string) => boolean = () => false): void {
+function check(
+  name: string,
+  [command, ...args]: readonly string[],
+  remedy = '',
+  isExpected: (line: string) => boolean = () => false,
+): void {
   const { status, stdout, stderr, error } = spawnSync(command!, args, {
     cwd: GO_MODULE,
     env,

@@ -16,7 +16,7 @@ function environment(name: string, base: string, packages: readonly string[]): s
   return path.join(directory, 'bin/python');
 }
 
-/** A Python with the generator of the stubs, mypy, and recent releases of the libraries of this client and of 0.5.0's. */
+/** A Python with the generator of the stubs, mypy, grpcio, and recent releases of the libraries of this client. */
 export function toolsPython(): string {
   return environment('python-tools', python(), [
     'grpcio-tools==1.86.1',

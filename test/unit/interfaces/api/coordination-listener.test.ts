@@ -141,12 +141,15 @@ describe("a master's sessions, and the stream of znodes that uses them", () => {
     const grownMb = (process.memoryUsage().rss - before) / 2 ** 20;
     assert.ok(grownMb < 80, `${grownMb.toFixed(0)} MB are kept for a client that reads nothing`);
     stream.stream.resume();
-    for (let id = 1; id <= 150; id++) assert.equal((await stream.reply(id)).read?.znode?.data.length, 1 << 20);
+    for (let id = 1; id <= 150; id++)
+      assert.equal((await stream.reply(id)).read?.znode?.data.length, 1 << 20);
   });
 
   it('refuses to close an invalid session id, even one that its error truncates in the middle of a character', async () => {
     for (const session of ['nonsense', `x${'😀'.repeat(20)}`])
-      await assert.rejects(world.client.call(methods.closeSession, { session }), { code: 'INVALID_ARGUMENT' });
+      await assert.rejects(world.client.call(methods.closeSession, { session }), {
+        code: 'INVALID_ARGUMENT',
+      });
   });
 
   it('refuses to read a path as long as a message may be, which no answer could quote', async () => {

@@ -28,7 +28,10 @@ type Served = ServerStream<api.KeepAliveRequest, api.KeepAliveReply>;
 
 const { keepAlive } = znodesService.methods;
 /** One unary and one bidirectional method. */
-const SERVICE = { ...znodesService, methods: { openSession: coordinationService.methods.openSession, keepAlive } };
+const SERVICE = {
+  ...znodesService,
+  methods: { openSession: coordinationService.methods.openSession, keepAlive },
+};
 
 function renewal(id: number): api.KeepAliveRequest {
   return { znode_session: 'key', id };

@@ -55,7 +55,7 @@ describe('messages of tepui.v1', () => {
   });
 
   it('are malformed when a counter does not fit a safe integer', () => {
-    const tooLarge = Buffer.from('108080808080808010' + '1a021005', 'hex');
+    const tooLarge = Buffer.from('1080808080808080101a021005', 'hex');
     assert.throws(() => request.decode(tooLarge), refusedWith('MALFORMED'));
   });
 

@@ -3,11 +3,7 @@ import { TepuiError, type ErrorCode } from '../../../../lib/base/primitives/inde
 import { refused, replyOf } from '../../../../lib/cluster/master/scheduler/replies.js';
 import { transactReply } from '../../../../lib/interfaces/api/grpc/znodes/transactions.js';
 import { grpcStatusOf } from '../../../../lib/protocol/net/status.js';
-import {
-  ownCodec,
-  schedulerService,
-  type api,
-} from '../../../../lib/protocol/wire/index.js';
+import { ownCodec, schedulerService, type api } from '../../../../lib/protocol/wire/index.js';
 
 describe('the advice on retries in a refusal', () => {
   const ADVICE = {

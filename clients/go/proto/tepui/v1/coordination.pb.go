@@ -23,9 +23,9 @@ const (
 
 type OpenSessionRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// How long the session may go unused before it expires, in ms. An open `Write` or `Scheduler.Connect` stream counts
-	// as a use of the session that it named last. The master raises the timeout to at least 1 s, and lowers it to at most
-	// 24 hours. 0 means ten minutes.
+	// How long the session may go unused before it expires, in ms. An open stream of `Znodes.Connect` or
+	// `Scheduler.Connect` counts as a use of the session that it named last. The master raises the timeout to at least
+	// 1 s, and lowers it to at most 24 hours. 0 means ten minutes.
 	TimeoutMs     uint64 `protobuf:"varint,1,opt,name=timeout_ms,json=timeoutMs,proto3" json:"timeout_ms,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -220,401 +220,6 @@ func (x *CloseSessionReply) GetIndex() uint64 {
 	return 0
 }
 
-// One write, in the `session` that OpenSession returned. After SESSION_EXPIRED, open a new session, and read the znodes
-// to learn the outcome of the unanswered writes.
-type WriteRequest struct {
-	state   protoimpl.MessageState `protogen:"open.v1"`
-	Session string                 `protobuf:"bytes,1,opt,name=session,proto3" json:"session,omitempty"`
-	// The request's number within the session: 1, 2, 3, and so on. If a write is resent with the same number, the masters
-	// return its first reply and do not run it again. A number that `acknowledged_below` has already passed is refused
-	// with SEQUENCE_STALE.
-	Sequence uint64 `protobuf:"varint,2,opt,name=sequence,proto3" json:"sequence,omitempty"`
-	// The lowest sequence number for which the client has no reply yet. It must not exceed `sequence`. The masters then
-	// forget the earlier replies. While a session has 1,024 or more stored replies, new writes are refused with
-	// SESSION_LIMIT. Those refusals are stored too, and once there are 2,048 replies, the next write closes the session
-	// and gets SESSION_EXPIRED.
-	AcknowledgedBelow uint64 `protobuf:"varint,3,opt,name=acknowledged_below,json=acknowledgedBelow,proto3" json:"acknowledged_below,omitempty"`
-	// Types that are valid to be assigned to Operation:
-	//
-	//	*WriteRequest_Create_
-	//	*WriteRequest_Set_
-	//	*WriteRequest_Delete_
-	Operation     isWriteRequest_Operation `protobuf_oneof:"operation"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
-}
-
-func (x *WriteRequest) Reset() {
-	*x = WriteRequest{}
-	mi := &file_tepui_v1_coordination_proto_msgTypes[4]
-	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-	ms.StoreMessageInfo(mi)
-}
-
-func (x *WriteRequest) String() string {
-	return protoimpl.X.MessageStringOf(x)
-}
-
-func (*WriteRequest) ProtoMessage() {}
-
-func (x *WriteRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_tepui_v1_coordination_proto_msgTypes[4]
-	if x != nil {
-		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-		if ms.LoadMessageInfo() == nil {
-			ms.StoreMessageInfo(mi)
-		}
-		return ms
-	}
-	return mi.MessageOf(x)
-}
-
-// Deprecated: Use WriteRequest.ProtoReflect.Descriptor instead.
-func (*WriteRequest) Descriptor() ([]byte, []int) {
-	return file_tepui_v1_coordination_proto_rawDescGZIP(), []int{4}
-}
-
-func (x *WriteRequest) GetSession() string {
-	if x != nil {
-		return x.Session
-	}
-	return ""
-}
-
-func (x *WriteRequest) GetSequence() uint64 {
-	if x != nil {
-		return x.Sequence
-	}
-	return 0
-}
-
-func (x *WriteRequest) GetAcknowledgedBelow() uint64 {
-	if x != nil {
-		return x.AcknowledgedBelow
-	}
-	return 0
-}
-
-func (x *WriteRequest) GetOperation() isWriteRequest_Operation {
-	if x != nil {
-		return x.Operation
-	}
-	return nil
-}
-
-func (x *WriteRequest) GetCreate() *WriteRequest_Create {
-	if x != nil {
-		if x, ok := x.Operation.(*WriteRequest_Create_); ok {
-			return x.Create
-		}
-	}
-	return nil
-}
-
-func (x *WriteRequest) GetSet() *WriteRequest_Set {
-	if x != nil {
-		if x, ok := x.Operation.(*WriteRequest_Set_); ok {
-			return x.Set
-		}
-	}
-	return nil
-}
-
-func (x *WriteRequest) GetDelete() *WriteRequest_Delete {
-	if x != nil {
-		if x, ok := x.Operation.(*WriteRequest_Delete_); ok {
-			return x.Delete
-		}
-	}
-	return nil
-}
-
-type isWriteRequest_Operation interface {
-	isWriteRequest_Operation()
-}
-
-type WriteRequest_Create_ struct {
-	Create *WriteRequest_Create `protobuf:"bytes,4,opt,name=create,proto3,oneof"`
-}
-
-type WriteRequest_Set_ struct {
-	Set *WriteRequest_Set `protobuf:"bytes,5,opt,name=set,proto3,oneof"`
-}
-
-type WriteRequest_Delete_ struct {
-	Delete *WriteRequest_Delete `protobuf:"bytes,6,opt,name=delete,proto3,oneof"`
-}
-
-func (*WriteRequest_Create_) isWriteRequest_Operation() {}
-
-func (*WriteRequest_Set_) isWriteRequest_Operation() {}
-
-func (*WriteRequest_Delete_) isWriteRequest_Operation() {}
-
-type WriteReply struct {
-	state protoimpl.MessageState `protogen:"open.v1"`
-	// The `sequence` of the request that this reply answers.
-	Sequence uint64 `protobuf:"varint,1,opt,name=sequence,proto3" json:"sequence,omitempty"`
-	// Types that are valid to be assigned to Outcome:
-	//
-	//	*WriteReply_Done_
-	//	*WriteReply_Refused
-	Outcome       isWriteReply_Outcome `protobuf_oneof:"outcome"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
-}
-
-func (x *WriteReply) Reset() {
-	*x = WriteReply{}
-	mi := &file_tepui_v1_coordination_proto_msgTypes[5]
-	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-	ms.StoreMessageInfo(mi)
-}
-
-func (x *WriteReply) String() string {
-	return protoimpl.X.MessageStringOf(x)
-}
-
-func (*WriteReply) ProtoMessage() {}
-
-func (x *WriteReply) ProtoReflect() protoreflect.Message {
-	mi := &file_tepui_v1_coordination_proto_msgTypes[5]
-	if x != nil {
-		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-		if ms.LoadMessageInfo() == nil {
-			ms.StoreMessageInfo(mi)
-		}
-		return ms
-	}
-	return mi.MessageOf(x)
-}
-
-// Deprecated: Use WriteReply.ProtoReflect.Descriptor instead.
-func (*WriteReply) Descriptor() ([]byte, []int) {
-	return file_tepui_v1_coordination_proto_rawDescGZIP(), []int{5}
-}
-
-func (x *WriteReply) GetSequence() uint64 {
-	if x != nil {
-		return x.Sequence
-	}
-	return 0
-}
-
-func (x *WriteReply) GetOutcome() isWriteReply_Outcome {
-	if x != nil {
-		return x.Outcome
-	}
-	return nil
-}
-
-func (x *WriteReply) GetDone() *WriteReply_Done {
-	if x != nil {
-		if x, ok := x.Outcome.(*WriteReply_Done_); ok {
-			return x.Done
-		}
-	}
-	return nil
-}
-
-func (x *WriteReply) GetRefused() *Refusal {
-	if x != nil {
-		if x, ok := x.Outcome.(*WriteReply_Refused); ok {
-			return x.Refused
-		}
-	}
-	return nil
-}
-
-type isWriteReply_Outcome interface {
-	isWriteReply_Outcome()
-}
-
-type WriteReply_Done_ struct {
-	Done *WriteReply_Done `protobuf:"bytes,2,opt,name=done,proto3,oneof"`
-}
-
-type WriteReply_Refused struct {
-	// `Refusal.retry` says whether and how to resend the request. A corrected write needs a new sequence number.
-	Refused *Refusal `protobuf:"bytes,3,opt,name=refused,proto3,oneof"`
-}
-
-func (*WriteReply_Done_) isWriteReply_Outcome() {}
-
-func (*WriteReply_Refused) isWriteReply_Outcome() {}
-
-type ReadRequest struct {
-	state protoimpl.MessageState `protogen:"open.v1"`
-	// Any number of the client's choice. The reply repeats it, so that the client can match replies to requests.
-	Id   uint64 `protobuf:"varint,1,opt,name=id,proto3" json:"id,omitempty"`
-	Path string `protobuf:"bytes,2,opt,name=path,proto3" json:"path,omitempty"`
-	// Default: LINEARIZABLE.
-	Consistency ReadConsistency `protobuf:"varint,3,opt,name=consistency,proto3,enum=tepui.v1.ReadConsistency" json:"consistency,omitempty"`
-	// Set to true to also get the names of the znode's children. The read is then refused with TOO_LARGE if there are
-	// more than 100,000 children, or their names exceed 4 MiB.
-	Children      bool `protobuf:"varint,4,opt,name=children,proto3" json:"children,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
-}
-
-func (x *ReadRequest) Reset() {
-	*x = ReadRequest{}
-	mi := &file_tepui_v1_coordination_proto_msgTypes[6]
-	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-	ms.StoreMessageInfo(mi)
-}
-
-func (x *ReadRequest) String() string {
-	return protoimpl.X.MessageStringOf(x)
-}
-
-func (*ReadRequest) ProtoMessage() {}
-
-func (x *ReadRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_tepui_v1_coordination_proto_msgTypes[6]
-	if x != nil {
-		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-		if ms.LoadMessageInfo() == nil {
-			ms.StoreMessageInfo(mi)
-		}
-		return ms
-	}
-	return mi.MessageOf(x)
-}
-
-// Deprecated: Use ReadRequest.ProtoReflect.Descriptor instead.
-func (*ReadRequest) Descriptor() ([]byte, []int) {
-	return file_tepui_v1_coordination_proto_rawDescGZIP(), []int{6}
-}
-
-func (x *ReadRequest) GetId() uint64 {
-	if x != nil {
-		return x.Id
-	}
-	return 0
-}
-
-func (x *ReadRequest) GetPath() string {
-	if x != nil {
-		return x.Path
-	}
-	return ""
-}
-
-func (x *ReadRequest) GetConsistency() ReadConsistency {
-	if x != nil {
-		return x.Consistency
-	}
-	return ReadConsistency_LINEARIZABLE
-}
-
-func (x *ReadRequest) GetChildren() bool {
-	if x != nil {
-		return x.Children
-	}
-	return false
-}
-
-type ReadReply struct {
-	state protoimpl.MessageState `protogen:"open.v1"`
-	Id    uint64                 `protobuf:"varint,1,opt,name=id,proto3" json:"id,omitempty"`
-	// The revision of the state that was read, or 0 if the read was refused.
-	Index uint64 `protobuf:"varint,2,opt,name=index,proto3" json:"index,omitempty"`
-	// Types that are valid to be assigned to Outcome:
-	//
-	//	*ReadReply_Node_
-	//	*ReadReply_Refused
-	Outcome       isReadReply_Outcome `protobuf_oneof:"outcome"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
-}
-
-func (x *ReadReply) Reset() {
-	*x = ReadReply{}
-	mi := &file_tepui_v1_coordination_proto_msgTypes[7]
-	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-	ms.StoreMessageInfo(mi)
-}
-
-func (x *ReadReply) String() string {
-	return protoimpl.X.MessageStringOf(x)
-}
-
-func (*ReadReply) ProtoMessage() {}
-
-func (x *ReadReply) ProtoReflect() protoreflect.Message {
-	mi := &file_tepui_v1_coordination_proto_msgTypes[7]
-	if x != nil {
-		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-		if ms.LoadMessageInfo() == nil {
-			ms.StoreMessageInfo(mi)
-		}
-		return ms
-	}
-	return mi.MessageOf(x)
-}
-
-// Deprecated: Use ReadReply.ProtoReflect.Descriptor instead.
-func (*ReadReply) Descriptor() ([]byte, []int) {
-	return file_tepui_v1_coordination_proto_rawDescGZIP(), []int{7}
-}
-
-func (x *ReadReply) GetId() uint64 {
-	if x != nil {
-		return x.Id
-	}
-	return 0
-}
-
-func (x *ReadReply) GetIndex() uint64 {
-	if x != nil {
-		return x.Index
-	}
-	return 0
-}
-
-func (x *ReadReply) GetOutcome() isReadReply_Outcome {
-	if x != nil {
-		return x.Outcome
-	}
-	return nil
-}
-
-func (x *ReadReply) GetNode() *ReadReply_Node {
-	if x != nil {
-		if x, ok := x.Outcome.(*ReadReply_Node_); ok {
-			return x.Node
-		}
-	}
-	return nil
-}
-
-func (x *ReadReply) GetRefused() *Refusal {
-	if x != nil {
-		if x, ok := x.Outcome.(*ReadReply_Refused); ok {
-			return x.Refused
-		}
-	}
-	return nil
-}
-
-type isReadReply_Outcome interface {
-	isReadReply_Outcome()
-}
-
-type ReadReply_Node_ struct {
-	Node *ReadReply_Node `protobuf:"bytes,3,opt,name=node,proto3,oneof"`
-}
-
-type ReadReply_Refused struct {
-	// NO_NODE if the znode does not exist. After NO_LEADER, repeat the read, at another master if the error persists.
-	Refused *Refusal `protobuf:"bytes,4,opt,name=refused,proto3,oneof"`
-}
-
-func (*ReadReply_Node_) isReadReply_Outcome() {}
-
-func (*ReadReply_Refused) isReadReply_Outcome() {}
-
 // A znode's metadata, with the field names of ZooKeeper's Stat. A zxid is a revision.
 type Stat struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -637,8 +242,7 @@ type Stat struct {
 	NumChildren uint32 `protobuf:"varint,9,opt,name=num_children,json=numChildren,proto3" json:"num_children,omitempty"`
 	// The number of changes to the znode's ACL.
 	Aversion uint32 `protobuf:"varint,10,opt,name=aversion,proto3" json:"aversion,omitempty"`
-	// The id of the session that owns the znode, as 16 hexadecimal digits. It is empty unless the znode is ephemeral, and
-	// in the replies of release 0.4.0 and earlier.
+	// The id of the session that owns the znode, as 16 hexadecimal digits. It is empty unless the znode is ephemeral.
 	EphemeralOwner string `protobuf:"bytes,11,opt,name=ephemeral_owner,json=ephemeralOwner,proto3" json:"ephemeral_owner,omitempty"`
 	unknownFields  protoimpl.UnknownFields
 	sizeCache      protoimpl.SizeCache
@@ -646,7 +250,7 @@ type Stat struct {
 
 func (x *Stat) Reset() {
 	*x = Stat{}
-	mi := &file_tepui_v1_coordination_proto_msgTypes[8]
+	mi := &file_tepui_v1_coordination_proto_msgTypes[4]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -658,7 +262,7 @@ func (x *Stat) String() string {
 func (*Stat) ProtoMessage() {}
 
 func (x *Stat) ProtoReflect() protoreflect.Message {
-	mi := &file_tepui_v1_coordination_proto_msgTypes[8]
+	mi := &file_tepui_v1_coordination_proto_msgTypes[4]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -671,7 +275,7 @@ func (x *Stat) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Stat.ProtoReflect.Descriptor instead.
 func (*Stat) Descriptor() ([]byte, []int) {
-	return file_tepui_v1_coordination_proto_rawDescGZIP(), []int{8}
+	return file_tepui_v1_coordination_proto_rawDescGZIP(), []int{4}
 }
 
 func (x *Stat) GetCzxid() uint64 {
@@ -751,306 +355,11 @@ func (x *Stat) GetEphemeralOwner() string {
 	return ""
 }
 
-// Creates a persistent znode at an absolute path, with at most 1 MiB of data. It is refused with NODE_EXISTS if the
-// znode exists, and with NO_NODE if its parent does not.
-type WriteRequest_Create struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Path          string                 `protobuf:"bytes,1,opt,name=path,proto3" json:"path,omitempty"`
-	Data          []byte                 `protobuf:"bytes,2,opt,name=data,proto3" json:"data,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
-}
-
-func (x *WriteRequest_Create) Reset() {
-	*x = WriteRequest_Create{}
-	mi := &file_tepui_v1_coordination_proto_msgTypes[9]
-	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-	ms.StoreMessageInfo(mi)
-}
-
-func (x *WriteRequest_Create) String() string {
-	return protoimpl.X.MessageStringOf(x)
-}
-
-func (*WriteRequest_Create) ProtoMessage() {}
-
-func (x *WriteRequest_Create) ProtoReflect() protoreflect.Message {
-	mi := &file_tepui_v1_coordination_proto_msgTypes[9]
-	if x != nil {
-		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-		if ms.LoadMessageInfo() == nil {
-			ms.StoreMessageInfo(mi)
-		}
-		return ms
-	}
-	return mi.MessageOf(x)
-}
-
-// Deprecated: Use WriteRequest_Create.ProtoReflect.Descriptor instead.
-func (*WriteRequest_Create) Descriptor() ([]byte, []int) {
-	return file_tepui_v1_coordination_proto_rawDescGZIP(), []int{4, 0}
-}
-
-func (x *WriteRequest_Create) GetPath() string {
-	if x != nil {
-		return x.Path
-	}
-	return ""
-}
-
-func (x *WriteRequest_Create) GetData() []byte {
-	if x != nil {
-		return x.Data
-	}
-	return nil
-}
-
-// Replaces a znode's data. It is refused with NO_NODE if the znode does not exist.
-type WriteRequest_Set struct {
-	state protoimpl.MessageState `protogen:"open.v1"`
-	Path  string                 `protobuf:"bytes,1,opt,name=path,proto3" json:"path,omitempty"`
-	Data  []byte                 `protobuf:"bytes,2,opt,name=data,proto3" json:"data,omitempty"`
-	// The write is refused with BAD_VERSION unless the znode's `Stat.version` equals this value. Send -1 to match any
-	// version. An omitted field is 0, which matches only version 0.
-	ExpectedVersion int32 `protobuf:"zigzag32,3,opt,name=expected_version,json=expectedVersion,proto3" json:"expected_version,omitempty"`
-	unknownFields   protoimpl.UnknownFields
-	sizeCache       protoimpl.SizeCache
-}
-
-func (x *WriteRequest_Set) Reset() {
-	*x = WriteRequest_Set{}
-	mi := &file_tepui_v1_coordination_proto_msgTypes[10]
-	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-	ms.StoreMessageInfo(mi)
-}
-
-func (x *WriteRequest_Set) String() string {
-	return protoimpl.X.MessageStringOf(x)
-}
-
-func (*WriteRequest_Set) ProtoMessage() {}
-
-func (x *WriteRequest_Set) ProtoReflect() protoreflect.Message {
-	mi := &file_tepui_v1_coordination_proto_msgTypes[10]
-	if x != nil {
-		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-		if ms.LoadMessageInfo() == nil {
-			ms.StoreMessageInfo(mi)
-		}
-		return ms
-	}
-	return mi.MessageOf(x)
-}
-
-// Deprecated: Use WriteRequest_Set.ProtoReflect.Descriptor instead.
-func (*WriteRequest_Set) Descriptor() ([]byte, []int) {
-	return file_tepui_v1_coordination_proto_rawDescGZIP(), []int{4, 1}
-}
-
-func (x *WriteRequest_Set) GetPath() string {
-	if x != nil {
-		return x.Path
-	}
-	return ""
-}
-
-func (x *WriteRequest_Set) GetData() []byte {
-	if x != nil {
-		return x.Data
-	}
-	return nil
-}
-
-func (x *WriteRequest_Set) GetExpectedVersion() int32 {
-	if x != nil {
-		return x.ExpectedVersion
-	}
-	return 0
-}
-
-// Deletes a znode. It is refused with NO_NODE if the znode does not exist, and with NOT_EMPTY if it has children.
-type WriteRequest_Delete struct {
-	state protoimpl.MessageState `protogen:"open.v1"`
-	Path  string                 `protobuf:"bytes,1,opt,name=path,proto3" json:"path,omitempty"`
-	// The version that the znode must have, or -1 for any version, as in `Set`.
-	ExpectedVersion int32 `protobuf:"zigzag32,2,opt,name=expected_version,json=expectedVersion,proto3" json:"expected_version,omitempty"`
-	unknownFields   protoimpl.UnknownFields
-	sizeCache       protoimpl.SizeCache
-}
-
-func (x *WriteRequest_Delete) Reset() {
-	*x = WriteRequest_Delete{}
-	mi := &file_tepui_v1_coordination_proto_msgTypes[11]
-	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-	ms.StoreMessageInfo(mi)
-}
-
-func (x *WriteRequest_Delete) String() string {
-	return protoimpl.X.MessageStringOf(x)
-}
-
-func (*WriteRequest_Delete) ProtoMessage() {}
-
-func (x *WriteRequest_Delete) ProtoReflect() protoreflect.Message {
-	mi := &file_tepui_v1_coordination_proto_msgTypes[11]
-	if x != nil {
-		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-		if ms.LoadMessageInfo() == nil {
-			ms.StoreMessageInfo(mi)
-		}
-		return ms
-	}
-	return mi.MessageOf(x)
-}
-
-// Deprecated: Use WriteRequest_Delete.ProtoReflect.Descriptor instead.
-func (*WriteRequest_Delete) Descriptor() ([]byte, []int) {
-	return file_tepui_v1_coordination_proto_rawDescGZIP(), []int{4, 2}
-}
-
-func (x *WriteRequest_Delete) GetPath() string {
-	if x != nil {
-		return x.Path
-	}
-	return ""
-}
-
-func (x *WriteRequest_Delete) GetExpectedVersion() int32 {
-	if x != nil {
-		return x.ExpectedVersion
-	}
-	return 0
-}
-
-// A committed write. `index` is the revision at which it took effect. `stat` is the znode's metadata after the write,
-// and is all zeros after a deletion.
-type WriteReply_Done struct {
-	state protoimpl.MessageState `protogen:"open.v1"`
-	Index uint64                 `protobuf:"varint,1,opt,name=index,proto3" json:"index,omitempty"`
-	Stat  *Stat                  `protobuf:"bytes,2,opt,name=stat,proto3" json:"stat,omitempty"`
-	// The Raft term of the log entry that holds the write.
-	Term          uint64 `protobuf:"varint,3,opt,name=term,proto3" json:"term,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
-}
-
-func (x *WriteReply_Done) Reset() {
-	*x = WriteReply_Done{}
-	mi := &file_tepui_v1_coordination_proto_msgTypes[12]
-	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-	ms.StoreMessageInfo(mi)
-}
-
-func (x *WriteReply_Done) String() string {
-	return protoimpl.X.MessageStringOf(x)
-}
-
-func (*WriteReply_Done) ProtoMessage() {}
-
-func (x *WriteReply_Done) ProtoReflect() protoreflect.Message {
-	mi := &file_tepui_v1_coordination_proto_msgTypes[12]
-	if x != nil {
-		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-		if ms.LoadMessageInfo() == nil {
-			ms.StoreMessageInfo(mi)
-		}
-		return ms
-	}
-	return mi.MessageOf(x)
-}
-
-// Deprecated: Use WriteReply_Done.ProtoReflect.Descriptor instead.
-func (*WriteReply_Done) Descriptor() ([]byte, []int) {
-	return file_tepui_v1_coordination_proto_rawDescGZIP(), []int{5, 0}
-}
-
-func (x *WriteReply_Done) GetIndex() uint64 {
-	if x != nil {
-		return x.Index
-	}
-	return 0
-}
-
-func (x *WriteReply_Done) GetStat() *Stat {
-	if x != nil {
-		return x.Stat
-	}
-	return nil
-}
-
-func (x *WriteReply_Done) GetTerm() uint64 {
-	if x != nil {
-		return x.Term
-	}
-	return 0
-}
-
-type ReadReply_Node struct {
-	state protoimpl.MessageState `protogen:"open.v1"`
-	Data  []byte                 `protobuf:"bytes,1,opt,name=data,proto3" json:"data,omitempty"`
-	Stat  *Stat                  `protobuf:"bytes,2,opt,name=stat,proto3" json:"stat,omitempty"`
-	// The sorted names of the znode's children. Empty unless the request set `children`.
-	Children      []string `protobuf:"bytes,3,rep,name=children,proto3" json:"children,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
-}
-
-func (x *ReadReply_Node) Reset() {
-	*x = ReadReply_Node{}
-	mi := &file_tepui_v1_coordination_proto_msgTypes[13]
-	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-	ms.StoreMessageInfo(mi)
-}
-
-func (x *ReadReply_Node) String() string {
-	return protoimpl.X.MessageStringOf(x)
-}
-
-func (*ReadReply_Node) ProtoMessage() {}
-
-func (x *ReadReply_Node) ProtoReflect() protoreflect.Message {
-	mi := &file_tepui_v1_coordination_proto_msgTypes[13]
-	if x != nil {
-		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-		if ms.LoadMessageInfo() == nil {
-			ms.StoreMessageInfo(mi)
-		}
-		return ms
-	}
-	return mi.MessageOf(x)
-}
-
-// Deprecated: Use ReadReply_Node.ProtoReflect.Descriptor instead.
-func (*ReadReply_Node) Descriptor() ([]byte, []int) {
-	return file_tepui_v1_coordination_proto_rawDescGZIP(), []int{7, 0}
-}
-
-func (x *ReadReply_Node) GetData() []byte {
-	if x != nil {
-		return x.Data
-	}
-	return nil
-}
-
-func (x *ReadReply_Node) GetStat() *Stat {
-	if x != nil {
-		return x.Stat
-	}
-	return nil
-}
-
-func (x *ReadReply_Node) GetChildren() []string {
-	if x != nil {
-		return x.Children
-	}
-	return nil
-}
-
 var File_tepui_v1_coordination_proto protoreflect.FileDescriptor
 
 const file_tepui_v1_coordination_proto_rawDesc = "" +
 	"\n" +
-	"\x1btepui/v1/coordination.proto\x12\btepui.v1\x1a\x15tepui/v1/common.proto\"3\n" +
+	"\x1btepui/v1/coordination.proto\x12\btepui.v1\"3\n" +
 	"\x12OpenSessionRequest\x12\x1d\n" +
 	"\n" +
 	"timeout_ms\x18\x01 \x01(\x04R\ttimeoutMs\"a\n" +
@@ -1062,50 +371,7 @@ const file_tepui_v1_coordination_proto_rawDesc = "" +
 	"\x13CloseSessionRequest\x12\x18\n" +
 	"\asession\x18\x01 \x01(\tR\asession\")\n" +
 	"\x11CloseSessionReply\x12\x14\n" +
-	"\x05index\x18\x01 \x01(\x04R\x05index\"\xf7\x03\n" +
-	"\fWriteRequest\x12\x18\n" +
-	"\asession\x18\x01 \x01(\tR\asession\x12\x1a\n" +
-	"\bsequence\x18\x02 \x01(\x04R\bsequence\x12-\n" +
-	"\x12acknowledged_below\x18\x03 \x01(\x04R\x11acknowledgedBelow\x127\n" +
-	"\x06create\x18\x04 \x01(\v2\x1d.tepui.v1.WriteRequest.CreateH\x00R\x06create\x12.\n" +
-	"\x03set\x18\x05 \x01(\v2\x1a.tepui.v1.WriteRequest.SetH\x00R\x03set\x127\n" +
-	"\x06delete\x18\x06 \x01(\v2\x1d.tepui.v1.WriteRequest.DeleteH\x00R\x06delete\x1a0\n" +
-	"\x06Create\x12\x12\n" +
-	"\x04path\x18\x01 \x01(\tR\x04path\x12\x12\n" +
-	"\x04data\x18\x02 \x01(\fR\x04data\x1aX\n" +
-	"\x03Set\x12\x12\n" +
-	"\x04path\x18\x01 \x01(\tR\x04path\x12\x12\n" +
-	"\x04data\x18\x02 \x01(\fR\x04data\x12)\n" +
-	"\x10expected_version\x18\x03 \x01(\x11R\x0fexpectedVersion\x1aG\n" +
-	"\x06Delete\x12\x12\n" +
-	"\x04path\x18\x01 \x01(\tR\x04path\x12)\n" +
-	"\x10expected_version\x18\x02 \x01(\x11R\x0fexpectedVersionB\v\n" +
-	"\toperation\"\xe9\x01\n" +
-	"\n" +
-	"WriteReply\x12\x1a\n" +
-	"\bsequence\x18\x01 \x01(\x04R\bsequence\x12/\n" +
-	"\x04done\x18\x02 \x01(\v2\x19.tepui.v1.WriteReply.DoneH\x00R\x04done\x12-\n" +
-	"\arefused\x18\x03 \x01(\v2\x11.tepui.v1.RefusalH\x00R\arefused\x1aT\n" +
-	"\x04Done\x12\x14\n" +
-	"\x05index\x18\x01 \x01(\x04R\x05index\x12\"\n" +
-	"\x04stat\x18\x02 \x01(\v2\x0e.tepui.v1.StatR\x04stat\x12\x12\n" +
-	"\x04term\x18\x03 \x01(\x04R\x04termB\t\n" +
-	"\aoutcome\"\x8a\x01\n" +
-	"\vReadRequest\x12\x0e\n" +
-	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x12\n" +
-	"\x04path\x18\x02 \x01(\tR\x04path\x12;\n" +
-	"\vconsistency\x18\x03 \x01(\x0e2\x19.tepui.v1.ReadConsistencyR\vconsistency\x12\x1a\n" +
-	"\bchildren\x18\x04 \x01(\bR\bchildren\"\xf7\x01\n" +
-	"\tReadReply\x12\x0e\n" +
-	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x14\n" +
-	"\x05index\x18\x02 \x01(\x04R\x05index\x12.\n" +
-	"\x04node\x18\x03 \x01(\v2\x18.tepui.v1.ReadReply.NodeH\x00R\x04node\x12-\n" +
-	"\arefused\x18\x04 \x01(\v2\x11.tepui.v1.RefusalH\x00R\arefused\x1aZ\n" +
-	"\x04Node\x12\x12\n" +
-	"\x04data\x18\x01 \x01(\fR\x04data\x12\"\n" +
-	"\x04stat\x18\x02 \x01(\v2\x0e.tepui.v1.StatR\x04stat\x12\x1a\n" +
-	"\bchildren\x18\x03 \x03(\tR\bchildrenB\t\n" +
-	"\aoutcome\"\xbd\x02\n" +
+	"\x05index\x18\x01 \x01(\x04R\x05index\"\xbd\x02\n" +
 	"\x04Stat\x12\x14\n" +
 	"\x05czxid\x18\x01 \x01(\x04R\x05czxid\x12\x14\n" +
 	"\x05mzxid\x18\x02 \x01(\x04R\x05mzxid\x12\x14\n" +
@@ -1119,12 +385,10 @@ const file_tepui_v1_coordination_proto_rawDesc = "" +
 	"\fnum_children\x18\t \x01(\rR\vnumChildren\x12\x1a\n" +
 	"\baversion\x18\n" +
 	" \x01(\rR\baversion\x12'\n" +
-	"\x0fephemeral_owner\x18\v \x01(\tR\x0eephemeralOwner2\x96\x02\n" +
+	"\x0fephemeral_owner\x18\v \x01(\tR\x0eephemeralOwner2\xa3\x01\n" +
 	"\fCoordination\x12G\n" +
 	"\vOpenSession\x12\x1c.tepui.v1.OpenSessionRequest\x1a\x1a.tepui.v1.OpenSessionReply\x12J\n" +
-	"\fCloseSession\x12\x1d.tepui.v1.CloseSessionRequest\x1a\x1b.tepui.v1.CloseSessionReply\x129\n" +
-	"\x05Write\x12\x16.tepui.v1.WriteRequest\x1a\x14.tepui.v1.WriteReply(\x010\x01\x126\n" +
-	"\x04Read\x12\x15.tepui.v1.ReadRequest\x1a\x13.tepui.v1.ReadReply(\x010\x01B,Z*tepui.invalid/tepui/proto/tepui/v1;tepuiv1b\x06proto3"
+	"\fCloseSession\x12\x1d.tepui.v1.CloseSessionRequest\x1a\x1b.tepui.v1.CloseSessionReplyB,Z*tepui.invalid/tepui/proto/tepui/v1;tepuiv1b\x06proto3"
 
 var (
 	file_tepui_v1_coordination_proto_rawDescOnce sync.Once
@@ -1138,49 +402,24 @@ func file_tepui_v1_coordination_proto_rawDescGZIP() []byte {
 	return file_tepui_v1_coordination_proto_rawDescData
 }
 
-var file_tepui_v1_coordination_proto_msgTypes = make([]protoimpl.MessageInfo, 14)
+var file_tepui_v1_coordination_proto_msgTypes = make([]protoimpl.MessageInfo, 5)
 var file_tepui_v1_coordination_proto_goTypes = []any{
 	(*OpenSessionRequest)(nil),  // 0: tepui.v1.OpenSessionRequest
 	(*OpenSessionReply)(nil),    // 1: tepui.v1.OpenSessionReply
 	(*CloseSessionRequest)(nil), // 2: tepui.v1.CloseSessionRequest
 	(*CloseSessionReply)(nil),   // 3: tepui.v1.CloseSessionReply
-	(*WriteRequest)(nil),        // 4: tepui.v1.WriteRequest
-	(*WriteReply)(nil),          // 5: tepui.v1.WriteReply
-	(*ReadRequest)(nil),         // 6: tepui.v1.ReadRequest
-	(*ReadReply)(nil),           // 7: tepui.v1.ReadReply
-	(*Stat)(nil),                // 8: tepui.v1.Stat
-	(*WriteRequest_Create)(nil), // 9: tepui.v1.WriteRequest.Create
-	(*WriteRequest_Set)(nil),    // 10: tepui.v1.WriteRequest.Set
-	(*WriteRequest_Delete)(nil), // 11: tepui.v1.WriteRequest.Delete
-	(*WriteReply_Done)(nil),     // 12: tepui.v1.WriteReply.Done
-	(*ReadReply_Node)(nil),      // 13: tepui.v1.ReadReply.Node
-	(*Refusal)(nil),             // 14: tepui.v1.Refusal
-	(ReadConsistency)(0),        // 15: tepui.v1.ReadConsistency
+	(*Stat)(nil),                // 4: tepui.v1.Stat
 }
 var file_tepui_v1_coordination_proto_depIdxs = []int32{
-	9,  // 0: tepui.v1.WriteRequest.create:type_name -> tepui.v1.WriteRequest.Create
-	10, // 1: tepui.v1.WriteRequest.set:type_name -> tepui.v1.WriteRequest.Set
-	11, // 2: tepui.v1.WriteRequest.delete:type_name -> tepui.v1.WriteRequest.Delete
-	12, // 3: tepui.v1.WriteReply.done:type_name -> tepui.v1.WriteReply.Done
-	14, // 4: tepui.v1.WriteReply.refused:type_name -> tepui.v1.Refusal
-	15, // 5: tepui.v1.ReadRequest.consistency:type_name -> tepui.v1.ReadConsistency
-	13, // 6: tepui.v1.ReadReply.node:type_name -> tepui.v1.ReadReply.Node
-	14, // 7: tepui.v1.ReadReply.refused:type_name -> tepui.v1.Refusal
-	8,  // 8: tepui.v1.WriteReply.Done.stat:type_name -> tepui.v1.Stat
-	8,  // 9: tepui.v1.ReadReply.Node.stat:type_name -> tepui.v1.Stat
-	0,  // 10: tepui.v1.Coordination.OpenSession:input_type -> tepui.v1.OpenSessionRequest
-	2,  // 11: tepui.v1.Coordination.CloseSession:input_type -> tepui.v1.CloseSessionRequest
-	4,  // 12: tepui.v1.Coordination.Write:input_type -> tepui.v1.WriteRequest
-	6,  // 13: tepui.v1.Coordination.Read:input_type -> tepui.v1.ReadRequest
-	1,  // 14: tepui.v1.Coordination.OpenSession:output_type -> tepui.v1.OpenSessionReply
-	3,  // 15: tepui.v1.Coordination.CloseSession:output_type -> tepui.v1.CloseSessionReply
-	5,  // 16: tepui.v1.Coordination.Write:output_type -> tepui.v1.WriteReply
-	7,  // 17: tepui.v1.Coordination.Read:output_type -> tepui.v1.ReadReply
-	14, // [14:18] is the sub-list for method output_type
-	10, // [10:14] is the sub-list for method input_type
-	10, // [10:10] is the sub-list for extension type_name
-	10, // [10:10] is the sub-list for extension extendee
-	0,  // [0:10] is the sub-list for field type_name
+	0, // 0: tepui.v1.Coordination.OpenSession:input_type -> tepui.v1.OpenSessionRequest
+	2, // 1: tepui.v1.Coordination.CloseSession:input_type -> tepui.v1.CloseSessionRequest
+	1, // 2: tepui.v1.Coordination.OpenSession:output_type -> tepui.v1.OpenSessionReply
+	3, // 3: tepui.v1.Coordination.CloseSession:output_type -> tepui.v1.CloseSessionReply
+	2, // [2:4] is the sub-list for method output_type
+	0, // [0:2] is the sub-list for method input_type
+	0, // [0:0] is the sub-list for extension type_name
+	0, // [0:0] is the sub-list for extension extendee
+	0, // [0:0] is the sub-list for field type_name
 }
 
 func init() { file_tepui_v1_coordination_proto_init() }
@@ -1188,27 +427,13 @@ func file_tepui_v1_coordination_proto_init() {
 	if File_tepui_v1_coordination_proto != nil {
 		return
 	}
-	file_tepui_v1_common_proto_init()
-	file_tepui_v1_coordination_proto_msgTypes[4].OneofWrappers = []any{
-		(*WriteRequest_Create_)(nil),
-		(*WriteRequest_Set_)(nil),
-		(*WriteRequest_Delete_)(nil),
-	}
-	file_tepui_v1_coordination_proto_msgTypes[5].OneofWrappers = []any{
-		(*WriteReply_Done_)(nil),
-		(*WriteReply_Refused)(nil),
-	}
-	file_tepui_v1_coordination_proto_msgTypes[7].OneofWrappers = []any{
-		(*ReadReply_Node_)(nil),
-		(*ReadReply_Refused)(nil),
-	}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_tepui_v1_coordination_proto_rawDesc), len(file_tepui_v1_coordination_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   14,
+			NumMessages:   5,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -21,31 +21,20 @@ const _ = grpc.SupportPackageIsVersion9
 const (
 	Coordination_OpenSession_FullMethodName  = "/tepui.v1.Coordination/OpenSession"
 	Coordination_CloseSession_FullMethodName = "/tepui.v1.Coordination/CloseSession"
-	Coordination_Write_FullMethodName        = "/tepui.v1.Coordination/Write"
-	Coordination_Read_FullMethodName         = "/tepui.v1.Coordination/Read"
 )
 
 // CoordinationClient is the client API for Coordination service.
 //
 // For semantics around ctx use and closing/ending streaming RPCs, please refer to https://pkg.go.dev/google.golang.org/grpc/?tab=doc#ClientConn.NewStream.
 //
-// Client sessions, and reads and writes of znodes. Any master serves it. The znodes are the same ones that ZooKeeper
-// clients see. The service Znodes has transactions, ephemeral znodes, watches and locks.
+// Client sessions. Any master serves it. The service Znodes has transactions, reads, watches and locks.
 type CoordinationClient interface {
-	// Opens a session, in which the masters run each numbered request at most once (Raft thesis §6.3). `Write` and the
-	// Scheduler service both need a session. After any error, simply call it again: a session that is never used expires.
+	// Opens a session, in which the masters run each numbered request at most once (Raft thesis §6.3). The services
+	// Znodes and Scheduler use sessions. After any error, simply call it again: a session that is never used expires.
 	OpenSession(ctx context.Context, in *OpenSessionRequest, opts ...grpc.CallOption) (*OpenSessionReply, error)
 	// Closes a session, and drops its stored replies. Later requests in the session are refused with SESSION_EXPIRED.
 	// Closing a session that is not open succeeds, so the call is safe to repeat.
 	CloseSession(ctx context.Context, in *CloseSessionRequest, opts ...grpc.CallOption) (*CloseSessionReply, error)
-	// Applies writes in the order in which they are sent. Each request gets exactly one reply, and the replies may arrive
-	// in any order. If the stream breaks, resend the unanswered requests at any master with their old sequence numbers.
-	// ACLs know a caller with credentials as in the service Znodes. They know it only as `world:anyone` if it has none,
-	// or while a master of release 0.4.0 or earlier is a member.
-	Write(ctx context.Context, opts ...grpc.CallOption) (grpc.BidiStreamingClient[WriteRequest, WriteReply], error)
-	// Reads znodes. Each request gets exactly one reply. A read needs no session, and is always safe to repeat. ACLs
-	// know the caller as in the service Znodes. A master of release 0.4.0 or earlier knows it only as `world:anyone`.
-	Read(ctx context.Context, opts ...grpc.CallOption) (grpc.BidiStreamingClient[ReadRequest, ReadReply], error)
 }
 
 type coordinationClient struct {
@@ -76,53 +65,18 @@ func (c *coordinationClient) CloseSession(ctx context.Context, in *CloseSessionR
 	return out, nil
 }
 
-func (c *coordinationClient) Write(ctx context.Context, opts ...grpc.CallOption) (grpc.BidiStreamingClient[WriteRequest, WriteReply], error) {
-	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
-	stream, err := c.cc.NewStream(ctx, &Coordination_ServiceDesc.Streams[0], Coordination_Write_FullMethodName, cOpts...)
-	if err != nil {
-		return nil, err
-	}
-	x := &grpc.GenericClientStream[WriteRequest, WriteReply]{ClientStream: stream}
-	return x, nil
-}
-
-// This type alias is provided for backwards compatibility with existing code that references the prior non-generic stream type by name.
-type Coordination_WriteClient = grpc.BidiStreamingClient[WriteRequest, WriteReply]
-
-func (c *coordinationClient) Read(ctx context.Context, opts ...grpc.CallOption) (grpc.BidiStreamingClient[ReadRequest, ReadReply], error) {
-	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
-	stream, err := c.cc.NewStream(ctx, &Coordination_ServiceDesc.Streams[1], Coordination_Read_FullMethodName, cOpts...)
-	if err != nil {
-		return nil, err
-	}
-	x := &grpc.GenericClientStream[ReadRequest, ReadReply]{ClientStream: stream}
-	return x, nil
-}
-
-// This type alias is provided for backwards compatibility with existing code that references the prior non-generic stream type by name.
-type Coordination_ReadClient = grpc.BidiStreamingClient[ReadRequest, ReadReply]
-
 // CoordinationServer is the server API for Coordination service.
 // All implementations must embed UnimplementedCoordinationServer
 // for forward compatibility.
 //
-// Client sessions, and reads and writes of znodes. Any master serves it. The znodes are the same ones that ZooKeeper
-// clients see. The service Znodes has transactions, ephemeral znodes, watches and locks.
+// Client sessions. Any master serves it. The service Znodes has transactions, reads, watches and locks.
 type CoordinationServer interface {
-	// Opens a session, in which the masters run each numbered request at most once (Raft thesis §6.3). `Write` and the
-	// Scheduler service both need a session. After any error, simply call it again: a session that is never used expires.
+	// Opens a session, in which the masters run each numbered request at most once (Raft thesis §6.3). The services
+	// Znodes and Scheduler use sessions. After any error, simply call it again: a session that is never used expires.
 	OpenSession(context.Context, *OpenSessionRequest) (*OpenSessionReply, error)
 	// Closes a session, and drops its stored replies. Later requests in the session are refused with SESSION_EXPIRED.
 	// Closing a session that is not open succeeds, so the call is safe to repeat.
 	CloseSession(context.Context, *CloseSessionRequest) (*CloseSessionReply, error)
-	// Applies writes in the order in which they are sent. Each request gets exactly one reply, and the replies may arrive
-	// in any order. If the stream breaks, resend the unanswered requests at any master with their old sequence numbers.
-	// ACLs know a caller with credentials as in the service Znodes. They know it only as `world:anyone` if it has none,
-	// or while a master of release 0.4.0 or earlier is a member.
-	Write(grpc.BidiStreamingServer[WriteRequest, WriteReply]) error
-	// Reads znodes. Each request gets exactly one reply. A read needs no session, and is always safe to repeat. ACLs
-	// know the caller as in the service Znodes. A master of release 0.4.0 or earlier knows it only as `world:anyone`.
-	Read(grpc.BidiStreamingServer[ReadRequest, ReadReply]) error
 	mustEmbedUnimplementedCoordinationServer()
 }
 
@@ -138,12 +92,6 @@ func (UnimplementedCoordinationServer) OpenSession(context.Context, *OpenSession
 }
 func (UnimplementedCoordinationServer) CloseSession(context.Context, *CloseSessionRequest) (*CloseSessionReply, error) {
 	return nil, status.Error(codes.Unimplemented, "method CloseSession not implemented")
-}
-func (UnimplementedCoordinationServer) Write(grpc.BidiStreamingServer[WriteRequest, WriteReply]) error {
-	return status.Error(codes.Unimplemented, "method Write not implemented")
-}
-func (UnimplementedCoordinationServer) Read(grpc.BidiStreamingServer[ReadRequest, ReadReply]) error {
-	return status.Error(codes.Unimplemented, "method Read not implemented")
 }
 func (UnimplementedCoordinationServer) mustEmbedUnimplementedCoordinationServer() {}
 func (UnimplementedCoordinationServer) testEmbeddedByValue()                      {}
@@ -202,20 +150,6 @@ func _Coordination_CloseSession_Handler(srv interface{}, ctx context.Context, de
 	return interceptor(ctx, in, info, handler)
 }
 
-func _Coordination_Write_Handler(srv interface{}, stream grpc.ServerStream) error {
-	return srv.(CoordinationServer).Write(&grpc.GenericServerStream[WriteRequest, WriteReply]{ServerStream: stream})
-}
-
-// This type alias is provided for backwards compatibility with existing code that references the prior non-generic stream type by name.
-type Coordination_WriteServer = grpc.BidiStreamingServer[WriteRequest, WriteReply]
-
-func _Coordination_Read_Handler(srv interface{}, stream grpc.ServerStream) error {
-	return srv.(CoordinationServer).Read(&grpc.GenericServerStream[ReadRequest, ReadReply]{ServerStream: stream})
-}
-
-// This type alias is provided for backwards compatibility with existing code that references the prior non-generic stream type by name.
-type Coordination_ReadServer = grpc.BidiStreamingServer[ReadRequest, ReadReply]
-
 // Coordination_ServiceDesc is the grpc.ServiceDesc for Coordination service.
 // It's only intended for direct use with grpc.RegisterService,
 // and not to be introspected or modified (even as a copy)
@@ -232,19 +166,6 @@ var Coordination_ServiceDesc = grpc.ServiceDesc{
 			Handler:    _Coordination_CloseSession_Handler,
 		},
 	},
-	Streams: []grpc.StreamDesc{
-		{
-			StreamName:    "Write",
-			Handler:       _Coordination_Write_Handler,
-			ServerStreams: true,
-			ClientStreams: true,
-		},
-		{
-			StreamName:    "Read",
-			Handler:       _Coordination_Read_Handler,
-			ServerStreams: true,
-			ClientStreams: true,
-		},
-	},
+	Streams:  []grpc.StreamDesc{},
 	Metadata: "tepui/v1/coordination.proto",
 }

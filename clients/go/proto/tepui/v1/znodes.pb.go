@@ -674,11 +674,18 @@ func (*ZnodeReply_Refused) isZnodeReply_Kind() {}
 
 type TransactRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// The session from Coordination.OpenSession, with the same rules for its sequence numbers as in `WriteRequest`. A
-	// resent transaction then returns its first reply. Without a session, `sequence` must be 0, and a resent transaction
-	// may be applied twice.
-	Session           string       `protobuf:"bytes,1,opt,name=session,proto3" json:"session,omitempty"`
-	Sequence          uint64       `protobuf:"varint,2,opt,name=sequence,proto3" json:"sequence,omitempty"`
+	// The session from Coordination.OpenSession. Without a session, `sequence` must be 0, and a resent transaction may be
+	// applied twice. After SESSION_EXPIRED, open a new session, and read the znodes to learn the outcome of the unanswered
+	// transactions.
+	Session string `protobuf:"bytes,1,opt,name=session,proto3" json:"session,omitempty"`
+	// The request's number within the session: 1, 2, 3, and so on. If a transaction is resent with the same number, at any
+	// master, the masters return its first reply and do not run it again. A number that `acknowledged_below` has already
+	// passed is refused with SEQUENCE_STALE.
+	Sequence uint64 `protobuf:"varint,2,opt,name=sequence,proto3" json:"sequence,omitempty"`
+	// The lowest sequence number for which the client has no reply yet. It must not exceed `sequence`. The masters then
+	// forget the earlier replies. While a session has 1,024 or more stored replies, new transactions are refused with
+	// SESSION_LIMIT. Those refusals are stored too, and once there are 2,048 replies, the next transaction closes the
+	// session and gets SESSION_EXPIRED.
 	AcknowledgedBelow uint64       `protobuf:"varint,3,opt,name=acknowledged_below,json=acknowledgedBelow,proto3" json:"acknowledged_below,omitempty"`
 	Transaction       *Transaction `protobuf:"bytes,4,opt,name=transaction,proto3" json:"transaction,omitempty"`
 	unknownFields     protoimpl.UnknownFields
@@ -1192,7 +1199,7 @@ type TransactReply_Committed_ struct {
 }
 
 type TransactReply_Refused struct {
-	// Resend or correct the request as after `WriteReply.refused`.
+	// `Refusal.retry` says whether and how to resend the request. A corrected transaction needs a new sequence number.
 	Refused *Refusal `protobuf:"bytes,3,opt,name=refused,proto3,oneof"`
 }
 
@@ -1331,7 +1338,8 @@ type ReadZnodeRequest struct {
 	Consistency ReadConsistency `protobuf:"varint,2,opt,name=consistency,proto3,enum=tepui.v1.ReadConsistency" json:"consistency,omitempty"`
 	// Leaves the data out of the reply.
 	WithoutData bool `protobuf:"varint,3,opt,name=without_data,json=withoutData,proto3" json:"without_data,omitempty"`
-	// Also returns the sorted names of the children, within the limits of `ReadRequest.children`.
+	// Also returns the sorted names of the children. The read is then refused with TOO_LARGE if there are more than
+	// 100,000 children, or their names exceed 4 MiB.
 	Children bool `protobuf:"varint,4,opt,name=children,proto3" json:"children,omitempty"`
 	// Also returns the ACL.
 	Acl           bool `protobuf:"varint,5,opt,name=acl,proto3" json:"acl,omitempty"`
@@ -3297,11 +3305,10 @@ const file_tepui_v1_znodes_proto_rawDesc = "" +
 	"afterIndex\"V\n" +
 	"\x10WatchLeaderReply\x12\x14\n" +
 	"\x05index\x18\x01 \x01(\x04R\x05index\x12,\n" +
-	"\x06leader\x18\x02 \x01(\v2\x14.tepui.v1.ZnodeStateR\x06leader2\xb9\x06\n" +
+	"\x06leader\x18\x02 \x01(\v2\x14.tepui.v1.ZnodeStateR\x06leader2\xef\x05\n" +
 	"\x06Znodes\x12>\n" +
 	"\aConnect\x12\x17.tepui.v1.ZnodeRequests\x1a\x16.tepui.v1.ZnodeReplies(\x010\x01\x12>\n" +
-	"\bTransact\x12\x19.tepui.v1.TransactRequest\x1a\x17.tepui.v1.TransactReply\x12H\n" +
-	"\x0eTransactStream\x12\x19.tepui.v1.TransactRequest\x1a\x17.tepui.v1.TransactReply(\x010\x01\x12F\n" +
+	"\bTransact\x12\x19.tepui.v1.TransactRequest\x1a\x17.tepui.v1.TransactReply\x12F\n" +
 	"\tReadZnode\x12\x1a.tepui.v1.ReadZnodeRequest\x1a\x18.tepui.v1.ReadZnodeReply\"\x03\x90\x02\x01\x12I\n" +
 	"\vReadSubtree\x12\x1c.tepui.v1.ReadSubtreeRequest\x1a\x1a.tepui.v1.ReadSubtreeReply0\x01\x12C\n" +
 	"\x05Watch\x12\x1c.tepui.v1.WatchZnodesRequest\x1a\x1a.tepui.v1.WatchZnodesReply0\x01\x12V\n" +
@@ -3425,28 +3432,26 @@ var file_tepui_v1_znodes_proto_depIdxs = []int32{
 	13, // 48: tepui.v1.WatchZnodesReply.Change.znode:type_name -> tepui.v1.ZnodeState
 	3,  // 49: tepui.v1.Znodes.Connect:input_type -> tepui.v1.ZnodeRequests
 	7,  // 50: tepui.v1.Znodes.Transact:input_type -> tepui.v1.TransactRequest
-	7,  // 51: tepui.v1.Znodes.TransactStream:input_type -> tepui.v1.TransactRequest
-	14, // 52: tepui.v1.Znodes.ReadZnode:input_type -> tepui.v1.ReadZnodeRequest
-	16, // 53: tepui.v1.Znodes.ReadSubtree:input_type -> tepui.v1.ReadSubtreeRequest
-	18, // 54: tepui.v1.Znodes.Watch:input_type -> tepui.v1.WatchZnodesRequest
-	20, // 55: tepui.v1.Znodes.OpenZnodeSession:input_type -> tepui.v1.OpenZnodeSessionRequest
-	22, // 56: tepui.v1.Znodes.KeepAlive:input_type -> tepui.v1.KeepAliveRequest
-	24, // 57: tepui.v1.Znodes.CloseZnodeSession:input_type -> tepui.v1.CloseZnodeSessionRequest
-	26, // 58: tepui.v1.Znodes.AwaitLock:input_type -> tepui.v1.AwaitLockRequest
-	28, // 59: tepui.v1.Znodes.WatchLeader:input_type -> tepui.v1.WatchLeaderRequest
-	5,  // 60: tepui.v1.Znodes.Connect:output_type -> tepui.v1.ZnodeReplies
-	11, // 61: tepui.v1.Znodes.Transact:output_type -> tepui.v1.TransactReply
-	11, // 62: tepui.v1.Znodes.TransactStream:output_type -> tepui.v1.TransactReply
-	15, // 63: tepui.v1.Znodes.ReadZnode:output_type -> tepui.v1.ReadZnodeReply
-	17, // 64: tepui.v1.Znodes.ReadSubtree:output_type -> tepui.v1.ReadSubtreeReply
-	19, // 65: tepui.v1.Znodes.Watch:output_type -> tepui.v1.WatchZnodesReply
-	21, // 66: tepui.v1.Znodes.OpenZnodeSession:output_type -> tepui.v1.OpenZnodeSessionReply
-	23, // 67: tepui.v1.Znodes.KeepAlive:output_type -> tepui.v1.KeepAliveReply
-	25, // 68: tepui.v1.Znodes.CloseZnodeSession:output_type -> tepui.v1.CloseZnodeSessionReply
-	27, // 69: tepui.v1.Znodes.AwaitLock:output_type -> tepui.v1.AwaitLockReply
-	29, // 70: tepui.v1.Znodes.WatchLeader:output_type -> tepui.v1.WatchLeaderReply
-	60, // [60:71] is the sub-list for method output_type
-	49, // [49:60] is the sub-list for method input_type
+	14, // 51: tepui.v1.Znodes.ReadZnode:input_type -> tepui.v1.ReadZnodeRequest
+	16, // 52: tepui.v1.Znodes.ReadSubtree:input_type -> tepui.v1.ReadSubtreeRequest
+	18, // 53: tepui.v1.Znodes.Watch:input_type -> tepui.v1.WatchZnodesRequest
+	20, // 54: tepui.v1.Znodes.OpenZnodeSession:input_type -> tepui.v1.OpenZnodeSessionRequest
+	22, // 55: tepui.v1.Znodes.KeepAlive:input_type -> tepui.v1.KeepAliveRequest
+	24, // 56: tepui.v1.Znodes.CloseZnodeSession:input_type -> tepui.v1.CloseZnodeSessionRequest
+	26, // 57: tepui.v1.Znodes.AwaitLock:input_type -> tepui.v1.AwaitLockRequest
+	28, // 58: tepui.v1.Znodes.WatchLeader:input_type -> tepui.v1.WatchLeaderRequest
+	5,  // 59: tepui.v1.Znodes.Connect:output_type -> tepui.v1.ZnodeReplies
+	11, // 60: tepui.v1.Znodes.Transact:output_type -> tepui.v1.TransactReply
+	15, // 61: tepui.v1.Znodes.ReadZnode:output_type -> tepui.v1.ReadZnodeReply
+	17, // 62: tepui.v1.Znodes.ReadSubtree:output_type -> tepui.v1.ReadSubtreeReply
+	19, // 63: tepui.v1.Znodes.Watch:output_type -> tepui.v1.WatchZnodesReply
+	21, // 64: tepui.v1.Znodes.OpenZnodeSession:output_type -> tepui.v1.OpenZnodeSessionReply
+	23, // 65: tepui.v1.Znodes.KeepAlive:output_type -> tepui.v1.KeepAliveReply
+	25, // 66: tepui.v1.Znodes.CloseZnodeSession:output_type -> tepui.v1.CloseZnodeSessionReply
+	27, // 67: tepui.v1.Znodes.AwaitLock:output_type -> tepui.v1.AwaitLockReply
+	29, // 68: tepui.v1.Znodes.WatchLeader:output_type -> tepui.v1.WatchLeaderReply
+	59, // [59:69] is the sub-list for method output_type
+	49, // [49:59] is the sub-list for method input_type
 	49, // [49:49] is the sub-list for extension type_name
 	49, // [49:49] is the sub-list for extension extendee
 	0,  // [0:49] is the sub-list for field type_name

@@ -21,7 +21,6 @@ const _ = grpc.SupportPackageIsVersion9
 const (
 	Znodes_Connect_FullMethodName           = "/tepui.v1.Znodes/Connect"
 	Znodes_Transact_FullMethodName          = "/tepui.v1.Znodes/Transact"
-	Znodes_TransactStream_FullMethodName    = "/tepui.v1.Znodes/TransactStream"
 	Znodes_ReadZnode_FullMethodName         = "/tepui.v1.Znodes/ReadZnode"
 	Znodes_ReadSubtree_FullMethodName       = "/tepui.v1.Znodes/ReadSubtree"
 	Znodes_Watch_FullMethodName             = "/tepui.v1.Znodes/Watch"
@@ -42,13 +41,10 @@ const (
 // ACLs know a caller with credentials as `sasl:PRINCIPAL`, and every caller by its IP address.
 type ZnodesClient interface {
 	// Carries all transactions, reads, watches and waits for locks of one client, in batches. It does the same as the
-	// methods below, and is several times as fast. A master of release 0.5.0 answers UNIMPLEMENTED.
+	// methods below, and is several times as fast.
 	Connect(ctx context.Context, opts ...grpc.CallOption) (grpc.BidiStreamingClient[ZnodeRequests, ZnodeReplies], error)
 	// Applies the operations in order, and either all of them or none.
 	Transact(ctx context.Context, in *TransactRequest, opts ...grpc.CallOption) (*TransactReply, error)
-	// Works like `Transact`, and applies the transactions in the order in which they are sent. Each request gets exactly
-	// one reply, and the replies may arrive in any order. Every request needs a `session`.
-	TransactStream(ctx context.Context, opts ...grpc.CallOption) (grpc.BidiStreamingClient[TransactRequest, TransactReply], error)
 	// Reads one znode. A znode that does not exist is no error.
 	ReadZnode(ctx context.Context, in *ReadZnodeRequest, opts ...grpc.CallOption) (*ReadZnodeReply, error)
 	// Reads a znode and all znodes below it, as they were at one revision, in pages.
@@ -105,19 +101,6 @@ func (c *znodesClient) Transact(ctx context.Context, in *TransactRequest, opts .
 	return out, nil
 }
 
-func (c *znodesClient) TransactStream(ctx context.Context, opts ...grpc.CallOption) (grpc.BidiStreamingClient[TransactRequest, TransactReply], error) {
-	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
-	stream, err := c.cc.NewStream(ctx, &Znodes_ServiceDesc.Streams[1], Znodes_TransactStream_FullMethodName, cOpts...)
-	if err != nil {
-		return nil, err
-	}
-	x := &grpc.GenericClientStream[TransactRequest, TransactReply]{ClientStream: stream}
-	return x, nil
-}
-
-// This type alias is provided for backwards compatibility with existing code that references the prior non-generic stream type by name.
-type Znodes_TransactStreamClient = grpc.BidiStreamingClient[TransactRequest, TransactReply]
-
 func (c *znodesClient) ReadZnode(ctx context.Context, in *ReadZnodeRequest, opts ...grpc.CallOption) (*ReadZnodeReply, error) {
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	out := new(ReadZnodeReply)
@@ -130,7 +113,7 @@ func (c *znodesClient) ReadZnode(ctx context.Context, in *ReadZnodeRequest, opts
 
 func (c *znodesClient) ReadSubtree(ctx context.Context, in *ReadSubtreeRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[ReadSubtreeReply], error) {
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
-	stream, err := c.cc.NewStream(ctx, &Znodes_ServiceDesc.Streams[2], Znodes_ReadSubtree_FullMethodName, cOpts...)
+	stream, err := c.cc.NewStream(ctx, &Znodes_ServiceDesc.Streams[1], Znodes_ReadSubtree_FullMethodName, cOpts...)
 	if err != nil {
 		return nil, err
 	}
@@ -149,7 +132,7 @@ type Znodes_ReadSubtreeClient = grpc.ServerStreamingClient[ReadSubtreeReply]
 
 func (c *znodesClient) Watch(ctx context.Context, in *WatchZnodesRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[WatchZnodesReply], error) {
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
-	stream, err := c.cc.NewStream(ctx, &Znodes_ServiceDesc.Streams[3], Znodes_Watch_FullMethodName, cOpts...)
+	stream, err := c.cc.NewStream(ctx, &Znodes_ServiceDesc.Streams[2], Znodes_Watch_FullMethodName, cOpts...)
 	if err != nil {
 		return nil, err
 	}
@@ -178,7 +161,7 @@ func (c *znodesClient) OpenZnodeSession(ctx context.Context, in *OpenZnodeSessio
 
 func (c *znodesClient) KeepAlive(ctx context.Context, opts ...grpc.CallOption) (grpc.BidiStreamingClient[KeepAliveRequest, KeepAliveReply], error) {
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
-	stream, err := c.cc.NewStream(ctx, &Znodes_ServiceDesc.Streams[4], Znodes_KeepAlive_FullMethodName, cOpts...)
+	stream, err := c.cc.NewStream(ctx, &Znodes_ServiceDesc.Streams[3], Znodes_KeepAlive_FullMethodName, cOpts...)
 	if err != nil {
 		return nil, err
 	}
@@ -201,7 +184,7 @@ func (c *znodesClient) CloseZnodeSession(ctx context.Context, in *CloseZnodeSess
 
 func (c *znodesClient) AwaitLock(ctx context.Context, in *AwaitLockRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[AwaitLockReply], error) {
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
-	stream, err := c.cc.NewStream(ctx, &Znodes_ServiceDesc.Streams[5], Znodes_AwaitLock_FullMethodName, cOpts...)
+	stream, err := c.cc.NewStream(ctx, &Znodes_ServiceDesc.Streams[4], Znodes_AwaitLock_FullMethodName, cOpts...)
 	if err != nil {
 		return nil, err
 	}
@@ -220,7 +203,7 @@ type Znodes_AwaitLockClient = grpc.ServerStreamingClient[AwaitLockReply]
 
 func (c *znodesClient) WatchLeader(ctx context.Context, in *WatchLeaderRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[WatchLeaderReply], error) {
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
-	stream, err := c.cc.NewStream(ctx, &Znodes_ServiceDesc.Streams[6], Znodes_WatchLeader_FullMethodName, cOpts...)
+	stream, err := c.cc.NewStream(ctx, &Znodes_ServiceDesc.Streams[5], Znodes_WatchLeader_FullMethodName, cOpts...)
 	if err != nil {
 		return nil, err
 	}
@@ -247,13 +230,10 @@ type Znodes_WatchLeaderClient = grpc.ServerStreamingClient[WatchLeaderReply]
 // ACLs know a caller with credentials as `sasl:PRINCIPAL`, and every caller by its IP address.
 type ZnodesServer interface {
 	// Carries all transactions, reads, watches and waits for locks of one client, in batches. It does the same as the
-	// methods below, and is several times as fast. A master of release 0.5.0 answers UNIMPLEMENTED.
+	// methods below, and is several times as fast.
 	Connect(grpc.BidiStreamingServer[ZnodeRequests, ZnodeReplies]) error
 	// Applies the operations in order, and either all of them or none.
 	Transact(context.Context, *TransactRequest) (*TransactReply, error)
-	// Works like `Transact`, and applies the transactions in the order in which they are sent. Each request gets exactly
-	// one reply, and the replies may arrive in any order. Every request needs a `session`.
-	TransactStream(grpc.BidiStreamingServer[TransactRequest, TransactReply]) error
 	// Reads one znode. A znode that does not exist is no error.
 	ReadZnode(context.Context, *ReadZnodeRequest) (*ReadZnodeReply, error)
 	// Reads a znode and all znodes below it, as they were at one revision, in pages.
@@ -292,9 +272,6 @@ func (UnimplementedZnodesServer) Connect(grpc.BidiStreamingServer[ZnodeRequests,
 }
 func (UnimplementedZnodesServer) Transact(context.Context, *TransactRequest) (*TransactReply, error) {
 	return nil, status.Error(codes.Unimplemented, "method Transact not implemented")
-}
-func (UnimplementedZnodesServer) TransactStream(grpc.BidiStreamingServer[TransactRequest, TransactReply]) error {
-	return status.Error(codes.Unimplemented, "method TransactStream not implemented")
 }
 func (UnimplementedZnodesServer) ReadZnode(context.Context, *ReadZnodeRequest) (*ReadZnodeReply, error) {
 	return nil, status.Error(codes.Unimplemented, "method ReadZnode not implemented")
@@ -365,13 +342,6 @@ func _Znodes_Transact_Handler(srv interface{}, ctx context.Context, dec func(int
 	}
 	return interceptor(ctx, in, info, handler)
 }
-
-func _Znodes_TransactStream_Handler(srv interface{}, stream grpc.ServerStream) error {
-	return srv.(ZnodesServer).TransactStream(&grpc.GenericServerStream[TransactRequest, TransactReply]{ServerStream: stream})
-}
-
-// This type alias is provided for backwards compatibility with existing code that references the prior non-generic stream type by name.
-type Znodes_TransactStreamServer = grpc.BidiStreamingServer[TransactRequest, TransactReply]
 
 func _Znodes_ReadZnode_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
 	in := new(ReadZnodeRequest)
@@ -506,12 +476,6 @@ var Znodes_ServiceDesc = grpc.ServiceDesc{
 		{
 			StreamName:    "Connect",
 			Handler:       _Znodes_Connect_Handler,
-			ServerStreams: true,
-			ClientStreams: true,
-		},
-		{
-			StreamName:    "TransactStream",
-			Handler:       _Znodes_TransactStream_Handler,
 			ServerStreams: true,
 			ClientStreams: true,
 		},

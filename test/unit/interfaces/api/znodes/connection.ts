@@ -44,7 +44,8 @@ export class Connection {
 
   /** Resolves with the replies to transactions, in the order of their numbers, once there are `count`. */
   async transacted(count: number): Promise<api.TransactReply[]> {
-    const all = () => this.received.messages.flatMap(({ replies }) => replies.flatMap((one) => one.transact ?? []));
+    const all = () =>
+      this.received.messages.flatMap(({ replies }) => replies.flatMap((one) => one.transact ?? []));
     await this.received.until(() => all().length >= count || this.received.error !== undefined);
     return all().sort((a, b) => a.sequence - b.sequence);
   }

@@ -1,11 +1,7 @@
 import assert from 'node:assert/strict';
 import { HOST_LOCK } from '../../../../../lib/protocol/auth/index.js';
 import type { GrpcChannel } from '../../../../../lib/protocol/net/index.js';
-import {
-  authService,
-  znodesService,
-  type api,
-} from '../../../../../lib/protocol/wire/index.js';
+import { authService, znodesService, type api } from '../../../../../lib/protocol/wire/index.js';
 import { Received } from '../listener-world.js';
 import { Connection } from './connection.js';
 import {
@@ -23,13 +19,11 @@ import {
   remove,
   set,
   setAcl,
-  transaction,
 } from './requests.js';
 import { ZnodeCluster } from './znode-cluster.js';
 
 const OWN = { scheme: 'auth', id: '', permissions: 'cdrwa' };
 const OPEN = { scheme: 'world', id: 'anyone', permissions: 'cdrwa' };
-const DATA = Buffer.from('x');
 
 describe('the rights of gRPC clients in the tree', () => {
   let cluster: ZnodeCluster;

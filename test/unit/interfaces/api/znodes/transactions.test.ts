@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import type { SessionId } from '../../../../../lib/base/primitives/index.js';
 import type { GrpcChannel } from '../../../../../lib/protocol/net/index.js';
-import { znodesService, type api } from '../../../../../lib/protocol/wire/index.js';
+import type { api } from '../../../../../lib/protocol/wire/index.js';
 import { Connection } from './connection.js';
 import {
   attempt,
@@ -21,7 +21,6 @@ import {
 } from './requests.js';
 import { ZnodeCluster } from './znode-cluster.js';
 
-const { methods } = znodesService;
 const READ_ONLY = { scheme: 'world', id: 'anyone', permissions: 'r' };
 
 describe('Znodes.Transact', () => {

@@ -142,9 +142,7 @@ export class ZnodeCluster {
     for (const stop of this.stops.splice(0).toReversed()) await stop();
   }
 
-  private async startMaster(
-    { id, member: replica, clock, timers }: TestProcess,
-  ): Promise<void> {
+  private async startMaster({ id, member: replica, clock, timers }: TestProcess): Promise<void> {
     const context = { replica, clock, timers, random: this.group.random.split() };
     const auth = { mode: this.isSecured ? 'enforce' : 'off', bootstrapToken: this.bootstrap.digest } as const;
     const master = createMaster({ ...context, logger: quiet, stateLimits: DEFAULT_LIMITS, auth });
