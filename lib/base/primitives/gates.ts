@@ -4,7 +4,7 @@
  */
 
 /** The oldest release whose masters, agents and clients work beside this one. */
-export const PREVIOUS_RELEASE = { version: '0.5.0', commandLevel: 16, agentProtocol: 5 } as const;
+export const PREVIOUS_RELEASE = { version: '0.6.0', commandLevel: 17, agentProtocol: 6 } as const;
 
 /** The command level that every master needs before a feature is used. */
 export const LEVEL_OF = {
@@ -25,28 +25,10 @@ export const LEVEL_OF = {
   lowDisks: 14,
   /** One `records-write` may update 1,000 services together with their earlier versions. */
   largeWrites: 14,
-
   /** Sessions store a refusal's reason and arguments instead of its text. */
   codedRefusals: 17,
-  /** `restore-commit` has `revision`. */
-  clockRevisions: 17,
   /** A fence passes only while its contender is granted, and a lock's znode stays once a ZooKeeper client relies on it. */
   grantedFences: 17,
-  /** A transaction may have `put`, `delete-all` or `contend-shared`. */
-  recipeOperations: 17,
-  /** A policy may have `team`, and a spec may run under an owner's uid. */
-  uidOwners: 17,
-  /** A service may have `update.stopFirst`, `restart.maxRestarts` or `restart.keepFiles`. */
-  restartOptions: 17,
-  oncePerService: 17,
-  /** Masters copy tasks' files to each other. */
-  taskFiles: 17,
-  /** A service or job may have `api`. */
-  apiAccess: 17,
-  serviceUploads: 17,
-  sandboxReaders: 17,
-  /** The leader runs the queues of schedulers, as hosted frameworks. */
-  schedulerQueues: 17,
 
   /** Schedulers have runs, which pin images and decide what is reused. */
   schedulerRuns: 18,
@@ -69,18 +51,6 @@ export const PROTOCOL_OF = {
   persistentVolumes: 1,
   rootInImages: 3,
 
-  portChecks: 6,
-  earlyPulls: 6,
-  /** A launch has `api`. */
-  apiAccess: 6,
-  /** A launch has `keep_files` or `max_restarts`. */
-  restartOptions: 6,
-  uidOwners: 6,
-  sandboxReaders: 6,
-  /** A scheduler's task has inputs or outputs. */
-  taskFiles: 6,
-  /** A task's upload is in the store of files. */
-  storedUploads: 6,
-
+  /** The agent answers `AgentRequest.resolve_tag`. */
   tagLookups: 7,
 } as const;

@@ -13,12 +13,7 @@ export async function transferLeadership(replica: Replica, to: MemberId | null):
     else answerTransfer(replica, body, resolve);
   });
   if (reply.ok && !isForwarded) return;
-  if (!reply.ok && !reply.unknown) {
-    // A leader of the previous release takes no forwarded transfer. NOT_LEADER makes clients try the other masters.
-    if (isForwarded && reply.code === 'UNSUPPORTED')
-      throw new TepuiError('NOT_LEADER', `${replica.memberId} is not the leader; ask ${before.leader}`);
-    throw new TepuiError(reply.code, reply.message);
-  }
+  if (!reply.ok && !reply.unknown) throw new TepuiError(reply.code, reply.message);
   // A transfer that succeeds deposes the leader, which usually ends the forwarded call without a reply. A linearizable
   // read waits for the next leader.
   await currentState(replica).catch(() => {});

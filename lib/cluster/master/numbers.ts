@@ -48,7 +48,7 @@ export const PUSH_TOPICS = {
   backupProbeAnswer: 43,
   statusQuestion: 44,
   statusAnswer: 45,
-  /** The sender stops on request. Masters of 0.5.0 ignore it. */
+  /** The sender stops on request. */
   stopping: 46,
   trafficQuestion: 50,
   trafficAnswer: 51,

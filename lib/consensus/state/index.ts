@@ -192,7 +192,6 @@ export type { OpOutcome } from './tree/op-context.js';
 export { allows, isSaslSuper, SASL_SUPER_IDENTITY } from './tree/schemes.js';
 export { MAX_TTL_MS } from './tree/owner.js';
 export { OPERATIONS_PER_TRANSACTION, provesSession, sessionLost } from './transactions/apply.js';
-export { operationLevel } from './transactions/codec.js';
 export { createsSequential, isContend, znodePathFault } from './transactions/operations.js';
 export { lockLost } from './transactions/with-transaction.js';
 export type { UnwrappedCommand, WithTransaction } from './command.js';

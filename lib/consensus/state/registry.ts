@@ -24,7 +24,6 @@ import { ROLE_CODECS } from './roles/roles.js';
 import { SESSION_CODECS } from './sessions/codec.js';
 import { TASK_CODECS } from './tasks/codec.js';
 import {
-  LATER_TRANSACTION_LEVELS,
   TRANSACTION_CODECS,
   transactionVersion,
   readFence,
@@ -173,7 +172,7 @@ const LEVELS: Partial<Readonly<Record<Command['kind'], readonly number[]>>> = {
   // This command carries state records. When you add a table, a record version or a limit, add a version of this
   // command at the same level.
   'restore-chunk': [FIRST_LEVEL, FIRST_LEVEL, FIRST_LEVEL, LEVEL_OF.teamAccounts],
-  'restore-commit': [FIRST_LEVEL, LEVEL_OF.clockRevisions],
+  'restore-commit': [FIRST_LEVEL, FIRST_LEVEL],
   'agent-register': [FIRST_LEVEL, FIRST_LEVEL],
   'agent-reregister': [FIRST_LEVEL, FIRST_LEVEL],
   'framework-subscribe': [FIRST_LEVEL, FIRST_LEVEL, FIRST_LEVEL],
@@ -181,9 +180,8 @@ const LEVELS: Partial<Readonly<Record<Command['kind'], readonly number[]>>> = {
   'task-update': [FIRST_LEVEL, FIRST_LEVEL],
   'records-write': [FIRST_LEVEL, FIRST_LEVEL],
   // When you add a version of a scheduler's call, add a version of this command at the same level.
-  'with-transaction': [FIRST_LEVEL, ...LATER_TRANSACTION_LEVELS],
-  'tree-transaction': [FIRST_LEVEL, ...LATER_TRANSACTION_LEVELS],
-  'with-records': [LEVEL_OF.schedulerQueues],
+  'with-transaction': [FIRST_LEVEL, FIRST_LEVEL],
+  'tree-transaction': [FIRST_LEVEL, FIRST_LEVEL],
 };
 
 const CODECS: CodecsOf<PlainCommand> = {

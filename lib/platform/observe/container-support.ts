@@ -1,4 +1,4 @@
-import { LEVEL_OF, PROTOCOL_OF, TepuiError, utf8Decode } from '../../base/primitives/index.js';
+import { TepuiError, utf8Decode } from '../../base/primitives/index.js';
 import { networkSettings } from '../network/index.js';
 import { currentState } from '../../consensus/replica/index.js';
 import { IMAGE_PROBE, INIT_PROBE, agentReply, type api } from '../../protocol/wire/index.js';
@@ -8,7 +8,7 @@ const MOST_ASKED = 20;
 const ANSWER_MS = 2000;
 
 /**
- * Reports what the cluster offers to containers: the cluster network, newer spec keys, and why images or `init` cannot run.
+ * Reports what the cluster offers to containers: the cluster network, and why images or `init` cannot run.
  * A fault counts only if every agent reports one, and is not checked beyond `MOST_ASKED` agents.
  */
 export async function containerSupport(
@@ -30,15 +30,13 @@ export async function containerSupport(
     const faults = await Promise.all(asked.map(({ agentId }) => ask(agentId, probe)));
     return faults.includes('') ? '' : (faults[0] ?? '');
   };
-  const knowsRestartOptions =
-    stateMachine.cluster.members().every(({ commandLevel }) => commandLevel >= LEVEL_OF.restartOptions) &&
-    known.every(({ protocol }) => protocol >= PROTOCOL_OF.restartOptions);
   return {
     cluster_network: networkSettings(stateMachine) !== null,
     // The CLI of release 0.5.0 leaves out many of Compose's keys unless `knows_level_14` and `knows_level_15` are true.
     knows_level_14: true,
     knows_level_15: true,
-    knows_level_17: knowsRestartOptions,
+    // The CLI of release 0.6.0 leaves out Compose's keys for restarts unless this field is true.
+    knows_level_17: true,
     image_fault: await faultOfAll(IMAGE_PROBE),
     ...(init === true && { init_fault: await faultOfAll(INIT_PROBE) }),
   };

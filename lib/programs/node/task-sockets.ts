@@ -1,7 +1,7 @@
 // Finds out which of the sockets on a master's host belong to tasks of its cluster.
 import { readFile } from 'node:fs/promises';
 import { hasSandboxIn, socketQuestion, socketsOfTasks } from '../../agent/control/local-users/index.js';
-import { PROTOCOL_OF, TepuiError, utf8Decode } from '../../base/primitives/index.js';
+import { TepuiError, utf8Decode } from '../../base/primitives/index.js';
 import type { LocalSocket } from '../../base/tools/index.js';
 import type { AgentService } from '../../cluster/master/agents/index.js';
 import type { StateMachine } from '../../consensus/state/index.js';
@@ -14,7 +14,7 @@ export interface TaskSocketSource {
 
 /**
  * Root looks for itself, which works while an agent restarts too. Any other user cannot see which process holds a socket,
- * and asks the agents. Beside an agent of release 0.5.0, it takes every socket of a task's user for that task's.
+ * and asks the agents.
  */
 export async function findTaskSockets(
   { stateMachine, relay }: TaskSocketSource,
@@ -23,19 +23,18 @@ export async function findTaskSockets(
   if (sockets.length === 0 || process.platform !== 'linux') return new Set();
   const { agents, tasks } = stateMachine;
   const busy = agents.list().filter(({ agentId }) => tasks.countOfAgent(agentId) > 0);
-  const isRoot = process.geteuid?.() === 0;
-  const searched = busy.filter(({ protocol }) => isRoot || protocol < PROTOCOL_OF.uidOwners);
-  const found = await socketsOfTasks(searched.length === 0 ? [] : sockets, async (dataDir) => {
-    for (const { agentId } of searched) if (await hasSandboxIn(dataDir, tasks.ofAgent(agentId))) return true;
-    return false;
-  });
-  if (searched.length === busy.length) return found;
+  if (busy.length === 0) return new Set();
+  if (process.geteuid?.() === 0)
+    return socketsOfTasks(sockets, async (dataDir) => {
+      for (const { agentId } of busy) if (await hasSandboxIn(dataDir, tasks.ofAgent(agentId))) return true;
+      return false;
+    });
   const ownBootId = (await readFile('/proc/sys/kernel/random/boot_id', 'utf8')).trim();
-  const asked = busy.filter((agent) => agent.bootId === ownBootId && !searched.includes(agent));
+  const asked = busy.filter(({ bootId }) => bootId === ownBootId);
   const inodes = new Set(
     (await Promise.all(asked.map(({ agentId }) => askAgent(relay, agentId, sockets)))).flat(),
   );
-  return new Set([...found, ...sockets.filter(({ inode }) => inodes.has(inode))]);
+  return new Set(sockets.filter(({ inode }) => inodes.has(inode)));
 }
 
 /** Resolves with no inode if the agent does not answer. */

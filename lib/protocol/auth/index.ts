@@ -15,7 +15,7 @@ export { Permissions, RULE_KEYS, RUNS_CODE, mixesImagesAndHost, type Authorizati
 export { hostUserHint, rootInImagesHint } from './hints.js';
 export { describeTarget, type ApiIdentity, type Target } from './target.js';
 export { TOKEN_DIGEST, matchesHash, hashSecret, newToken, tokenIdOf } from './tokens.js';
-export { checkPrincipalName, describeFault, policyFault, policyLevelFault } from './validate.js';
+export { checkPrincipalName, describeFault, policyFault } from './validate.js';
 export { SELF, matchesPattern } from './patterns.js';
 export { MESOS_ACL_KINDS, importMesosAcls, type MesosAcls, type MesosEntity } from './mesos-acls.js';
 export {

@@ -1,4 +1,4 @@
-import { LEVEL_OF, TepuiError } from '../../base/primitives/index.js';
+import { TepuiError } from '../../base/primitives/index.js';
 import { isAction, targetKindsOf } from './actions.js';
 import { isException } from './patterns.js';
 import { BUILT_IN_POLICIES, type Policy } from './policies.js';
@@ -42,21 +42,6 @@ export function policyFault(policy: Policy): PolicyFault | null {
     return fault(['rules'], `must have 1 to ${MOST_RULES} rules`);
   const subjects = listFault(['principals'], policy.principals) ?? listFault(['groups'], policy.groups);
   return rules.reduce((found, rule, i) => found ?? ruleFault(['rules', i], rule), subjects);
-}
-
-/**
- * Returns the command level that all masters need for these policies, with the error for storing them earlier. Returns
- * null if every master knows their keys.
- */
-export function policyLevelFault(policies: readonly Policy[]): { level: number; error: TepuiError } | null {
-  const policy = policies.find(({ team }) => team);
-  if (policy === undefined) return null;
-  const level = LEVEL_OF.uidOwners;
-  const error = new TepuiError(
-    'UNSUPPORTED',
-    `policy ${JSON.stringify(policy.name.slice(0, 100))}: team needs command level ${level} on every master; upgrade the masters, or remove the key`,
-  );
-  return { level, error };
 }
 
 /** Formats a problem with its path, such as `rules.0.roles.1: must …`. */

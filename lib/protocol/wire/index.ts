@@ -153,7 +153,6 @@ export {
   withAuthorizedLaunch,
   type AuthorizedLaunch,
 } from './launch/authorized-launch.js';
-export { taskForAgent } from './launch/for-agent.js';
 export {
   restartPolicyOf,
   restartReportOf,

@@ -16,6 +16,6 @@ describe('tepui init --from-backup, on hosts in namespaces', function () {
 
   it('passes the tests of support/rebuild-suite.ts', () => rebuildFrom(TEPUI));
 
-  for (const version of ['0.3.0', '0.4.0', '0.5.0'] as const)
+  for (const version of ['0.3.0', '0.4.0', '0.5.0', '0.6.0'] as const)
     it(`passes them with the backups of a cluster of ${version}`, () => rebuildFrom(buildRelease(version)));
 });

@@ -5,7 +5,7 @@ import { eventually } from '../../support/eventually.js';
 import { Network, TIMEOUT_MS, type Host } from './support/hosts.js';
 import {
   NEXT_VERSION,
-  PRETEND_0_4,
+  PRETEND_0_5,
   RELEASE,
   debianPackage,
   nextDebianPackage,
@@ -105,16 +105,16 @@ describe('the Debian package, in a fresh root with systemd', () => {
 
   it('refuses to skip a release while the master or the agent runs, and replaces the release of a stopped host', () => {
     const install = `dpkg --install ${debianPackage()}`;
-    host.sh(PRETEND_0_4);
+    host.sh(PRETEND_0_5);
     const [tasks, master] = [host.sleepers(), property('master', 'MainPID')];
     for (const unit of ['agent', 'master']) {
       assert.match(
         host.sh(`! ${install} 2>&1`),
-        /runs release 0\.4\.0.* Upgrade every host to 0\.5\.0 first/,
+        /runs release 0\.5\.0.* Upgrade every host to 0\.6\.0 first/,
       );
       assert.deepEqual(
         [host.sh('tepui --version').split('+')[0], property('master', 'MainPID')],
-        ['0.4.0', master],
+        ['0.5.0', master],
       );
       host.sh(`systemctl stop tepui-${unit}`);
     }

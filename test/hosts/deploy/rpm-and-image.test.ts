@@ -5,7 +5,7 @@ import { condaPackage, runTool } from '../../compat/frameworks/install.js';
 import { debianPackages } from '../../support/debian-packages.js';
 import { Program } from '../../support/program.js';
 import { tempDirectory } from '../../support/temp-directory.js';
-import { PRETEND_0_4, RELEASE, VERSION, packagesDirectory } from './support/packages.js';
+import { PRETEND_0_5, RELEASE, VERSION, packagesDirectory } from './support/packages.js';
 import { DEPLOY, fileIn, inToolsRoot, runOffline } from './support/tools.js';
 
 interface Service {
@@ -48,7 +48,7 @@ describe('the other packages', () => {
   it('include an RPM that refuses to skip a release while a master runs', () => {
     const install = `rpm --upgrade --replacepkgs --nodeps ${fileIn(packagesDirectory(), '.rpm')}`;
     const script = `${install}
-      ${PRETEND_0_4}
+      ${PRETEND_0_5}
       ip link set lo up
       tepui init --no-start >/dev/null
       tepui master --config /etc/tepui/master.yaml >/dev/null 2>&1 &
@@ -58,7 +58,7 @@ describe('the other packages', () => {
       ${install}
       tepui --version`;
     const output = inToolsRoot(scratch.path, [packagesDirectory()], script);
-    assert.match(output, /Upgrade every host to 0\.5\.0 first.*^0\.4\.0/ms);
+    assert.match(output, /Upgrade every host to 0\.6\.0 first.*^0\.5\.0/ms);
     assert.ok(output.endsWith(`\n${RELEASE}\n`), output);
   });
 

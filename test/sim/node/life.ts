@@ -215,7 +215,7 @@ export class Life {
       peers,
       invitation: token === null ? null : { token, contacts: [...peers.values()] },
       listeners: { http: null, grpc: null, zk: null, peer: address },
-      release: '0.5.0',
+      release: '0.6.0',
       pid: 1,
       memoryBudgetBytes: () => (directory.space.growthRefused ? NO_SPACE_BYTES : 1 << 30),
       disk: directory,

@@ -122,9 +122,9 @@ class GrpcLink implements MasterLink {
     this.stream.writeThen(agentMessage(message), () => (this.messageBytes -= bytes));
   }
 
-  /** Detects a master of 0.4.0, whose stream looks like that of 0.5.0. Its gRPC health check lacks the service `Znodes`. */
+  /** A master's stream does not tell its release. Before 0.6.0, its gRPC health check lacks the service `Files`. */
   isMasterOutdated(): Promise<boolean> {
-    return this.channel.call(HEALTH_CHECK, 'tepui.v1.Znodes').then(
+    return this.channel.call(HEALTH_CHECK, 'tepui.v1.Files').then(
       () => false,
       (error: TepuiError) => error.fields['grpcStatus'] === NOT_FOUND,
     );

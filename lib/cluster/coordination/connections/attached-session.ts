@@ -1,4 +1,3 @@
-import { LEVEL_OF } from '../../../base/primitives/index.js';
 import type { SessionId } from '../../../base/primitives/index.js';
 import type { ProposalOutcome } from '../../../consensus/replica/index.js';
 import {
@@ -157,8 +156,7 @@ export class AttachedSession {
    * kazoo checks only once that a path exists, so the znode must not vanish afterwards.
    */
   keepIfProvisional(path: string, done: (outcome: ProposalOutcome) => void): void {
-    const { tree, cluster } = this.parts.stateMachine();
-    if (!this.readOnly && tree.isProvisional(path) && cluster.lowestCommandLevel >= LEVEL_OF.grantedFences)
+    if (!this.readOnly && this.parts.stateMachine().tree.isProvisional(path))
       this.write([{ op: 'check', path, version: -1 }], false, done);
   }
 

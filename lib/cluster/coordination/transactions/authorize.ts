@@ -1,13 +1,12 @@
 // Turns a client's transaction into the state machine's, if it is valid and the caller's policies allow it.
 import { ANY_VERSION, randomHex, TepuiError, type Random } from '../../../base/primitives/index.js';
-import { requireLevel, type Replica } from '../../../consensus/replica/index.js';
+import type { Replica } from '../../../consensus/replica/index.js';
 import {
   createsSequential,
   isContend,
   isQuotaStatsPath,
   MAX_TTL_MS,
   OPEN_ACL,
-  operationLevel,
   OPERATIONS_PER_TRANSACTION,
   wasRolledBackSince,
   znodePathFault,
@@ -55,9 +54,6 @@ export function authorizeTransaction(
     const ops = operations.map((one, position) => {
       operation = position;
       const op = translate(one, context);
-      const level = operationLevel(op);
-      if (level !== null)
-        requireLevel(replica, level, 'a master is too old for this operation; upgrade all masters');
       if (
         op.op === 'delete-all' &&
         (position < operations.length - 1 || operations.slice(0, -1).some(({ check }) => check === undefined))

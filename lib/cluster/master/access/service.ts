@@ -1,13 +1,12 @@
 import {
   BUILT_IN_POLICIES,
-  policyLevelFault,
   type Access,
   type Action,
   type ApiIdentity,
   type Policy,
 } from '../../../protocol/auth/index.js';
 import { TepuiError, type Clock } from '../../../base/primitives/index.js';
-import { currentState, requireLevel, updateRecords, type Replica } from '../../../consensus/replica/index.js';
+import { currentState, updateRecords, type Replica } from '../../../consensus/replica/index.js';
 import type { StateMachine } from '../../../consensus/state/index.js';
 import type { Handlers } from '../../../protocol/net/index.js';
 import type { AuthMethods, api } from '../../../protocol/wire/index.js';
@@ -91,8 +90,6 @@ export function authHandlers(
     putPolicies: async ({ policies }, { access }) => {
       checkWrite(access, 'policy.write', policies.map(({ name }) => name).join(' '));
       const index = await updateRecords(replica, (stateMachine) => {
-        const fault = policyLevelFault(policies);
-        if (fault !== null) requireLevel(replica, fault.level, fault.error.message);
         const writes = putPolicies(stateMachine, policies);
         return [...writes, ...afterPolicyChange(stateMachine, work.apiIdentities(), policies, nowMs())];
       });

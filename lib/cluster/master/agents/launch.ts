@@ -1,5 +1,5 @@
 import type { TaskView, StateMachine } from '../../../consensus/state/index.js';
-import { taskForAgent } from '../../../protocol/wire/index.js';
+import { mesosCodecs } from '../../../protocol/wire/index.js';
 import { frameworkInfoOf } from '../mesos/index.js';
 import type { AgentStream } from './stream.js';
 import { borrowedUses, volumeUses } from './volumes.js';
@@ -13,7 +13,7 @@ export function sendLaunch(
   const { agents, frameworks, executors } = stateMachine;
   const framework = frameworks.get(frameworkId);
   const executor = executorId === null ? null : executors.get({ agentId, frameworkId, executorId });
-  const task = taskForAgent(spec, stream.protocol);
+  const task = mesosCodecs.taskInfo.decode(spec);
   const agent = agents.get(agentId);
   stream.write({
     kind: 'launch',

@@ -223,7 +223,6 @@ export class AgentService {
 
   private register(stream: AgentStream, request: RegisterAgent): void {
     stream.become({ kind: 'registering', agentId: request.agentId, bootId: request.bootId });
-    stream.protocol = request.protocol;
     if (request.agentId !== null) {
       const unsettled = request.tasks.filter(({ settled }) => settled !== true);
       const updates = unsettled.map(({ frameworkId, taskId, lastSequence }) => ({

@@ -18,8 +18,6 @@ export class AgentStream {
   /** The number of estimates of revocable resources that are proposed but not yet applied. */
   estimatesInFlight = 0;
   readonly host = new HostWatch();
-  /** The agent's protocol version. It is 0 until the agent sends its registration. */
-  protocol = 0;
   readonly sink: AgentSink;
   private readonly limits: AgentServiceLimits;
   private current: AgentStreamState = { kind: 'new' };

@@ -27,7 +27,6 @@ import { HeldOffers } from './held-offers.js';
 /** An active agent, with all the resources that one role of a framework could ever be offered there. */
 export interface HostedAgent {
   readonly agentId: AgentId;
-  readonly protocol: number;
   readonly resources: Resources;
   describe(): Pick<mesos.Offer, 'agent_id' | 'hostname' | 'attributes' | 'domain'>;
 }
@@ -87,7 +86,6 @@ export class HostedFrameworks {
         };
         yield {
           agentId,
-          protocol: view.protocol,
           resources: usableResources(client, view.resources),
           describe,
         };
@@ -100,13 +98,13 @@ export class HostedFrameworks {
     return this.authorize(access, frameworkId as FrameworkId, roles, info, () => 1);
   }
 
-  /** Works like `check`, for a launch on the task's agent. It also throws UidMissing and AgentTooOld. */
+  /** Works like `check`, for a launch on the task's agent. It also throws UidMissing. */
   prepare(access: Access, id: string, roles: readonly string[], info: mesos.TaskInfo): AcceptTask {
     const { context } = this;
     const frameworkId = id as FrameworkId;
     const launch = { type: 'LAUNCH', launch: { task_infos: [info] } } as const;
     const hooked = context.launchHook && withLaunchHook(context, context.launchHook, frameworkId, [launch]);
-    const uidOf = (owner: string, agentId: AgentId): number => uidForLaunch(context, owner, agentId);
+    const uidOf = (owner: string): number => uidForLaunch(context, owner);
     try {
       return this.authorize(access, frameworkId, roles, hooked?.[0]!.launch!.task_infos![0] ?? info, uidOf);
     } catch (error) {
@@ -128,7 +126,7 @@ export class HostedFrameworks {
     frameworkId: FrameworkId,
     roles: readonly string[],
     info: mesos.TaskInfo,
-    uidOf: (owner: string, agentId: AgentId) => number,
+    uidOf: (owner: string) => number,
   ): AcceptTask {
     const { stateMachine } = this.context.replica;
     const content = new ContentCheck(stateMachine, access, frameworkId);

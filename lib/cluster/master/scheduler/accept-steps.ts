@@ -1,6 +1,6 @@
 // Splits an ACCEPT's operations into steps that succeed or fail individually. A step is one task, one task group, or
 // one other operation.
-import { TepuiError, type AgentId, type FrameworkId } from '../../../base/primitives/index.js';
+import { TepuiError, type FrameworkId } from '../../../base/primitives/index.js';
 import { isBuiltInFramework, type AcceptOperation } from '../../../consensus/state/index.js';
 import { withTaskLaunch, type Delegated, type mesos } from '../../../protocol/wire/index.js';
 import { authorizeConversion, type ConversionKind } from '../access/conversions.js';
@@ -44,7 +44,7 @@ export function validateStep(
       : stepInOwnNetwork({ stateMachine, access, frameworkId, roles: framework?.roles ?? [] }, step);
     const operation = operationOf(context, frameworkId, stored);
     if (operation.type !== 'convert' || step.kind !== 'operation') {
-      const uidOf = (owner: string, agentId: AgentId): number => uidForLaunch(context, owner, agentId);
+      const uidOf = (owner: string): number => uidForLaunch(context, owner);
       return authorizeStep(
         access,
         framework,

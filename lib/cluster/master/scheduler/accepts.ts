@@ -35,9 +35,9 @@ import type { PendingAccepts } from './launches-under-way.js';
 import { UNJUDGED, type LeaderCalls } from './leader-calls.js';
 import type { FrameworkNotice } from './notices.js';
 import type { HttpCallSession } from './own-session.js';
-import { AgentTooOld, UidMissing, assignUid } from './owner-uids.js';
+import { UidMissing, assignUid } from './owner-uids.js';
 import type { AcceptStep } from './step.js';
-import { accepted, refused, refusedBy, type CallAnswer, type CallAnswerCallback } from './replies.js';
+import { accepted, refusedBy, type CallAnswer, type CallAnswerCallback } from './replies.js';
 
 export interface AcceptsHost {
   readonly context: MasterContext;
@@ -46,9 +46,6 @@ export interface AcceptsHost {
   readonly session: HttpCallSession;
   readonly notify: (frameworkId: FrameworkId, notice: FrameworkNotice) => void;
 }
-
-/** How long a framework gets no offers from an agent that is too old for its tasks. */
-const OLD_AGENT_REFUSE_SECONDS = 10;
 
 type AcceptCall = CallOf<'ACCEPT'>['accept'];
 
@@ -105,7 +102,6 @@ export class Accepts {
         this.acceptAfter(job, call, steps, assignUid(context, error.owner), recorded);
       else if (error instanceof OwnerUnrecorded)
         this.acceptAfter(job, call, steps, recordOwner(context.replica, error, recorded), recorded + 1);
-      else if (error instanceof AgentTooOld) this.dropForOldAgent(job, call, steps, error.message);
       else throw error;
     }
   }
@@ -124,28 +120,6 @@ export class Accepts {
       .then(() => this.acceptSteps(job, call, steps, recorded))
       .catch((error: unknown) => job.answered(refusedBy(error)))
       .finally(end);
-  }
-
-  /** Treats the offers as invalid, so that during an upgrade the framework tries again with another agent, or later. */
-  private dropForOldAgent(
-    job: SchedulerCallJob,
-    call: AcceptCall,
-    steps: readonly AcceptStep[],
-    why: string,
-  ): void {
-    const { frameworkId } = job;
-    const { replica, clock, logger } = this.host.context;
-    logger.warn({ frameworkId, why }, 'a launch was dropped');
-    const answered = (): void => {
-      const refusal = refused('INVALID_OFFER', why);
-      const notices =
-        job.stamp === null
-          ? droppedNotices(replica.stateMachine, frameworkId, steps, refusal, clock.wallMs())
-          : null;
-      for (const notice of notices ?? []) this.host.notify(frameworkId, notice);
-      job.answered(notices === null ? refusal : accepted(0));
-    };
-    this.decline({ ...job, answered }, { ...call, filters: { refuse_seconds: OLD_AGENT_REFUSE_SECONDS } });
   }
 
   decline({ frameworkId, stream, answered }: SchedulerCallJob, call: mesos.CallDecline): void {

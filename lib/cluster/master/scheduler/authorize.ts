@@ -11,13 +11,7 @@ import {
   userFault,
   type Access,
 } from '../../../protocol/auth/index.js';
-import {
-  PROTOCOL_OF,
-  DEFAULT_USER_LABEL,
-  TepuiError,
-  type AgentId,
-  type FrameworkId,
-} from '../../../base/primitives/index.js';
+import { DEFAULT_USER_LABEL, TepuiError, type FrameworkId } from '../../../base/primitives/index.js';
 import {
   isHosted,
   type AcceptOperation,
@@ -172,7 +166,7 @@ interface Launcher {
   readonly access: Access;
   readonly roles: readonly string[];
   readonly user: string;
-  readonly uidOf: (owner: string, agentId: AgentId) => number;
+  readonly uidOf: (owner: string) => number;
   /** Whether `nobody` can stand for the admins' uid in this task. Default: no. */
   readonly hasAdminsUser?: (task: Pick<AcceptTask, 'agentId' | 'executor'>) => boolean;
   readonly content: ContentCheck;
@@ -194,12 +188,9 @@ export function authorizeLaunch(
   launcher.content.checkVolumes(launcher.roles, task);
   const launch: AuthorizedLaunch = info.launch?.work === undefined ? rights : { ...rights, scheduled: true };
   const { uidOwner } = launch;
-  const complete =
-    uidOwner === undefined ? launch : { ...launch, uid: launcher.uidOf(uidOwner, task.agentId) };
+  const complete = uidOwner === undefined ? launch : { ...launch, uid: launcher.uidOf(uidOwner) };
   const uploadTeam = launcher.content.checkStoredUpload(info);
-  if (uploadTeam === undefined) return recordLaunch(task, complete, inPod);
-  const recorded = recordLaunch(task, { ...complete, uploadTeam }, inPod);
-  return { ...recorded, protocol: Math.max(recorded.protocol, PROTOCOL_OF.storedUploads) };
+  return recordLaunch(task, uploadTeam === undefined ? complete : { ...complete, uploadTeam }, inPod);
 }
 
 /** Whether a caller who may be root names `nobody` under enforced policies. The orchestrator decides that for its own tasks. */
@@ -221,8 +212,7 @@ function recordLaunch(task: AcceptTask, launch: AuthorizedLaunch, inPod: boolean
     task.executor === null || inPod
       ? task.executor
       : { ...task.executor, spec: withAuthorizedLaunch(task.executor.spec, launch) };
-  const protocol = launch.uid === undefined ? task.protocol : PROTOCOL_OF.uidOwners;
-  return { ...task, spec, executor, protocol };
+  return { ...task, spec, executor };
 }
 
 /**

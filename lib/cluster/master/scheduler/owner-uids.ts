@@ -1,7 +1,7 @@
 // Finds the uid under which a task of a team or installation runs.
-import { LEVEL_OF, PROTOCOL_OF } from '../../../base/primitives/index.js';
+import { LEVEL_OF } from '../../../base/primitives/index.js';
 import { DEFAULT_UIDS } from '../../../protocol/auth/index.js';
-import type { AgentId, FrameworkId } from '../../../base/primitives/index.js';
+import type { FrameworkId } from '../../../base/primitives/index.js';
 import { updateRecords } from '../../../consensus/replica/index.js';
 import type { AcceptTask } from '../../../consensus/state/index.js';
 import { findAuthorizedLaunch } from '../../../protocol/wire/index.js';
@@ -18,18 +18,8 @@ export class UidMissing extends Error {
   }
 }
 
-/** The agent would run the task as the shared `nobody`. */
-export class AgentTooOld extends Error {}
-
-/** Returns the owner's uid for a launch on this agent. Throws UidMissing or AgentTooOld. */
-export function uidForLaunch(
-  { replica, uids = DEFAULT_UIDS }: MasterContext,
-  owner: string,
-  agentId: AgentId,
-): number {
-  const agent = replica.stateMachine.agents.get(agentId);
-  if (agent !== null && agent.protocol < PROTOCOL_OF.uidOwners)
-    throw new AgentTooOld(`upgrade agent ${agent.hostname} to run tasks as the Unix user of ${owner}`);
+/** Returns the owner's uid. Throws UidMissing. */
+export function uidForLaunch({ replica, uids = DEFAULT_UIDS }: MasterContext, owner: string): number {
   const uid = findUid(replica.stateMachine, uids, owner);
   if (uid === null) throw new UidMissing(owner);
   return uid;
@@ -41,9 +31,8 @@ export function hasAdminsUser(
   frameworkId: FrameworkId,
   { agentId, executor }: Pick<AcceptTask, 'agentId' | 'executor'>,
 ): boolean {
-  const { agents, executors } = replica.stateMachine;
-  const protocol = agents.get(agentId)?.protocol ?? Infinity;
-  if (!replica.allKnow(LEVEL_OF.adminsUser) || protocol < PROTOCOL_OF.uidOwners) return false;
+  if (!replica.allKnow(LEVEL_OF.adminsUser)) return false;
+  const { executors } = replica.stateMachine;
   const running = executor && executors.get({ agentId, frameworkId, executorId: executor.executorId });
   return running === null || findAuthorizedLaunch(running.spec)?.uid !== undefined;
 }

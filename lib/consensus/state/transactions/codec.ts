@@ -1,9 +1,4 @@
-import {
-  LEVEL_OF,
-  type ByteReader,
-  type ByteWriter,
-  type SessionId,
-} from '../../../base/primitives/index.js';
+import { type ByteReader, type ByteWriter, type SessionId } from '../../../base/primitives/index.js';
 import { readChoice, readList, writeChoice, writeList, type CodecsOf } from '../codec.js';
 import { readCreate, readIdentity, readOp, writeCreate, writeIdentity, writeOp } from '../zookeeper/codec.js';
 import type { Fence, Transaction, TransactionOp, TreeTransaction } from './types.js';
@@ -20,9 +15,6 @@ const FORMS = [
   'delete-all',
 ] as const;
 
-/** The command level that each version of a transaction needs, starting with version 2. */
-export const LATER_TRANSACTION_LEVELS: readonly number[] = [LEVEL_OF.recipeOperations];
-
 /** The version that has added each operation, unless it is the first. */
 const VERSION_OF: Partial<Record<TransactionOp['op'], number>> = {
   'contend-shared': 2,
@@ -35,12 +27,6 @@ export function transactionVersion(ops: readonly TransactionOp[]): number {
   let version = 1;
   for (const { op } of ops) version = Math.max(version, VERSION_OF[op] ?? 1);
   return version;
-}
-
-/** Returns the command level that the operation needs, or null if every master knows it. */
-export function operationLevel({ op }: TransactionOp): number | null {
-  const version = VERSION_OF[op];
-  return version === undefined ? null : LATER_TRANSACTION_LEVELS[version - 2]!;
 }
 
 function writeTransactionOp(w: ByteWriter, op: TransactionOp): void {

@@ -1,4 +1,4 @@
-import { LEVEL_OF, TepuiError, type ClusterId } from '../../../base/primitives/index.js';
+import { TepuiError, type ClusterId } from '../../../base/primitives/index.js';
 import { toCoordinationResult } from '../../../cluster/coordination/index.js';
 import type { Replica } from '../../../consensus/replica/index.js';
 import {
@@ -19,7 +19,7 @@ export async function restoreStep(
   wallMs: number,
 ): Promise<api.RestoreReply> {
   const command = encodeCommand(
-    request.commit === undefined ? commandOf(request) : commitOf(replica, request.restore, wallMs),
+    request.commit === undefined ? commandOf(request) : commitOf(request.restore, wallMs),
   );
   const { commandBytes } = replica.stateMachine.limits;
   if (command.length > commandBytes) {
@@ -42,8 +42,7 @@ export async function restoreStep(
   });
 }
 
-function commitOf(replica: Replica, restore: string, wallMs: number): RestoreCommand {
-  if (!replica.allKnow(LEVEL_OF.clockRevisions)) return { kind: 'restore-commit', restore };
+function commitOf(restore: string, wallMs: number): RestoreCommand {
   return { kind: 'restore-commit', commandVersion: 2, restore, revision: clockRevision(wallMs) };
 }
 

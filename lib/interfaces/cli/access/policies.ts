@@ -5,9 +5,7 @@ import {
   RULE_KEYS,
   importMesosAcls,
   mixesImagesAndHost,
-  policyLevelFault,
   targetKindsOf,
-  type Policy,
 } from '../../../protocol/auth/index.js';
 import { TepuiError } from '../../../base/primitives/index.js';
 import type { Operator } from '../../../client/index.js';
@@ -80,24 +78,13 @@ async function showPolicy(context: Context, name: string): Promise<void> {
 
 async function applyFile(context: Context<ApplyFlags>): Promise<void> {
   const policies = (await import('./files.js')).readPolicies(context.flags.file);
-  const { index } = await withOperator(context, async (operator) => {
-    await checkKeysKnown(operator, policies);
-    return operator.invoke(putPolicies, { policies });
-  });
+  const { index } = await withOperator(context, (operator) => operator.invoke(putPolicies, { policies }));
   for (const { name } of policies.filter(({ rules }) => mixesImagesAndHost(rules)))
     context.io.err(
       `warning: policy ${name} allows both rootInImages and commands on the host, which together can reach root's files. For a team that you do not trust, write \`users: ['-*']\` beside rootInImages\n`,
     );
   const names = policies.map(({ name }) => name);
   context.print({ index, names }, () => names.map((name) => `applied policy ${name}\n`).join(''));
-}
-
-/** An older master would store the policy without a key that it does not know, and report success. */
-async function checkKeysKnown(operator: Operator, policies: readonly Policy[]): Promise<void> {
-  const fault = policyLevelFault(policies);
-  if (fault === null) return;
-  const { members } = await operator.status();
-  if (members.some(({ commandLevel }) => commandLevel > 0 && commandLevel < fault.level)) throw fault.error;
 }
 
 async function removePolicy(context: Context, name: string): Promise<void> {

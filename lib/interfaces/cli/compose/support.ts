@@ -24,11 +24,5 @@ export const supportStep: ComposeStep = async ({ operator, project }) => {
       `no agent can run Compose's services. One says: ${support.image_fault}. See docs/guides/containers.md`,
     );
   if (faults.length > 0) throw new TepuiError('USAGE', faults.join('\n       '));
-  if (support === null || support.knows_level_17) return {};
-  return {
-    answers: { lacksLevel17: true },
-    notes: [
-      'until all masters and agents are upgraded and you apply again, a container that crashes loses its own files and is always restarted, and an update starts the new container first',
-    ],
-  };
+  return {};
 };

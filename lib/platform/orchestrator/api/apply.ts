@@ -1,12 +1,11 @@
 import { isDeepStrictEqual } from 'node:util';
 import { UNRESTRICTED, checkIfVisible, type Access } from '../../../protocol/auth/index.js';
-import { LEVEL_OF, TepuiError } from '../../../base/primitives/index.js';
+import { TepuiError } from '../../../base/primitives/index.js';
 import type { api } from '../../../protocol/wire/index.js';
 import type { Desired, SpecGrant, Write } from '../engine/core.js';
 import { ownerOf, splitOwner, type Owner } from '../engine/records.js';
 import type { EngineAgent, World } from '../engine/world.js';
 import type { DesiredJob } from '../jobs/records.js';
-import { usesOwnerUid } from '../launch/index.js';
 import { checkApiRights, withApiGeneration, withVerifiedApi } from '../rights/api-access.js';
 import { checkDumpRights } from '../rights/dumps.js';
 import {
@@ -36,7 +35,7 @@ import { authorizeJobs, jobDependencyFaults, jobsRunFor, retryWrites } from './j
 import { jobWaitFaults } from './job-waits.js';
 import { withKeptPrivileges } from '../compat/kept-privileges.js';
 import { withKeptTiming } from '../compat/kept-timing.js';
-import { checkKeysKnown, checkLevel, type MastersBelow } from './levels.js';
+import { checkKeysKnown, type MastersBelow } from './levels.js';
 import { lookupFaults, readableAfter } from './lookup-rights.js';
 import { takeoverWarning } from './managers.js';
 import { downgradeWarnings } from './package-downgrade.js';
@@ -339,18 +338,6 @@ function planSpec(
     before !== null && (keepManager === true || (!isSameVersion && isVolumeEdit(before.spec, spec)));
   const installation = isKept ? before.installation : installationOf(manager);
   const wanted = before === null ? grant : renewedGrant(access, before.grant, grant);
-  // Find out whether the spec needs a uid of its own while a master is too old for that. As the leader, it would run the tasks as
-  // `nobody` or root.
-  const isTooEarly =
-    mastersBelow(LEVEL_OF.uidOwners) !== null &&
-    usesOwnerUid({ spec, grant: isSameVersion ? wanted : grant, installation });
-  if (isTooEarly && !isSameVersion)
-    checkLevel(
-      `${kind} ${name}: a Unix user of its own`,
-      LEVEL_OF.uidOwners,
-      mastersBelow,
-      'name an account in `user`',
-    );
   const adminsUser = isKept
     ? before.adminsUser
     : takesAdminsUser(
@@ -360,10 +347,7 @@ function planSpec(
         isSameVersion ? wanted : grant,
         before,
       );
-  const renewed =
-    isTooEarly && before !== null
-      ? { grant: before.grant, installation: before.installation }
-      : { grant: wanted, installation, ...(adminsUser && { adminsUser }) };
+  const renewed = { grant: wanted, installation, ...(adminsUser && { adminsUser }) };
   const readable = readableAfter(proposal, spec);
   // If the current version came from a rollback, mark that rollback as accepted, so that the status stops reporting it.
   const rollback = kind === 'service' ? records.desired()?.rollback : undefined;

@@ -12,16 +12,16 @@ export type MastersBelow = (level: number) => readonly string[] | null;
 export function checkKeysKnown(spec: Spec, mastersBelow: MastersBelow): void {
   // Skip the search if all masters are current, since it would block the event loop for 0.3 s with 1,000 specs.
   if (mastersBelow(COMMAND_LEVEL) === null) return;
-  for (const { key, level } of newKeysInUse(spec))
-    checkLevel(`${spec.kind} ${spec.name}: ${key}`, level, mastersBelow, 'remove the key');
-}
-
-export function checkLevel(subject: string, level: number, mastersBelow: MastersBelow, remedy: string): void {
-  const behind = mastersBelow(level);
-  if (behind === null) return;
-  const fault = `${subject}: needs command level ${level} on every master`;
-  // If no master is known to be behind, throw NO_LEADER, which makes clients retry: a new cluster's masters report their levels
-  // just after the first election.
-  if (behind.length === 0) throw new TepuiError('NO_LEADER', `${fault}, and not all have reported theirs`);
-  throw new TepuiError('UNSUPPORTED', `${fault}; upgrade ${behind.toSorted().join(', ')}, or ${remedy}`);
+  for (const { key, level } of newKeysInUse(spec)) {
+    const behind = mastersBelow(level);
+    if (behind === null) continue;
+    const fault = `${spec.kind} ${spec.name}: ${key}: needs command level ${level} on every master`;
+    // If no master is known to be behind, throw NO_LEADER, which makes clients retry: a new cluster's masters report their levels
+    // just after the first election.
+    if (behind.length === 0) throw new TepuiError('NO_LEADER', `${fault}, and not all have reported theirs`);
+    throw new TepuiError(
+      'UNSUPPORTED',
+      `${fault}; upgrade ${behind.toSorted().join(', ')}, or remove the key`,
+    );
+  }
 }

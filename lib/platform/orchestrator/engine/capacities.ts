@@ -109,9 +109,7 @@ export function isUsableBy(role: string, resource: ParsedResource): boolean {
 
 /** Returns why the agent lacks a feature that the request needs, such as the cluster network or host access, or null. */
 export function whyUnsuitable(request: Want['request'], facts: EngineAgent): string | null {
-  const { needs, clusterNetwork, hostAccess } = request;
-  if (needs !== undefined && (facts.protocol ?? 0) < needs.protocol)
-    return `needs an upgrade for ${needs.key}`;
+  const { clusterNetwork, hostAccess } = request;
   if (clusterNetwork && facts.network?.joined === false)
     return `not in the cluster network${facts.network.fault === '' ? ' yet' : ` (${facts.network.fault})`}`;
   const missing = hostAccess && facts.hostAccess && missingAccess(hostAccess, facts.hostAccess);

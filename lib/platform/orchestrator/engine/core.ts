@@ -85,8 +85,6 @@ export interface Want {
     readonly hostAccess?: HostAccess;
     /** Host ports that are not among the agent's resources. The record that `grant` writes must list them in `directPorts`. */
     readonly directPorts?: readonly api.TaskLaunchDirectPort[];
-    /** The lowest protocol level that the agent must have, and the key of the spec that needs it. */
-    readonly needs?: { readonly protocol: number; readonly key: string };
   };
   /**
    * The reserved resources to obtain, besides the unreserved ones for `request`. Present, though possibly empty, if the launch uses

@@ -414,10 +414,10 @@ function areAlike(a: Want, b: Want): boolean {
 /** Returns a key that is equal for requests that would fail for the same reason. */
 function failureKey(request: WantRequest): string {
   const { reserved, queuedMs } = request.want;
-  const { needs, clusterNetwork, hostAccess, directPorts, holdsCopies } = request.want.request;
+  const { clusterNetwork, hostAccess, directPorts, holdsCopies } = request.want.request;
   if (reserved?.length || request.want.optionalOn !== undefined) return request.id;
   const ofHost = JSON.stringify([hostAccess, directPorts, holdsCopies]);
-  return `${reserved === undefined}${ofHost}${needs?.key}${clusterNetwork}${queuedMs}${placementKey(request)}`;
+  return `${reserved === undefined}${ofHost}${clusterNetwork}${queuedMs}${placementKey(request)}`;
 }
 
 /** Returns the role whose reservations the request may use, or `*` (none) if it uses or makes a reservation of its own. */

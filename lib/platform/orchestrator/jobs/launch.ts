@@ -4,7 +4,7 @@ import type { mesos } from '../../../protocol/wire/index.js';
 import type { Desired, PlacementGrant, Want } from '../engine/core.js';
 import type { World } from '../engine/world.js';
 import { findEndpoints } from '../services/endpoints.js';
-import { grantedRights, launchOperation, requestOf, uidNeeds, type LaunchIdentity } from '../launch/index.js';
+import { grantedRights, launchOperation, requestOf, type LaunchIdentity } from '../launch/index.js';
 import type { LookupEndpoint, JobSpec } from '../../../workloads/spec/index.js';
 import { chronosVariables } from '../../../workloads/spec/chronos/index.js';
 import { locateNetwork, type SharedNetwork } from '../services/shared-network.js';
@@ -73,7 +73,6 @@ export class JobLauncher {
     return {
       ...requestOf(this.job.spec, runGrant(this.job, run)),
       ...(agentId !== undefined && { agentId }),
-      ...uidNeeds({ ...this.job, grant: runGrant(this.job, run) }),
     };
   }
 

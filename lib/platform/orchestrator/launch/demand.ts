@@ -6,7 +6,6 @@ import { footprintOf } from '../engine/amounts.js';
 import { ownerOf } from '../engine/records.js';
 import { containersOf, type ContainerSpec, type Spec } from '../../../workloads/spec/index.js';
 import { neededHostAccess } from './host-access.js';
-import { agentNeeds } from './task-launch.js';
 
 export { portResources } from '../engine/amounts.js';
 
@@ -50,7 +49,6 @@ export function requestOf(
     ),
     spread: spec.spread.map((field) => ({ field })),
     strategy: spec.packing,
-    ...agentNeeds(spec),
     ...networkNeeds(spec),
     ...(copiesIn(spec) > 1 && { holdsCopies: true }),
     ...(hostAccess && { hostAccess }),

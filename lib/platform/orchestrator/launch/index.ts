@@ -1,6 +1,5 @@
 /** Turns a spec into requests for the placer and launches for the masters. Services and jobs share this code. */
 export { isInClusterNetwork, reachablePeer, reachablePorts } from './network.js';
-export { agentNeeds } from './task-launch.js';
 export { copiesIn, demandOf, hostPortsOf, networkNeeds, portResources, requestOf } from './demand.js';
 export { releaseTask, type TaskRelease } from './release.js';
 export { launchOperation, renderFor, taskIdsOf, type LaunchIdentity, type Peer } from './operation.js';
@@ -9,11 +8,4 @@ export { storedGrant } from './stored-grant.js';
 export { apiIdentityOf, containerRights, grantCovers, usedRights } from './used-rights.js';
 export { withPinnedImage } from './container.js';
 export { softwareNamedBy } from './software.js';
-export {
-  grantedRights,
-  namesNobody,
-  uidNeeds,
-  uidOwnerOf,
-  usesOwnerUid,
-  type GrantedSpec,
-} from './uid-owner.js';
+export { grantedRights, namesNobody, uidOwnerOf, usesOwnerUid, type GrantedSpec } from './uid-owner.js';

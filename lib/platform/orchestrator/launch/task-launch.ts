@@ -1,5 +1,4 @@
-// Builds the `TaskLaunch`, which has the settings that Mesos's messages lack, and says which agents understand them.
-import { PROTOCOL_OF } from '../../../base/primitives/index.js';
+// Builds the `TaskLaunch`, which has the settings that Mesos's messages lack.
 import { UNRESTRICTED, type AuthorGrant } from '../../../protocol/auth/index.js';
 import {
   containersOf,
@@ -10,7 +9,7 @@ import {
   type Spec,
 } from '../../../workloads/spec/index.js';
 import { emptyLaunch, type api } from '../../../protocol/wire/index.js';
-import type { PlacementGrant, Want } from '../engine/core.js';
+import type { PlacementGrant } from '../engine/core.js';
 import { healthCheckOf, portCheckOf, type PortCheck, type PortOf } from './checks.js';
 import { usesHost } from './host-access.js';
 import { sharesAndDevices } from './shares.js';
@@ -32,9 +31,9 @@ export interface TaskLaunchFacts {
   /** The id of the instance whose network namespace the task joins. */
   readonly networkOf?: string | undefined;
   readonly isDrill?: boolean;
-  /** The main container's ports without a route. The agent reports those that listen only on loopback (`PROTOCOL_OF.portChecks`). */
+  /** The main container's ports without a route. The agent reports those that listen only on loopback. */
   readonly unroutedPorts?: readonly string[] | undefined;
-  /** The main container's readiness check on its ports. Only agents from `PROTOCOL_OF.portChecks` on understand it. */
+  /** The main container's readiness check on its ports. */
   readonly portCheck?: PortCheck | undefined;
   /** The id under which the agent keeps the main container's writable layer after the task has ended. */
   readonly filesId?: string | undefined;
@@ -174,18 +173,6 @@ export function podLaunch(
     copy_sets: copySets,
     direct_ports: directPorts,
   };
-}
-
-/** Returns the agent protocol that the spec's keys need, since an agent of the previous release would ignore those keys. */
-export function agentNeeds(spec: Spec): Pick<Want['request'], 'needs'> {
-  if (spec.kind === 'service' && (spec.restart.keepFiles || spec.restart.maxRestarts !== undefined)) {
-    const key = spec.restart.keepFiles ? 'restart.keepFiles' : 'restart.maxRestarts';
-    return { needs: { protocol: PROTOCOL_OF.restartOptions, key } };
-  }
-  if (containersOf(spec).some((one) => one.readsSandboxes === true))
-    return { needs: { protocol: PROTOCOL_OF.sandboxReaders, key: 'readsSandboxes' } };
-  if (spec.api !== undefined) return { needs: { protocol: PROTOCOL_OF.apiAccess, key: 'api' } };
-  return {};
 }
 
 function apiLaunch({ api }: Spec): Pick<api.TaskLaunch, 'api'> {

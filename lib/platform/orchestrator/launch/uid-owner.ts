@@ -1,5 +1,4 @@
 // Decides under whose uid the tasks of a service or job run.
-import { PROTOCOL_OF } from '../../../base/primitives/index.js';
 import {
   NOBODY,
   installationOwner,
@@ -8,7 +7,6 @@ import {
   type LaunchRights,
 } from '../../../protocol/auth/index.js';
 import { containersOf, type Spec } from '../../../workloads/spec/index.js';
-import type { Want } from '../engine/core.js';
 import { usedRights } from './used-rights.js';
 
 /** A spec with what its author was allowed to launch, and the package installation that it belongs to, if any. */
@@ -44,11 +42,4 @@ export function usesOwnerUid(granted: GrantedSpec): boolean {
 /** Returns whether a container of the spec has no image, and names `nobody`. */
 export function namesNobody(spec: Spec): boolean {
   return containersOf(spec).some(({ user, image }) => user === NOBODY && image === undefined);
-}
-
-/** Returns the agent protocol that is needed if the tasks run under a uid of their own. An older agent would use `nobody` or root. */
-export function uidNeeds(granted: GrantedSpec): Pick<Want['request'], 'needs'> {
-  return usesOwnerUid(granted)
-    ? { needs: { protocol: PROTOCOL_OF.uidOwners, key: 'a Unix user of its own' } }
-    : {};
 }

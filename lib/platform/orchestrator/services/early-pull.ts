@@ -1,5 +1,4 @@
 // Pulls the new images first in an update that stops an instance before its successor runs, so a failed pull stops nothing.
-import { PROTOCOL_OF } from '../../../base/primitives/index.js';
 import { containersOf } from '../../../workloads/spec/index.js';
 import { NO_REWRITE, type Delivery } from '../engine/core.js';
 import { takesTasks } from '../engine/world.js';
@@ -43,7 +42,7 @@ export class EarlyPull {
     const agent = pass.world.agent(agentId);
     if (!passing || instance.hash === desired.hash) return true;
     if (status.count === 0 || status.deployment.pulledOn === agentId) return true;
-    if (!takesTasks(agent) || (agent!.protocol ?? 0) < PROTOCOL_OF.earlyPulls) return true;
+    if (!takesTasks(agent)) return true;
     const pulls = this.pullsAfter(instance.version);
     if (pulls.length === 0 || !suitabilityTest(desired)(agent!)) return true;
     const [instanceId, id] = [`${instance.id} pull`, String(desired.version)];

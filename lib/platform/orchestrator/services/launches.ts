@@ -8,7 +8,6 @@ import {
   requestOf,
   taskIdsOf,
   type LaunchIdentity,
-  uidNeeds,
 } from '../launch/index.js';
 import {
   mayUseUnofferedHostPort,
@@ -43,7 +42,6 @@ export function instanceWant(
     request: {
       agentId: located?.agentId ?? network?.agentId ?? agentId,
       ...requestOf(spec, version.grant, directPorts),
-      ...uidNeeds(version),
       ...imagePreference(rollout, version, more),
     },
     hash: version.hash,
@@ -107,7 +105,7 @@ export function launchInstance(
   const ports = reachablePorts(spec, grant.agent, identity.self?.ports ?? hostPortsOf(spec, grant.ports));
   const digests = inputs.digests(launched);
   const exclusive = exclusiveSources(spec);
-  const portCheck = portCheckFor(rollout, launched, grant.agent);
+  const portCheck = portCheckFor(rollout, launched);
   const filesId = takeFiles(rollout, launched, { id, agentId: grant.agent.id, ordinal: more.ordinal });
   const instance: Instance = {
     id,

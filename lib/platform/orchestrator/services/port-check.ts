@@ -1,5 +1,4 @@
 // Gives an instance without a check of its own a readiness check that waits until it listens on a routed port.
-import { PROTOCOL_OF } from '../../../base/primitives/index.js';
 import {
   DEFAULT_DEADLINE,
   writesSharedVolume,
@@ -30,19 +29,19 @@ export function routedPorts({ ports }: ServiceSpec): string[] {
  * Returns the TCP ports without a route, for the agent to check for loopback-only listeners.
  * None if the agent itself is on loopback.
  */
-export function unroutedPorts(spec: ServiceSpec, agent: Pick<EngineAgent, 'protocol' | 'ip'>): string[] {
-  if ((agent.protocol ?? 0) < PROTOCOL_OF.portChecks || /^(?:127\.|::1$)/.test(agent.ip)) return [];
+export function unroutedPorts(spec: ServiceSpec, agent: Pick<EngineAgent, 'ip'>): string[] {
+  if (/^(?:127\.|::1$)/.test(agent.ip)) return [];
   const routed = routedPorts(spec);
   return spec.ports.flatMap(({ name, protocol }) =>
     protocol === 'tcp' && !routed.includes(name) ? name : [],
   );
 }
 
-export function checksPorts(spec: ServiceSpec, agent: Pick<EngineAgent, 'protocol'> | null): boolean {
+export function checksPorts(spec: ServiceSpec): boolean {
   const hasOwnCheck = (spec.ready ?? spec.health ?? spec.imageCheck?.command) !== undefined;
   // Skip the check if other services join this one's network: they may be the ones that listen, and they start after it.
   const isJoined = (spec.networkUsers ?? []).length > 0;
-  return !hasOwnCheck && !isJoined && (agent?.protocol ?? 0) >= PROTOCOL_OF.portChecks;
+  return !hasOwnCheck && !isJoined;
 }
 
 /**
@@ -50,14 +49,10 @@ export function checksPorts(spec: ServiceSpec, agent: Pick<EngineAgent, 'protoco
  * ports unused, so one open port is enough, but a new version must also listen wherever the
  * working version does. A version that ran well without the check stays without it.
  */
-export function portCheckFor(
-  rollout: Rollout,
-  { spec, hash }: VersionRecord,
-  agent: Pick<EngineAgent, 'protocol'>,
-): Instance['portCheck'] {
+export function portCheckFor(rollout: Rollout, { spec, hash }: VersionRecord): Instance['portCheck'] {
   const { stable, listening } = rollout.status;
   const ports = routedPorts(spec);
-  if (ports.length === 0 || !checksPorts(spec, agent)) return undefined;
+  if (ports.length === 0 || !checksPorts(spec)) return undefined;
   if (hash === stable?.hash || rollout.ranWell(hash))
     return listening?.hash === hash ? { ports, required: [] } : undefined;
   const required = listening?.hash === stable?.hash ? (listening?.ports ?? []) : [];

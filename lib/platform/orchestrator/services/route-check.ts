@@ -27,15 +27,10 @@ export function checkRoutes(rollout: Rollout): RouteCheck {
   if (stable?.hash !== desired.hash || desired.cause !== 'apply' || deployment.state === 'complete')
     return PASSED;
   const working = pass.records.version(stable.version);
-  if (working === null) return PASSED;
+  if (working === null || !checksPorts(spec)) return PASSED;
   const [before, after] = [routedPorts(working.spec), routedPorts(spec)];
   const added = after.filter((name) => !before.includes(name));
-  const instance = pass.members.find(
-    (one) =>
-      rollout.isCurrent(one) &&
-      rollout.isAvailable(one) &&
-      checksPorts(spec, pass.world.agent(one.instance.agentId)),
-  )?.instance;
+  const instance = pass.members.find((one) => rollout.isCurrent(one) && rollout.isAvailable(one))?.instance;
   if (added.length === 0 || instance === undefined) return PASSED;
   const names = before.every((name) => after.includes(name)) ? after : added;
   const ports = spec.ports

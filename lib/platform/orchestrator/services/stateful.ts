@@ -2,15 +2,7 @@
 import { add, subtract } from '../../../base/resources/index.js';
 import type { Want } from '../engine/core.js';
 import { resourceTaker } from '../engine/amounts.js';
-import {
-  agentNeeds,
-  demandOf,
-  networkNeeds,
-  portResources,
-  reachablePeer,
-  type Peer,
-  uidNeeds,
-} from '../launch/index.js';
+import { demandOf, networkNeeds, portResources, reachablePeer, type Peer } from '../launch/index.js';
 import { portVariable, type ServiceSpec } from '../../../workloads/spec/index.js';
 import { isKept, keptSlots, placementRequests } from '../volumes/core/slots.js';
 import { whyUnusable } from './absent.js';
@@ -206,9 +198,7 @@ function launchWant(rollout: Rollout, version: VersionRecord, slot: Slot, more: 
       priority: spec.priority,
       cpus: 0,
       memMb: 0,
-      ...agentNeeds(spec),
       ...networkNeeds(spec),
-      ...uidNeeds(version),
     },
     reserved: holding.all,
     grant(grant) {

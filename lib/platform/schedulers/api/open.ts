@@ -1,6 +1,6 @@
 // Finds or creates the scheduler that a program opens.
-import { LEVEL_OF, TepuiError, type ErrorCode } from '../../../base/primitives/index.js';
-import { commit, currentState, requireLevel, type Replica } from '../../../consensus/replica/index.js';
+import { TepuiError, type ErrorCode } from '../../../base/primitives/index.js';
+import { commit, currentState, type Replica } from '../../../consensus/replica/index.js';
 import { wasRolledBackSince, type PlainCommand, type StateMachine } from '../../../consensus/state/index.js';
 import { schedulerPathOf, accountOf, type Access } from '../../../protocol/auth/index.js';
 import type { api } from '../../../protocol/wire/index.js';
@@ -59,8 +59,6 @@ export function openScheduler(
   const isReplica = request.replica_id !== '';
   const isReturning = named.id !== '' || sinceIndex !== 0;
   const plan = (state: StateMachine): SchedulerPlace | PlainCommand => {
-    const remedy = 'a master is too old to run the queues of schedulers; upgrade all masters';
-    requireLevel(replica, LEVEL_OF.schedulerQueues, remedy);
     if (sinceIndex !== 0 && wasRolledBackSince(sinceIndex, state)) throw restoredError(name);
     const head = findScheduler(state, access, named, settings && creatingTeam(access, settings.roles));
     const ownPath = schedulerPathOf(access.principal.name, name);

@@ -14,8 +14,7 @@ function misfitTest(record: TaskRecord): (agent: HostedAgent) => string | null {
     holds: valueTest(constraint),
   }));
   return (agent) => {
-    const { resources, protocol } = agent;
-    if (protocol < record.agent_protocol) return 'is of this release';
+    const { resources } = agent;
     const facts = tests.length === 0 ? null : agentFacts(agent.describe());
     const broken = tests.find(({ constraint, holds }) => !holds(fieldOf(facts!, constraint.field)));
     if (broken !== undefined) return `meets the constraint ${describeConstraint(broken.constraint)}`;

@@ -1,5 +1,5 @@
 // Builds the Mesos messages of a scheduler's framework and of its attempts.
-import { NO_FAILOVER_TIMEOUT_MS, PROTOCOL_OF, TepuiError } from '../../../base/primitives/index.js';
+import { NO_FAILOVER_TIMEOUT_MS, TepuiError } from '../../../base/primitives/index.js';
 import { taskInfos, type ImageTaskSpec, type TaskSpec } from '../../../client/index.js';
 import { teamOf } from '../../../cluster/master/index.js';
 import { historyStart, type StateMachine } from '../../../consensus/state/index.js';
@@ -155,9 +155,9 @@ export function checkInputs(state: StateMachine, { record, access }: AuthorizedT
 
 /**
  * Validates a task's launch against the settings, its submitter's rights and the size limit, and throws if it would be
- * refused on every agent. Returns the oldest agent protocol that can run the task.
+ * refused on every agent.
  */
-export function checkLaunchable(ports: SchedulerPorts, head: SchedulerHead, record: TaskRecord): number {
+export function checkLaunchable(ports: SchedulerPorts, head: SchedulerHead, record: TaskRecord): void {
   const state = ports.replica.stateMachine;
   const { spec } = record;
   checkAgainstSettings(spec, head.settings);
@@ -174,6 +174,4 @@ export function checkLaunchable(ports: SchedulerPorts, head: SchedulerHead, reco
     const message = `its launch would have ${launch.spec.length} bytes; the limit is ${limit}, so pass the data in a file`;
     throw new TepuiError('TOO_LARGE', message);
   }
-  const hasFiles = Object.keys(spec.inputs).length + spec.outputs.length > 0;
-  return Math.max(launch.protocol, hasFiles ? PROTOCOL_OF.taskFiles : 0);
 }

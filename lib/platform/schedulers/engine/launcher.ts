@@ -1,5 +1,4 @@
 import {
-  PROTOCOL_OF,
   TepuiError,
   exactBackoffMs,
   type ErrorCode,
@@ -8,7 +7,6 @@ import {
 } from '../../../base/primitives/index.js';
 import type { Assignment } from '../../../client/placement/index.js';
 import {
-  AgentTooOld,
   UidMissing,
   type DemandAmounts,
   type HeldOffers,
@@ -251,8 +249,6 @@ export class Launcher implements HostedDemand {
 
   private notPrepared(draft: CommitDraft, task: StoredTask, error: unknown): void {
     if (error instanceof TepuiError) return failLaunch(draft, task, error.message);
-    if (error instanceof AgentTooOld)
-      return draft.put(task, 'WAITING', { ...task.record, agent_protocol: PROTOCOL_OF.uidOwners });
     if (!(error instanceof UidMissing)) throw error;
     this.host.reread(task.id);
     if (this.pause !== null) return;

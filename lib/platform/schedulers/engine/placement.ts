@@ -11,7 +11,6 @@ import {
   type PlacedTask,
   type PlacementRule,
 } from '../../../client/placement/index.js';
-import type { AgentId } from '../../../base/primitives/index.js';
 import { toMilliseconds, type mesos } from '../../../protocol/wire/index.js';
 import type { StoredTask } from '../records.js';
 import { placementRequestOf } from '../spec.js';
@@ -59,7 +58,7 @@ export function placeWaiting(input: RoundInput): RoundResult {
     score: (name === 'binPacking' ? binPacking : spreading)(...(resources as [string, ...string[]])),
     weight,
   }));
-  const placer = new Placer(hosts, { running, fitness, rules: [agentRule(draft, freeMs)] });
+  const placer = new Placer(hosts, { running, fitness, rules: [agentRule(freeMs)] });
   const bins = [...hosts.values()].flatMap((host) => [...host.bins.values()]);
   const holds = ({ left, agent }: Bin, [cpus, mem, disk, durationMs]: Needs): boolean =>
     cpus <= left.cpus &&
@@ -112,13 +111,12 @@ function requestFor(task: StoredTask, { needs }: WaitingTask, { hasUntriedAgent 
   return Object.assign(placementRequestOf(spec), { task, durationMs: needs[3], avoid, avoidsFailures });
 }
 
-function agentRule({ state }: CommitDraft, freeMs: ReadonlyMap<string, number>): PlacementRule {
+function agentRule(freeMs: ReadonlyMap<string, number>): PlacementRule {
   return (request, { agent }) => {
-    const { task, durationMs, avoid, avoidsFailures } = request as TaskRequest;
+    const { durationMs, avoid, avoidsFailures } = request as TaskRequest;
     if ((freeMs.get(agent.id) ?? Infinity) < durationMs) return 'maintenance is due';
     if (avoidsFailures && avoid!.has(agent.id)) return 'it has failed there, and waits for another agent';
-    const protocol = state.agents.get(agent.id as AgentId)?.protocol ?? 0;
-    return protocol < task.record.agent_protocol ? 'the agent is of an older release' : null;
+    return null;
   };
 }
 

@@ -80,7 +80,7 @@ function planNewTask(
   const reopensRun = call.replica_id !== '' && head.run !== undefined && !isInRun(head);
   const resumes = head.finished_ms > 0 || isPaused(state, head) || reopensRun;
   if (resumes && !draft.isEmpty) return false;
-  const fresh = withDefaults(taskCodec, {
+  const record = withDefaults(taskCodec, {
     spec,
     origin: { ...call.origin!, user: call.origin!.user || head.settings.user },
     derived,
@@ -95,7 +95,7 @@ function planNewTask(
       ...(versions !== undefined && { versions }),
     },
   });
-  const record = { ...fresh, agent_protocol: checkLaunchable(ports, head, fresh) };
+  checkLaunchable(ports, head, record);
   context.quota.checkSpace(draft);
   // Leave out the program's writes for a repeated task, since they committed with its first submission.
   write(context, earlier === null ? submission.transaction : null, () => {

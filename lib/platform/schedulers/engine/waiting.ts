@@ -59,7 +59,7 @@ export class WaitingIndex {
     const counts = placementRequestOf(spec).constraints!.some(countsTasks);
     const key = JSON.stringify([
       [spec.role, spec.constraints, counts && spec.group, spec.volumes, spec.ports, scalars],
-      [[...new Set(record.failed_on)].sort(), record.agent_protocol],
+      [...new Set(record.failed_on)].sort(),
       // Group by the ratio of memory to cpus too. Otherwise a subtree's minimum cpus and memory could fit where no one task
       // does.
       Math.round(Math.log2(spec.mem_mb / spec.cpus)),

@@ -1,9 +1,9 @@
 import { createHash } from 'node:crypto';
 import path from 'node:path';
 import { accountNamed } from '../../../protocol/auth/index.js';
-import { LEVEL_OF, TepuiError, formatSize, TEAM_SHARES } from '../../../base/primitives/index.js';
+import { TepuiError, formatSize, TEAM_SHARES } from '../../../base/primitives/index.js';
 import { FILES_NAMESPACE, findFile, unknownFile, type MasterContext } from '../../../cluster/master/index.js';
-import { currentState, requireLevel, updateRecords } from '../../../consensus/replica/index.js';
+import { currentState, updateRecords } from '../../../consensus/replica/index.js';
 import { type StateMachine, type RecordWrite } from '../../../consensus/state/index.js';
 import { FILE_PART_BYTES, type FileContent } from '../../../protocol/files/index.js';
 import type { Handlers } from '../../../protocol/net/index.js';
@@ -199,7 +199,6 @@ export class TaskFileStore {
     const { replica } = this.context;
     const { arrivals } = this.mirror;
     const { sha256, size, sender } = delivery;
-    requireLevel(replica, LEVEL_OF.taskFiles, 'storing files needs all masters upgraded; see `tepui status`');
     const limit = this.config.maxFileMb * 2 ** 20;
     if (size > limit)
       throw new TepuiError(

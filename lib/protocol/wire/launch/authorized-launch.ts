@@ -68,16 +68,6 @@ export function findAuthorizedLaunch(spec: Uint8Array): AuthorizedLaunch | null 
   };
 }
 
-/**
- * Returns the encoded task for an agent that does not know the uids of owners. That agent would run such a task as
- * `nobody` or as root, so the task gets a trailer that grants nothing, and the agent refuses it.
- */
-export function withoutOwnerUid(spec: Uint8Array): Uint8Array {
-  if (findAuthorizedLaunch(spec)?.uid === undefined) return spec;
-  const nothing = { user: '', privileged: false, grant: { root: false, privileged: false } };
-  return withAuthorizedLaunch(spec.subarray(0, findTrailer(spec)!.start), nothing);
-}
-
 /** Caches the last encoded authorization, because the tasks of one framework nearly always have the same one. */
 let latest: { readonly message: api.LaunchAuthorization; readonly bytes: Uint8Array } | undefined;
 

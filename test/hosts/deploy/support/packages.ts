@@ -13,8 +13,8 @@ export const NEXT_VERSION: string = `${parseInt(VERSION, 10) + 1}.0.0`;
 export const RELEASE: string = release();
 export const NEXT_RELEASE: string = RELEASE.replace(VERSION, NEXT_VERSION);
 
-/** A script that makes the installed files report release 0.4.0. */
-export const PRETEND_0_4: string = `sed -i 's/"version": "${VERSION}"/"version": "0.4.0"/' /opt/tepui/package.json`;
+/** A script that makes the installed files report release 0.5.0. */
+export const PRETEND_0_5: string = `sed -i 's/"version": "${VERSION}"/"version": "0.5.0"/' /opt/tepui/package.json`;
 
 /** Set TEPUI_PACKAGES to the output directory of build.sh to skip the build. */
 let directory = process.env['TEPUI_PACKAGES'];

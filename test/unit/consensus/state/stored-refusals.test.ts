@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
-import { LEVEL_OF, PREVIOUS_RELEASE, type TaskId } from '../../../../lib/base/primitives/index.js';
+import { LEVEL_OF, type TaskId } from '../../../../lib/base/primitives/index.js';
 import { frozenText } from '../../../../lib/consensus/state/compat/refusal-texts.js';
 import type { Command, CommandResult, PlainCommand, Refusal } from '../../../../lib/consensus/state/index.js';
 import { REASONS } from '../../../../lib/consensus/state/refusals/reasons.js';
@@ -51,7 +51,7 @@ function refusalsIn(result: CommandResult): readonly Refusal[] {
 
 describe('A refusal that a session stores below the level of coded refusals', () => {
   it('gives the digest that release 0.5.0 computes, also while no master has reported its level', () => {
-    assert.equal(flushOf(afterRefusals(PREVIOUS_RELEASE.commandLevel).driver).digest, 'c42b6d3aaa9c5145');
+    assert.equal(flushOf(afterRefusals(LEVEL_OF.codedRefusals - 1).driver).digest, 'c42b6d3aaa9c5145');
     assert.equal(flushOf(afterRefusals(null).driver).digest, '04a980b9649d784e');
   });
 
@@ -70,7 +70,7 @@ describe('A refusal that a session stores below the level of coded refusals', ()
   });
 
   it('reaches its proposer in the present words, and keeps its stored text after the level has risen', () => {
-    const { driver, results } = afterRefusals(PREVIOUS_RELEASE.commandLevel);
+    const { driver, results } = afterRefusals(LEVEL_OF.codedRefusals - 1);
     assert.match(refusalsIn(results[0]!)[0]!.message, /^the znode has version 0, but the request expected 5/);
     driver.done({ ...SAMPLES['member-info'], commandLevel: LEVEL_OF.codedRefusals });
     const [again] = driver.run(inSession(1, STALE_SET));

@@ -59,7 +59,13 @@ function refused(action: () => unknown): TepuiError {
   assert.fail('nothing was thrown');
 }
 
-const NEWEST: PlainCommand = { kind: 'restore-commit', commandVersion: 2, restore: 'r', revision: 1 };
+const NEWEST: PlainCommand = {
+  kind: 'restore-chunk',
+  commandVersion: 4,
+  restore: 'r',
+  number: 0,
+  records: new Uint8Array(0),
+};
 const SET: PlainCommand = { kind: 'tree-set', path: '/', data: new Uint8Array(300), expectedVersion: -1 };
 
 describe('Old log entries', () => {
@@ -108,11 +114,11 @@ describe('A proposal', () => {
 
   it('of a command that a member does not know is refused, naming member, release and level', () => {
     const driver = new Driver();
-    driver.done(info(M1, 17, '0.6.0'));
-    driver.done(info(M2, 17, '0.6.0'));
-    driver.done(info(M3, 16, '0.5.0'));
+    driver.done(info(M1, 18, '0.7.0'));
+    driver.done(info(M2, 18, '0.7.0'));
+    driver.done(info(M3, 17, '0.6.0'));
     const expected =
-      'restore-commit version 2 needs command level 17, and m3 runs release 0.5.0, which supports only level 16 and must be upgraded';
+      'restore-chunk version 4 needs command level 18, and m3 runs release 0.6.0, which supports only level 17 and must be upgraded';
     assert.equal(fault(driver, encodeCommand(NEWEST)), expected);
     assert.equal(fault(driver, inSession(NEWEST)), expected);
     assert.equal(fault(driver, encodeCommand(SET)), null);
@@ -121,21 +127,21 @@ describe('A proposal', () => {
 
   it('is taken once the last member runs the newer release, and refused again after one went back', () => {
     const driver = new Driver();
-    for (const node of ALL()) driver.done(info(node, 16, '0.5.0'));
+    for (const node of ALL()) driver.done(info(node, 17, '0.6.0'));
     for (const [i, node] of ALL().entries()) {
       const behind: string = fault(driver, encodeCommand(NEWEST)) ?? '';
-      assert.equal(behind.split('which supports only level 16 and must be upgraded').length - 1, 3 - i);
-      driver.done(info(node, 17, '0.6.0'));
+      assert.equal(behind.split('which supports only level 17 and must be upgraded').length - 1, 3 - i);
+      driver.done(info(node, 18, '0.7.0'));
     }
     assert.equal(fault(driver, encodeCommand(NEWEST)), null);
-    driver.done(info(M2, 16, '0.5.0'));
-    assert.match(fault(driver, encodeCommand(NEWEST)) ?? '', /m2 runs release 0\.5\.0/);
+    driver.done(info(M2, 17, '0.6.0'));
+    assert.match(fault(driver, encodeCommand(NEWEST)) ?? '', /m2 runs release 0\.6\.0/);
   });
 
   it('waits for a member that has told nothing, and not for one that is not in the configuration', () => {
     const driver = new Driver();
-    driver.done(info(M1, 17, '0.6.0'));
-    driver.done(info(M3, 16, '0.5.0'));
+    driver.done(info(M1, 18, '0.7.0'));
+    driver.done(info(M3, 17, '0.6.0'));
     assert.match(
       fault(driver, encodeCommand(NEWEST), () => [M1, M2]) ?? '',
       /m2 has not reported its command level yet/,

@@ -97,7 +97,7 @@ export class TestMember implements TransportHandlers {
       nodeId: this.node,
       boot: this.boot,
       clusterId: this.clusterId,
-      release: '0.5.0',
+      release: '0.6.0',
       pid: 7,
       listeners: { http: null, grpc: '127.0.0.1:5060', zk: null, peer: this.opened?.address ?? null },
       memoryBudgetBytes: 1 << 30,

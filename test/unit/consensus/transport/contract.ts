@@ -108,7 +108,7 @@ export function transportContract(kind: TransportKind): void {
         delete newer['future'];
       }
       await kind.until('the sender knows', () => m1.drops.length > 0);
-      const why = 'frames of kind 99 from m1 (release 0.5.0) are unknown to m2 (release 0.5.0)';
+      const why = 'frames of kind 99 from m1 (release 0.6.0) are unknown to m2 (release 0.6.0)';
       assert.deepEqual(m2.drops, [{ peer: m1.id, why }]);
       assert.deepEqual(m1.drops, [{ peer: m2.id, why }]);
       assert.deepEqual(m2.texts, ['raft:a', 'raft:b']);

@@ -283,7 +283,7 @@ describe('the peer listener', () => {
     const hello = { ...toWire(new TestMember('m2').hello(null)), protocol: 2 };
     stream.write({ hello });
     assert.deepEqual(await answer, {
-      refused: { code: 'UNSUPPORTED', message: 'm2 (0.5.0) speaks peer protocol 2, this member 1' },
+      refused: { code: 'UNSUPPORTED', message: 'm2 (0.6.0) speaks peer protocol 2, this member 1' },
     });
   });
 
@@ -299,7 +299,7 @@ describe('the peer listener', () => {
       assert.ok(error instanceof TepuiError);
       assert.deepEqual(
         [error.code, error.message],
-        ['UNSUPPORTED', 'm2 (0.5.0) speaks peer protocol 2, this member 1'],
+        ['UNSUPPORTED', 'm2 (0.6.0) speaks peer protocol 2, this member 1'],
       );
       return true;
     });

@@ -152,7 +152,7 @@ describe('the gRPC listener', () => {
         knownRevision: 0,
         tasks: [],
         incarnation: '00000000000000b7',
-        protocol: 5,
+        protocol: 6,
         moreResources: [],
         enforced: [],
         hostAccess: null,

@@ -85,7 +85,7 @@ describe('the passwords of routes, at a real master', () => {
     for (const request of [of04, {}])
       await assert.rejects(watch(request), {
         code: 'UNSUPPORTED',
-        message: /older than release 0\.5\.0.* upgrade its host to 0\.5\.0 or later/,
+        message: /older than release 0\.6\.0.* upgrade its host to 0\.6\.0 or later/,
       });
     for (const request of [
       { ...of04, strips_authorization: true },

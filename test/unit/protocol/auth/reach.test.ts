@@ -97,7 +97,6 @@ describe('what reaches a task', () => {
     const [ann, olga] = [accessOf('ann', {}), accessOf('olga', { users: ['nobody'] })];
     const importsAs = (access: Access): void =>
       checkMayReplaceFiles(cluster.truth, access, [{ name: 'rows', role: 'a' }]);
-    cluster.changeAgent('a0', { protocol: 6 });
     await deploy(ann, { ...USER, user: 'nobody', command: 'serve' });
     importsAs(ann);
     assert.throws(() => importsAs(olga), REFUSED);
@@ -113,7 +112,6 @@ describe('what reaches a task', () => {
         .filter(({ owner }) => owner.endsWith('/db'))
         .map(({ source, uses }) => `${source} ${uses[0]!.uidOwner ?? uses[0]!.user}`);
 
-    beforeEach(() => cluster.changeAgent('a0', { protocol: 6 }));
 
     it("is that of a service's task and of its version for a rollback, after an admin has changed the spec", async () => {
       await deploy(ANN, OF_ANN);
@@ -416,7 +414,6 @@ describe('what reaches a task', () => {
   });
 
   it("keeps a dump out of a task with a token, until its author has shown that token's rights", async () => {
-    cluster.changeAgent('a0', { protocol: 6 });
     await deploy(CI, { ...IMAGE, api: { principal: 'ci' } });
     assert.equal(mayDump(), false);
     apply(CI, VOLUME);

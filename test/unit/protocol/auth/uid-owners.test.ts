@@ -13,12 +13,7 @@ import {
   type AuthorizationRule,
   type UidRange,
 } from '../../../../lib/protocol/auth/index.js';
-import {
-  findAuthorizedLaunch,
-  mesosCodecs,
-  taskForAgent,
-  withAuthorizedLaunch,
-} from '../../../../lib/protocol/wire/index.js';
+import { findAuthorizedLaunch, mesosCodecs, withAuthorizedLaunch } from '../../../../lib/protocol/wire/index.js';
 
 const LIMITED = { root: false, privileged: false };
 const TASKS = ['task.launch', 'task.exec', 'task.read'];
@@ -96,7 +91,7 @@ describe('the owner of a launch', () => {
     );
   });
 
-  it('reaches an agent of protocol 6, and an older agent gets a task that it must refuse', () => {
+  it("reaches the agent in the task's trailer", () => {
     const task = mesosCodecs.taskInfo.encode({
       name: 't',
       task_id: { value: 't' },
@@ -104,12 +99,10 @@ describe('the owner of a launch', () => {
     });
     const plain = { user: 'nobody', privileged: false, grant: { root: true, privileged: true } };
     const own = { ...plain, uidOwner: 'package:db', uid: 7000 };
-    const sent = (launch: typeof plain, protocol: number): unknown =>
-      findAuthorizedLaunch(
-        mesosCodecs.taskInfo.encode(taskForAgent(withAuthorizedLaunch(task, launch), protocol)),
-      );
-    assert.deepEqual([sent(own, 6), sent(plain, 6)], [own, plain]);
-    assert.deepEqual(sent(own, 5), { user: '', privileged: false, grant: LIMITED });
+    for (const launch of [own, plain]) {
+      const sent = mesosCodecs.taskInfo.decode(withAuthorizedLaunch(task, launch));
+      assert.deepEqual(findAuthorizedLaunch(mesosCodecs.taskInfo.encode(sent)), launch);
+    }
   });
 });
 

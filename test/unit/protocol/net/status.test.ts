@@ -38,7 +38,7 @@ describe('errors over gRPC', () => {
   it('say that a master without the method needs an upgrade', () => {
     assert.match(
       plain(Status.UNIMPLEMENTED, 'no such method').message,
-      /^no such method.*older release.*needs 0\.5\.0 or later/,
+      /^no such method.*older release.*needs 0\.6\.0 or later/,
     );
   });
 

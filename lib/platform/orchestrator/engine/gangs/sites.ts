@@ -110,8 +110,8 @@ export class Sites {
 
   /** Returns the agents that accept tasks and meet the request's rules, whatever they have free, and why the others do not. */
   suitedTo(request: Want['request'], within: string | undefined): SuitedSites {
-    const { constraints = [], priority = 0, agentId, needs, clusterNetwork, hostAccess } = request;
-    const key = JSON.stringify([constraints, priority, agentId, needs, clusterNetwork, hostAccess, within]);
+    const { constraints = [], priority = 0, agentId, clusterNetwork, hostAccess } = request;
+    const key = JSON.stringify([constraints, priority, agentId, clusterNetwork, hostAccess, within]);
     const known = this.suits.get(key);
     if (known !== undefined) return known;
     const tests = constraints.map((one) => ({

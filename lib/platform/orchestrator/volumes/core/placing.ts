@@ -6,14 +6,7 @@ import type { Spec } from '../../../../workloads/spec/index.js';
 import type { Want } from '../../engine/core.js';
 import { footprintOf } from '../../engine/amounts.js';
 import type { World } from '../../engine/world.js';
-import {
-  agentNeeds,
-  copiesIn,
-  demandOf,
-  neededHostAccess,
-  networkNeeds,
-  storedGrant,
-} from '../../launch/index.js';
+import { copiesIn, demandOf, neededHostAccess, networkNeeds, storedGrant } from '../../launch/index.js';
 import { declarationOf } from '../../compat/stored-volumes.js';
 
 /** The constraint operators that test only the agent. The others compare an instance with the service's other instances. */
@@ -44,9 +37,6 @@ export function withCapacityFor(
   const disk = Math.max(capacity.scalars?.['disk'] ?? 0, want.request.scalars?.['disk'] ?? 0);
   const network =
     users.some((spec) => networkNeeds(spec).clusterNetwork) && ({ clusterNetwork: true } as const);
-  const [needs] = [want.request, ...users.map((spec) => agentNeeds(spec))]
-    .flatMap((one) => one.needs ?? [])
-    .sort((a, b) => b.protocol - a.protocol);
   const hasCopies = kept.some(({ copies = 1 }) => copies > 1) || users.some((spec) => copiesIn(spec) > 1);
   const access = users.flatMap((spec) => {
     const grant = storedGrant(world, spec);
@@ -62,7 +52,6 @@ export function withCapacityFor(
       ...network,
       ...(hasCopies && { holdsCopies: true }),
       ...(access.length > 0 && { hostAccess: mergeAccess(access) }),
-      ...(needs && { needs }),
     },
   };
 }

@@ -23,10 +23,7 @@ export function mapDockerWays(frame: ComposeFrame, workload: ComposeWorkload): v
   const hasOwnChecks = 'health' in workload.overrides || 'ready' in workload.overrides;
   if (draft.get('network') === 'cluster' && !hasOwnChecks) draft.set('earlyTraffic', true, at);
   draft.set('keepHostname', true, at);
-  const stored = frame.answers.deployed?.get(workload.name);
-  // These keys need command level 17. While a member is older, only a service that already has them gets them.
-  if (frame.answers.lacksLevel17 !== true || (stored?.kind === 'service' && stored.restart.keepFiles))
-    mapRestartsAndOrder(workload);
+  mapRestartsAndOrder(workload);
 }
 
 function mapRestartsAndOrder(workload: ComposeWorkload): void {

@@ -9,8 +9,6 @@ import type { SpecDraft } from './draft.js';
  * `--validate` has no answers.
  */
 export interface ComposeAnswers {
-  /** Whether some master or agent is too old for command level 17, which added spec keys such as `restart.keepFiles`. */
-  readonly lacksLevel17?: boolean;
   /** The project's stored services and jobs, by their names in the cluster. */
   readonly deployed?: ReadonlyMap<string, ServiceSpec | JobSpec>;
   /** The image to run for each service that builds one or borrows a built one, by the service's name in the file. */

@@ -5,8 +5,8 @@ import { TASK_STATE } from '../../../../../lib/consensus/state/index.js';
 import { hostReport, type RegisterAgent } from '../../../../../lib/protocol/wire/index.js';
 import { AgentWorld, report } from './agent-world.js';
 
-const OLD = { protocol: 4, release: '0.4.0' };
-const REASON = /release 0\.4\.0.*upgrade it to 0\.5\.0 first/;
+const OLD = { protocol: 5, release: '0.5.0' };
+const REASON = /release 0\.5\.0.*upgrade it to 0\.6\.0 first/;
 
 describe('an agent that is older than the previous release', () => {
   it('is refused with the release to go through, and gets no id', () => {

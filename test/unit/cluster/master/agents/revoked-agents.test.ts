@@ -44,7 +44,7 @@ async function register(cluster: Teams, kind: 'agent-register' | 'agent-reregist
     kind,
     commandVersion: 2,
     resources: [],
-    protocol: 5,
+    protocol: 6,
     attributes: [{ name: 'name', value: NAME }],
     spec: Buffer.concat([
       mesosCodecs.agentInfo.encode({ hostname: NAME }),
@@ -52,7 +52,7 @@ async function register(cluster: Teams, kind: 'agent-register' | 'agent-reregist
         enforced: [],
         ip: ADDRESS,
         release: '',
-        protocol: 5,
+        protocol: 6,
         hostAccess: null,
         dnsPort: 0,
       }),

@@ -1,9 +1,5 @@
 import assert from 'node:assert/strict';
-import {
-  ORCHESTRATOR_ID,
-  PREVIOUS_RELEASE,
-  type FrameworkId,
-} from '../../../../../lib/base/primitives/index.js';
+import { ORCHESTRATOR_ID, type FrameworkId } from '../../../../../lib/base/primitives/index.js';
 import { ContentCheck } from '../../../../../lib/cluster/master/scheduler/authorize-content.js';
 import { authorizeLaunch } from '../../../../../lib/cluster/master/scheduler/authorize.js';
 import type { AcceptTask, StateMachine } from '../../../../../lib/consensus/state/index.js';
@@ -34,10 +30,9 @@ function launch(state: StateMachine, access: Access, frameworkId = 'f'): AcceptT
 }
 
 describe('the launch of a task with a stored upload', () => {
-  it("gives the task its team's directory, and needs an agent of this release", () => {
-    const { spec, protocol } = launch(STORED, memberOf('team:a'));
+  it("gives the task its team's directory", () => {
+    const { spec } = launch(STORED, memberOf('team:a'));
     assert.deepEqual(findStoredInputs(spec), { inputs: { upload: UPLOAD }, team: 'team:a' });
-    assert.ok(protocol > PREVIOUS_RELEASE.agentProtocol);
   });
 
   it("is refused for another team's directory, as for one that does not exist", () => {

@@ -31,9 +31,9 @@ function accessOf(name: string): Access {
 describe("a framework's launch", () => {
   let world: World;
 
-  function subscribe(protocol: number, access: Access = accessOf('ann')): FakeScheduler {
+  function subscribe(access: Access = accessOf('ann')): FakeScheduler {
     world = new World();
-    world.addAgent('a1', resources(4, 4096), 1, [], protocol);
+    world.addAgent('a1', resources(4, 4096));
     const scheduler = new FakeScheduler(world, 1, undefined, access);
     scheduler.subscribe('f');
     return scheduler;
@@ -54,7 +54,7 @@ describe("a framework's launch", () => {
   }
 
   it("as nobody records its principal's uid, and as an account of the host is refused", async () => {
-    const scheduler = subscribe(6);
+    const scheduler = subscribe();
     const asTepui = { ...taskInfo('x', 'a1'), command: { value: 'id', user: 'tepui' } };
     assert.equal(refusalCode(await launch(scheduler, asTepui)), 'PERMISSION_DENIED');
     assert.equal((await launch(scheduler, taskInfo('t', 'a1'))).kind, 'accepted');
@@ -67,7 +67,7 @@ describe("a framework's launch", () => {
 
   it("by an admin as nobody gets the admins' uid, unless it joins an executor that runs as the host's nobody", async () => {
     let isEnforced = false;
-    const scheduler = subscribe(6, {
+    const scheduler = subscribe({
       ...FULL_ACCESS,
       uidOwnerIn: () => (isEnforced ? 'principal:a' : undefined),
     });
@@ -85,13 +85,5 @@ describe("a framework's launch", () => {
     assert.equal(await ownerOf('joins', 'old'), undefined);
     assert.equal(await ownerOf('plain'), 'cluster:admins');
     assert.equal(await ownerOf('custom', 'new'), 'cluster:admins');
-  });
-
-  it('on an agent of 0.5.0 counts as one with an invalid offer, and the agent is offered again later', async () => {
-    const scheduler = subscribe(5);
-    assert.equal(refusalCode(await launch(scheduler, taskInfo('t', 'a1'))), 'INVALID_OFFER');
-    assert.deepEqual([world.stateMachine.tasks.size, world.master(1).offers()], [0, []]);
-    world.advance(12_000);
-    assert.equal(scheduler.offers().length, 2);
   });
 });

@@ -22,11 +22,11 @@ async function outcomeOf(group: Group, id: MemberId, command: Command): Promise<
   return proposal.outcome!;
 }
 
-/** Returns the stopped cluster that release 0.4.0 leaves, with a znode and a session. */
+/** Returns the stopped cluster that release 0.5.0 leaves, with a znode and a session. */
 async function stoppedOldCluster(): Promise<Group> {
   const group = await Group.serving();
   for (const member of group.ids) {
-    const old = { node: group.at(member).disk.identity.nodeId, member, release: '0.4.0', commandLevel: 15 };
+    const old = { node: group.at(member).disk.identity.nodeId, member, release: '0.5.0', commandLevel: 16 };
     await outcomeOf(group, member, { ...SAMPLES['member-info'], ...old });
   }
   await group.create(M1, '/old');
@@ -63,7 +63,7 @@ describe('replica: a state below the command level of the previous release', () 
     assert.equal(leastCommandLevel, PREVIOUS_RELEASE.commandLevel);
     const group = await waitingForM3();
     const cause =
-      /^writes wait until m3 has started with release 0\.5\.0 or later.*`tepui members remove m3`/;
+      /^writes wait until m3 has started with release 0\.6\.0 or later.*`tepui members remove m3`/;
     for (const { id, member } of group.alive) {
       assert.equal(await group.sees(id, '/old'), true);
       assert.match(member.status().trouble ?? '', cause);

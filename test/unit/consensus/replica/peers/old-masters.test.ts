@@ -3,8 +3,8 @@ import { PREVIOUS_RELEASE, type MemberId } from '../../../../../lib/base/primiti
 import { Group } from '../group.js';
 
 const [M1, M3, M4] = ['m1', 'm3', 'm4'] as [MemberId, MemberId, MemberId];
-const OLD = '0.4.0+bb087412';
-const REFUSAL = /m\d runs release 0\.4\.0\+bb087412, .* Upgrade it to 0\.5\.0 first/;
+const OLD = '0.5.0+4de986a0';
+const REFUSAL = /m\d runs release 0\.5\.0\+4de986a0, .* Upgrade it to 0\.6\.0 first/;
 
 /** Returns what a member has logged about the old release. */
 function logged(group: Group, id: MemberId): string[] {

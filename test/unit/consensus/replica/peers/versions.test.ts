@@ -28,10 +28,11 @@ import { settled } from '../process.js';
 const SHORT_LOG: Partial<ReplicaLimits> = { logTailEntries: 4, flushIntervalMs: 40, logCacheBytes: 0 };
 /** The newest command there is. */
 const NEWEST: PlainCommand = {
-  kind: 'restore-commit',
-  commandVersion: 2,
+  kind: 'restore-chunk',
+  commandVersion: 4,
   restore: 'a'.repeat(32),
-  revision: 1,
+  number: 0,
+  records: new Uint8Array(0),
 };
 const CREATE = encodeCommand({ kind: 'tree-create', path: '/newer', data: new Uint8Array(0) });
 
@@ -58,7 +59,7 @@ async function announce(group: Group, levels: readonly (readonly [number, string
   await group.untilLevel();
 }
 
-const NEW = [COMMAND_LEVEL, '0.6.0'] as const;
+const NEW = [COMMAND_LEVEL, '0.7.0'] as const;
 const OLD = [PREVIOUS_RELEASE.commandLevel, PREVIOUS_RELEASE.version] as const;
 
 describe('replica: members of several releases', () => {
@@ -74,7 +75,7 @@ describe('replica: members of several releases', () => {
         assert(outcome.kind === 'refused' && outcome.code === 'UNSUPPORTED', JSON.stringify(outcome));
         assert.match(
           outcome.message,
-          /m3 runs release 0\.5\.0, which supports only level 16 and must be upgraded$/,
+          /m3 runs release 0\.6\.0, which supports only level 17 and must be upgraded$/,
         );
         assert.equal((await group.create(id)).outcome?.kind, 'applied', 'what all know goes on');
       }
@@ -94,7 +95,7 @@ describe('replica: members of several releases', () => {
     await announce(group, [NEW, NEW, [OLD[0], replica.status().self.release]]);
     assert.throws(request, { code: 'UNSUPPORTED' });
     // m3 has restarted with another release, and has yet to report that.
-    await announce(group, [NEW, NEW, [OLD[0], '0.5.1']]);
+    await announce(group, [NEW, NEW, [OLD[0], '0.6.1']]);
     assert.throws(request, { code: 'NO_LEADER' });
     await announce(group, [NEW, NEW, NEW]);
     assert.doesNotThrow(request);

@@ -145,7 +145,7 @@ describe('tepui upgrade-check', () => {
   });
 
   it('names a master, an agent and a load balancer that must go through the previous release, and does not wait for them', async () => {
-    const old = '0.4.0+bb087412';
+    const old = '0.5.0+4de986a0';
     cluster({ m2: { release: old } });
     agentIs('registered', old);
     const { answers } = harness.group;
@@ -156,16 +156,16 @@ describe('tepui upgrade-check', () => {
     }));
     assert.match(
       await blockers('--wait', '1h'),
-      /^master m2, agent a1, the load balancer on h1: release 0\.4\.0 is too old .* upgrade to 0\.5\.0 first$/,
+      /^master m2, agent a1, the load balancer on h1: release 0\.5\.0 is too old .* upgrade to 0\.6\.0 first$/,
     );
     assert.ok((await check()).warnings.includes('a client does not report'));
   });
 
   it('only warns of an old agent that is not connected', async () => {
-    agentIs('unreachable', '0.4.0');
+    agentIs('unreachable', '0.5.0');
     const { ready, warnings } = await check();
     assert.ok(ready);
-    assert.match(warnings[0]!, /^agent a1: release 0\.4\.0 is too old/);
+    assert.match(warnings[0]!, /^agent a1: release 0\.5\.0 is too old/);
   });
 
   it('fails if --to skips a release, or if this host cannot be upgraded', async () => {
@@ -178,15 +178,15 @@ describe('tepui upgrade-check', () => {
     const through = (release: string, to: string, own: string): string | undefined =>
       /to (\S+) first$/.exec(describeSkips([{ name: 'm1', release }], to, own).join())?.[1];
     for (const [release, to, own, expected] of [
-      ['0.3.0', '0.5.0', '0.6.0', undefined],
-      ['0.3.0', '0.5.1', '0.6.0', undefined],
-      ['', '0.6.0', '0.6.0', '0.5.0'],
-      ['0.5.0', '0.6.3', '0.6.0', undefined],
-      ['0.5.2', '0.7.0', '0.6.0', '0.6.0'],
-      ['0.6.0', '0.7.0-rc.1', '0.6.1', undefined],
-      ['0.6.0', '1.0.0', '0.6.1', undefined],
-      ['0.5.0', '1.0.0', '0.6.0', '0.6.0'],
-      ['1.0.0', '1.2.0', '0.6.0', '1.1.0'],
+      ['0.4.0', '0.6.0', '0.7.0', undefined],
+      ['0.4.0', '0.6.1', '0.7.0', undefined],
+      ['', '0.7.0', '0.7.0', '0.6.0'],
+      ['0.6.0', '0.7.3', '0.7.0', undefined],
+      ['0.6.2', '0.8.0', '0.7.0', '0.7.0'],
+      ['0.7.0', '0.8.0-rc.1', '0.7.1', undefined],
+      ['0.7.0', '1.0.0', '0.7.1', undefined],
+      ['0.6.0', '1.0.0', '0.7.0', '0.7.0'],
+      ['1.0.0', '1.2.0', '0.7.0', '1.1.0'],
     ] as const)
       assert.equal(through(release, to, own), expected, `${release} to ${to}`);
   });

@@ -4,7 +4,7 @@ import { shownServiceState } from '../../../../../lib/workloads/display/index.js
 import { restartWrites } from '../../../../../lib/platform/orchestrator/api/changes.js';
 import { planStart, planStop } from '../../../../../lib/platform/orchestrator/api/stop-start.js';
 import { StandbyImageFeed, type OrchestratorView } from '../../../../../lib/platform/orchestrator/index.js';
-import { AGENT_PROTOCOL, STANDBY_IMAGES } from '../../../../../lib/protocol/wire/index.js';
+import { STANDBY_IMAGES } from '../../../../../lib/protocol/wire/index.js';
 import { loadProjectText } from '../../../../../lib/workloads/spec-files/compose/load/index.js';
 import type { ServiceInput } from '../../../../../lib/workloads/spec/index.js';
 import { composeSpecs } from '../../../../../lib/workloads/spec-files/read/index.js';
@@ -17,7 +17,6 @@ describe('the services of a Compose project', () => {
   let cluster: ModelCluster;
   beforeEach(() => {
     cluster = new ModelCluster(1, 2);
-    for (const id of ['a0', 'a1']) cluster.changeAgent(id, { protocol: AGENT_PROTOCOL });
   });
 
   /** By name: the keys besides `image`. */

@@ -1,7 +1,6 @@
 import assert from 'node:assert/strict';
 import { restartWrites, undoWrites } from '../../../../../lib/platform/orchestrator/api/changes.js';
 import { ServiceRecords } from '../../../../../lib/platform/orchestrator/services/records.js';
-import { AGENT_PROTOCOL } from '../../../../../lib/protocol/wire/index.js';
 import type { ServiceInput } from '../../../../../lib/workloads/spec/index.js';
 import { ModelCluster, type ModelTask } from '../support/model-cluster.js';
 
@@ -9,7 +8,6 @@ describe("the check of an image's VOLUME paths on the agent", () => {
   let cluster: ModelCluster;
   beforeEach(() => {
     cluster = new ModelCluster(1, 1);
-    cluster.changeAgent('a0', { protocol: AGENT_PROTOCOL });
   });
 
   const newest = (): ModelTask => [...cluster.tasks.values()].at(-1)!;

@@ -3,7 +3,6 @@ import assert from 'node:assert/strict';
 import { deleteWrites } from '../../../../../lib/platform/orchestrator/api/changes.js';
 import { ownerOf } from '../../../../../lib/platform/orchestrator/engine/records.js';
 import { UNRESTRICTED } from '../../../../../lib/protocol/auth/index.js';
-import { AGENT_PROTOCOL } from '../../../../../lib/protocol/wire/index.js';
 import { parseSpec } from '../../../../../lib/workloads/spec/index.js';
 import { ModelCluster } from '../support/model-cluster.js';
 
@@ -50,7 +49,6 @@ describe('preemption by the orchestrator', () => {
 
   it("a service that may not preempt kills a backup's drill, and no other job", async () => {
     const cluster = new ModelCluster(1, 1);
-    cluster.changeAgent([...cluster.agents.keys()][0]!, { protocol: AGENT_PROTOCOL });
     const drill = { service: 'db', ordinal: 0, ports: {}, lookups: [] };
     for (const [name, more] of Object.entries({ drill: { drill }, other: {} })) {
       const spec = parseSpec({ kind: 'job', name, command, cpus: 4 });

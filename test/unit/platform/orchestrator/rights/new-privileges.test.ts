@@ -1,6 +1,5 @@
 import assert from 'node:assert/strict';
 import { restartWrites, undoWrites } from '../../../../../lib/platform/orchestrator/api/changes.js';
-import { AGENT_PROTOCOL } from '../../../../../lib/protocol/wire/index.js';
 import { ModelCluster } from '../support/model-cluster.js';
 
 const WEB = { name: 'web', image: 'web:1' };
@@ -19,7 +18,6 @@ describe('a service with an image that release 0.2.0 stored', () => {
     const { key, value } = cluster.truth.record('service/web')!;
     cluster.call(() => [{ key, value: { ...value, mayGainPrivileges: undefined } }]);
     cluster.addAgent('a0');
-    cluster.changeAgent('a0', { protocol: AGENT_PROTOCOL });
   });
 
   it('keeps no_new_privs until its spec changes, and gets it back with an undo', async () => {

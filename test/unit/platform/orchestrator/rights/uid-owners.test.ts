@@ -38,15 +38,8 @@ describe('the Unix users of services', () => {
     return sharedUserFindings(found).map(({ summary }) => summary);
   }
 
-  it("of a package wait for an agent that knows the installation's uid, and keep that uid through a restart", async () => {
-    cluster.changeAgent('a0', { protocol: 5 });
+  it("of a package are the installation's, also after a restart", async () => {
     apply({ name: 'db/server' }, 'package:db');
-    await cluster.run(5000);
-    assert.match(
-      JSON.stringify(cluster.service('db/server').waiting),
-      /needs an upgrade for a Unix user of its own/,
-    );
-    cluster.changeAgent('a0', { protocol: 6 });
     await cluster.healthy('db/server');
     cluster.call((situation) => restartWrites(situation, { name: 'db/server' }));
     await cluster.until(() => cluster.tasks.size === 2);
@@ -65,7 +58,6 @@ describe('the Unix users of services', () => {
   });
 
   it("of an admin's spec that names nobody are the admins' own from its next apply on, unless a master is old", async () => {
-    cluster.changeAgent('a0', { protocol: 6 });
     const spec = { name: 'web', user: 'nobody' };
     const enforced = { access: { ...FULL_ACCESS, uidOwnerIn: () => 'principal:admin' } };
     const ownersAfterRestart = async (): Promise<(string | undefined)[]> => {
@@ -84,15 +76,6 @@ describe('the Unix users of services', () => {
     apply(spec, '', enforced);
     assert.deepEqual(await ownersAfterRestart(), ['cluster:admins']);
     assert.deepEqual(await findings(), []);
-  });
-
-  it('stay as they are while a master is old, which refuses a changed spec that needs a uid', () => {
-    const old = { mastersBelow: (level: number) => (level > 16 ? ['m2'] : null) };
-    apply({ name: 'db/server' }, 'package:db');
-    storeAsReleased('db/server');
-    apply({ name: 'db/server' }, 'package:db', old);
-    assert.equal(new ServiceRecords(cluster.truth, 'db/server').desired()!.installation, undefined);
-    assert.throws(() => apply({ name: 'db/server', mem: 64 }, 'package:db', old), /level 17 .* upgrade m2/);
   });
 
   it("are named by the doctor while they are shared or a host's account that no policy had to list", async () => {

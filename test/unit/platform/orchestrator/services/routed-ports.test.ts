@@ -3,7 +3,6 @@ import { TepuiError } from '../../../../../lib/base/primitives/index.js';
 import { describeService } from '../../../../../lib/platform/discovery/describe.js';
 import { findEndpoints } from '../../../../../lib/platform/orchestrator/services/endpoints.js';
 import { ServiceRecords } from '../../../../../lib/platform/orchestrator/index.js';
-import { AGENT_PROTOCOL } from '../../../../../lib/protocol/wire/index.js';
 import type { ServiceInput } from '../../../../../lib/workloads/spec/index.js';
 import { ModelCluster, type ModelTask } from '../support/model-cluster.js';
 
@@ -13,13 +12,8 @@ const WEB = { name: 'web', command: 'serve', ports: ['admin', routed('http'), ro
 describe('a service with a routed port and no check', () => {
   let cluster: ModelCluster;
 
-  function setProtocol(protocol: number): void {
-    cluster.changeAgent('a0', { protocol });
-  }
-
   beforeEach(() => {
     cluster = new ModelCluster(1, 1);
-    setProtocol(AGENT_PROTOCOL);
   });
 
   async function deploy(keys: Partial<ServiceInput> = {}): Promise<ModelTask> {
@@ -136,15 +130,13 @@ describe('a service with a routed port and no check', () => {
     assert.equal((await deploy()).info.launch!.unrouted_ports, undefined);
   });
 
-  it('is checked after a crash, unless its version was deployed without the check', async () => {
+  it('is checked after a crash, unless no open port of its version is recorded', async () => {
     const replacement = async (): Promise<ModelTask> => {
       cluster.end(cluster.live()[0]!, 'TASK_FAILED');
       await cluster.run(20_000);
       return cluster.live()[0]!;
     };
-    setProtocol(5);
-    assert.equal(checkedPorts(await deploy()), undefined);
-    setProtocol(AGENT_PROTOCOL);
+    await deploy();
     assert.equal(checkedPorts(await replacement()), undefined);
     cluster.update(await deploy({ env: { V: '2' } }), { openPorts: ['http'] });
     await cluster.run(1_000);

@@ -11,10 +11,10 @@ describe('a service with networkOf', () => {
   const web = { name: 'web', image: 'app', network: 'cluster' };
   const side = { ...web, name: 'side', networkOf: 'web' };
 
-  async function running(owner: Partial<ServiceInput> = {}, protocol = 4): Promise<ModelCluster> {
+  async function running(owner: Partial<ServiceInput> = {}): Promise<ModelCluster> {
     const cluster = new ModelCluster(1, 4);
     for (const id of cluster.agents.keys())
-      cluster.changeAgent(id, { protocol, network: { joined: true, fault: '' } });
+      cluster.changeAgent(id, { network: { joined: true, fault: '' } });
     cluster.apply({ ...web, ...owner }, side);
     await cluster.run(120_000);
     return cluster;

@@ -1,7 +1,6 @@
 import assert from 'node:assert/strict';
 import { TepuiError } from '../../../../../lib/base/primitives/index.js';
 import { restartWrites } from '../../../../../lib/platform/orchestrator/api/changes.js';
-import { AGENT_PROTOCOL } from '../../../../../lib/protocol/wire/index.js';
 import type { ServiceInput } from '../../../../../lib/workloads/spec/index.js';
 import { ModelCluster, type ModelTask } from '../support/model-cluster.js';
 
@@ -19,7 +18,6 @@ describe('an update that stops the only instance first', () => {
 
   beforeEach(() => {
     cluster = new ModelCluster(1, 3);
-    for (const id of ['a0', 'a1', 'a2']) cluster.changeAgent(id, { protocol: AGENT_PROTOCOL });
     pulls = [];
     answerPulls(undefined);
   });
@@ -125,13 +123,11 @@ describe('an update that stops the only instance first', () => {
     assert.deepEqual(pulls, ['app:1!', 'app:1!']);
   });
 
-  it('waits for no pull if the instance serves nobody, or its agent is too old', async () => {
+  it('waits for no pull if the instance serves nobody', async () => {
     answerPulls('busy');
     await apply(SICK);
-    const [{ facts }] = (await apply({ image: 'app:2' })) as [ModelTask];
-    cluster.changeAgent(facts.agentId, { protocol: 5 });
-    const [last] = await apply({ image: 'app:3' });
-    assert.deepEqual([last!.info.container?.docker?.image, pulls], ['app:3', []]);
+    const [last] = await apply({ image: 'app:2' });
+    assert.deepEqual([last!.info.container?.docker?.image, pulls], ['app:2', []]);
   });
 
   it('is rolled back after a minute if the new instance does not listen', async () => {

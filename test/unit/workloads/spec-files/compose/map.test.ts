@@ -256,15 +256,6 @@ describe('a Compose project as specs', () => {
   ] as const)
     it(`refuses ${services.replaceAll(/\s+/g, ' ')}`, () => assert.throws(() => map(services), { message }));
 
-  it("keeps Docker's restarts during an upgrade, and gives them to no further service", () => {
-    const file = 'web: {image: app, restart: "no"}';
-    const web = map(file).service('web');
-    const { restart, update } = map(file, '', { lacksLevel17: true }).service('web');
-    assert.deepEqual([restart.keepFiles, restart.maxRestarts, update.stopFirst], [false, undefined, false]);
-    const deployed = new Map([['shop/web', web]]);
-    assert.deepEqual(map(file, '', { lacksLevel17: true, deployed }).service('web'), web);
-  });
-
   for (const [keys, message] of [
     ['command: []', /command: is empty, so the image's own command runs/],
     ['mem_limit: 64m, shm_size: 1g', /shm_size: is reduced to the memory limit of 64 MB/],
